@@ -101,6 +101,23 @@ class DinoKeys(nn.Module):
             x = block(x)
         return self.norm(x)[:, 1:].mT.unflatten(2, size)
 
+    @torch.no_grad()
+    def attended(self, frames: Tensor) -> tuple[Tensor, Tensor]:
+        """The last block's keys (B, C, h, w), and its class token's attention to them (B, h, w).
+
+        Attention is the mean over heads, and sums to one over the patches of a frame.
+        """
+        x, size = self._embed(frames)
+        *blocks, last = cast(list[Block], self.blocks)
+        for block in blocks:
+            x = block(x)
+        keys = last.keys(x[:, 1:])  # (B, C, N)
+        query = last.attn["qkv"](last.norm1(x[:, 0]))[:, : self.channels]
+        query = query.unflatten(1, (last.heads, -1))  # (B, heads, d)
+        logits = torch.einsum("bhd,bdhn->bhn", query, keys.unflatten(1, (-1, last.heads)))
+        attention = (logits / query.shape[2] ** 0.5).softmax(2).mean(1)  # (B, N)
+        return keys.unflatten(2, size), attention.unflatten(1, size)
+
     def patches(self, frames: Tensor, height: int, width: int) -> Tensor:
         """The tokens (B, C, height, width) of frames that are brought to so many patches."""
         size = [height * self.patch, width * self.patch]

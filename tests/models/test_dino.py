@@ -96,6 +96,23 @@ def test_tokens_of_the_second_dino_are_those_of_transformers(tiny_backbones):
     torch.testing.assert_close(tokens.flatten(2).mT, expected, atol=1e-5, rtol=1e-5)
 
 
+def test_attention_of_the_class_token_is_that_of_transformers(tmp_path, monkeypatch):
+    tiny = ARCHITECTURES["dinov2_vits14"]._replace(channels=16, heads=2, depth=2)
+    monkeypatch.setitem(ARCHITECTURES, "dinov2_vits14", tiny)
+    theirs = dinov2(channels=16, depth=2)
+    for weight in (value for value in theirs.parameters() if value.ndim == 2):
+        weight *= 10  # or attention is the same everywhere
+    theirs.save_pretrained(tmp_path)
+    theirs.set_attn_implementation("eager")
+    frames = 255 * torch.rand(2, 3, 518, 518)
+    heads = theirs(Normalise()(frames), output_attentions=True).attentions[-1][:, :, 0, 1:]
+    ours = load_dino("dinov2_vits14", tmp_path / "model.safetensors", stride=14)
+    keys, attention = ours.attended(frames)
+    expected = (heads / heads.sum(2, keepdim=True)).mean(1)
+    torch.testing.assert_close(attention.flatten(1), expected, atol=0, rtol=1e-4)
+    torch.testing.assert_close(keys, ours(frames, (1,))[0])
+
+
 def test_tokens_of_a_masked_autoencoder_are_those_of_transformers(tmp_path, monkeypatch):
     """It sees all patches, in an order of its own; what its decoder has is left out."""
     from transformers import ViTMAEConfig, ViTMAEForPreTraining
