@@ -110,6 +110,8 @@ merge:                      # without ground truth; as published: dino_vitb8 (di
   affinity_floor: 1.0e-12   # the papers'; 1.0e-6 in the released code
   grouping: correlation_clustering  # lets moving objects differ; or normalised_cut
   decision: video           # once a video, or in every frame
+  refinement: none          # the papers'; probe: a linear probe on DINOv2's keys, fitted to the video's
+                            # own masks, corrects them
   outlines: components      # the papers'; appearance: colours of the clip say where the foreground ends;
                             # crf: a dense CRF on the components does, GWM's; needs pydensecrf2; sam,
                             # sam_base, sam_hq: Segment Anything does, which people have taught
@@ -159,10 +161,10 @@ experiments: {}             # your own, beside those of workflow/papers/, e.g. w
                             # no_smoothness: {losses: {smoothness_weight: 0.0}}
 
 tables:                     # experiments in results/{dataset}_table.csv, in this order
-  davis: [proposals, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]
+  davis: [proposals, probed, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]
   demo: [proposals, lrtl]
-  segtrackv2: [proposals, flow_only, lrtl]
-  fbms59: [proposals, flow_only, lrtl]
+  segtrackv2: [proposals, probed, flow_only, lrtl]
+  fbms59: [proposals, probed, flow_only, lrtl]
   davis17m: [proposals, layered, refined]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]

@@ -310,6 +310,7 @@ def merge_config(**changes) -> MergeConfig:
         "affinity_floor": 1e-12,
         "grouping": "correlation_clustering",
         "decision": "video",
+        "refinement": "none",
         "outlines": "components",
         "steady": 0,
         "proposed": 0.0,

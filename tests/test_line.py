@@ -64,7 +64,8 @@ def test_from_archives_to_a_table_of_sequences_never_tuned_on(mirrors, checkout)
     scored = set(names) & set(davis.SCORED)
     table = pd.read_csv(checkout / target)
     measured = table[table["source"] == "measured"]
-    assert measured["experiment"].tolist() == ["proposals", *EXPERIMENTS]
+    rows = yaml.safe_load((checkout / "config.yaml").read_text())["tables"]["davis"]
+    assert measured["experiment"].tolist() == rows
     assert (measured["sequences"] == len(scored)).all()
     figures = measured[["J", "J_gt_choice", "J_oracle", "F"]]
     assert figures.stack().between(0, 100).all()

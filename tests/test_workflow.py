@@ -17,6 +17,8 @@ from tests.datasets.images import box, write_archive
 from tests.datasets.test_fbms59 import colour, grey
 from tests.small import read_config
 
+ROWS = "davis: [proposals, probed, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]"
+
 
 def jobs(output: str) -> set[str]:
     """Rules of the job table of a dry run."""
@@ -46,11 +48,7 @@ def test_merging_fetches_its_weights(checkout):
 
 def test_a_dry_run_over_backbones(checkout):
     """Their weights are fetched once and given to training and segmentation."""
-    edit(
-        checkout,
-        "davis: [proposals, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]",
-        "davis: [unet, maskformer_swin]",
-    )
+    edit(checkout, ROWS, "davis: [unet, maskformer_swin]")
     run = snakemake(checkout, "-n", "-p", "results/davis_table.csv", config=["sequences=dog"])
     assert run.returncode == 0, run.stderr
     name = "swin_tiny_patch4_window7_224.pth"
@@ -118,11 +116,7 @@ def test_a_table_of_single_sequences_has_those_of_its_own_rows(checkout):
 
 
 def test_a_network_is_trained_once_however_often_it_is_merged(checkout):
-    edit(
-        checkout,
-        "davis: [proposals, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]",
-        "davis: [lrtl_frame, lrtl, lrtl_released_merge]",
-    )
+    edit(checkout, ROWS, "davis: [lrtl_frame, lrtl, lrtl_released_merge]")
     config = ["preset=cpu", "sequences=dog", "seeds=0,1"]
     run = snakemake(checkout, "-n", "-p", "davis", config=config)
     assert run.returncode == 0, run.stderr
@@ -157,14 +151,14 @@ def test_an_experiment_is_trained_on_the_tracks_of_its_tracker(checkout):
 
 
 def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
-    rows = "davis: [proposals, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]"
-    edit(checkout, rows, "davis: [proposals, flow_only]")
+    edit(checkout, ROWS, "davis: [proposals, probed, flow_only]")
     config = ["preset=paper", "sequences=dog"]
     run = snakemake(checkout, "-n", "-p", "results/davis_table.csv", config=config)
     assert run.returncode == 0, run.stderr
     assert {"flow", "train", "merge", "score", "table"} <= jobs(run.stdout)
     assert "tracks" not in jobs(run.stdout) and "results/tracks" not in run.stdout
     assert "--tracks" not in run.stdout
+    assert run.stdout.count("--refinement-weights=resources/weights/dinov2_small") == 3  # seeds
     of_tracks = "results/objects/davis/flow_only/seed0/dog", "results/landscape/davis/dog.csv"
     run = snakemake(checkout, "-n", *of_tracks, config=config)
     assert {"tracks", "objects", "landscape"} <= jobs(run.stdout), run.stderr

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import nullcontext
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -11,7 +12,7 @@ import torch
 from tqdm import tqdm
 
 import lrtl
-from lrtl.commands.clip_masks import OBJECTS
+from lrtl.commands.clip_masks import OBJECTS, WORK
 from lrtl.commands.delivery import MOTION_SHEET, made_of
 from lrtl.commands.jobs import ROOT
 from lrtl.datasets.clips import Shot
@@ -31,16 +32,18 @@ from lrtl.machine.clock import Clock
 from lrtl.machine.packages import optional
 from lrtl.masks.instant import Moving, find_foreground
 from lrtl.masks.objects import Linking
+from lrtl.masks.probe import Encoder
 from lrtl.masks.sam import Sam
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.settings.config import read_config
-from lrtl.settings.methods import ESTIMATORS, OUTLINES, WEIGHTS, Method
+from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, WEIGHTS, Method
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 
 AT_ONCE = ("instant", "raft", "sam")  # presets that train nothing on a clip
 INSTANT = "instant"  # in `WORK`: what they need, and which shots are done
+UNREFINED = f"{WORK}/{INSTANT}/unrefined"  # with --refine: the masks of each shot without it
 PROGRESS = "{l_bar}{bar}| {elapsed}<{remaining}"  # a frame counts when it is read, and when done
 
 
@@ -51,12 +54,14 @@ class Instant(NamedTuple):
     merge: MergeConfig
     objects: ObjectsConfig
     sam: Sam | None = None  # what draws masks anew
+    encoder: Encoder | None = None  # by whose features a probe refines them
 
     @classmethod
-    def read(cls, quality: str) -> Self:
-        """Read one by its name."""
+    def read(cls, quality: str, refine: bool = False) -> Self:
+        """Read one by its name; with `refine` a probe refines its masks."""
         settings = resolve(read_config(ROOT) | {"preset": quality}, "clips")
         flow, merge = FlowConfig(**settings["flow"]), MergeConfig(**settings["merge"])
+        merge = replace(merge, refinement="probe") if refine else merge
         return cls(flow, merge, ObjectsConfig(**settings["objects"]))
 
     def ready(self, weights: Path, mirror: str | None = None) -> Self:
@@ -72,7 +77,9 @@ class Instant(NamedTuple):
         flow = replace(self.flow, weights=_fetched(estimator, weights, mirror))
         drawn_by = _fetched(outlines, weights, mirror)
         sam = Sam(self.merge.outlines, drawn_by) if drawn_by else None
-        return self._replace(flow=flow, sam=sam)
+        refined_by = _fetched(REFINEMENTS[self.merge.refinement], weights, mirror)
+        encoder = Encoder(refined_by) if refined_by else None
+        return self._replace(flow=flow, sam=sam, encoder=encoder)
 
     def record(self, shot: Shot, work: Path) -> None:
         """Say in a folder that a shot is done, and by which settings."""
@@ -96,7 +103,7 @@ class Instant(NamedTuple):
     ) -> Iterator[Moving]:
         """What `find_foreground` yields of the frames of one shot."""
         reach, gap = self.merge.steady, self.objects.gap
-        found = find_foreground(frames, self.flow, reach, gap, cores, clock, bars)
+        found = find_foreground(frames, self.flow, reach, gap, cores, clock, bars, self.encoder)
         return _drawn(found, clock.timed("sam", self.sam.draw), cores) if self.sam else found
 
 
@@ -132,16 +139,18 @@ def write_shot(
     """Write masks to `{shot}/`, ids of objects to `{shot}_objects/`, and pictures.
 
     These are `{shot}.mp4`, the overlay, `{shot}.png`, some frames of it, and `{shot}_motion.png`,
-    their flow and tracks.
+    their flow and tracks. Where masks are refined, those without that go to `UNREFINED`.
     """
     linking, names = Linking(settings.objects), shot.names()
     chosen, shown = spaced(shot.length, SHEET_FRAMES), []
 
-    def pictures(masks: Path, bar: tqdm) -> Iterator[np.ndarray]:
+    def pictures(masks: Path, plain: Path | None, bar: tqdm) -> Iterator[np.ndarray]:
         found = settings.find(_counted(frames, bar), cores, Clock(), shot.bars)
         for index, one in enumerate(_counted(found, bar)):
             mask = one.soft > 0.5
             write_mask(masks / f"{names[index]}.png", mask)
+            if plain and one.unrefined is not None:
+                write_mask(plain / f"{names[index]}.png", one.unrefined)
             linking.add(mask, one.points)
             if index in chosen:
                 shown.append(one)
@@ -149,10 +158,11 @@ def write_shot(
 
     with (
         whole_folder(out / shot.name) as masks,
+        whole_folder(out / UNREFINED / shot.name) if settings.encoder else nullcontext() as plain,
         whole_file(out / f"{shot.name}.mp4", record=False) as video,
         tqdm(total=2 * shot.length, desc=shot.name, bar_format=PROGRESS) as bar,
     ):
-        write_video(pictures(masks, bar), video, shot.rate, shot.aspect)
+        write_video(pictures(masks, plain, bar), video, shot.rate, shot.aspect)
     with whole_folder(out / f"{shot.name}{OBJECTS}") as folder:
         linking.save(folder, names)
     captions = [names[index] for index in chosen]

@@ -152,6 +152,8 @@ def price(job: Job, costs: pd.DataFrame, folder: Path = Path()) -> dict:
     if "adapt" in job.flags and "hours" in row:  # it learns from the sequence first
         step = costs.xs(("adapt", "any", device)).seconds
         row["hours"] += step * job.number("adapt") / 3600
+    if "refinement-weights" in job.flags and "hours" in row:
+        row["hours"] += work * costs.xs(("merge", "probe", device)).seconds / 3600
     return row | _measured(job, folder)
 
 
@@ -204,7 +206,8 @@ def _measured(job: Job, root: Path) -> dict:
     if not job.benchmark:
         return {}
     depth = 3 if "dataset" in job.wildcards else 2
-    depth += "adapt" in job.flags  # others learn nothing first: its own experiment alone counts
+    # Others learn nothing first: its own experiment alone counts.
+    depth += "adapt" in job.flags or "refinement-weights" in job.flags
     folder = root / Path(*Path(job.benchmark).parts[:depth])
     files = (path for path in sorted(folder.glob("**/*.tsv")) if path.stat().st_size)
     rows = [pd.read_csv(path, sep="\t") for path in files]  # a full disk leaves empty ones

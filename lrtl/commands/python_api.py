@@ -59,6 +59,7 @@ def segment(
     size: tuple[int, int] | None = None,
     cores: int | None = None,
     mirror: str | None = None,
+    refine: bool = False,
 ) -> Segmented:
     """Segment what moves in a clip.
 
@@ -71,12 +72,13 @@ def segment(
         size: height and width in px of its input.
         cores: of this machine; by default all that this process may use.
         mirror: a folder or URL with published weights, which each call fetches anew otherwise.
+        refine: correct the masks of `instant`, `raft` or `sam` by DINOv2's features.
 
     Raises:
         ValueError: frames of another shape or type, or a file that cannot be read.
         Stopped: a ValueError too; a job failed. What was made is kept, the error says where.
     """
-    settings, cores = clip_settings(components, size, quality), cores or usable_cores()
+    settings, cores = clip_settings(components, size, quality, refine), cores or usable_cores()
     if isinstance(frames, str | Path):
         clips = find_clips(Path(frames))
         require(len(clips) == 1, f"number of clips in {frames}", len(clips), "one")
@@ -86,7 +88,7 @@ def segment(
         once, again = iter(array), iter(array)
     if quality in AT_ONCE:
         with TemporaryDirectory() as weights:
-            found, lit = Instant.read(quality).ready(Path(weights), mirror), Lit()
+            found, lit = Instant.read(quality, refine).ready(Path(weights), mirror), Lit()
             bounds = find_cuts(lit.watch(once))
             return _find_at_once(bounds, again, lit, found, cores)
     return _train_on(once, quality, settings, cores, mirror)

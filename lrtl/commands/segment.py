@@ -26,6 +26,7 @@ def segment_clips(
     *,
     out: Path,
     quality: Literal["instant", "raft", "sam", "fast", "dino", "cpu", "paper"] = "instant",
+    refine: bool = False,
     frames: str = ":",
     every: PositiveInt = 1,
     each: bool = False,
@@ -43,6 +44,8 @@ def segment_clips(
         quality: instant, or raft, which trains nothing either but has better flow, or sam, whose
             masks Segment Anything draws anew, or fast, dino, cpu, paper, which train a network on
             the clips.
+        refine: correct the masks of instant, raft or sam by DINOv2's features (88 MB of weights):
+            parts that rest are added, smoke and spray removed.
         frames: FIRST:END of every clip, END left out.
         every: use one frame in so many of every clip, where motion is below a pixel a frame.
         each: train a network on every clip alone.
@@ -57,13 +60,12 @@ def segment_clips(
         raise ValueError(f"--frames is {frames!r}, expected FIRST:END, for instance 0:100")
     span = int(first or 0), int(end) if end else None
     cores = threads or usable_cores()
-    settings = clip_settings(components, size, quality)
+    settings = clip_settings(components, size, quality, refine)
     require(not each or quality not in AT_ONCE, "--each", "given", TRAINED)
-    require(
-        quality != "instant" or not mirror, "--mirror", "given", "none: instant needs no weights"
-    )
+    fetches = refine or quality != "instant"
+    require(fetches or not mirror, "--mirror", "given", "none: instant needs no weights")
     kept = not keep_nothing
-    segment_shots(clips, out, quality, span, settings, cores, mirror, each, every, kept)
+    segment_shots(clips, out, quality, span, settings, cores, mirror, each, every, kept, refine)
 
 
 def segment_shots(
@@ -77,6 +79,7 @@ def segment_shots(
     each: bool = False,
     every: int = 1,
     kept: bool = True,
+    refine: bool = False,
 ) -> list[Shot]:
     """Segment what moves in some clips.
 
@@ -96,6 +99,7 @@ def segment_shots(
         each: train a network on the shots of every clip, in place of one on all of them.
         every: of these frames, one in so many is used.
         kept: keep what masks are made from; else every shot's is removed when it is done.
+        refine: let a probe refine the masks of a quality that trains nothing.
 
     Raises:
         ValueError: a clip cannot be read, or its own training failed, which is said after the
@@ -116,7 +120,8 @@ def segment_shots(
         print(f"{shot.name}: one frame in {shot.every} is used, {shot.length} in all")
     claim_names(shots, out)
     if quality in AT_ONCE:
-        done = _segment_at_once(shots, out, quality, cores, mirror, kept, faults)
+        preset = Instant.read(quality, refine)
+        done = _segment_at_once(shots, out, preset, cores, mirror, kept, faults)
     else:
         done = train_on(shots, out, quality, settings, cores, mirror, each, kept, faults)
     remove_former(shots, done, out)
@@ -148,7 +153,7 @@ def _find_all(
 def _segment_at_once(
     shots: list[Shot],
     out: Path,
-    quality: str,
+    settings: Instant,
     cores: int,
     mirror: str | None,
     kept: bool,
@@ -161,7 +166,6 @@ def _segment_at_once(
     failed = []
     work = out.resolve() / WORK / INSTANT
     with alone(work):
-        settings = Instant.read(quality)
         left = [shot for shot in shots if not settings.is_made(shot, out, work)]
         if len(left) < len(shots):
             print(f"{len(shots) - len(left)} of {len(shots)} were there from an earlier call")
@@ -181,13 +185,18 @@ def _segment_at_once(
 
 
 def clip_settings(
-    components: int | None, size: tuple[int, int] | None, quality: str = "fast"
+    components: int | None,
+    size: tuple[int, int] | None,
+    quality: str = "fast",
+    refine: bool = False,
 ) -> dict:
     """Sections of the config for a number of components K and a size (H, W) of the network."""
     network, samples = {}, {}
     if quality in AT_ONCE:
         require(components is None, "components", components, TRAINED)
         require(size is None, "size", size, TRAINED)
+    else:
+        require(not refine, "quality", quality, f"one of {', '.join(AT_ONCE)} to refine its masks")
     if components is not None:
         most = 255 if quality == "fast" else CLUSTERED
         require(2 <= components <= most, "components", components, f"2 to {most}")

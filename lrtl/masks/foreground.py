@@ -30,7 +30,7 @@ from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES, OUTLINES, SEE_FLOW
+from lrtl.settings.methods import AFFINITIES, OUTLINES, REFINEMENTS, SEE_FLOW
 from lrtl.settings.stages import MergeConfig
 
 BLOCK = 64  # frames whose components and flow are held together
@@ -87,12 +87,19 @@ def write_foreground(
         print(f"{frames.name}: {describe(motion)}")
         kept = settle(foreground > 0.5, moving) if moves(motion) else torch.zeros(count, *size)
         foreground = foreground * F.max_pool2d(kept.float(), 3, 1, 1)  # and a pixel around
+    refine = REFINEMENTS[config.refinement]
+    foreground = refine(foreground, frames, stored, config.refinement_weights)
     masks = OUTLINES[config.outlines](foreground, frames, config)
     with whole_folder(out) as folder:
         for name, mask in zip(frames.frames, masks, strict=True):
             write_mask(folder / f"{name}.png", mask)
         if motion is not None:
             (folder / ABOUT).write_text(json.dumps(motion) + "\n")
+
+
+def unrefined(foreground: Tensor, *_: object) -> Tensor:
+    """The foreground as it is; see `REFINEMENTS` in lrtl/settings/methods.py."""
+    return foreground
 
 
 def blocks(count: int) -> list[range]:

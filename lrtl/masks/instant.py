@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
-from itertools import chain, islice, pairwise
+from itertools import chain, islice, pairwise, repeat
 from threading import Lock, local
 from typing import Any, NamedTuple, Self
 
@@ -24,6 +24,7 @@ from lrtl.machine.clock import Clock
 from lrtl.masks.appearance import RESTS, Appearance, most_near
 from lrtl.masks.components import proposals
 from lrtl.masks.points import Points, as_pixels
+from lrtl.masks.probe import EVERY, Encoder, Patches, probed
 from lrtl.masks.steady import doubted, steady
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.flow_unet import input_size
@@ -48,6 +49,8 @@ class Moving(NamedTuple):
     flows: np.ndarray  # (2, 2, h, w) as `flow_input` wants them
     soft: np.ndarray  # the foreground: (h, w) by these, then (H, W) by colours, too
     points: Points  # as `Linking` wants them
+    patches: Patches | None = None  # of a key frame, where a probe refines masks
+    unrefined: np.ndarray | None = None  # (H, W) bool, the mask without that probe
 
     def behind(self, bars: Bars) -> Self:
         """The same in a frame with bars."""
@@ -57,7 +60,8 @@ class Moving(NamedTuple):
         flows = [[scaled.put_back(axis) for axis in flow] for flow in self.flows]
         frame, soft = map(bars.put_back, (self.frame, self.soft))
         points = pixels + corner.astype(pixels.dtype), visible
-        return self._replace(frame=frame, flows=np.array(flows), soft=soft, points=points)
+        unrefined = None if self.unrefined is None else bars.put_back(self.unrefined)
+        return type(self)(frame, np.array(flows), soft, points, self.patches, unrefined)
 
 
 class Step(NamedTuple):
@@ -84,6 +88,25 @@ class Estimator(local):
         return Step((first, second), *self.own.flow([a, b], [b, a]))
 
 
+class Outlines:
+    """Masks at the size of their frames, by a clip's colours, a block of frames at a time."""
+
+    def __init__(self, run: Callable, clock: Clock) -> None:
+        self.run, self.timed = run, partial(clock.timed, "outlines")
+        self.looks = Appearance()
+        self.learnt = 0  # frames that the next block shares with the last
+        self.known = np.empty((0, 0, 0), np.float32)  # masks of the latest frames before it
+
+    def of(self, held: list[Moving], soft: np.ndarray, done: int) -> Iterator[np.ndarray]:
+        """The foreground (H, W) of the first `done` frames of a block with masks (F, h, w)."""
+        new = slice(self.learnt, None)
+        self.timed(self.looks.learn)((one.frame for one in held[new]), soft[new])
+        near = most_near(np.stack([*self.known, *soft]))[len(self.known) :]
+        self.learnt, self.known = len(held) - done, np.stack([*self.known, *soft[:done]])[-RESTS:]
+        refine = self.timed(lambda t: self.looks.refine(held[t].frame, soft[t]))
+        return map(self.timed(self.looks.keep), self.run(refine, range(done)), soft, near)
+
+
 def find_foreground(
     frames: Iterable[np.ndarray],
     flow: FlowConfig,
@@ -92,6 +115,7 @@ def find_foreground(
     cores: int,
     clock: Clock,
     bars: Bars = NO_BARS,
+    encoder: Encoder | None = None,
 ) -> Iterator[Moving]:
     """Find what moves in frames (H, W, 3) uint8, two or more, as they come.
 
@@ -101,8 +125,9 @@ def find_foreground(
         reach: frames either way through which masks are averaged, see `steady`.
         gap: frames that points are followed back.
         cores: to use; whatever computes on several by itself is kept to one.
-        clock: counts the time of `flow`, `proposals` and `outlines`.
+        clock: counts the time of `flow`, `proposals`, `refinement` and `outlines`.
         bars: what of the frames is none of their picture, and black in what is yielded.
+        encoder: if given, a probe on its features refines the masks, see `lrtl.masks.probe`.
 
     Yields:
         Every frame, and its soft foreground (H, W), more than 0.5 where something moves.
@@ -111,36 +136,47 @@ def find_foreground(
     if (first := next(frames, None)) is not None:
         flow = replace(flow, size=with_aspect(flow.size, first.shape[:2], MULTIPLE))
         frames = chain([first], frames)
-    looks, before, learnt = Appearance(), [], 0
-    known = np.empty((0, 0, 0), np.float32)  # masks of the latest frames before
-    refine = clock.timed("outlines", lambda one, soft: looks.refine(one.frame, soft))
-    keep = clock.timed("outlines", looks.keep)
     # The limit holds for the thread alone that sets it.
     pool_of = partial(ThreadPoolExecutor, initializer=threadpool_limits, initargs=(1,))
     with ONE_THREAD, pool_of(cores) as pool:
         run = partial(in_order, pool, 2 * cores)
         moving = _moving(frames, Estimator(flow), gap, run, clock)
+        if encoder:
+            moving = run(clock.timed("refinement", partial(_encoded, encoder)), enumerate(moving))
+        plain, refined, before = Outlines(run, clock), Outlines(run, clock), []
         for held, done in _as_many_as_fit(moving):
             soft = _steadied([*before, *held], reach)[len(before) :]
-            new = [one.frame for one in held[learnt:]]
-            clock.timed("outlines", looks.learn)(new, soft[learnt:])
-            near = most_near(np.stack([*known, *soft]))[len(known) :]
-            ready = held[:done]
-            refined = run(lambda each: refine(*each), zip(ready, soft, strict=False))
-            for one, *masks in zip(ready, refined, soft, near, strict=False):
-                yield one._replace(soft=keep(*masks)).behind(bars)
-            ready.clear()  # before the next are read
-            learnt = len(held) - done
+            masks, unrefined = plain.of(held, soft, done), repeat(None)
+            if encoder:
+                unrefined = (mask > 0.5 for mask in masks)
+                masks = refined.of(held, clock.timed("refinement", _probed)(held, soft), done)
+            for one, mask, other in zip(held, masks, unrefined, strict=False):
+                yield one._replace(soft=mask, unrefined=other).behind(bars)
             before = held[max(done - reach, 0) : done]
-            known = np.stack([*known, *soft[:done]])[-RESTS:]
 
 
 def _steadied(held: list[Moving], reach: int) -> np.ndarray:
     """The foreground (F, h, w) of some frames in a row, see `steady`."""
-    soft = torch.from_numpy(np.stack([one.soft for one in held]))
+    soft, steps = torch.from_numpy(np.stack([one.soft for one in held])), _steps(held)
+    return steady(doubted(soft, *steps), *steps, reach).numpy()
+
+
+def _encoded(encoder: Encoder, numbered: tuple[int, Moving]) -> Moving:
+    """A frame with its patches, if it is a key frame."""
+    t, one = numbered
+    return one if t % EVERY else one._replace(patches=encoder(one.frame))
+
+
+def _probed(held: list[Moving], soft: np.ndarray) -> np.ndarray:
+    """The foreground (F, h, w) of some frames in a row, refined; see `probed`."""
+    patches = {t: one.patches for t, one in enumerate(held) if one.patches}
+    return probed(torch.from_numpy(soft), patches, *_steps(held)).numpy()
+
+
+def _steps(held: list[Moving]) -> tuple[list[torch.Tensor], list[torch.Tensor]]:
+    """Flow (1, 2, h, w) from each of some frames to the next, and back."""
     there = [torch.from_numpy(one.flows[:1]) for one in held[:-1]]
-    back = [torch.from_numpy(-one.flows[1:]) for one in held[1:]]
-    return steady(doubted(soft, there, back), there, back, reach).numpy()
+    return there, [torch.from_numpy(-one.flows[1:]) for one in held[1:]]
 
 
 def _moving(

@@ -109,6 +109,12 @@ AFFINITIES = {
     "colour": Method(_FEATURES),
 }
 
+# Called with a soft foreground (F, h, w), its sequence, flow and the weights; gives a better one.
+REFINEMENTS = {
+    "none": Method("lrtl.masks.foreground:unrefined"),
+    "probe": Method("lrtl.masks.probe:by_probe", "dinov2_small.safetensors"),
+}
+
 _SAM = "lrtl.masks.outlines:by_sam"
 
 # What says where a foreground ends; see lrtl/masks/outlines.py.
@@ -120,7 +126,8 @@ OUTLINES = {
     "sam_base": Method(_SAM, "sam_vit_base.safetensors"),
     "sam_hq": Method(_SAM, "sam_hq_vit_huge.safetensors"),
 }
-MERGING = {"affinity": AFFINITIES, "outlines": OUTLINES}  # by the settings that name them
+# By the settings that name them.
+MERGING = {"affinity": AFFINITIES, "refinement": REFINEMENTS, "outlines": OUTLINES}
 
 _RAFT = "https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip"
 _RAW = "https://raw.githubusercontent.com"

@@ -11,7 +11,7 @@ from typing import Annotated, Literal
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
 from pydantic.dataclasses import dataclass
 
-from lrtl.settings.methods import AFFINITIES, ESTIMATORS, NETWORKS, OUTLINES, TRACKERS
+from lrtl.settings.methods import AFFINITIES, ESTIMATORS, NETWORKS, OUTLINES, REFINEMENTS, TRACKERS
 from lrtl.settings.rigid import FeasibilityConfig, MoviConfig
 from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Size, require
 
@@ -261,6 +261,8 @@ class MergeConfig:
     """How an affinity makes two groups."""
     decision: Literal["video", "frame"]
     """Whether a video or each of its frames is grouped."""
+    refinement: Annotated[str, OneOf(REFINEMENTS)]
+    """What corrects the foreground by the video's appearance, before its outlines are found."""
     outlines: Annotated[str, OneOf(OUTLINES)]
     """What says where the foreground ends."""
     steady: NonNegativeInt
@@ -271,6 +273,8 @@ class MergeConfig:
     """Px of an 854 x 480 frame that a foreground departs from the background's motion, at least."""
     affinity_weights: Path | None = None
     """DINO's published file, if its keys are compared."""
+    refinement_weights: Path | None = None
+    """DINOv2's published file, if a probe refines the foreground."""
     outline_weights: Path | None = None
     """The published file of what draws outlines, if it has one."""
     proposals: Path | None = None

@@ -9,7 +9,7 @@ import pytest
 from lrtl.__main__ import PEOPLE, RULES
 from lrtl.commands.plan import Job, _job, amount, as_text, estimate, price
 from lrtl.datasets import davis
-from lrtl.settings.methods import AFFINITIES, ESTIMATORS, NETWORKS, TRACKERS
+from lrtl.settings.methods import AFFINITIES, ESTIMATORS, NETWORKS, REFINEMENTS, TRACKERS
 from tests.conftest import ROOT
 
 FLOW = """    input: results/datasets/davis/dog, resources/weights/raft-small.pth
@@ -65,6 +65,14 @@ def test_work_by_hand():
     assert amount(flow_job(part="--part 1/4")) == pytest.approx(amount(flow_job()) / 4)
     assert amount(job_of(*TRACKS)) == pytest.approx(FRAMES * 60 * 106 * 41 / 1e6)
     assert amount(job_of(*SCORE)) == 2 * FRAMES
+
+
+def test_a_probe_is_priced_on_top_of_merging():
+    costs = COSTS.copy()
+    for method, seconds in {"proposals": 1.0, "probe": 3.0}.items():
+        costs.loc[("merge", method, "CPU"), :] = seconds, 0.0, "guess"
+    flags = {"affinity": ["proposals"], "refinement-weights": ["dinov2_small.safetensors"]}
+    assert price(job_of("merge", flags), costs)["hours"] == pytest.approx(4 * FRAMES / 3600)
 
 
 def test_frames_are_counted_where_there_are_some(tmp_path):
@@ -141,7 +149,8 @@ def test_costs_are_of_what_there_is():
     costs = pd.read_csv(ROOT / "lrtl/commands/costs.csv")
     assert not costs.duplicated(["verb", "method", "device"]).any()
     assert set(costs["verb"]) <= {*PEOPLE, *RULES}
-    assert set(costs["method"]) <= {*ESTIMATORS, *TRACKERS, *NETWORKS, *AFFINITIES, "any"}
+    methods = {*ESTIMATORS, *TRACKERS, *NETWORKS, *AFFINITIES, *REFINEMENTS}
+    assert set(costs["method"]) <= methods | {"any"}
     assert set(costs["device"]) == {"CPU", "GPU"} and (costs["seconds"] > 0).all()
     estimated = costs["source"].str.startswith("estimate")
     assert (estimated == (costs["device"] == "GPU")).all()  # none was measured on a GPU

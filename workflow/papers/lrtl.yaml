@@ -98,6 +98,7 @@ experiments:
       grouping: normalised_cut
       decision: frame
       steady: 0
+      refinement: none
       outlines: components
   lrtl_published_video:
     of: lrtl

@@ -160,6 +160,9 @@ experiments:
   ar_dinov2: {of: refined_dinov2, refines: layered}
   ar_mae: {of: refined_mae, refines: layered}
   ar_crf: {of: ar_sequence, merge: {outlines: crf}, objects: {touching: crf}}
+  # Of no paper: refined by a linear probe on DINOv2's keys, which needs no training on sprites.
+  probed: {of: proposals, merge: {refinement: probe}}
+  lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
   # Drawn anew by Segment Anything, which people have taught.
   proposals_sam: {of: proposals, merge: {outlines: sam}}
   layered_sam: {of: layered, merge: {outlines: sam}}
@@ -250,9 +253,11 @@ paper_tables:
     datasets: [davis]
     rows:
       proposals: proposals
+      probed: probed
       refined: refined
       refined, by each video: refined_adapted
       LRTL: lrtl
+      LRTL, probed: lrtl_probed
       LRTL, refined: lrtl_refined
       LRTL, taught by these: lrtl_distilled
   proposers:

@@ -52,6 +52,7 @@ rule merge:
         sequence="results/datasets/{dataset}/{sequence}",
         flow=paths.every("results/flow/{dataset}/{sequence}/{flow}.zarr"),
         affinity_weights=paths.weights("affinity"),
+        refinement_weights=paths.weights("refinement"),
         outline_weights=paths.weights("outlines"),
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
     output:
@@ -63,16 +64,15 @@ rule merge:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        gpu=lambda wildcards: int(
-            ON_GPU
-            and any(paths.weights(of)(wildcards) for of in ("affinity", "outlines"))
-        ),
+        gpu=lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards)),
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime=paths.merging_time,
     params:
         settings=paths.flags("merge"),
         gap=paths.gap,
-        read=given("affinity_weights", "outline_weights", "proposals"),
+        read=given(
+            "affinity_weights", "refinement_weights", "outline_weights", "proposals"
+        ),
     shell:
         r"""
         lrtl merge \
