@@ -33,6 +33,7 @@ def agreement(call):
         yield from ranks(call)
         yield from flow(call)
         yield from network(call)
+        yield from patches(call)
         yield from steps(call)
 
 
@@ -81,6 +82,19 @@ def ranks(call):
     case = f"float64 svdvals on the CPU, rank 5 and noise of 1e-4, N={count}"
     for name, a, b in zip(("value", "gradient"), found, expected, strict=True):
         yield f"excess_rank_{name}", relative(a, b), "relative", case, 1e-6
+
+
+def patches(call):
+    """DINOv2's keys and attention, of random weights: all that the probe computes on a device."""
+    from lrtl.models.dino import DinoKeys
+
+    torch.manual_seed(0)
+    model = DinoKeys("dinov2_vits14", stride=14)
+    frame = 255 * torch.rand(1, 3, *((56, 84) if call.short else (336, 602)))
+    found = model.to(call.device).attended(frame.to(call.device))
+    expected = model.to(CPU).double().attended(frame.double())
+    for name, a, b in zip(("keys", "attention"), found, expected, strict=True):
+        yield f"dinov2_{name}", relative(a, b), "relative", "float64 on the CPU", 1e-4
 
 
 def flow(call):
