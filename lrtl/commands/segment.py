@@ -45,7 +45,7 @@ def segment_clips(
             masks Segment Anything draws anew, or fast, dino, cpu, paper, which train a network on
             the clips.
         refine: correct the masks of instant, raft or sam by DINOv2's features (88 MB of weights):
-            parts that rest are added, smoke and spray removed.
+            adds parts that rest and drops reflections and wakes, in 2 to 3 times the time.
         frames: FIRST:END of every clip, END left out.
         every: use one frame in so many of every clip, where motion is below a pixel a frame.
         each: train a network on every clip alone.

@@ -1,8 +1,8 @@
 """Refine a video's masks with a linear probe on DINOv2's keys, fitted to those masks.
 
-Motion misses the parts of an object that rest, and includes the smoke, spray and shadows that move
+Motion misses the parts of an object that rest, and includes the reflections and wakes that move
 with it. A logistic regression on a few principal components of DINOv2's keys is too simple to copy
-such errors. It is fitted by self-training: the labels of a round combine the masks, the attention
+most such errors. It is self-trained: the labels of a round combine the masks, the attention
 of DINOv2's class token, and the probe of the round before. Frames count by how well their masks
 agree with the probe, so that good frames teach bad ones, as in "Appearance-based refinement".
 
