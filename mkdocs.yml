@@ -12,9 +12,10 @@ validation:
 exclude_docs: hooks.py
 nav:
   - Start: index.md
+  - Your own clips: clips.md
   - Which command for which need: needs.md
   - Gallery: gallery.md
-  - How it works: [method.md, motion.md, movi.md]
+  - How it works: [method.md, probe.md, motion.md, movi.md]
   - Results: [tables.md, products.md]
   - At scale: cluster.md
   - Building on it: [extending.md, CONTRIBUTING.md]

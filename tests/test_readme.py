@@ -1,4 +1,4 @@
-"""The README's commands: flags that the command line takes, targets that the workflow can plan."""
+"""Documented commands: flags that the command line takes, targets that the workflow can plan."""
 
 import re
 import shlex
@@ -11,7 +11,8 @@ from lrtl.__main__ import parse
 from tests.conftest import ROOT
 
 BLOCK = re.compile(r"^```\w*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-BLOCKS = BLOCK.findall((ROOT / "README.md").read_text())
+PAGES = ("README.md", "docs/clips.md", "docs/probe.md")
+BLOCKS = [block for page in PAGES for block in BLOCK.findall((ROOT / page).read_text())]
 COMMANDS = [line.split("  #")[0].strip() for block in BLOCKS for line in block.splitlines()]
 
 
