@@ -107,7 +107,7 @@ def probed(
         return soft
     found = _resized(self_train(keys, attention, masks), soft, "bicubic").sigmoid()
     found = carried(dict(zip(patches, found, strict=True)), there, back)
-    # A frame with a good mask tells the object from a lookalike that stands still.
+    # Where the probe is unsure, a frame with a good mask decides.
     own = agreement(found, soft) * soft.logit(SURE).clamp(max=MOVING)
     return near_motion((found.logit() + own).sigmoid(), soft)
 

@@ -80,6 +80,13 @@ def test_what_has_stopped_stays_and_a_lookalike_that_never_moved_is_left_out():
     assert torch.equal(refined(kinds, masks), truth)
 
 
+def test_the_mask_of_a_frame_decides_where_the_probe_is_unsure(monkeypatch):
+    kinds = scene()
+    unsure = torch.tensor([-6.0, 6.0, -0.5, -6.0, 1.0])  # of legs and statue
+    monkeypatch.setattr(probe, "self_train", lambda *_: unsure[kinds[::EVERY]])
+    assert torch.equal(refined(kinds, walker(kinds)), walker(kinds))
+
+
 @pytest.mark.parametrize("value", [False, True])
 def test_nothing_is_learnt_from_masks_of_one_class(value):
     masks = torch.full_like(scene(), value, dtype=torch.bool)
@@ -115,6 +122,12 @@ def test_masks_are_carried_along_the_flow_both_ways():
     there = [torch.tensor([v, 0.0]).view(1, 2, 1, 1).expand(1, 2, 8, 40) for v in speeds]
     found = carried({2: truth[2], 5: truth[5]}, there, [-flow for flow in there])
     torch.testing.assert_close(found, truth)
+
+
+def test_a_key_frame_counts_little_where_flow_does_not_lead_back():
+    keys, still = {0: torch.zeros(8, 40), 3: torch.ones(8, 40)}, torch.zeros(1, 2, 8, 40)
+    assert carried(keys, [still] * 3, [still] * 3)[1].max() < 0.5
+    assert carried(keys, [still + 5, still, still], [still] * 3)[1].min() > 0.5
 
 
 @pytest.fixture
