@@ -12,6 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 LAYERS, HEADS, DROPOUT = 3, 8, 0.1
+PUBLISHED_CHANNELS = 256  # of the tokens of the narrowest published network, the selector
 HIDDEN = -1e9  # score of a key that is not to be looked at
 NEVER = 1e-8  # a share of nothing
 
@@ -166,8 +167,12 @@ class Norm(nn.Module):
 
 
 def attention(channels: int) -> nn.MultiheadAttention:
-    """Attention as all of these networks have it."""
-    return nn.MultiheadAttention(channels, HEADS, DROPOUT, batch_first=True)
+    """Multi-head attention, whose weights have dropout in networks of the published widths.
+
+    Dropout needs the whole matrix of weights, which takes half of a narrow network's step on a CPU.
+    """
+    dropout = DROPOUT if channels >= PUBLISHED_CHANNELS else 0.0
+    return nn.MultiheadAttention(channels, HEADS, dropout, batch_first=True)
 
 
 def forwards(channels: int) -> nn.Sequential:

@@ -76,7 +76,11 @@ class Scene:
         for layer in self.layers:
             own = layer.to_layer(t, points)  # (2, HW)
             alpha = np.clip(layer.inside(own) + 0.5, 0, 1).reshape(*SIZE, 1)
-            image += alpha.astype(np.float32) * (layer.colour(own.reshape(2, *SIZE)) - image)
+            left, top, width, height = cv2.boundingRect((alpha > 0).view(np.uint8))
+            if width:
+                box = slice(top, top + height), slice(left, left + width)
+                colour = layer.colour(own.reshape(2, *SIZE)[:, *box])
+                image[box] += alpha[box].astype(np.float32) * (colour - image[box])
         return np.clip(np.rint(image), 0, 255).astype(np.uint8)
 
     def mask(self, t: int) -> np.ndarray:
@@ -118,8 +122,8 @@ class Scene:
         """Where points (2, N) of frame t, on the layers `front` (N,), are in frame s."""
         moved = np.empty(points.shape)
         for index in np.unique(front):
-            layer, on = self.layers[index], front == index
-            moved[:, on] = layer.to_frame(s, layer.to_layer(t, points[:, on]))
+            layer, on = self.layers[index], np.flatnonzero(front == index)
+            moved[0, on], moved[1, on] = layer.to_frame(s, layer.to_layer(t, points.take(on, 1)))
         return moved
 
 

@@ -47,13 +47,16 @@ class Sprite:
         return apply(self.motion[t], flat)
 
     def inside(self, points: np.ndarray) -> np.ndarray:
-        """See `Layer`."""
+        """See `Layer`; minus infinity beyond its map of distances."""
         from scipy.ndimage import map_coordinates  # half a second, that others need not wait
 
         if self.distance is None:
             return np.full(points.shape[1], np.inf)
         places = points[::-1] + (len(self.distance) - 1) / 2
-        return map_coordinates(self.distance, places, order=1, mode="nearest")
+        near = ((places >= 0) & (places <= len(self.distance) - 1)).all(0)
+        distance = np.full(len(near), -np.inf, np.float32)
+        distance[near] = map_coordinates(self.distance, places.compress(near, 1), order=1)
+        return distance
 
     def colour(self, points: np.ndarray) -> np.ndarray:
         """See `Layer`."""
@@ -61,7 +64,7 @@ class Sprite:
 
     def _bend(self, t: int, points: np.ndarray) -> np.ndarray:
         """How far (2, N) points are moved by bending."""
-        return self.bends[t].T @ np.sin(self.waves @ points)
+        return self.bends[t].T @ np.sin(self.waves @ points, dtype=np.float32)
 
 
 class Clip(NamedTuple):

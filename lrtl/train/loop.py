@@ -81,7 +81,9 @@ def fit(
     """
     where = device()
     on_gpu, precision = where.type == "cuda", resolve_precision(training.precision, where)
-    model.train().to(where).to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
+    model.train().to(where)
+    if not any(isinstance(part, nn.InstanceNorm2d) for part in model.modules()):  # it would copy
+        model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
     average = deepcopy(model) if training.ema_every else model
     optimizer = torch.optim.AdamW(parameter_groups(model, training.weight_decay))
     parts = {"model": model, "average": average, "optimizer": optimizer}
