@@ -27,6 +27,8 @@ from lrtl.models.between import (
 from lrtl.models.flow_unet import flow_input
 from lrtl.settings.stages import NetworkConfig
 
+PRIOR = -3.0  # logit that layers begin with: an object covers little of a frame (Lin et al. 2017)
+
 
 class Layered(nn.Module):
     """20.7 M parameters at width 32 and three objects, as published."""
@@ -44,6 +46,7 @@ class Layered(nn.Module):
         self.maps = nn.Linear(HEADS * objects, channels)
         self.order = nn.Sequential(nn.Linear(channels, channels), nn.ReLU(), nn.Linear(channels, 1))
         self.up = Ascent(self.down.sizes, objects)
+        nn.init.constant_(self.up.head.get_parameter("bias"), PRIOR)
 
     def forward(self, flow: Tensor) -> tuple[Tensor, Tensor]:
         """Find the layers of clips.
