@@ -74,6 +74,7 @@ losses:
   reconstruction_weight: 0.0  # of Eq. 3
   perspective_weight: 0.0     # of Eq. 6, rank 4
   track_flow_weight: 0.0      # of Sec. 5.3
+  robust_track_weight: 0.0    # of a loss for noisy tracks, of no paper: see the experiment robust_tracks
   target_weight: 0.0          # of another experiment's masks, its `targets`
   flow_loss: released         # released (masks squared, one residual of the segments' sum), paper (Eq. 2:
                               # masks squared, residuals summed over K), gwm_paper (Eq. 3: masks, summed)

@@ -51,6 +51,15 @@ class Tracks(NamedTuple):
         """
         return self.pixels(moving_average(positions, length)[self.window])
 
+    def valid_steps(self, columns: np.ndarray) -> np.ndarray:
+        """Which steps (T - 1, n) of the window are visible at both ends, or touch the frame itself.
+
+        Without the latter a track that is lost at once, as on a fast limb, would say nothing.
+        """
+        visible = self.visibility.take(columns, -1)[self.window]
+        own = (self.window == self.query_index)[:, None]
+        return (visible[:-1] & visible[1:]) | own[:-1] | own[1:]
+
 
 def read_flow(store: FlowStore, frame: int, gap: int, size, centre: str, clip: float) -> np.ndarray:
     """Read a flow (2, H, W) in reference pixels, resized (nearest) and clipped to +-`clip` of them.

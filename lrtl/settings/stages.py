@@ -180,6 +180,8 @@ class LossConfig:
     """Weight of the perspective loss, 1/px^2."""
     track_flow_weight: NonNegativeFloat
     """Weight of the flow loss of the tracks' steps, 1/px^2."""
+    robust_track_weight: NonNegativeFloat
+    """Weight of the robust loss of tracks, no unit."""
     target_weight: NonNegativeFloat
     """Weight of the cross-entropy with another experiment's masks, no unit."""
     flow_loss: Literal["released", "paper", "gwm_paper"]

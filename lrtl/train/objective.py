@@ -8,6 +8,7 @@ from lrtl.losses import (
     flow_loss,
     perspective_loss,
     reconstruction_loss,
+    robust_track_loss,
     smoothness_loss,
     target_loss,
     track_flow_loss,
@@ -15,6 +16,7 @@ from lrtl.losses import (
 )
 from lrtl.settings.stages import LossConfig
 
+TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
 RAMP_START = 0.001  # of the smoothness loss's weight, the released code's
 
 
@@ -48,6 +50,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     if losses.track_flow_weight:
         value = _of_tracks(track_flow_loss, masks, batch, losses.flow_model, use)
         terms["track_flow"] = losses.track_flow_weight, value
+    if losses.robust_track_weight:
+        value = _of_tracks(robust_track_loss, masks, batch, use, reads=(*TRACKS, "valid"))
+        terms["robust_track"] = losses.robust_track_weight, value
     if losses.target_weight:
         terms["target"] = losses.target_weight, target_loss(masks, batch["targets"].float() / 255)
     loss = sum(weight * value for weight, value in terms.values())
@@ -59,9 +64,15 @@ def smoothness_ramp(step: int, steps: int) -> float:
     return RAMP_START + (1 - RAMP_START) * min(step / steps, 1) if steps else 1.0
 
 
-def _of_tracks(loss: Callable[..., Tensor], masks: Tensor, batch: dict, *settings) -> Tensor:
+def _of_tracks(
+    loss: Callable[..., Tensor],
+    masks: Tensor,
+    batch: dict,
+    *settings,
+    reads: tuple[str, ...] = TRACKS,
+) -> Tensor:
     """A mean over images of a loss of tracks; that of an image without tracks is zero."""
-    motion, share = (masks, batch["points"], batch["tracks"]), 1
+    motion, share = [masks, *(batch[name] for name in reads)], 1
     if "tracked" in batch:
         images = batch["tracked"]
         motion, share = [part.index_select(0, images) for part in motion], len(images) / len(masks)

@@ -183,9 +183,10 @@ class Quads:
         Returns:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
-            2, N) in reference pixels; later_points (B, 2, N) where the tracks are in the partner
-            frame and visible (B, N) bool, whether in both. If some images have no tracks these are
-            zeros, visible nowhere, and tracked (n,) says which images have some.
+            2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points
+            (B, 2, N) where the tracks are in the partner frame and visible (B, N) bool, whether in
+            both. If some images have no tracks these are zeros, visible nowhere, and tracked (n,)
+            says which images have some.
         """
         rng = np.random.default_rng([seed, step])
         if self.samples.batches == "frames":
@@ -244,6 +245,7 @@ class Quads:
                 "tracked": np.array(False),
                 "points": points,
                 "tracks": np.zeros((len(tracks.window), *points.shape), np.float32),
+                "valid": np.zeros((len(tracks.window) - 1, count), bool),
                 "later_points": points,
                 "visible": np.zeros(count, bool),
             }
@@ -260,6 +262,7 @@ class Quads:
             "tracked": np.array(True),
             "points": normalise_points(tracks.pixels(positions[tracks.query_index])),
             "tracks": smoothed,
+            "valid": tracks.valid_steps(columns),
             "later_points": normalise_points(later),
             "visible": tracks.visibility[rows][:, columns].all(0),
         }

@@ -3,7 +3,7 @@
 import hashlib
 import json
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict
+from dataclasses import asdict, fields
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
@@ -139,7 +139,9 @@ def adapted(
     if "losses" not in settings:
         remedy = "leave `adapt` out, or take a run that was trained on motion here"
         raise ValueError(f"{weights.parent} does not say how it was trained; {remedy}")
-    others = {key for key in settings["losses"] if key.endswith("_weight")} - {"flow_weight"}
+    others = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")} - {
+        "flow_weight"
+    }
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)

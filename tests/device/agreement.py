@@ -55,6 +55,7 @@ def losses(call):
         "reconstruction": (lambda *a: of.reconstruction_loss(*a, 5), points, tracks),
         "perspective": (of.perspective_loss, points, tracks),
         "track_flow": (lambda *a: of.track_flow_loss(*a, "quadratic"), points, tracks),
+        "robust_track": (of.robust_track_loss, points, tracks, torch.rand(2, 10, count) < 0.7),
         "smoothness": (of.smoothness_loss, later, points, points.flip(0), seen),
     }
     for name, (loss, *inputs) in cases.items():

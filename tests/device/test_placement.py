@@ -33,6 +33,9 @@ LOSSES = {
     "reconstruction": lambda m: losses.reconstruction_loss(m, rand(*POINTS), rand(*TRACKS), 5),
     "perspective": lambda m: losses.perspective_loss(m, rand(*POINTS), rand(*TRACKS)),
     "track_flow": lambda m: losses.track_flow_loss(m, rand(*POINTS), rand(*TRACKS), "quadratic"),
+    "robust_track": lambda m: losses.robust_track_loss(
+        m, rand(*POINTS), rand(*TRACKS), rand(2, 4, 100) < 0.5
+    ),
     "smoothness": lambda m: losses.smoothness_loss(
         m, rand(*MASKS), rand(*POINTS), rand(*POINTS), rand(2, 100) < 0.5
     ),

@@ -9,6 +9,7 @@ from lrtl.losses import (
     flow_loss,
     perspective_loss,
     reconstruction_loss,
+    robust_track_loss,
     target_loss,
     track_flow_loss,
     trajectory_loss,
@@ -18,6 +19,7 @@ from tests.small import LOSSES
 
 NONE = {f"{name}_weight": 0.0 for name in ("flow", "trajectory", "smoothness")}
 NAMES = ("flow", "trajectory", "smoothness", "reconstruction", "perspective", "track_flow")
+NAMES += ("robust_track",)
 
 
 @pytest.fixture
@@ -35,6 +37,7 @@ def batch():
         "later_points": points.flip(-1),
         "tracks": 400 * torch.rand(4, 7, 2, 50, generator=generator),
         "visible": torch.rand(4, 50, generator=generator) < 0.5,
+        "valid": torch.rand(4, 6, 50, generator=generator) < 0.8,
     }
 
 
@@ -95,3 +98,4 @@ def test_settings_reach_the_losses(masks, batch):
     assert terms["reconstruction"] == reconstruction_loss(*motion, 2, "released")
     assert terms["perspective"] == perspective_loss(*motion, "released")
     assert terms["track_flow"] == track_flow_loss(*motion, "affine", "released")
+    assert terms["robust_track"] == robust_track_loss(*motion, batch["valid"], "released")

@@ -263,6 +263,21 @@ def test_the_papers_smoothness_is_of_the_frame_itself(tracked, frame, offset):
     np.testing.assert_array_equal(image["visible"][:-1], visibility[other, usable])
 
 
+@pytest.mark.parametrize(("frame", "first"), [(2, 0), (20, 14)])
+def test_steps_are_valid_between_visible_points_and_at_the_frame_itself(tracked, frame, first):
+    _, visibility, stored, _ = tracked.tracks.read(frame)
+    samples = replace(RELEASED, track_visibility=0.0, track_floor=0.0)
+    usable = read_tracks(tracked.tracks, frame, samples).usable
+    seen = dict(zip(stored, visibility[:, usable], strict=True))
+    both = np.stack([seen[t] & seen[t + 1] for t in range(first, first + 12)])
+    own = [frame - first - 1, frame - first]
+    assert not both[own].all()
+    both[own] = True
+    quads = Quads([tracked], replace(samples, track_count=len(usable) + 1), LOSSES)
+    image = quads._image(np.random.default_rng(0), 0, frame, 1, 5, flip=True)
+    np.testing.assert_array_equal(image["valid"][:, :-1], both)
+
+
 def _tensors(batch):
     return {key: torch.from_numpy(np.ascontiguousarray(value)) for key, value in batch.items()}
 

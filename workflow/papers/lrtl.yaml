@@ -45,6 +45,14 @@ experiments:
       perspective_weight: 5.0e-8
   tracks_as_flow:
     losses: {flow_weight: 0.0, trajectory_weight: 0.0, smoothness_weight: 0.0, track_flow_weight: 0.03}
+  # Of no paper: a loss for noisy tracks. It filters them itself, and takes those that end early too.
+  robust_tracks: &robust
+    samples: {context: 10, track_filter: 1, track_visibility: 0.0, track_floor: 0.0}
+    losses: {flow_weight: 0.0, trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0}
+    presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
+  flow_and_robust_tracks:
+    <<: *robust
+    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0}
   rank_3: {losses: {rank: 3}}
   rank_4: {losses: {rank: 4}}
   rank_6: {losses: {rank: 6}}
@@ -194,6 +202,14 @@ paper_tables:               # results/tables/{name}.csv, .md and .tex: a row's n
       GWM's Eq. 3: gwm_equation
       released code: released
       shared tracks: shared_tracks
+  robust:                   # the loss for noisy tracks beside Eq. 4
+    datasets: [davis]
+    rows:
+      flow: flow_only
+      Eq. 4: tracks_only
+      robust: robust_tracks
+      flow and Eq. 4: flow_and_tracks
+      flow and robust: flow_and_robust_tracks
   teaching:                 # a network that learns from proposals, beside them and beside motion alone
     datasets: [davis]
     rows: {proposals: proposals, taught by them: taught, by flow alone: flow_only}
