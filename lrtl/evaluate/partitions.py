@@ -1,4 +1,4 @@
-"""The trajectory loss of the true partition beside that of others, on the tracks training uses."""
+"""Losses of tracks for the true partition and for others: what a training could learn from them."""
 
 from pathlib import Path
 
@@ -9,12 +9,14 @@ from torch import Tensor
 
 from lrtl.datasets.layout import Sequence, any_object
 from lrtl.files.tables import write_csv
+from lrtl.losses.robust import relative_distance
 from lrtl.losses.sampling import sample_segments
 from lrtl.losses.trajectory import excess_rank
-from lrtl.motion.reading import normalise_points, read_tracks
+from lrtl.motion.reading import Tracks, normalise_points, read_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.settings.stages import LossConfig, SamplesConfig
 
+PARTITIONS = ("true", "halves", "shifted", "random")
 EVERY = 5  # frames between those that are compared
 NOTHING = 1e-6  # of all singular values: a loss of one segment that is rounding alone
 SHIFT = (1 / 6, 3 / 16)  # of the height and the width, by which the true mask is moved, wrapping
@@ -31,6 +33,7 @@ def write_landscape(
     Columns `sequence, frame, tracks, true, halves, shifted, random`: the number of tracks used and
     Eq. 4 summed over the two segments of the ground truth, of left and right halves, of the ground
     truth moved by a sixth of the height and 3/16 of the width, and of a random half of the tracks.
+    `robust_true` and so on are `robust_track_loss` of these, by all tracks visible in the frame.
     Frames that cannot be compared are left out and counted: those with as few tracks as the rank or
     no loss at all, and those whose truth is of one segment.
     """
@@ -42,24 +45,43 @@ def write_landscape(
             continue
         due = index + EVERY
         found = read_tracks(store, index, samples, losses.track_use)
-        positions = found.positions(found.usable)
-        points = torch.from_numpy(normalise_points(found.pixels(positions[found.query_index])))
-        matrix = torch.from_numpy(found.averaged(positions, samples.track_filter))  # (T, 2, N)
         foreground = torch.from_numpy(any_object(mask))
-        sides = _sides(foreground, points, np.random.default_rng(index))
-        compared = None
-        if points.shape[1] > losses.rank and foreground.any() and not foreground.all():
-            compared = _compare(sides, matrix, losses.rank)
+        compared = compare_partitions(found, foreground, samples.track_filter, losses.rank, index)
         if compared:
-            about = {"sequence": opened.name, "frame": name, "tracks": points.shape[1]}
+            about = {"sequence": opened.name, "frame": name, "tracks": len(found.usable)}
             rows.append(about | compared)
         else:
             left_out += 1
     if left_out:
         what = "too few tracks, no loss to compare with, or a truth of one segment"
         print(f"{opened.name}: {left_out} of {left_out + len(rows)} frames left out: {what}")
-    columns = ["sequence", "frame", "tracks", "true", "halves", "shifted", "random"]
+    columns = ["sequence", "frame", "tracks", *PARTITIONS, *(f"robust_{p}" for p in PARTITIONS)]
     write_csv(pd.DataFrame(rows, columns=columns), out)
+
+
+def compare_partitions(
+    found: Tracks, foreground: Tensor, track_filter: int, rank: int, seed: int
+) -> dict[str, float] | None:
+    """The losses in a row of the landscape, of a truth (H, W) bool; None if there are none."""
+    if len(found.usable) <= rank or foreground.all() or not foreground.any():
+        return None
+
+    def read(columns: np.ndarray, length: int) -> tuple[dict[str, Tensor], Tensor, Tensor]:
+        positions = found.positions(columns)
+        points = torch.from_numpy(normalise_points(found.pixels(positions[found.query_index])))
+        sides = _sides(foreground, points, np.random.default_rng(seed))
+        return sides, points, torch.from_numpy(found.averaged(positions, length))
+
+    sides, _, tracks = read(found.usable, track_filter)
+    if (losses := _compare(sides, tracks, rank)) is None:
+        return None
+    visible = np.flatnonzero(found.visibility[found.query_index])
+    sides, points, tracks = read(visible, 1)
+    motion = points, tracks.diff(dim=0), torch.from_numpy(found.valid_steps(visible))
+    for name, side in sides.items():
+        distance = relative_distance(torch.stack([side, 1 - side]), *motion)
+        losses[f"robust_{name}"] = round(distance.item(), 6)
+    return losses
 
 
 def _sides(foreground: Tensor, points: Tensor, rng: np.random.Generator) -> dict[str, Tensor]:

@@ -169,16 +169,18 @@ def speed(table: pd.DataFrame, title: str) -> Figure:
 
 
 def landscape(table: pd.DataFrame, title: str) -> Figure:
-    """Marks of the trajectory loss of partitions, relative to that of one segment."""
+    """Marks of the losses of partitions, relative to one segment's; a panel for each loss."""
     names = table["frame" if "frame" in table else "sequence"].tolist()
-    figure = Figure(figsize=(3 + 0.35 * len(names), 3.4), layout="constrained")
-    axes = _titled(figure, title).subplots()
-    for marker, name in zip(MARKERS, ("true", "halves", "shifted", "random"), strict=False):
-        axes.plot(table[name].to_numpy(), marker, label=f"{name} partition")
-    axes.axhline(1, color="0.4", linewidth=1)
-    _name_places(axes, names)
-    axes.set_ylabel("loss, relative to one segment's")
-    figure.legend(loc="outside right upper")
+    losses = {"": "Eq. 4"} | ({"robust_": "robust loss"} if "robust_true" in table else {})
+    figure = Figure(figsize=(3 + 0.35 * len(names), 1 + 2.4 * len(losses)), layout="constrained")
+    panels = _titled(figure, title).subplots(len(losses), sharex=True, squeeze=False)[:, 0]
+    for axes, (prefix, loss) in zip(panels, losses.items(), strict=True):
+        for marker, name in zip(MARKERS, ("true", "halves", "shifted", "random"), strict=False):
+            axes.plot(table[prefix + name].to_numpy(), marker, label=f"{name} partition")
+        axes.axhline(1, color="0.4", linewidth=1)
+        axes.set_ylabel(f"{loss},\nrelative to one segment's")
+    _name_places(panels[-1], names)
+    figure.legend(*panels[0].get_legend_handles_labels(), loc="outside right upper")
     return figure
 
 

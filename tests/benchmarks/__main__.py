@@ -9,6 +9,7 @@ import pandas as pd
 import torch
 
 from lrtl.files.tables import write_csv
+from tests.benchmarks.landscape import landscape_of_trackers
 from tests.benchmarks.layers import layered_objects
 from tests.benchmarks.pipeline import pipeline
 from tests.benchmarks.precision import half_precision
@@ -38,6 +39,7 @@ def main() -> None:
         *shared_point_frames(),
         *tracker_seconds(),
         *tracker_precision(),
+        *landscape_of_trackers(),
         *stores(),
         *layered_objects(),
         *refined_masks(),

@@ -190,6 +190,8 @@ def test_a_landscape_has_a_mark_for_each_partition():
     axes = charts.landscape(rows, "davis").axes[0]
     marked = [line.get_ydata().tolist() for line in axes.lines[:4]]
     assert marked == [[0.8, 0.9], [1.0, 1.1], [1.1, 1.2], [1.2, 1.3]]
+    robust = rows.join(rows.drop(columns="sequence").add_prefix("robust_") / 2)
+    assert charts.landscape(robust, "davis").axes[1].lines[0].get_ydata().tolist() == [0.4, 0.45]
     frames = charts.landscape(rows.assign(frame=["00000", "00005"]), "dog").axes[0]
     assert [label.get_text() for label in frames.get_xticklabels()] == ["00000", "00005"]
 
