@@ -11,6 +11,7 @@ import torch
 from lrtl.files.tables import write_csv
 from tests.benchmarks.landscape import landscape_of_trackers
 from tests.benchmarks.layers import layered_objects
+from tests.benchmarks.parallax import parallax
 from tests.benchmarks.pipeline import pipeline
 from tests.benchmarks.precision import half_precision
 from tests.benchmarks.raft import raft_speed
@@ -41,6 +42,7 @@ def main() -> None:
         *tracker_precision(),
         *landscape_of_trackers(),
         *stores(),
+        *parallax(),
         *layered_objects(),
         *refined_masks(),
         *pipeline(),

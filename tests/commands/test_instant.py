@@ -29,6 +29,7 @@ from lrtl.masks import instant
 from lrtl.masks.objects import Linking
 from lrtl.media.bars import Bars
 from lrtl.synthetic.render import apply, similarity
+from tests.benchmarks.parallax import foreground_share, still_scenes
 
 LENGTH = 24
 NAME = 'it\'s "²" of $HOME, '  # of frames, and of their masks
@@ -249,6 +250,11 @@ CAMERAS = {
 @pytest.mark.parametrize("camera", CAMERAS)
 def test_a_camera_that_moves_before_a_still_scene_finds_nothing(camera):
     assert np.mean(lrtl.segment(photographed(CAMERAS[camera])).masks) < 0.02
+
+
+def test_the_parallax_of_tilted_ground_is_background():
+    grounds = [scene for scene in still_scenes() if len(scene.layers) == 1]
+    assert max(map(foreground_share, grounds[:4])) < 0.02
 
 
 def test_small_things_far_away_are_objects_that_keep_their_ids():
