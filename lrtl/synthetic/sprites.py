@@ -54,7 +54,7 @@ class Sprite:
             return np.full(points.shape[1], np.inf)
         places = points[::-1] + (len(self.distance) - 1) / 2
         near = ((places >= 0) & (places <= len(self.distance) - 1)).all(0)
-        distance = np.full(len(near), -np.inf, np.float32)
+        distance = np.full(points.shape[1], -np.inf, np.float32)
         distance[near] = map_coordinates(self.distance, places.compress(near, 1), order=1)
         return distance
 
