@@ -15,7 +15,7 @@ nav:
   - Your own clips: clips.md
   - Which command for which need: needs.md
   - Gallery: gallery.md
-  - How it works: [method.md, probe.md, motion.md, movi.md]
-  - Results: [tables.md, products.md]
+  - How it works: [method.md, probe.md, robust.md, motion.md, movi.md]
+  - Results: [tables.md, proposers.md, products.md]
   - At scale: cluster.md
   - Building on it: [extending.md, CONTRIBUTING.md]
