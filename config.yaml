@@ -75,6 +75,7 @@ losses:
   perspective_weight: 0.0     # of Eq. 6, rank 4
   track_flow_weight: 0.0      # of Sec. 5.3
   robust_track_weight: 0.0    # of a loss for noisy tracks, of no paper: see the experiment robust_tracks
+  robust_flow_weight: 0.0     # of the same for flow: see the experiment robust_flow
   target_weight: 0.0          # of another experiment's masks, its `targets`
   flow_loss: released         # released (masks squared, one residual of the segments' sum), paper (Eq. 2:
                               # masks squared, residuals summed over K), gwm_paper (Eq. 3: masks, summed)
@@ -119,6 +120,7 @@ merge:                      # without ground truth; as published: dino_vitb8 (di
   steady: 0                 # the papers'; 5: masks agree with those of 5 frames either way
   proposed: 0.0             # weight of the proposals themselves in a foreground that they have chosen
   still: 0.0                # a foreground that nowhere departs more is none; 0: not asked
+  parallax: kept            # the papers'; background: an epipolar vote drops still things near the camera
 
 objects:
   smallest: 0.002
@@ -258,7 +260,7 @@ datasets:                   # a data set states what differs from the preset, if
     tracks: {tracker: chained_flow, size: [180, 320], radius: 20, stride: 6}
     training: {<<: *brief, steps: 60, decay_steps: 60}
   sprites: *fast            # flow of it is estimated alike at any preset
-  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}  # anybody's own
+  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3, parallax: background}}  # anybody's own
   movi_mini:                # a size for two CPU cores
     movi:
       every: 4

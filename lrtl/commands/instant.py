@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import NamedTuple, Self
+from typing import Any, NamedTuple, Self
 
 import numpy as np
 import torch
@@ -57,11 +57,10 @@ class Instant(NamedTuple):
     encoder: Encoder | None = None  # by whose features a probe refines them
 
     @classmethod
-    def read(cls, quality: str, refine: bool = False) -> Self:
-        """Read one by its name; with `refine` a probe refines its masks."""
+    def read(cls, quality: str, **differs: Any) -> Self:
+        """Read one by its name, but for what `differs` in its merging."""
         settings = resolve(read_config(ROOT) | {"preset": quality}, "clips")
-        flow, merge = FlowConfig(**settings["flow"]), MergeConfig(**settings["merge"])
-        merge = replace(merge, refinement="probe") if refine else merge
+        flow, merge = FlowConfig(**settings["flow"]), MergeConfig(**settings["merge"] | differs)
         return cls(flow, merge, ObjectsConfig(**settings["objects"]))
 
     def ready(self, weights: Path, mirror: str | None = None) -> Self:
@@ -102,8 +101,8 @@ class Instant(NamedTuple):
         self, frames: Iterable[np.ndarray], cores: int, clock: Clock, bars: Bars = NO_BARS
     ) -> Iterator[Moving]:
         """What `find_foreground` yields of the frames of one shot."""
-        reach, gap = self.merge.steady, self.objects.gap
-        found = find_foreground(frames, self.flow, reach, gap, cores, clock, bars, self.encoder)
+        stages = self.flow, self.merge, self.objects.gap
+        found = find_foreground(frames, *stages, cores, clock, bars, self.encoder)
         return _drawn(found, clock.timed("sam", self.sam.draw), cores) if self.sam else found
 
 

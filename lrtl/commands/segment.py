@@ -27,6 +27,7 @@ def segment_clips(
     out: Path,
     quality: Literal["instant", "raft", "sam", "fast", "dino", "cpu", "paper"] = "instant",
     refine: bool = False,
+    keep_parallax: bool = False,
     frames: str = ":",
     every: PositiveInt = 1,
     each: bool = False,
@@ -46,6 +47,7 @@ def segment_clips(
             the clips.
         refine: correct the masks of instant, raft or sam by DINOv2's features (88 MB of weights):
             adds parts that rest and drops reflections and wakes, in 2 to 3 times the time.
+        keep_parallax: keep what moves as a still thing near a travelling camera would.
         frames: FIRST:END of every clip, END left out.
         every: use one frame in so many of every clip, where motion is below a pixel a frame.
         each: train a network on every clip alone.
@@ -60,12 +62,12 @@ def segment_clips(
         raise ValueError(f"--frames is {frames!r}, expected FIRST:END, for instance 0:100")
     span = int(first or 0), int(end) if end else None
     cores = threads or usable_cores()
-    settings = clip_settings(components, size, quality, refine)
+    settings = clip_settings(components, size, quality, refine, keep_parallax)
     require(not each or quality not in AT_ONCE, "--each", "given", TRAINED)
     fetches = refine or quality != "instant"
     require(fetches or not mirror, "--mirror", "given", "none: instant needs no weights")
     kept = not keep_nothing
-    segment_shots(clips, out, quality, span, settings, cores, mirror, each, every, kept, refine)
+    segment_shots(clips, out, quality, span, settings, cores, mirror, each, every, kept)
 
 
 def segment_shots(
@@ -79,7 +81,6 @@ def segment_shots(
     each: bool = False,
     every: int = 1,
     kept: bool = True,
-    refine: bool = False,
 ) -> list[Shot]:
     """Segment what moves in some clips.
 
@@ -99,7 +100,6 @@ def segment_shots(
         each: train a network on the shots of every clip, in place of one on all of them.
         every: of these frames, one in so many is used.
         kept: keep what masks are made from; else every shot's is removed when it is done.
-        refine: let a probe refine the masks of a quality that trains nothing.
 
     Raises:
         ValueError: a clip cannot be read, or its own training failed, which is said after the
@@ -120,7 +120,7 @@ def segment_shots(
         print(f"{shot.name}: one frame in {shot.every} is used, {shot.length} in all")
     claim_names(shots, out)
     if quality in AT_ONCE:
-        preset = Instant.read(quality, refine)
+        preset = Instant.read(quality, **settings.get("merge", {}))
         done = _segment_at_once(shots, out, preset, cores, mirror, kept, faults)
     else:
         done = train_on(shots, out, quality, settings, cores, mirror, each, kept, faults)
@@ -189,8 +189,9 @@ def clip_settings(
     size: tuple[int, int] | None,
     quality: str = "fast",
     refine: bool = False,
+    keep_parallax: bool = False,
 ) -> dict:
-    """Sections of the config for a number of components K and a size (H, W) of the network."""
+    """Sections of the config in which clips differ by the arguments of `segment_clips`."""
     network, samples = {}, {}
     if quality in AT_ONCE:
         require(components is None, "components", components, TRAINED)
@@ -208,7 +209,9 @@ def clip_settings(
         network["input_size"] = list(size)
         if quality != "dino":  # its masks are learnt at a quarter of that, where flow is as it was
             samples["flow_size"] = list(size)
-    return {"network": network, "samples": samples}
+    merge = {"refinement": "probe"} if refine else {}
+    merge |= {"parallax": "kept"} if keep_parallax else {}
+    return {"network": network, "samples": samples} | ({"merge": merge} if merge else {})
 
 
 def _check_out(out: Path, inputs: list[Path]) -> None:

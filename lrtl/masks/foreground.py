@@ -23,6 +23,7 @@ from lrtl.masks.affinity import (
 )
 from lrtl.masks.merge import extents, like_proposals, merge_components, overlaps
 from lrtl.masks.moving import ABOUT, describe, motion_of, moves, settle
+from lrtl.masks.parallax import without_parallax
 from lrtl.masks.steady import doubted, steady
 from lrtl.models.components import ComponentStore
 from lrtl.models.features import features_of
@@ -77,6 +78,8 @@ def write_foreground(
     if config.proposed and config.affinity == "proposals" and not by_flow:
         own = torch.cat([_proposed(config, block, size) for block in blocks(count)])
         foreground = torch.lerp(foreground, _steadied(own, stored, config, True), config.proposed)
+    if config.parallax == "background":
+        foreground = without_parallax(foreground, *steps_of(stored, 1, size))
     if config.still:
         flows = (read_flows(stored, block, gap, size) for block in blocks(count))
         away = [

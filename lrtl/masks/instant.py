@@ -23,6 +23,7 @@ from lrtl.files.images import resize_frame, with_aspect
 from lrtl.machine.clock import Clock
 from lrtl.masks.appearance import RESTS, Appearance, most_near
 from lrtl.masks.components import proposals
+from lrtl.masks.parallax import without_parallax
 from lrtl.masks.points import Points, as_pixels
 from lrtl.masks.probe import EVERY, Encoder, Patches, probed
 from lrtl.masks.steady import doubted, steady
@@ -32,7 +33,7 @@ from lrtl.motion.following import follow
 from lrtl.motion.grids import query_grid
 from lrtl.motion.reading import REPEATED, flow_either_way, smaller_flow
 from lrtl.settings.methods import ESTIMATORS, SHIPPED
-from lrtl.settings.stages import FlowConfig
+from lrtl.settings.stages import FlowConfig, MergeConfig
 from lrtl.train.runs import WEIGHTS, load_run
 
 HELD = 2**28  # bytes of frames and points
@@ -110,7 +111,7 @@ class Outlines:
 def find_foreground(
     frames: Iterable[np.ndarray],
     flow: FlowConfig,
-    reach: int,
+    merge: MergeConfig,
     gap: int,
     cores: int,
     clock: Clock,
@@ -122,7 +123,7 @@ def find_foreground(
     Args:
         frames: of one shot.
         flow: the estimator, and the size at which it looks at them, turned to their aspect.
-        reach: frames either way through which masks are averaged, see `steady`.
+        merge: of which `steady` and `parallax` are read.
         gap: frames that points are followed back.
         cores: to use; whatever computes on several by itself is kept to one.
         clock: counts the time of `flow`, `proposals`, `refinement` and `outlines`.
@@ -145,20 +146,21 @@ def find_foreground(
             moving = run(clock.timed("refinement", partial(_encoded, encoder)), enumerate(moving))
         plain, refined, before = Outlines(run, clock), Outlines(run, clock), []
         for held, done in _as_many_as_fit(moving):
-            soft = _steadied([*before, *held], reach)[len(before) :]
+            soft = _steadied([*before, *held], merge)[len(before) :]
             masks, unrefined = plain.of(held, soft, done), repeat(None)
             if encoder:
                 unrefined = (mask > 0.5 for mask in masks)
                 masks = refined.of(held, clock.timed("refinement", _probed)(held, soft), done)
             for one, mask, other in zip(held, masks, unrefined, strict=False):
                 yield one._replace(soft=mask, unrefined=other).behind(bars)
-            before = held[max(done - reach, 0) : done]
+            before = held[max(done - merge.steady, 0) : done]
 
 
-def _steadied(held: list[Moving], reach: int) -> np.ndarray:
-    """The foreground (F, h, w) of some frames in a row, see `steady`."""
+def _steadied(held: list[Moving], merge: MergeConfig) -> np.ndarray:
+    """The foreground (F, h, w) of some frames in a row, see `steady` and `without_parallax`."""
     soft, steps = torch.from_numpy(np.stack([one.soft for one in held])), _steps(held)
-    return steady(doubted(soft, *steps), *steps, reach).numpy()
+    soft = steady(doubted(soft, *steps), *steps, merge.steady)
+    return (soft if merge.parallax == "kept" else without_parallax(soft, *steps)).numpy()
 
 
 def _encoded(encoder: Encoder, numbered: tuple[int, Moving]) -> Moving:

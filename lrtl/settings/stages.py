@@ -18,6 +18,7 @@ from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Siz
 CLUSTERED = 16  # components at most whose 2^K groupings correlation clustering compares
 RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three times
 RELEASED_REACH = 50  # frames either way that the released code tracks
+OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
 MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
 
 
@@ -108,6 +109,8 @@ class SamplesConfig:
     """Windows at a video's ends, reflected or shifted."""
     neighbours: Annotated[int, Field(ge=0, le=1)]
     """Frames either way whose queried tracks are used too."""
+    augment: bool = False
+    """Whether images are cropped, pasted together and recoloured; for targets without motion."""
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility
@@ -133,7 +136,7 @@ class NetworkConfig:
     network: Annotated[str, OneOf(NETWORKS)]
     """The architecture."""
     width: PositiveInt
-    """Channels of the first level; a refiner of less than 64 begins with the masks it is given."""
+    """Channels of the first level; a refiner of less than 64 begins with a draft."""
     components: Components
     """Segments predicted per frame, K."""
     input_size: Size
@@ -198,10 +201,27 @@ class LossConfig:
     """Singular values that are not penalised."""
     track_use: Literal["exact", "released"]
     """Where tracks read masks and what their visibility is a share of."""
+    robust_flow_weight: NonNegativeFloat = 0.0
+    """Weight of the robust loss of flow, no unit."""
+    trust_inconsistent: Annotated[float, Field(gt=0, le=1)] = 1.0
+    """What a pixel counts in that loss if its forward and backward flow disagree."""
+    trust_interior: Annotated[float, Field(gt=0, le=1)] = 1.0
+    """What a pixel counts in it if it is far from motion boundaries."""
+    dropped_pairs: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """Share of a step's pairs of frames that it leaves out, the worst explained."""
+    target_confidence: Share = 0.0
+    """Least |2 p - 1| of a target p that counts; above 0, targets that flicker do not either."""
+    target_fade: NonNegativeInt = 0
+    """Steps in which the weight of targets falls to nothing; 0 keeps it."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}
         require(any(weights.values()), "loss weights", weights, "one above 0")
+
+    @property
+    def reads_flow(self) -> bool:
+        """Whether a loss of flow has a weight."""
+        return any(getattr(self, key) for key in OF_FLOW)
 
     @property
     def reads_tracks(self) -> bool:
@@ -209,7 +229,7 @@ class LossConfig:
         return any(
             value
             for key, value in vars(self).items()
-            if key.endswith("_weight") and key not in ("flow_weight", "target_weight")
+            if key.endswith("_weight") and key not in (*OF_FLOW, "target_weight")
         )
 
 
@@ -273,6 +293,8 @@ class MergeConfig:
     """Weight of the proposals themselves in a foreground that they have chosen."""
     still: NonNegativeFloat
     """Px of an 854 x 480 frame that a foreground departs from the background's motion, at least."""
+    parallax: Literal["kept", "background"] = "kept"
+    """What becomes of regions that a still thing before a travelling camera would explain."""
     affinity_weights: Path | None = None
     """DINO's published file, if its keys are compared."""
     refinement_weights: Path | None = None

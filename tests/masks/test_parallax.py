@@ -1,0 +1,76 @@
+"""The epipolar vote on flow that a pinhole camera sees."""
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+import lrtl
+from lrtl.masks.parallax import STILL, parallax, sampson, without_parallax
+from tests.benchmarks.parallax import FRAMES, still_scenes
+
+SIZE, FOCAL = (64, 112), 120
+
+
+def seen(own=(0, 0, 0), travel=(0.1, 0, 0.02), side=14, hills=3.0, turn=0.002):
+    """A square's mask and the flow of a scene behind it, projected by OpenCV, with noise."""
+    y, x = np.mgrid[: SIZE[0], : SIZE[1]].astype(float)
+    mask = (abs(x - 50) < side / 2) & (abs(y - 30) < side / 2)
+    depth = np.where(mask, 6, 10 + hills * np.sin(x / 5) * np.cos(y / 4))
+    points = depth[..., None] * np.stack([(x - 56) / FOCAL, (y - 32) / FOCAL, x * 0 + 1], -1)
+    points[mask] += own
+    lens = np.array([[FOCAL, 0, 56], [0, FOCAL, 32], [0, 0, 1.0]])
+    pose = np.array([0, -turn, 0.0]), -np.array(travel, float)
+    moved = cv2.projectPoints(points.reshape(-1, 3), *pose, lens, None)[0].reshape(*SIZE, 2)
+    flow = moved.transpose(2, 0, 1) - [x, y]
+    return mask, (flow + np.random.default_rng(0).normal(0, 0.01, flow.shape)).astype(np.float32)
+
+
+def test_sampson_distances_are_opencv_s():
+    rng = np.random.default_rng(0)
+    fundamental, matches = rng.normal(size=(3, 3)), rng.normal(size=(2, 9, 2))
+    pairs = zip(*matches, strict=True)
+    expected = [cv2.sampsonDistance(np.r_[a, 1], np.r_[b, 1], fundamental) for a, b in pairs]
+    np.testing.assert_allclose(sampson(fundamental, matches) ** 2, expected)
+
+
+@pytest.mark.parametrize("scene", [{}, {"hills": 0, "side": 30}], ids=["hills", "wall"])
+def test_a_still_thing_is_parallax(scene):
+    mask, flow = seen(**scene)
+    np.testing.assert_array_equal(parallax(mask, flow) == STILL, mask)
+
+
+MOVING = {
+    "across the epipolar lines": {"own": (0, 0.03, 0)},
+    "followed by the camera": {"own": (0.09, 0, 0.018)},
+    "oncoming": {"own": (-0.1, 0, -0.02)},
+    "before a fixed camera": {"own": (0.05, 0, 0), "travel": (0, 0, 0), "turn": 0, "side": 30},
+    "small, before a turning camera": {"own": (-0.03, 0, 0), "travel": (0, 0, 0), "turn": 0.01},
+    "filling the frame": {"side": 300},
+}
+
+
+@pytest.mark.parametrize("name", MOVING)
+def test_what_moves_is_not(name):
+    assert STILL not in parallax(*seen(**MOVING[name]))
+
+
+@pytest.mark.parametrize(("rests", "kept"), [(2, [1] * 7), (5, [0] * 5 + [1] * 2)])
+def test_a_region_goes_where_it_stands_still_if_it_mostly_does(rests, kept):
+    (mask, still), (_, moving) = seen(), seen(own=(0, 0.03, 0))
+    there = [torch.from_numpy(still if t < rests else moving)[None] for t in range(6)]
+    soft = torch.from_numpy(mask).float().repeat(7, 1, 1)
+    assert without_parallax(soft, there, [-flow for flow in there]).amax((1, 2)).tolist() == kept
+
+
+def test_a_single_frame_stays():
+    soft = torch.from_numpy(seen()[0]).float()[None]
+    assert torch.equal(without_parallax(soft, [], []), soft)
+
+
+def test_clips_lose_it_unless_asked_and_are_told(capsys):
+    scene = still_scenes()[20]
+    frames = np.stack([scene.frame(t) for t in FRAMES])
+    assert np.mean(lrtl.segment(frames, keep_parallax=True).masks) > 0.05
+    assert np.mean(lrtl.segment(frames).masks) < 0.02
+    assert capsys.readouterr().out.count("parallax") == 1
