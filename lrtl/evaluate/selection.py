@@ -61,8 +61,8 @@ def score_selection(
     rows, about = [], {"dataset": dataset, "experiment": experiment, "seed": seed}
     for name in names.split(","):
         sequence, first = Sequence.open(data / name), 0
-        for frames, masks in parts(sequence, objects / name, network, model.objects):
-            times = range(first, first + len(frames))
+        for frames, covered in parts(sequence, objects / name, network, model.objects):
+            masks, times = covered.round(), range(first, first + len(frames))
             first += len(frames)
             features, scores = judged(model, frames, masks)
             propagated = propagation_errors(features, masks.to(features.device).transpose(0, 1))

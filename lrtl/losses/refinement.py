@@ -8,9 +8,12 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.layers import boundary_loss
+from lrtl.losses.sampling import sample_masks
 from lrtl.losses.shapes import check_shapes
 
 BOUNDARY_WEIGHT, SHARE_WEIGHT, FEATURE_WEIGHT = 0.2, 0.2, 0.1
+CORRESPONDENCE_WEIGHT, TEMPERATURE = 0.02, 0.07
+FLATTEST = 0.5  # of the mean variance of features: a colour that a clip lacks has none
 LEAST = 1e-6  # of a probability
 
 
@@ -70,10 +73,28 @@ def composition_loss(
         counted: (T, K) as for `correction_loss`; features count in all frames.
     """
     features = features.detach()
-    scale = features.std((0, 2, 3), keepdim=True) + 1e-5
+    variance = features.var((0, 2, 3), keepdim=True)
+    scale = variance.clamp(min=FLATTEST * variance.mean()).sqrt() + 1e-5
     height, width = shares.shape[-2:]
     known = F.adaptive_avg_pool2d(truth, (height, width))  # (T, K, h, w)
     found = shares[:, : truth.shape[1]].clamp(LEAST, 1 - LEAST)
     each = F.binary_cross_entropy(found, known, reduction="none").mean((2, 3))  # (T, K)
     whose = (each * counted).sum() / counted.sum().clamp(min=1)
     return FEATURE_WEIGHT * ((made - features) / scale).square().mean() + SHARE_WEIGHT * whose
+
+
+def correspondence_loss(features: Tensor, tracks: Tensor, visible: Tensor) -> Tensor:
+    """InfoNCE (van den Oord et al. 2018): a point's feature is to find its track in other frames.
+
+    Args:
+        features: (T, C, h, w).
+        tracks: (T, 2, N) in [-1, 1], see `sample_masks`.
+        visible: (T, N) bool; a hidden point neither asks nor is found.
+    """
+    check_shapes(features=(features, "T C h w"), tracks=(tracks, "T 2 N"), visible=(visible, "T N"))
+    along = F.normalize(sample_masks(features, tracks), dim=1)  # (T, C, N)
+    alike = torch.einsum("tcn,scm->tsnm", along, along) / TEMPERATURE
+    found = alike.masked_fill(~visible[:, None], -1 / LEAST).log_softmax(3).diagonal(0, 2, 3)
+    other = ~torch.eye(len(features), dtype=torch.bool, device=features.device)
+    pairs = visible[:, None] & visible & other[..., None]  # (T, T, N)
+    return -(found * pairs).sum() / pairs.sum().clamp(min=1)

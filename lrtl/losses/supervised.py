@@ -36,12 +36,13 @@ def foreground_loss(logits: Tensor, truth: Tensor, certain: Tensor) -> Tensor:
     return entropy + DICE_WEIGHT * dice.mean()
 
 
-def target_loss(masks: Tensor, targets: Tensor) -> Tensor:
+def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tensor:
     """Binary cross-entropy of the last half of the components with a foreground.
 
     Args:
         masks: (B, K, h, w) soft masks that sum to one.
         targets: (B, H, W) the share of foreground in every pixel; averaged to the masks' size.
+        confidence: least |2 target - 1| of a pixel; others cost nothing (DropLoss).
 
     >>> import torch
     >>> masks = torch.tensor([0.4, 0.4, 0.1, 0.1])[None, :, None, None].expand(1, 4, 8, 8)
@@ -54,4 +55,5 @@ def target_loss(masks: Tensor, targets: Tensor) -> Tensor:
     half = masks.shape[1] // 2
     sides = masks[:, :half], masks[:, half:]  # one less the other has no digits where that is sure
     background, foreground = (side.sum(1).clamp(min=LEAST).log() for side in sides)  # (B, h, w)
-    return -torch.lerp(background, foreground, targets).mean()
+    sure = (2 * targets - 1).abs() >= confidence
+    return -(sure * torch.lerp(background, foreground, targets)).mean()

@@ -103,7 +103,7 @@ def good_frames(
     """What a corrector learns from: the masks of videos as it refines them, in good frames."""
     pairs = zip(videos, masks, strict=True)
     each = (parts(video, folder, network, model.objects) for video, folder in pairs)
-    found = [find_good(model, *part) for video in each for part in video]
+    found = [find_good(model, frames, some.round()) for video in each for frames, some in video]
     known = _some([good for good in found if good.known.any()])
 
     def draw(seed: int, step: int) -> Batch:
@@ -124,7 +124,7 @@ def clips_of(
     """What a network for layers learns from: the flow of clips, and their objects."""
     sizes = [input_size(network, video.size) for video in videos]
     folders = zip(videos, masks, sizes, strict=True)
-    objects = [read_objects(*video, model.objects).astype(bool) for video in folders]
+    objects = [read_objects(*video, model.objects) > 0.5 for video in folders]
     known = _some([index for index, each in enumerate(objects) if each.any()])
 
     def draw(seed: int, step: int) -> Batch:

@@ -38,6 +38,7 @@ def write_components(
     gap: PositiveInt = 1,
     adapt: NonNegativeInt = 0,
     masks: Path | None = None,
+    mirrored: bool = False,
 ) -> None:
     """Predict the components of a sequence, once for all ways of merging them.
 
@@ -51,6 +52,7 @@ def write_components(
         adapt: steps that the network learns from the sequence first: from its flow, see `adapted`,
             or from masks as it refines them, see `refined`.
         masks: the folder of the sequence's objects, if the network refines them.
+        mirrored: whether a network that sees frames sees their mirror images, too.
 
     Raises:
         ValueError: the network sees flow, or masks, and there are none; or flow of another gap.
@@ -63,6 +65,8 @@ def write_components(
         raise ValueError(f"{weights} is of a network that sees flow, or learns by it; give --flow")
     if isinstance(model, Refiner) and masks is None:
         raise ValueError(f"{weights} is of a network that refines masks; give --masks")
+    if mirrored and (sees_flow or masks):
+        raise ValueError(f"{weights} is of a network that sees flow or masks; leave out `mirrored`")
     about = {
         "network": network.network,
         "weights_sha256": sha256_of(weights),
@@ -70,6 +74,7 @@ def write_components(
         "content": frames.content,
         "flow": [gap, FlowStore.open(flow).attributes] if flow else None,
         "adapted": adapt,
+        "mirrored": mirrored,
         "masks": sha256_of_folder(masks) if masks else None,
         "version": lrtl.__version__,
     }
@@ -87,10 +92,19 @@ def write_components(
     elif flow and sees_flow:
         predicted = predict_from_flow(model, FlowStore.open(flow), gap, size, todo)
     else:
-        predicted = predict(model, frames, network, todo)
+        predicted = predict(BothWays(model) if mirrored else model, frames, network, todo)
     for frame, components in zip(todo, predicted, strict=True):
         store.write(frame, components.numpy())
     store.finish()
+
+
+class BothWays(nn.Sequential):
+    """A segmenter whose components are the mean of those of a frame and of its mirror image."""
+
+    def forward(self, input: Tensor) -> Tensor:
+        """Map frames (B, 3, H, W) to logits (B, K, H, W)."""
+        logits = torch.stack([self[0](input), self[0](input.flip(3)).flip(3)])
+        return logits.log_softmax(2).logsumexp(0)
 
 
 def predict(

@@ -29,6 +29,8 @@ LONGEST = 100  # frames that are judged together
 FEWEST = 3  # frames with an object, of fewer nothing is learnt about it
 LEAST = 0.001  # of a frame, that it has to cover there
 SURE = 20.0  # logits of a mask that stays as it is: where there is none a store has 0
+PARTLY = 0.01  # of a pixel, from which on an outline runs through it
+MARGIN = 1.0  # logits by which a drafted corrector must be against a mask: videos are no sprites
 RATE, QUICK = 2e-5, 1e-4  # of learning from a video's own masks, and of small networks
 BATCH = 8
 
@@ -65,34 +67,46 @@ def parts(
 
 
 def read_objects(frames: Sequence, masks: Path, size: tuple[int, int], most: int) -> np.ndarray:
-    """The masks (F, most, h, w) float32 of the largest objects, 0 or 1; `masks` as in `refined`."""
-    folder, full, small = checked_masks(masks, frames), frames.size, size[::-1]
-    read = (read_mask(folder / f"{name}.png", full) for name in frames.frames)
-    nearest = [cv2.resize(mask, small, interpolation=cv2.INTER_NEAREST_EXACT) for mask in read]
-    ids = np.stack(nearest).astype(np.uint8)  # (F, h, w)
-    areas = np.bincount(ids.ravel(), minlength=256)[1:]
+    """The share (F, most, h, w) float32 of each pixel that the largest objects cover.
+
+    `masks` is as in `refined`.
+    """
+    folder = checked_masks(masks, frames)
+
+    def read() -> Iterator[np.ndarray]:
+        for name in frames.frames:
+            yield read_mask(folder / f"{name}.png", frames.size).astype(np.uint8)
+
+    def covered(mask: np.ndarray) -> np.ndarray:
+        return cv2.resize(mask.astype(np.float32), size[::-1], interpolation=cv2.INTER_AREA)
+
+    areas = np.sum([np.bincount(ids.ravel(), minlength=256)[1:] for ids in read()], 0)
     place = np.zeros(256, np.uint8)  # 0: none
     largest = np.argsort(-areas, kind="stable")[: np.count_nonzero(areas)]
     place[largest + 1] = np.minimum(np.arange(len(largest)) + 1, most)
-    return (place[ids][:, None] == np.arange(1, most + 1)[:, None, None]).astype(np.float32)
+    return np.array([[covered(place[ids] == k + 1) for k in range(most)] for ids in read()])
 
 
-def refine(model: Refiner, frames: Tensor, masks: Tensor, adapt: int = 0) -> Tensor:
+def refine(model: Refiner, frames: Tensor, covered: Tensor, adapt: int = 0) -> Tensor:
     """Refine the masks of up to `LONGEST` frames.
 
     Args:
         model: in evaluation mode.
         frames: (T, 3, h, w) in 0..255.
-        masks: (T, K, h, w) 0 or 1.
+        covered: (T, K, h, w) the share of each pixel that is an object's.
         adapt: as in `refined`.
 
     Returns:
         Components (T, 1 + K, h, w). An object seen in fewer than three frames stays as it is.
+        An outline that the corrector confirms keeps its place within a pixel.
     """
+    masks = covered.round()
     if adapt:
         model = taught_by_itself(model, find_good(model, frames, masks), adapt)
     logits, *_ = correct(model, frames, masks)
     logits = torch.where(often(masks)[:, None, None], logits, SURE * (2 * masks - 1))
+    confirmed = ((covered - masks).abs() > PARTLY) & ((logits > 0) == (masks > 0))
+    logits = torch.where(confirmed, covered.logit(PARTLY), logits)
     top = logits.amax(1, keepdim=True)  # a pixel is foreground by the surest object alone
     return torch.cat([(-top).sigmoid(), top.sigmoid() * logits.softmax(1)], 1)
 
@@ -104,7 +118,7 @@ def often(masks: Tensor) -> Tensor:
 
 @torch.inference_mode()
 def correct(model: Refiner, frames: Tensor, masks: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-    """Judge and correct the masks of up to `LONGEST` frames; the arguments are as in `refine`.
+    """Judge and correct masks (T, K, h, w), 0 or 1, of frames as in `refine`.
 
     Returns:
         Logits (T, K, h, w), the exemplars (K, E) of each object in their order, their scores.
@@ -119,12 +133,13 @@ def correct(model: Refiner, frames: Tensor, masks: Tensor) -> tuple[Tensor, Tens
         window = torch.arange(first, min(first + model.window, count), device=where)
         correction, _ = model.correct(frames, masks, features, window, *known)
         logits.append(correction.logits[start - first :])
-    return torch.cat(logits).cpu(), best.cpu(), known[1].cpu()
+    margin = MARGIN * (2 * masks - 1) if model.corrector.draft else 0
+    return (torch.cat(logits) + margin).cpu(), best.cpu(), known[1].cpu()
 
 
 @torch.inference_mode()
 def judged(model: Refiner, frames: Tensor, masks: Tensor) -> tuple[Tensor, Tensor]:
-    """Features (T, C, h', w') of frames, and how good (K, T) masks are by `judge`; see `refine`."""
+    """Features (T, C, h', w') of frames, and how good (K, T) masks are by `judge`, as `correct`."""
     where = device()
     model, frames, masks = model.to(where), frames.to(where), masks.to(where)
     seen = [model.look(some) for some in frames.split(BATCH)]
@@ -147,7 +162,7 @@ class Good(NamedTuple):
 
 
 def find_good(model: Refiner, frames: Tensor, masks: Tensor) -> Good:
-    """Refine masks to learn from; the arguments are as in `refine`."""
+    """Refine masks to learn from; the arguments are as in `correct`."""
     logits, *best = correct(model, frames, masks)
     images = frames.round().byte().numpy()
     truth = ((logits > 0) & (logits == logits.amax(1, keepdim=True))).numpy()  # of one object each
@@ -191,7 +206,7 @@ def taught_by_itself(model: Refiner, good: Good, steps: int) -> Refiner:
     if not good.known.any():
         return model
     model = only_corrector(deepcopy(model))
-    rate = QUICK if model.corrector.trust else RATE
+    rate = QUICK if model.corrector.draft else RATE
     optimizer = torch.optim.Adam(model.corrector.parameters(), rate)
     for step in range(steps):
         batch = draw_good(np.random.default_rng(step), good)

@@ -21,15 +21,10 @@ from lrtl.models.between import (
     convolutions,
     places,
 )
+from lrtl.models.draft import Draft
+from lrtl.models.votes import Exemplars
 
-
-class Exemplars(NamedTuple):
-    """The best frames of each of K objects, E of them."""
-
-    masks: Tensor  # (K, E, H, W) of the object, 0 or 1
-    features: Tensor  # (K, E, C, h, w) of the frame
-    scores: Tensor  # (K, E) how good each is
-    times: Tensor  # (K, E) which frame it is
+QUIET = 0.01  # of the usual size, the last weights of a corrector that begins with a draft
 
 
 class Composition(NamedTuple):
@@ -49,13 +44,13 @@ class Correction(NamedTuple):
 class Corrector(nn.Module, ABC):
     """What correctors have in common; `look` is what the frames and exemplars say of each place.
 
-    With `trust`, in logits, one begins with what was proposed and learns what to change; the
-    paper's learns masks from nothing.
+    One that is `drafted` adds its logits to those of a `Draft`; the paper's learns masks from
+    nothing.
     """
 
-    def __init__(self, objects: int, width: int, features: int, trust: float = 0.0) -> None:
+    def __init__(self, objects: int, width: int, features: int, drafted: bool = False) -> None:
         super().__init__()
-        self.objects, self.trust, self.widest = objects, trust, 8 * width
+        self.objects, self.widest = objects, 8 * width
         self.composes = True  # features, see `NetworkConfig`
         self.frame, self.mask = convolutions(3, width), convolutions(objects, width)
         self.down = Descent(2 * width, width, 3)
@@ -63,6 +58,10 @@ class Corrector(nn.Module, ABC):
         self.known = nn.Linear(2, features)  # where in an exemplar
         self.whose = nn.Linear(1, features)  # which object is there
         self.up = Ascent([*self.down.sizes, self.widest], objects)
+        self.draft = Draft() if drafted else None
+        if drafted:
+            for weights in self.up.head.parameters():
+                weights.data *= QUIET
 
     def forward(
         self,
@@ -82,13 +81,14 @@ class Corrector(nn.Module, ABC):
             times: (T,) which frames they are.
             known: the exemplars; none is looked at for the frame that it is itself.
         """
-        trust = self.trust if masks is not None else 0.0
         if masks is None:
             masks = torch.zeros_like(frames[:, :1]).expand(-1, self.objects, -1, -1)
         check_shapes(frames=(frames, "T 3 H W"), masks=(masks, "T K H W"))
         passed = self.down(torch.cat([self.frame(frames), self.mask(masks)], 1))
         said, composed = self.look(features, times, known)
-        logits = self.up(said.permute(0, 3, 1, 2), passed) + trust * (2 * masks - 1)
+        logits = self.up(said.permute(0, 3, 1, 2), passed)
+        if self.draft:
+            logits = logits + self.draft(frames, masks, features, times, known)
         return Correction(logits, composed)
 
     @abstractmethod
@@ -123,11 +123,11 @@ class QueryCorrector(Corrector):
         objects: int,
         width: int,
         features: int,
-        trust: float = 0.0,
+        drafted: bool = False,
         background: int = 4,
         by_shares: bool = False,
     ) -> None:
-        super().__init__(objects, width, features, trust)
+        super().__init__(objects, width, features, drafted)
         self.by_shares, widest = by_shares, self.widest
         self.background = nn.Parameter(torch.randn(background, features))
         self.asked = nn.Linear(2, features)  # which query it is, of which frame
@@ -190,8 +190,8 @@ class QueryCorrector(Corrector):
 class PlaceCorrector(Corrector):
     """Without queries: every place of a frame looks at those of exemplars (Table 5)."""
 
-    def __init__(self, objects: int, width: int, features: int, trust: float = 0.0) -> None:
-        super().__init__(objects, width, features, trust)
+    def __init__(self, objects: int, width: int, features: int, drafted: bool = False) -> None:
+        super().__init__(objects, width, features, drafted)
         self.layers = nn.ModuleList(PlaceLayer(features) for _ in range(LAYERS))
         self.mix = nn.Linear(features, self.widest)
 

@@ -14,9 +14,11 @@ from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
 from lrtl.models.between import Across, Ascent, Descent, convolutions
-from lrtl.models.corrector import Correction, Corrector, Exemplars, PlaceCorrector, QueryCorrector
+from lrtl.models.corrector import Correction, Corrector, PlaceCorrector, QueryCorrector
 from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
 from lrtl.models.inputs import Normalise
+from lrtl.models.looks import Correspondence, Descriptors
+from lrtl.models.votes import Exemplars
 from lrtl.settings.stages import NetworkConfig
 
 WRONG, RIGHT, MISSED = range(3)  # channels of an error map
@@ -25,7 +27,7 @@ PUBLISHED = {  # networks that learn by published features, and whose these are
     "refiner_dinov2": "dinov2_vits14",
     "refiner_mae": "mae_vitb16",
 }
-TRUST, LARGE = 2.0, 64  # of a network that is narrower, and has little time to learn
+LARGE = 64  # the published width; a narrower corrector has little time, and begins with a draft
 NARROWER, NARROWEST = 4, 8  # the selector's width by the corrector's, and at least
 
 
@@ -90,12 +92,11 @@ class Refiner(nn.Module):
 
     def __init__(self, config: NetworkConfig, features: nn.Module, channels: int) -> None:
         super().__init__()
-        trust = TRUST if config.width < LARGE else 0.0
         self.objects, self.normalise, self.features = config.components - 1, Normalise(), features
         self.window, self.exemplars = config.window, config.exemplars
         narrow, scores = max(config.width // NARROWER, NARROWEST), config.judges_by == "scores"
         self.selector = Selector(narrow, channels, scores)
-        about = (self.objects, config.width, channels, trust)
+        about = (self.objects, config.width, channels, config.width < LARGE)
         by_queries = (config.background, config.draws_by == "shares")
         self.corrector: Corrector = (
             PlaceCorrector(*about)
@@ -153,8 +154,7 @@ class Refiner(nn.Module):
         told: bool = True,
     ) -> tuple[Correction, Tensor]:
         """Correct some frames of a clip, see `forward`; and their features."""
-        own = torch.arange(self.objects, device=masks.device)[:, None]
-        known = Exemplars(masks[exemplars, own], features[exemplars], scores, exemplars)
+        known = Exemplars.of(frames, masks, features, scores, exemplars)
         given, seen = masks[window] if told else None, features[window]
         return self.corrector(frames[window], given, seen, window, known), seen
 
@@ -192,20 +192,15 @@ class ReleasedRefiner(Refiner):
         return cast(DinoKeys, self.features).tokens(frames), self.coarse.tokens(frames)
 
 
-class Looks(nn.Sequential):
-    """Features learnt with the rest, at every eighth pixel, where none are published."""
-
-    def __init__(self, width: int, channels: int) -> None:
-        levels: list[nn.Module] = [Normalise(), convolutions(3, width)]
-        for inputs, outputs in ((width, 2 * width), (2 * width, 4 * width), (4 * width, channels)):
-            levels += [nn.MaxPool2d(2), convolutions(inputs, outputs)]
-        super().__init__(*levels)
-
-
-def build_refiner(config: NetworkConfig) -> Refiner:
-    """Build the network for short trainings, with features of its own; see `NETWORKS`."""
+def build_correspondence_refiner(config: NetworkConfig) -> Refiner:
+    """Build the network for short trainings, with features that it learns; see `NETWORKS`."""
     channels = 6 * config.width
-    return Refiner(config, Looks(config.width, channels), channels)
+    return Refiner(config, Correspondence(config.width, channels), channels)
+
+
+def build_descriptor_refiner(config: NetworkConfig) -> Refiner:
+    """Build the network on features that are neither learnt nor downloaded; see `NETWORKS`."""
+    return Refiner(config, Descriptors(), Descriptors.channels)
 
 
 def build_published_refiner(config: NetworkConfig) -> Refiner:

@@ -71,13 +71,26 @@ def read_flow(store: FlowStore, frame: int, gap: int, size, centre: str, clip: f
     flow = store.read(frame, gap)
     scale = np.array([REFERENCE[1] / flow.shape[2], REFERENCE[0] / flow.shape[1]], np.float32)
     if flow.shape[1:] != tuple(size):
-        pairs = zip(size, flow.shape[1:], strict=True)
-        y, x = ((2 * np.arange(n) + 1) * old // (2 * n) for n, old in pairs)  # nearest the centres
+        y, x = _nearest(size, flow.shape[1:])
         flow = flow[:, y[:, None], x]
     flow *= scale[:, None, None]
     if centre == "median":
         flow -= np.median(flow, axis=(1, 2), keepdims=True)
     return np.clip(flow, -clip, clip, out=flow)
+
+
+def read_consistent(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> np.ndarray:
+    """Where (H, W) bool the flow of `read_flow` stays in the frame and leads back, see `follow`."""
+    there, back = map(torch.from_numpy, (store.read(frame, gap), store.read(frame + gap, -gap)))
+    y, x = _nearest(size, there.shape[1:])
+    points = torch.from_numpy(np.stack(np.meshgrid(x, y))).flatten(1).float()
+    ((_, visible),) = follow(points, [there[None]], [back[None]])
+    return visible.numpy().reshape(size)
+
+
+def _nearest(size: Sequence[int], stored: Sequence[int]) -> list[np.ndarray]:
+    """The stored rows and columns that are nearest to the centres of pixels of another size."""
+    return [(2 * np.arange(n) + 1) * old // (2 * n) for n, old in zip(size, stored, strict=True)]
 
 
 def flow_around(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> np.ndarray:

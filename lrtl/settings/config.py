@@ -27,7 +27,16 @@ Name = Annotated[str, Field(pattern="^[a-z0-9_]+$")]
 Seeds = Annotated[list[NonNegativeInt], Field(min_length=1)]
 OneOfStills = Annotated[str, OneOf(BENCHMARKS)]
 OneOfDatasets = Annotated[str, OneOf(DATASETS)]
-UNTRAINED = ("network", "losses", "training", "start", "targets", "unseen", "joint_with")
+UNTRAINED = (
+    "network",
+    "losses",
+    "training",
+    "start",
+    "targets",
+    "consensus",
+    "unseen",
+    "joint_with",
+)
 
 
 class Strict(BaseModel):
@@ -70,6 +79,12 @@ class Dataset(Sections):
     seeds: Seeds | None = None
 
 
+class AtPreset(Learnt):
+    """What differs for an experiment at a preset."""
+
+    adapt: PositiveInt | None = None
+
+
 class Experiment(Learnt):
     """A row of tables: what its network is trained on and with, and how it is merged."""
 
@@ -85,6 +100,10 @@ class Experiment(Learnt):
     """Steps that its network learns from each sequence before it segments that."""
     targets: str | None = None
     """The experiment whose masks its training learns from, see `losses.target_weight`."""
+    consensus: Seeds | None = None
+    """The seeds of `targets` whose mean it learns; by default the first seed's masks alone."""
+    mirrored: bool = False
+    """Whether components are the mean of those of a frame and of its mirror image."""
     start: str | None = None
     """The experiment whose weights its training begins with."""
     refines: str | None = None
@@ -93,7 +112,7 @@ class Experiment(Learnt):
     """The store of flow it is trained on: an estimator, or a name under `stores`."""
     tracks: str | None = None
     """The store of tracks it is trained on: a tracker, or a name under `stores`."""
-    presets: dict[str, Learnt] = {}
+    presets: dict[str, AtPreset] = {}
     """What differs for it at some presets."""
 
 
@@ -219,8 +238,8 @@ def _overlays(config: dict) -> Iterator[tuple[str, str, dict]]:
                     yield f"{group}.{name}.{section}", section, layer[section]
     for name, experiment in config["experiments"].items():
         for preset, layer in experiment.get("presets", {}).items():
-            for section, overlay in layer.items():
-                yield f"experiments.{name}.presets.{preset}.{section}", section, overlay
+            for section in SECTIONS.keys() & layer.keys():
+                yield f"experiments.{name}.presets.{preset}.{section}", section, layer[section]
     for kind, stores in config["stores"].items():
         for name, overlay in stores.items():
             stated = {key: value for key, value in overlay.items() if key != "flow"}

@@ -70,7 +70,8 @@ NETWORKS = {
     "flow_unet": Method("lrtl.models.flow_unet:build_flow_unet"),
     "layered": Method("lrtl.models.layered:build_layered"),
     "layered_released": Method("lrtl.models.layered:build_layered_released"),
-    "refiner": Method("lrtl.models.refiner:build_refiner"),
+    "refiner_correspondence": Method("lrtl.models.refiner:build_correspondence_refiner"),
+    "refiner_descriptors": Method("lrtl.models.refiner:build_descriptor_refiner"),
     "refiner_dino": Method(_REFINER, "dino_deitsmall8_pretrain.pth"),
     "refiner_dinov2": Method(_REFINER, "dinov2_small.safetensors"),
     "refiner_mae": Method(_REFINER, "mae_base.safetensors"),
@@ -89,7 +90,7 @@ NETWORKS = {
 # They see the flow of a frame, `flow_input`, in place of the frame.
 SEE_FLOW = ("flow_unet", "layered", "layered_released")
 # They see masks of another experiment beside frames.
-REFINE = ("refiner", "refiner_dino", "refiner_dinov2", "refiner_mae", "refiner_released")
+REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))
 # Networks of both kinds are trained on synthetic videos; their first component is the background.
 SYNTHETIC = "synthetic"  # the data set that stands for it
 TELL_APART = ("layered", "layered_released", *REFINE)  # those with a component for each object

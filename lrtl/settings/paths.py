@@ -154,12 +154,15 @@ class Paths:
         return LossConfig(**self.settings(wildcards)["losses"]).reads_tracks
 
     def targets(self, pattern: str) -> PerJob:
-        """Input: the masks, of the first seed, of the experiment that a training learns from."""
+        """Input: the masks that a training learns from, of the first seed or of a `consensus`."""
 
         def of(wildcards: Any) -> list[str]:
-            name = self.config["experiments"][wildcards.experiment].get("targets")
-            masks = self._of_first(pattern, wildcards, targets=name)
-            return self.every(masks, learnt=True)(wildcards) if name else []
+            stated = self.config["experiments"][wildcards.experiment]
+            if not (name := stated.get("targets")):
+                return []
+            seeds = stated.get("consensus") or [first_seed(self.config, wildcards.dataset)]
+            each = expand(pattern, targets=name, seed=seeds, allow_missing=True)
+            return [path for masks in each for path in self.every(masks, learnt=True)(wildcards)]
 
         return of
 
@@ -169,17 +172,11 @@ class Paths:
         def of(wildcards: Any) -> list[str]:
             source = components_of(self.config, wildcards.dataset, wildcards.experiment)
             name = self.config["experiments"][source].get("refines")
-            masks = self._of_first(pattern, wildcards, refines=name)
+            seed = first_seed(self.config, wildcards.dataset)
+            (masks,) = expand(pattern, refines=str(name), seed=seed, allow_missing=True)
             return self.every(masks, scored=True)(wildcards) if name else []
 
         return of
-
-    def _of_first(self, pattern: str, wildcards: Any, **named: str | None) -> str:
-        """A pattern of the first seed, and with what is named."""
-        named["seed"] = str(first_seed(self.config, wildcards.dataset))
-        for name, value in named.items():
-            pattern = pattern.replace(f"{{{name}}}", str(value))
-        return pattern
 
     def sees_flow(self, wildcards: Any) -> bool:
         """Whether a job's network sees flow, or learns from it."""
@@ -214,8 +211,14 @@ class Paths:
 
     def adapt(self, wildcards: Any) -> str:
         """Params: steps that a network learns from a sequence before it segments that, if any."""
-        steps = self.config["experiments"][wildcards.experiment].get("adapt")
+        stated = self.config["experiments"][wildcards.experiment]
+        steps = (stated | stated.get("presets", {}).get(self.config["preset"], {})).get("adapt")
         return flag("adapt", steps) if steps else ""
+
+    def mirrored(self, wildcards: Any) -> str:
+        """Params: whether a network sees the mirror images of frames, too."""
+        stated = self.config["experiments"][wildcards.experiment]
+        return "--mirrored" if stated.get("mirrored") else ""
 
     def gap(self, wildcards: Any) -> str:
         """Params: of which gap flow is looked at, the smallest that a data set is trained on."""

@@ -14,6 +14,7 @@ from lrtl.settings.stages import PACE, SECTIONS
 
 METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
 AS_PAPER = "_as_paper"
+OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored")  # keys that change them
 
 
 def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[str, dict]:
@@ -68,7 +69,7 @@ def shipped_run(config: dict, experiment: str, seed: str) -> Path | None:
 def components_of(config: dict, dataset: str, experiment: str) -> str:
     """The experiment whose components an experiment merges: its own, or those it is `of`."""
     stated = _look_up(config, "experiments", experiment)
-    own = not stated.get("of") or any(map(stated.get, ("trained_on", "refines", "adapt", "flow")))
+    own = not stated.get("of") or any(map(stated.get, OWN_COMPONENTS))
     return experiment if own else components_of(config, dataset, stated["of"])
 
 

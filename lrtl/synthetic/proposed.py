@@ -11,12 +11,15 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import resize_frame
-from lrtl.synthetic.render import front_of
+from lrtl.synthetic.render import SIZE, front_of
 from lrtl.synthetic.shapes import blob, smooth_noise
 from lrtl.synthetic.sprites import OBJECTS, draw_scene, points_of, see_flow
 
 LEAST = 0.002  # of a frame, a region that counts
 LONGEST = 8  # frames that a fault lasts
+CAMOUFLAGED, ACCURATE = 0.8, 0.4  # shares of the videos that are learnt from
+RIGHT = 0.85  # share of the frames of an accurate one that have true masks
+GRID = (8, 14)  # points that are tracked
 REACH = 0.03  # widths that an outline may be out of place
 
 
@@ -26,6 +29,9 @@ class Proposed(NamedTuple):
     frames: np.ndarray  # (T, 3, h, w) uint8
     truth: np.ndarray  # (T, OBJECTS, h, w) bool, what is seen of each object
     masks: np.ndarray  # the same as proposed
+    tracks: np.ndarray  # (T, 2, N) float32 of a grid of the middle frame, -1 to 1 from edge to edge
+    visible: np.ndarray  # (T, N) bool
+    by_flow: bool  # whether a network has proposed the masks; else they are damaged
 
 
 def draw_proposed(
@@ -59,7 +65,32 @@ def draw_proposed(
             masks.append(part(moving > 0.5, truth[frame], max(scene.objects)))
     if not by_flow:
         masks = np.stack([damage(rng, truth, thing) for thing in range(OBJECTS)], 1)
-    return Proposed(np.stack(frames), truth, np.asarray(masks))
+    tracks, visible = (of[1:-1:every] for of in scene.tracks(scene.length // 2, points_of(GRID)))
+    tracks = ((2 * tracks + 1) / np.array(SIZE[::-1])[:, None] - 1).astype(np.float32)
+    return Proposed(np.stack(frames), truth, np.asarray(masks), tracks, visible, by_flow)
+
+
+def lifelike(rng: np.random.Generator, clip: Proposed) -> Proposed:
+    """The same video, of which colours often say less and masks more.
+
+    A sprite has colours of its own. A corrector that learns from that alone cuts from real objects
+    whatever is coloured like their background.
+    """
+    if rng.random() < CAMOUFLAGED:
+        clip = clip._replace(frames=camouflage(rng, clip.frames))
+    if rng.random() < ACCURATE:
+        right = rng.random((len(clip.masks), 1, 1, 1)) < RIGHT
+        clip = clip._replace(masks=np.where(right, clip.truth, clip.masks))
+    return clip
+
+
+def camouflage(rng: np.random.Generator, frames: np.ndarray) -> np.ndarray:
+    """Frames (T, 3, h, w) uint8 nearly grey and unevenly lit: many colours become the same."""
+    direction = rng.normal(size=3)
+    tone = np.einsum("tchw,c->thw", frames / 255, direction / np.linalg.norm(direction))
+    light = rng.uniform() * smooth_noise(rng, frames.shape[2:], 8) + rng.uniform(0, 2 * np.pi)
+    grey = 128 + 110 * np.sin(rng.uniform(2, 8) * tone + light)[:, None]
+    return np.rint(grey + rng.uniform(0, 0.3) * (frames - grey)).astype(np.uint8)
 
 
 def part(foreground: np.ndarray, objects: np.ndarray, count: int) -> np.ndarray:

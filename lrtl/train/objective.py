@@ -2,18 +2,21 @@
 
 from collections.abc import Callable
 
+import torch
 from torch import Tensor
 
 from lrtl.losses import (
     flow_loss,
     perspective_loss,
     reconstruction_loss,
+    robust_flow_loss,
     robust_track_loss,
     smoothness_loss,
     target_loss,
     track_flow_loss,
     trajectory_loss,
 )
+from lrtl.losses.robust_flow import near_boundaries
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
@@ -27,7 +30,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         masks: (B, K, h, w) soft masks.
         batch: what `Quads.batch` draws, as tensors.
         losses: a loss without a weight is not computed.
-        step: of the training, for the smoothness loss's ramp.
+        step: of the training, for the smoothness loss's ramp and for targets that fade.
     """
     use = losses.track_use
     matrices = masks.shape[1] if losses.over_components == "sum" else 1
@@ -35,6 +38,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     if losses.flow_weight:
         value = flow_loss(masks, batch["flow"], losses.flow_model, losses.flow_loss)
         terms["flow"] = losses.flow_weight, value
+    if losses.robust_flow_weight:
+        value = robust_flow_loss(masks, batch["flow"], _trust(batch, losses), losses.dropped_pairs)
+        terms["robust_flow"] = losses.robust_flow_weight, value
     if losses.trajectory_weight:
         value = matrices * _of_tracks(trajectory_loss, masks, batch, losses.rank, use)
         terms["trajectory"] = losses.trajectory_weight, value
@@ -54,7 +60,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         value = _of_tracks(robust_track_loss, masks, batch, use, reads=(*TRACKS, "valid"))
         terms["robust_track"] = losses.robust_track_weight, value
     if losses.target_weight:
-        terms["target"] = losses.target_weight, target_loss(masks, batch["targets"].float() / 255)
+        left = max(1 - step / losses.target_fade, 0) if losses.target_fade else 1
+        value = target_loss(masks, batch["targets"].float() / 255, losses.target_confidence)
+        terms["target"] = left * losses.target_weight, value
     loss = sum(weight * value for weight, value in terms.values())
     return {"loss": loss} | {name: value for name, (_, value) in terms.items()}
 
@@ -62,6 +70,16 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
 def smoothness_ramp(step: int, steps: int) -> float:
     """Share of the smoothness loss's weight: rising linearly from `RAMP_START` to 1 in `steps`."""
     return RAMP_START + (1 - RAMP_START) * min(step / steps, 1) if steps else 1.0
+
+
+def _trust(batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    """What each pixel (B, H, W) of a batch's flow counts."""
+    trust = torch.ones_like(batch["flow"][:, 0])
+    if losses.trust_inconsistent < 1:
+        trust *= torch.where(batch["consistent"], 1, losses.trust_inconsistent)
+    if losses.trust_interior < 1:
+        trust *= torch.where(near_boundaries(batch["flow"]), 1, losses.trust_interior)
+    return trust
 
 
 def _of_tracks(

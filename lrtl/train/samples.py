@@ -19,13 +19,16 @@ from lrtl.motion.reading import (
     REFERENCE,
     Tracks,
     normalise_points,
+    read_consistent,
     read_flow,
     read_tracks,
 )
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
+from lrtl.train.teaching import augmented, steady_targets
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
+PICTURES = ("frames", "targets", "consistent")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
 
 
@@ -60,10 +63,10 @@ class Motion:
         flow: FlowStore,
         tracks: TrackStore | None,
         network: NetworkConfig,
-        targets: Path | None = None,
+        targets: list[Path] | None = None,
         gaps: tuple[int, ...] | None = None,
     ) -> "Motion":
-        """Read all frames of a sequence, and its masks, as a network is trained on them."""
+        """Read all frames of a sequence, and the mean of its masks, as a network learns them."""
         count = len(sequence.frames)
         remedy = "delete the store and run its rule again, without --cache"
         for store in filter(None, (flow, tracks)):
@@ -77,7 +80,8 @@ class Motion:
         frames = np.empty((count, 3, *network.input_size), np.uint8)
         for i in range(count):
             frames[i] = training_frame(sequence.frame(i), network.input_size, network.resize)
-        known = read_targets(targets, sequence, network) if targets else None
+        each = [read_targets(folder, sequence, network) for folder in targets or []]
+        known = np.rint(np.mean(each, 0)).astype(np.uint8) if each else None
         return cls(sequence.name, frames, flow, tracks, known, gaps)
 
 
@@ -113,6 +117,12 @@ class Quads:
         self.motions, self.samples, self.losses = motions, samples, losses
         self.gaps = [motion.gaps or samples.quad_gaps for motion in motions]
         self._check()
+        self.targets = [
+            steady_targets(motion.targets, motion.flow)
+            if losses.target_confidence and motion.targets is not None
+            else motion.targets
+            for motion in motions
+        ]
         self.offset = samples.quad_offset
         if losses.reads_tracks:  # of which the window has to show both frames of a pair
             self.offset = min(self.offset, samples.context)
@@ -138,10 +148,13 @@ class Quads:
             self._tracks = _cached(self._read_tracks, cache // (5 * frames * points))
         flow_bytes = 8 * samples.flow_size[0] * samples.flow_size[1]
         self._flow = _cached(self._read_flow, cache // flow_bytes)
+        self._consistent = _cached(read_consistent, cache // flow_bytes)
 
     def _check(self) -> None:
         """Stop unless every store holds what quads need."""
         samples, losses = self.samples, self.losses
+        if samples.augment and (losses.reads_flow or losses.reads_tracks):
+            raise ValueError("samples.augment changes no motion; give target_weight alone a value")
         look = samples.reach(losses.track_use)
         for motion, gaps in zip(self.motions, self.gaps, strict=True):
             stored = motion.flow.attributes["gaps"]
@@ -182,11 +195,12 @@ class Quads:
 
         Returns:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
+            consistent (B, H, W) bool, see `read_consistent`, if a loss reads it;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
             2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points
             (B, 2, N) where the tracks are in the partner frame and visible (B, N) bool, whether in
             both. If some images have no tracks these are zeros, visible nowhere, and tracked (n,)
-            says which images have some.
+            says which images have some. With `samples.augment`, frames and targets alone.
         """
         rng = np.random.default_rng([seed, step])
         if self.samples.batches == "frames":
@@ -195,6 +209,8 @@ class Quads:
             items = [self.items[item] for item in self._draw_items(rng, seed, step)]
             images = [image for item in items for image in self._quad(rng, *item)]
         batch = {key: np.stack([image[key] for image in images]) for key in images[0]}
+        if self.samples.augment:
+            return augmented(rng, batch["frames"], batch["targets"])
         tracked = batch.pop("tracked", np.ones(0, bool))
         return batch if tracked.all() else batch | {"tracked": np.flatnonzero(tracked)}
 
@@ -230,8 +246,10 @@ class Quads:
     def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
         motion = self.motions[index]
         image = {"frames": motion.frames[frame], "flow": self._flow(index, frame, gap)}
-        if motion.targets is not None:
-            image["targets"] = motion.targets[frame]
+        if self.losses.trust_inconsistent < 1:
+            image["consistent"] = self._consistent(motion.flow, frame, gap, self.samples.flow_size)
+        if (targets := self.targets[index]) is not None:
+            image["targets"] = targets[frame]
         if self.losses.reads_tracks:
             image |= self._tracks_of(rng, index, frame, offset)
         return _flip(image) if flip else image
@@ -288,5 +306,5 @@ def _flip(image: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
     if "tracks" in image:  # of this sample alone
         x = image["tracks"][:, 0]
         np.subtract(REFERENCE[1] - 1, x, out=x)
-    pictures = {key: image[key][..., ::-1] for key in ("frames", "targets") if key in image}
+    pictures = {key: image[key][..., ::-1] for key in PICTURES if key in image}
     return image | {"flow": flow} | points | pictures

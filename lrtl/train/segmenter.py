@@ -18,7 +18,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.whole import checked, sha256_of
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.methods import NETWORKS
-from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.loop import Forward, fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
 from lrtl.train.runs import (
@@ -60,11 +60,14 @@ def train_segmenter(
         training: how.
         tracks: a store for each, if a loss reads them.
         start: weights to begin with, of a network of the same settings.
-        targets: a folder of masks for each, if a loss reads them.
+        targets: a folder of masks for each, if a loss reads them; then those of further teachers,
+            of which the mean is learnt.
         gaps: frame gaps for each, as 1,2, where they are not `samples.quad_gaps` for all.
     """
     followed = [TrackStore.open(path) for path in tracks] if tracks else [None] * len(flow)
-    masks = targets or [None] * len(flow)
+    if len(targets := targets or []) % len(flow):
+        raise ValueError(f"{len(targets)} --targets for {len(flow)} sequences; give each as many")
+    masks = [targets[index :: len(flow)] for index in range(len(flow))]
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
     motions = [
         Motion.load(Sequence.open(sequence), FlowStore.open(path), store, network, folder, at)
@@ -139,9 +142,8 @@ def adapted(
     if "losses" not in settings:
         remedy = "leave `adapt` out, or take a run that was trained on motion here"
         raise ValueError(f"{weights.parent} does not say how it was trained; {remedy}")
-    others = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")} - {
-        "flow_weight"
-    }
+    weighted = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")}
+    others = weighted - set(OF_FLOW)
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)

@@ -26,12 +26,12 @@ def survey(quads: Quads) -> list[str]:
             frames, remark = survey_tracks(motion.followed, samples, losses.track_use)
             tracked += frames
             remarks.append(remark)
-        if losses.flow_weight:
+        if losses.reads_flow:
             remarks.append(survey_flow(motion.flow, gaps[0], samples))
         lines += [f"{motion.name}: {remark}" for remark in remarks if remark]
     if quads.offset < samples.quad_offset:
         lines.append(f"pairs are {quads.offset} frames apart, as far as samples.context reaches")
-    if not (tracked or losses.flow_weight or losses.target_weight):
+    if not (tracked or losses.reads_flow or losses.target_weight):
         raise ValueError(
             f"no frame of {len(quads.motions)} sequences has {samples.track_least} tracks visible "
             f"in {samples.track_floor:.0%} of its window, and there is no flow loss; lower "

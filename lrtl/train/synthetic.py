@@ -13,8 +13,10 @@ import lrtl
 from lrtl.losses import foreground_loss, layers_loss
 from lrtl.losses.refinement import (
     BOUNDARY_WEIGHT,
+    CORRESPONDENCE_WEIGHT,
     composition_loss,
     correction_loss,
+    correspondence_loss,
     overlap_loss,
     selection_loss,
 )
@@ -27,7 +29,7 @@ from lrtl.settings.stages import FlowConfig, NetworkConfig, TrainConfig
 from lrtl.settings.types import require
 from lrtl.synthetic.fields import Field, draw_field
 from lrtl.synthetic.images import draw_seen
-from lrtl.synthetic.proposed import draw_proposed
+from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
 from lrtl.train.runs import WEIGHTS, load_run, network_settings, settings_text, training_settings
@@ -149,14 +151,9 @@ def draw_refinement(seed: int, step: int, network: NetworkConfig) -> Batch:
 
     Those are the best by the truth, but for some: the corrector is to bear a selector's slips.
     """
-    rng, (proposer, about) = np.random.default_rng([seed, step]), _shipped()
-    length, window = JUDGED * network.exemplars, network.window
-
-    def find(flow: np.ndarray) -> np.ndarray:
-        with torch.inference_mode():
-            return proposer(torch.from_numpy(flow_input(flow))[None]).softmax(1)[0, 1].numpy()
-
-    clip = draw_proposed(rng, length, network.input_size, find, about.input_size)
+    rng = np.random.default_rng([seed, step])
+    clip = lifelike(rng, proposed_clip(rng, network))
+    length, window = len(clip.frames), network.window
     there = clip.truth.any((0, 2, 3))
     order = np.argsort(rng.random(there.shape) - there)  # those that are there first
     truth, masks = (part[:, order].astype(np.float32) for part in (clip.truth, clip.masks))
@@ -174,9 +171,23 @@ def draw_refinement(seed: int, step: int, network: NetworkConfig) -> Batch:
         "truth": truth,
         "masks": masks,
         "window": np.arange(start, start + window),
+        "tracks": clip.tracks[start : start + window],
+        "visible": np.ascontiguousarray(clip.visible[start : start + window]),
         "exemplars": exemplars,
         "scores": np.take_along_axis(scores.T, exemplars, 1).astype(np.float32),
     }
+
+
+def proposed_clip(rng: np.random.Generator, network: NetworkConfig) -> Proposed:
+    """A clip for a refiner, whose masks the network of `proposals` has found or are damaged."""
+    proposer, about = _shipped()
+
+    def find(flow: np.ndarray) -> np.ndarray:
+        with torch.inference_mode():
+            return proposer(torch.from_numpy(flow_input(flow))[None]).softmax(1)[0, 1].numpy()
+
+    length = JUDGED * network.exemplars
+    return draw_proposed(rng, length, network.input_size, find, about.input_size)
 
 
 @cache
@@ -196,6 +207,9 @@ def refinement_objective(
     selection = (overlap_loss if errors.ndim == 2 else selection_loss)(errors.float(), *judged)
     counted = torch.ones_like(correction.logits[..., 0, 0])
     terms = correction_terms(correction, features, truth[window], counted)
+    if features.requires_grad:
+        loss = correspondence_loss(features.float(), batch["tracks"], batch["visible"])
+        terms |= {"loss": terms["loss"] + CORRESPONDENCE_WEIGHT * loss, "correspondence": loss}
     return terms | {"loss": terms["loss"] + selection, "selection": selection}
 
 
@@ -216,8 +230,9 @@ def correction_terms(
     return terms
 
 
+REFINERS = ("refiner_descriptors", "refiner_correspondence", *PUBLISHED)
 TASKS = {
     "flow_unet": Task(draw_fields, foreground_objective, 2),
     "layered": Task(draw_clips, layers_objective),
-    **dict.fromkeys(("refiner", *PUBLISHED), Task(draw_refinement, refinement_objective)),
+    **dict.fromkeys(REFINERS, Task(draw_refinement, refinement_objective)),
 }

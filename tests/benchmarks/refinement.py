@@ -5,59 +5,88 @@ from copy import copy
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import torch
-import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.evaluate.selection import average_precision
 from lrtl.masks.refine import correct, judged, refine
 from lrtl.models.refiner import Refiner
+from lrtl.models.votes import Exemplars, propagation
+from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.following import sample
+from lrtl.motion.grids import query_grid
+from lrtl.settings.stages import FlowConfig
+from lrtl.synthetic.proposed import Proposed
 from lrtl.train.runs import WEIGHTS, load_run
-from lrtl.train.synthetic import draw_refinement
+from lrtl.train.synthetic import proposed_clip
 
 RUN = Path("results/runs/synthetic/refined/seed0")
 CLIPS, SEED = 48, 777  # no training has this seed
-NEAREST = 5  # features that say what a pixel is
 
 
 def refined_masks(run: Path = RUN) -> Iterator[tuple]:
-    """Rows: J of objects as proposed, refined and in their best frames; the selector's part.
-
-    Beside them stands what is left without its choice of frames, without features, and what the
-    nearest features of the same frames say, from which nothing is learnt.
-    """
+    """Rows: J of objects as proposed and in all `WAYS`, gains, and how well frames are ranked."""
     if not run.exists():
         print(f"{run} is not there: make {run / WEIGHTS} with snakemake")
         return
     model, network = load_run(run / WEIGHTS)
-    ways = {"refined": refine, "by any frames": any_frames, "without features": no_features}
-    ways["propagated"] = propagate
-    scored: dict[str, list[float]] = {name: [] for name in ("as proposed", *ways)}
-    chosen, precision = [], []
-    for index in range(CLIPS):
-        clip = draw_refinement(SEED, index, network)
-        frames, masks = (torch.from_numpy(clip[name]).float() for name in ("frames", "masks"))
-        found = {name: way(model, frames, masks).argmax(1).numpy() for name, way in ways.items()}
-        scores = judged(model, frames, masks)[1].cpu().numpy()
-        for k in range(masks.shape[1]):
-            truth, before = clip["truth"][:, k] > 0, clip["masks"][:, k] > 0
-            if not (truth.any() and before.any()):
-                continue
-            overlaps = each_overlap(before, truth)
-            scored["as proposed"].append(overlaps.mean())
-            for name, labels in found.items():  # (T, h, w)
-                scored[name].append(each_overlap(labels == k + 1, truth).mean())
-            chosen.append(overlaps[scores[k].argsort()[-len(overlaps) // 3 :]].mean())
-            precision.append(average_precision(scores[k], overlaps))
-    source = f"{len(chosen)} objects of {CLIPS} drawn clips"
-    for name, each in scored.items():
-        yield f"J of objects, {name}", 100 * np.mean(each), "%", source
-    before = scored["as proposed"]
-    gains, thirds = np.subtract(scored["refined"], before), np.array_split(np.argsort(before), 3)
-    for name, some in (("worst", thirds[0]), ("best", thirds[-1])):
-        yield f"gain of the {name} third", 100 * gains[some].mean(), "points of J", source
-    yield "J of the third of frames that the selector prefers", 100 * np.mean(chosen), "%", source
-    yield "average precision of the selector", np.mean(precision), "random has 0.60", source
+    clips = (proposed_clip(np.random.default_rng([SEED, i]), network) for i in range(CLIPS))
+    table = pd.DataFrame([row for clip in clips for row in objects_of(model, clip)])
+    by_flow, source = table.pop("by_flow"), f"{len(table)} objects of {CLIPS} drawn clips"
+    for name, mean in table.mean().items():
+        yield name, 100 * mean, "%", source
+    gains, rank = table["J refined"] - table["J as proposed"], table["J as proposed"].rank(pct=True)
+    groups = {
+        "damaged masks": ~by_flow,
+        "the proposer's masks": by_flow,
+        "the worst third": rank <= 1 / 3,
+        "the middle third": (rank > 1 / 3) & (rank <= 2 / 3),
+        "the best third": rank > 2 / 3,
+    }
+    for name, some in groups.items():
+        yield f"gain of {name}", 100 * gains[some].mean(), "points of J", source
+
+
+def objects_of(model: Refiner, clip: Proposed) -> Iterator[dict]:
+    """Figures of each object of a clip that is there and was proposed."""
+    frames, masks = torch.from_numpy(clip.frames).float(), torch.from_numpy(clip.masks).float()
+    found = {name: way(model, frames, masks).argmax(1).numpy() for name, way in WAYS.items()}
+    areas = np.log1p(clip.masks.sum((2, 3)).T)  # (K, T)
+    rankings = {
+        "the selector": judged(model, frames, masks)[1].cpu().numpy(),
+        "a usual area": -np.abs(areas - np.median(areas, 1, keepdims=True)),
+        "the neighbours' masks": like_neighbours(clip),
+    }
+    for k in np.flatnonzero(clip.truth.any((0, 2, 3)) & clip.masks.any((0, 2, 3))):
+        truth = clip.truth[:, k]
+        before = each_overlap(clip.masks[:, k], truth)
+        chosen = rankings["the selector"][k].argsort()[-model.exemplars :]
+        yield {
+            "by_flow": clip.by_flow,
+            "J as proposed": before.mean(),
+            "J of the exemplars": before[chosen].mean(),
+            **{f"J {way}": each_overlap(ids == k + 1, truth).mean() for way, ids in found.items()},
+            **{f"AP by {way}": average_precision(of[k], before) for way, of in rankings.items()},
+        }
+
+
+def like_neighbours(clip: Proposed) -> np.ndarray:
+    """Overlap (K, T) of masks with those of the frames either side, carried by DIS's flow."""
+    size, masks = clip.frames.shape[2:], torch.from_numpy(clip.masks).float()
+    estimator = DisFlow(FlowConfig("dis", size, (-1, 1), 1, "float32"))
+    frames = [estimator.encode(frame.transpose(1, 2, 0).copy()) for frame in clip.frames]
+
+    def overlap(t: int, other: int) -> np.ndarray:
+        (flow,) = estimator.flow([frames[t]], [frames[other]])
+        places = torch.from_numpy(query_grid(size, 1, 0) + flow.reshape(2, -1))
+        carried = sample(masks[other, None], places).unflatten(1, size).numpy() > 0.5
+        return each_overlap(clip.masks[t], carried) * clip.masks[t].any((1, 2))
+
+    times = range(len(frames))
+    return np.stack(
+        [np.mean([overlap(t, s) for s in times if abs(s - t) == 1], 0) for t in times], 1
+    )
 
 
 def any_frames(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
@@ -76,25 +105,19 @@ def no_features(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
     return refine(other, frames, masks)
 
 
+def draft_alone(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
+    """As `refine`, without what the published architecture adds to a draft."""
+    with model.corrector.up.register_forward_hook(lambda _module, _given, logits: 0 * logits):
+        return refine(model, frames, masks)
+
+
 @torch.inference_mode()
 def propagate(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
-    """As `refine`, by the masks of the exemplars' features that are nearest, a quarter away."""
-    features = F.normalize(model.look(frames)[0], dim=1)  # (T, C, h, w)
-    size = features.shape[-2:]
-    places = torch.cartesian_prod(*(torch.arange(side) / side for side in size))
-    far = (places[:, None] - places).abs().amax(2) > 0.25  # (hw, hw)
-    tokens = features.flatten(2).transpose(1, 2)  # (T, hw, C)
+    """As `refine`, by the exemplars' nearest features: nothing is learnt."""
     _, exemplars, scores = correct(model, frames, masks)
-    found = []
-    for k, (best, weights) in enumerate(zip(exemplars, scores, strict=True)):
-        known = F.adaptive_avg_pool2d(masks[best, k], size).flatten(1)  # (E, hw)
-        alike = torch.einsum("tnc,emc->tnem", tokens, tokens[best]) / 0.1 + weights.log()[:, None]
-        own = torch.arange(len(frames))[:, None] == best  # (T, E)
-        alike = alike.masked_fill(own[:, None, :, None] | far[:, None], -1e9).flatten(2)
-        near = alike.topk(NEAREST)
-        found.append((near.values.softmax(2) * known.flatten()[near.indices]).sum(2))
-    soft = torch.stack(found, 1).unflatten(2, size)  # (T, K, h, w)
-    soft = F.interpolate(soft, frames.shape[-2:], mode="bilinear")
+    features = model.cpu().look(frames)[0]
+    known = Exemplars.of(frames, masks, features, scores, exemplars)
+    soft = propagation(features, torch.arange(len(frames)), known)
     return torch.cat([torch.full_like(soft[:, :1], 0.5), soft], 1)
 
 
@@ -102,3 +125,12 @@ def each_overlap(masks: np.ndarray, truth: np.ndarray) -> np.ndarray:
     """Intersection over union (T,) of masks (T, h, w) bool; 1 where both are empty."""
     shared, either = (masks & truth).sum((1, 2)), (masks | truth).sum((1, 2))
     return np.where(either, shared / either.clip(1), 1)
+
+
+WAYS = {
+    "refined": refine,
+    "by any frames": any_frames,
+    "without features": no_features,
+    "by the draft alone": draft_alone,
+    "propagated": propagate,
+}

@@ -17,7 +17,7 @@ from lrtl.evaluate.selection import (
 )
 from lrtl.files.images import write_mask
 from lrtl.files.tables import write_csv
-from lrtl.models.refiner import build_refiner
+from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK
 
@@ -65,9 +65,9 @@ def test_a_mask_unlike_those_before_it_has_the_largest_error():
 def test_a_run_has_a_row_for_each_object_and_a_table_their_mean(comet, tmp_path):
     for t, name in enumerate(comet.frames):
         write_mask(tmp_path / f"objects/comet/{name}.png", comet.mask(t) * np.uint8(t % 3 > 0))
-    network = replace(NETWORK, network="refiner", width=8)
+    network = replace(NETWORK, network="refiner_correspondence", width=8)
     about = settings_text({"network": vars(network)})
-    save_run(tmp_path / "run", build_refiner(network), about)
+    save_run(tmp_path / "run", build_correspondence_refiner(network), about)
     weights, scores = tmp_path / "run/weights.safetensors", tmp_path / "scores.csv"
     data = (tmp_path / "objects", "davis17m", comet.folder.parent, "comet", scores)
     score_selection(weights, *data, experiment="ar")

@@ -8,6 +8,7 @@ import torch
 from lrtl.losses.refinement import (
     composition_loss,
     correction_loss,
+    correspondence_loss,
     overlap_loss,
     selection_loss,
 )
@@ -57,3 +58,20 @@ def test_composition_is_least_where_shares_and_features_are_right():
     assert composition_loss(features, features, truth, truth, counted) < 1e-5
     assert composition_loss(features, features, truth.flip(1), truth, counted) > 1
     assert composition_loss(0 * features, features, truth, truth, counted) > 0.05
+
+
+def test_correspondence_is_the_cross_entropy_of_finding_visible_tracks():
+    torch.manual_seed(0)
+    features, visible = torch.randn(2, 8, 1, 4), torch.tensor([[True] * 3 + [False]] * 2)
+    tracks = torch.tensor([[[-0.75, -0.25, 0.25, 0.75], [0] * 4]] * 2)
+    first, second = features[:, :, 0, :3]
+    alike = torch.cosine_similarity(first[:, :, None], second[:, None], 0) / 0.07
+    expected = torch.nn.functional.cross_entropy(torch.cat([alike, alike.T]), torch.arange(6) % 3)
+    torch.testing.assert_close(correspondence_loss(features, tracks, visible), expected)
+
+
+def test_a_feature_that_is_the_same_everywhere_does_not_drown_the_others():
+    torch.manual_seed(0)
+    features, shares = torch.randn(2, 8, 4, 4), torch.full((2, 2, 4, 4), 0.5)
+    features[:, 0] = 0
+    assert composition_loss(features + 1, features, shares, shares.round(), torch.ones(2, 2)) < 1

@@ -59,7 +59,7 @@ def objects(comet, tmp_path):
 
 @pytest.mark.parametrize("composes", [True, False])
 def test_a_corrector_alone_learns_from_videos(comet, objects, run, tmp_path, composes):
-    start, out = run("refiner"), tmp_path / "adapted"
+    start, out = run("refiner_correspondence"), tmp_path / "adapted"
     adapt_network(start, [comet.folder], [objects(99)], out, 0, training(2), composes=composes)
     before, after = load_file(start), load_file(out / "weights.safetensors")
     changed = {name.split(".")[0] for name in before if not torch.equal(before[name], after[name])}
@@ -92,7 +92,7 @@ def test_clips_begin_anywhere_and_have_an_object(comet, objects, exact_flow, tmp
         clips_of(model, [comet], [masks], network, flow, 1),
         input_size(network, comet.size),
     )
-    whole, starts = read_objects(comet, masks, size, 2), set()
+    whole, starts = read_objects(comet, masks, size, 2) > 0.5, set()
     for step in range(5):
         batch = draw(0, step)
         clips = (whole[t : t + CLIP] for t in range(len(whole) - CLIP + 1))
@@ -108,7 +108,7 @@ def test_clips_begin_anywhere_and_have_an_object(comet, objects, exact_flow, tmp
 def test_components_are_those_of_refined_masks_and_of_layers(
     comet, objects, run, exact_flow, tmp_path
 ):
-    weights, masks = run("refiner"), objects(99)
+    weights, masks = run("refiner_correspondence"), objects(99)
     write_components(weights, comet.folder, tmp_path / "refined.zarr", masks=masks, adapt=2)
     model, network = load_run(weights)
     refining = torch.stack([*refined(model, comet, masks, network, 2)])
@@ -132,4 +132,4 @@ def test_what_cannot_go_on_learning_is_named(comet, objects, run, untrained, tmp
         adapt_network(run("layered"), *given)
     objects(0)
     with pytest.raises(ValueError, match="no video has an object in its masks"):
-        adapt_network(run("refiner"), *given)
+        adapt_network(run("refiner_correspondence"), *given)

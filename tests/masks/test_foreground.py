@@ -13,7 +13,7 @@ from lrtl.evaluate.score import score_sequence
 from lrtl.files.images import read_mask
 from lrtl.masks import foreground, outlines
 from lrtl.masks.affinity import appearance_affinity, evidence, motion_affinity
-from lrtl.masks.components import write_components
+from lrtl.masks.components import soft_masks, write_components
 from lrtl.masks.foreground import choose_alike, compare_motion, read_flows, write_foreground
 from lrtl.masks.merge import extents, merge_components
 from lrtl.models.components import ComponentStore
@@ -291,3 +291,11 @@ def test_a_crf_is_told_which_side_is_foreground(
         for way in ("components", "crf")
     ]
     np.testing.assert_array_equal(*both)
+
+
+def test_mirrored_components_are_the_mean_of_both_views(untrained, short, tmp_path):
+    model, network = load_run(untrained)
+    plain, other = soft_masks(model, [short.frame(0), short.frame(0)[:, ::-1].copy()], network)
+    write_components(untrained, short.folder, tmp_path / "both.zarr", mirrored=True)
+    (found,) = ComponentStore.open(tmp_path / "both.zarr").read_frames(range(1))
+    np.testing.assert_allclose(found, (plain + other.flip(2)) / 2, atol=2e-5)

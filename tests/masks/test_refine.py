@@ -9,7 +9,8 @@ import torch
 from lrtl.files.images import write_mask
 from lrtl.masks import refine as refining
 from lrtl.masks.refine import read_objects, refine
-from lrtl.models.refiner import Looks, Refiner
+from lrtl.models.looks import Correspondence
+from lrtl.models.refiner import Refiner
 from tests.small import NETWORK
 
 SIZE = (32, 48)
@@ -18,8 +19,10 @@ SIZE = (32, 48)
 @pytest.fixture
 def model():
     torch.manual_seed(0)
-    config = replace(NETWORK, network="refiner", width=8, components=3, input_size=SIZE)
-    return Refiner(config, Looks(8, 48), 48).eval()
+    config = replace(
+        NETWORK, network="refiner_correspondence", width=8, components=3, input_size=SIZE
+    )
+    return Refiner(config, Correspondence(8, 48), 48).eval()
 
 
 def video(length: int) -> tuple[torch.Tensor, torch.Tensor]:
@@ -30,11 +33,10 @@ def video(length: int) -> tuple[torch.Tensor, torch.Tensor]:
 
 
 @pytest.mark.parametrize("length", [1, 5, 7, 16])
-def test_videos_may_be_of_any_length(model, length, monkeypatch):
-    """Every frame has its own masks, which are kept where they are trusted."""
+def test_videos_may_be_of_any_length(model, length):
+    """Every frame has its own masks, which are kept before anything is learnt."""
     frames, masks = video(length)
     masks = torch.stack([mask.roll(t, 2) for t, mask in enumerate(masks)])
-    monkeypatch.setattr(model.corrector, "trust", 100.0)
     components = refine(model, frames, masks)
     assert torch.equal(components[:, 1] > 0.5, masks[:, 0] > 0)
     assert components.shape == (length, 3, *SIZE)
@@ -64,6 +66,7 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
     frames, masks = video(40)
     masks[4:6, 1, :6, :6] = 1
     masks[:, 1, 0, 0] = 1  # a speck in all frames
+    model.corrector.up.head.weight.data *= 1000  # so that it changes masks
     good = refining.find_good(model, frames, masks)
     assert good.known.tolist() == [True, False]
     assert not np.array_equal(good.truth, good.masks)
@@ -130,3 +133,12 @@ def test_long_videos_are_refined_in_parts(model, comet, tmp_path, monkeypatch):
     network = type("Network", (), {"input_size": SIZE, "resize": "area"})
     components = list(refining.refined(model, comet, tmp_path, network, 0))
     assert len(components) == sum(lengths) == len(comet.frames) and max(lengths) <= 9
+
+
+def test_an_outline_keeps_its_place_within_a_pixel_unless_it_is_corrected(model):
+    frames, covered = video(5)
+    covered[:, 0, 8:20, 30], covered[:, 0, 8:20, 9] = 0.3, 0.6
+    edges = np.s_[:, 0, 8:20, [9, 30]]
+    torch.testing.assert_close(refine(model, frames, covered)[:, 1:][edges], covered[edges])
+    model.corrector.up.head.bias.data += 20
+    assert (refine(model, frames, covered)[:, 1, 8:20, 30] > 0.99).all()

@@ -6,22 +6,25 @@ import pytest
 import torch
 
 from lrtl.masks.refine import refine
-from lrtl.models.between import SlotAttention
-from lrtl.models.corrector import Exemplars, QueryCorrector
+from lrtl.models.between import SlotAttention, attention
+from lrtl.models.corrector import QueryCorrector
+from lrtl.models.looks import Correspondence
 from lrtl.models.refiner import (
     MISSED,
     RIGHT,
     WRONG,
-    Looks,
     Refiner,
     Selector,
     build_published_refiner,
     judge,
 )
+from lrtl.models.votes import Exemplars
 from tests.small import NETWORK
 
 SIZE, FRAMES, OBJECTS = (32, 48), 6, 3
-CONFIG = replace(NETWORK, network="refiner", width=8, components=1 + OBJECTS, input_size=SIZE)
+CONFIG = replace(
+    NETWORK, network="refiner_correspondence", width=8, components=1 + OBJECTS, input_size=SIZE
+)
 
 
 @pytest.fixture
@@ -45,7 +48,7 @@ def test_they_have_the_published_sizes():
 @pytest.mark.parametrize("draws_by", ["maps", "shares", "places"])
 def test_every_weight_has_a_part_in_it(clip, draws_by):
     frames, masks = clip
-    model = Refiner(replace(CONFIG, draws_by=draws_by), Looks(8, 48), 48)
+    model = Refiner(replace(CONFIG, draws_by=draws_by), Correspondence(8, 48), 48)
     window, exemplars = torch.arange(2, 5), torch.tensor([[0, 1], [1, 4], [3, 5]])
     errors, correction, features = model(frames, masks, window, exemplars, torch.rand(3, 2))
     assert errors.shape == (1, FRAMES, 3, *SIZE)
@@ -62,15 +65,13 @@ def test_every_weight_has_a_part_in_it(clip, draws_by):
 
 
 def test_what_is_to_be_told_without_masks_is_not_begun_with_them(clip):
-    """Neither are there any, nor are they trusted; those of exemplars are known."""
+    """Those of exemplars alone are known."""
     frames, masks = clip
-    model = Refiner(CONFIG, Looks(8, 48), 48).eval()
+    model = Refiner(CONFIG, Correspondence(8, 48), 48).eval()
     best = torch.arange(2, 5), torch.tensor([[0, 1], [0, 1], [0, 1]]), torch.rand(3, 2)
     told, blind = (model(frames, masks, *best, told) for told in (True, False))
     assert blind[0] is None and not torch.equal(told[1].logits, blind[1].logits)
     masks[2:5] = 1 - masks[2:5]
-    torch.testing.assert_close(model(frames, masks, *best, False)[1].logits, blind[1].logits)
-    model.corrector.trust = 0.0
     torch.testing.assert_close(model(frames, masks, *best, False)[1].logits, blind[1].logits)
 
 
@@ -86,7 +87,10 @@ def test_published_features_are_looked_at_and_not_trained(clip, tiny_dino, tiny_
 
 def test_masks_are_the_same_whether_features_are_made_up_or_not(clip):
     frames, masks = clip
-    model, best = Refiner(CONFIG, Looks(8, 48), 48).eval(), torch.tensor([[0, 1]] * OBJECTS)
+    model, best = (
+        Refiner(CONFIG, Correspondence(8, 48), 48).eval(),
+        torch.tensor([[0, 1]] * OBJECTS),
+    )
     seen = (frames, masks, torch.arange(2, 5), best, torch.rand(OBJECTS, 2))
     both = model(*seen)[1]
     model.corrector.composes = False
@@ -107,11 +111,10 @@ def test_queries_compete_for_keys_and_do_not_look_at_hidden_ones():
 
 def test_an_exemplar_is_not_looked_at_for_the_frame_that_it_is(clip):
     """All that is left of it is its mean feature, which describes the object."""
-    _, masks = clip
+    frames, masks = clip
     corrector, features = QueryCorrector(OBJECTS, 8, 16).eval(), torch.randn(FRAMES, 16, 4, 6)
     times = torch.tensor([[2], [2], [2]])
-    own = torch.arange(OBJECTS)[:, None]
-    known = Exemplars(masks[times, own], features[times], torch.ones(3, 1), times)
+    known = Exemplars.of(frames, masks, features, torch.ones(3, 1), times)
     layer, seen = corrector.layers[0].looks[1], []
     layer.register_forward_hook(lambda _module, given, _out: seen.append(given[2]))
     window = torch.arange(1, 4)
@@ -121,7 +124,7 @@ def test_an_exemplar_is_not_looked_at_for_the_frame_that_it_is(clip):
 
 def test_a_selector_that_learns_scores_ranks_frames_by_them(clip):
     frames, masks = clip
-    model = Refiner(replace(CONFIG, judges_by="scores"), Looks(8, 48), 48)
+    model = Refiner(replace(CONFIG, judges_by="scores"), Correspondence(8, 48), 48)
     said = model.judge(frames, masks, torch.randn(FRAMES, 48, 2, 3))
     assert said.shape == (OBJECTS, FRAMES)
     scores = judge(said, masks.transpose(0, 1))
@@ -140,3 +143,8 @@ def test_frames_with_fewer_errors_for_their_area_score_higher():
     masks[0, 1, 16:] = 0
     scores = judge(errors, masks)[0]
     assert scores.argsort().tolist() == [1, 0, 2] and scores.exp().sum() == pytest.approx(1)
+
+
+def test_published_widths_have_dropout_on_attention_and_no_draft():
+    assert [attention(channels).dropout for channels in (128, 256)] == [0, 0.1]
+    assert Refiner(replace(CONFIG, width=64), Correspondence(8, 48), 48).corrector.draft is None

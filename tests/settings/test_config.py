@@ -146,7 +146,7 @@ def test_networks_for_flow_or_masks_go_on_from_what_is_drawn_by_masks(config):
     with pytest.raises(ValueError, match=r"experiments.layered_adapted.targets is None"):
         check_run(config, "davis", "layered_adapted")
     del config["experiments"]["ar_corrector"]["start"]
-    config["experiments"]["ar_corrector"]["network"] = {"network": "refiner"}
+    config["experiments"]["ar_corrector"]["network"] = {"network": "refiner_correspondence"}
     expected = r"experiments.ar_corrector.trained_on is 'davis', expected synthetic"
     with pytest.raises(ValueError, match=expected):
         check_run(config, "davis", "ar_corrector")

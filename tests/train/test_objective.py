@@ -99,3 +99,20 @@ def test_settings_reach_the_losses(masks, batch):
     assert terms["perspective"] == perspective_loss(*motion, "released")
     assert terms["track_flow"] == track_flow_loss(*motion, "affine", "released")
     assert terms["robust_track"] == robust_track_loss(*motion, batch["valid"], "released")
+
+
+def test_targets_fade_and_unsure_ones_cost_nothing(masks):
+    targets = torch.tensor([255, 170, 85, 0], dtype=torch.uint8)[:, None, None].expand(4, 12, 20)
+    losses = replace(LOSSES, **NONE, target_weight=1.0, target_confidence=0.5, target_fade=4)
+    found = [loss_terms(masks, {"targets": targets}, losses, step)["loss"] for step in (0, 3, 9)]
+    sure = target_loss(masks[::3], targets[::3] / 255) / 2
+    torch.testing.assert_close(found, [sure, sure / 4, 0 * sure])
+
+
+def test_flow_that_does_not_lead_back_is_not_learnt_from(masks, batch):
+    losses = replace(LOSSES, **NONE, robust_flow_weight=1.0, trust_inconsistent=1e-9)
+    batch["consistent"] = batch["flow"][:, 0] > 0
+    before = loss_terms(masks, batch, losses)
+    batch["flow"] *= batch["consistent"][:, None]
+    torch.testing.assert_close(loss_terms(masks, batch, losses), before)
+    assert losses.reads_flow and not losses.reads_tracks

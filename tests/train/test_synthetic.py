@@ -8,8 +8,9 @@ import pytest
 import torch
 from sklearn.metrics import roc_auc_score
 
+from lrtl.losses.sampling import sample_masks
 from lrtl.masks.components import proposals
-from lrtl.models.refiner import build_refiner
+from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_field, draw_things
 from lrtl.train.runs import load_run
@@ -59,7 +60,7 @@ def test_a_short_training_tells_what_moves_from_what_does_not(run):
 
 
 def test_a_network_has_a_component_for_each_object_that_is_drawn(tmp_path):
-    for name, count in (("flow_unet", 3), ("refiner", 6)):
+    for name, count in (("flow_unet", 3), ("refiner_correspondence", 6)):
         network = replace(FLOW_NETWORK, network=name, components=count)
         with pytest.raises(ValueError, match=rf"network.components is {count}, expected \d, as"):
             train_synthetic(tmp_path / "run", 0, network, SHORT)
@@ -97,8 +98,8 @@ def test_a_field_is_seen_from_the_other_side_and_backwards():
 def test_masks_of_a_clip_are_refined_after_a_few_steps():
     torch.manual_seed(0)
     config = vars(NETWORK) | {"components": 4, "width": 8, "input_size": (32, 48)}
-    network = NetworkConfig(**config | {"network": "refiner", "exemplars": 4})
-    model, drawn = build_refiner(network), draw_refinement(0, 1, network)
+    network = NetworkConfig(**config | {"network": "refiner_correspondence", "exemplars": 4})
+    model, drawn = build_correspondence_refiner(network), draw_refinement(0, 1, network)
     assert drawn["exemplars"].shape == drawn["scores"].shape
     assert drawn["masks"][:, 0].any() and drawn["truth"][:, 0].any()  # those there come first
     batch = {name: torch.from_numpy(np.ascontiguousarray(part)) for name, part in drawn.items()}
@@ -110,3 +111,11 @@ def test_masks_of_a_clip_are_refined_after_a_few_steps():
         optimizer.step()
         losses.append({name: float(term.detach()) for name, term in terms.items()})
     assert all(losses[-1][name] < 0.8 * losses[0][name] for name in ("selection", "correction"))
+
+
+def test_the_tracks_of_a_clip_stay_on_their_objects():
+    network = NetworkConfig(**vars(NETWORK) | {"exemplars": 3})
+    drawn = {name: torch.from_numpy(part) for name, part in draw_refinement(0, 1, network).items()}
+    inside = sample_masks(drawn["truth"][drawn["window"]], drawn["tracks"]).sum(1)
+    first, last = inside[[0, -1]][:, drawn["visible"][[0, -1]].all(0)]
+    assert (first > 0.99).any() and (last[first > 0.99] > 0.5).all()

@@ -3,8 +3,9 @@
 #
 # An experiment states what differs from the data set's settings. Beside sections it may say: `of`,
 # whose networks it merges; `trained_on`, on which data set; `unseen`, not on what is scored; `start`,
-# whose weights a training begins with; `targets`, whose masks it learns from; `adapt`, for how many
-# steps from each video first; `joint_with`, on which data sets too; `refines`, whose objects it makes
+# whose weights a training begins with; `targets`, whose masks it learns from; `consensus`, of which
+# seeds; `mirrored`, whether it segments mirror images too; `adapt`, for how many steps it learns
+# from each video first; `joint_with`, on which data sets too; `refines`, whose objects it makes
 # better; `presets`, what differs at one; `flow` and `tracks`, the stores it is
 # trained on: a method's name, or one under `stores`.
 
@@ -53,6 +54,22 @@ experiments:
   flow_and_robust_tracks:
     <<: *robust
     losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0}
+  # The same for flow, which counts less where it does not lead back; then each part changed.
+  robust_flow: &robust_flow
+    losses: &trusting
+      flow_weight: 0.0
+      trajectory_weight: 0.0
+      smoothness_weight: 0.0
+      robust_flow_weight: 1.0
+      trust_inconsistent: 0.1
+    presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
+  robust_flow_everywhere: {<<: *robust_flow, losses: {<<: *trusting, trust_inconsistent: 1.0}}
+  robust_flow_band:
+    <<: *robust_flow
+    losses: {<<: *trusting, trust_inconsistent: 1.0, trust_interior: 0.1}
+  robust_flow_best_pairs:
+    <<: *robust_flow
+    losses: {<<: *trusting, trust_inconsistent: 1.0, dropped_pairs: 0.25}
   rank_3: {losses: {rank: 3}}
   rank_4: {losses: {rank: 4}}
   rank_6: {losses: {rank: 6}}
@@ -143,7 +160,29 @@ experiments:
     targets: proposals
     losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 0.3}
     merge: {affinity: proposals}
-    presets: {cpu: {training: {steps: 2000, decay_steps: 2000}}}  # it learns them quickly
+    presets: &quickly {cpu: {training: {steps: 2000, decay_steps: 2000}}}
+  distilled: &distilled     # from their confident pixels alone, and no motion
+    targets: proposals
+    mirrored: true
+    samples: {batches: frames}
+    losses:
+      flow_weight: 0.0
+      trajectory_weight: 0.0
+      smoothness_weight: 0.0
+      target_weight: 1.0
+      target_confidence: 0.5
+    merge: {affinity: proposals}
+    presets: *quickly
+  distilled_then_lrtl: {start: distilled, presets: *quickly}
+  taught_lrtl:              # all losses together; the teacher fades as they take over
+    targets: proposals
+    losses: {target_weight: 1.0, target_confidence: 0.5, target_fade: 2000}
+    presets: *quickly
+  self_trained:             # a second round, on what three students agree on
+    <<: *distilled
+    targets: distilled
+    consensus: [0, 1, 2]
+    samples: {batches: frames, augment: true}
   # Networks that begin with others' weights, or come from another data set.
   flow_first: {start: flow_only}
   from_davis: {of: lrtl, trained_on: davis}
@@ -210,9 +249,24 @@ paper_tables:               # results/tables/{name}.csv, .md and .tex: a row's n
       robust: robust_tracks
       flow and Eq. 4: flow_and_tracks
       flow and robust: flow_and_robust_tracks
+  robust_flow:              # where flow is trusted
+    datasets: [davis]
+    rows:
+      as published: flow_only
+      robust: robust_flow_everywhere
+      where it leads back: robust_flow
+      near motion boundaries: robust_flow_band
+      in the best pairs: robust_flow_best_pairs
   teaching:                 # a network that learns from proposals, beside them and beside motion alone
     datasets: [davis]
-    rows: {proposals: proposals, taught by them: taught, by flow alone: flow_only}
+    rows:
+      proposals: proposals
+      distilled: distilled
+      distilled, then LRTL's losses: distilled_then_lrtl
+      with the flow loss: taught
+      with LRTL's losses, fading: taught_lrtl
+      self-trained: self_trained
+      by flow alone: flow_only
   features:                 # a network that sees DINOv2's tokens, beside one that sees colours alone
     datasets: [davis]
     rows:

@@ -53,7 +53,7 @@ experiments:
     trained_on: synthetic
     refines: proposals
     tracks: *enough
-    network: {network: refiner, components: 4}
+    network: {network: refiner_descriptors, components: 4}
     merge: *as_found        # the outlines of the masks it refines stay: found anew, they
                             # lose what is thin
     presets:
@@ -87,8 +87,8 @@ experiments:
           workers: 1
       fast: *small
   # Its ablations, which train networks of their own.
-  refined_window5: {<<: *refined, network: {network: refiner, components: 4, window: 5}}
-  refined_window10: {<<: *refined, network: {network: refiner, components: 4, window: 10}}
+  refined_window5: {<<: *refined, network: {network: refiner_descriptors, components: 4, window: 5}}
+  refined_window10: {<<: *refined, network: {network: refiner_descriptors, components: 4, window: 10}}
   refined_by5:
     <<: *refined
     presets:
@@ -101,20 +101,28 @@ experiments:
       paper: {network: {<<: *by_dino, exemplars: 15}, training: *released}
       cpu: &more {network: {<<: *narrow, exemplars: 6}, training: *quick}
       fast: *more
-  refined_background1: {<<: *refined, network: {network: refiner, components: 4, background: 1}}
-  refined_shares: {<<: *refined, network: {network: refiner, components: 4, draws_by: shares}}
-  refined_places: {<<: *refined, network: {network: refiner, components: 4, draws_by: places}}
-  refined_scores: {<<: *refined, network: {network: refiner, components: 4, judges_by: scores}}
+  refined_background1: {<<: *refined, network: {network: refiner_descriptors, components: 4, background: 1}}
+  refined_shares: {<<: *refined, network: {network: refiner_descriptors, components: 4, draws_by: shares}}
+  refined_places: {<<: *refined, network: {network: refiner_descriptors, components: 4, draws_by: places}}
+  refined_scores: {<<: *refined, network: {network: refiner_descriptors, components: 4, judges_by: scores}}
   refined_dinov2:           # these features are published, and the same at all presets
     <<: *refined
     network: {network: refiner_dinov2, components: 4}
     presets: &by_others {paper: {network: *large, training: *released}, cpu: *small, fast: *small}
+  refined_correspondence:   # those are learnt along, from the tracks of sprites
+    <<: *refined
+    network: {network: refiner_correspondence, components: 4}
+    presets: *by_others
   refined_mae:
     <<: *refined
     network: {network: refiner_mae, components: 4}
     presets: *by_others
   # The same weights, learning from each video's own masks first, and on masks of another kind.
-  refined_adapted: {of: refined, refines: proposals, adapt: 200}
+  refined_adapted:
+    of: refined
+    refines: proposals
+    adapt: 200
+    presets: &sooner {cpu: {adapt: 40}, fast: {adapt: 40}}
   lrtl_refined: {of: refined, refines: lrtl}
   lrtl_distilled: {targets: lrtl_refined, losses: {target_weight: 0.3}}  # what these teach another
   # The paper's own line begins with OCLR, and its networks go on learning from real videos: the
@@ -145,10 +153,10 @@ experiments:
     training: *adapting
     presets: *longer
   ar_flow: {of: ar_corrector, refines: layered_adapted}
-  ar_sequence: {of: ar_corrector, refines: layered_adapted, adapt: 200}
-  ar_video: {of: ar_corrector, refines: layered, adapt: 200}
+  ar_sequence: {of: ar_corrector, refines: layered_adapted, adapt: 200, presets: *sooner}
+  ar_video: {of: ar_corrector, refines: layered, adapt: 200, presets: *sooner}
   ar_corrector_alone: {<<: *ar_corrector, network: {composes: false}}
-  ar_video_alone: {of: ar_corrector_alone, refines: layered, adapt: 200}
+  ar_video_alone: {of: ar_corrector_alone, refines: layered, adapt: 200, presets: *sooner}
   ar_window5: {of: refined_window5, refines: layered}
   ar_window10: {of: refined_window10, refines: layered}
   ar_by5: {of: refined_by5, refines: layered}
@@ -163,6 +171,7 @@ experiments:
   # Of no paper: refined by a linear probe on DINOv2's keys, which needs no training on sprites.
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
+  proposals_parallax: {of: proposals, merge: {parallax: background}}  # as for clips of one's own
   # Drawn anew by Segment Anything, which people have taught.
   proposals_sam: {of: proposals, merge: {outlines: sam}}
   layered_sam: {of: layered, merge: {outlines: sam}}
@@ -216,7 +225,7 @@ paper_tables:
     datasets: [davis17m]
     rows: {1 query: ar_background1, 4 queries: ar}
   ar_table9:                # features, here of the selector, too; at small presets DINO's row has
-                            # those that it learns itself
+                            # descriptors
     each: object
     datasets: [davis17m]
     rows: {MAE: ar_mae, DINO: ar, DINOv2: ar_dinov2}

@@ -29,6 +29,7 @@ rule components:
         read=given("backbone_weights", "flow", "masks"),
         gap=paths.gap,
         adapt=paths.adapt,
+        mirrored=paths.mirrored,
     shell:
         r"""
         lrtl components \
@@ -39,6 +40,7 @@ rule components:
             {params.read} \
             {params.gap} \
             {params.adapt} \
+            {params.mirrored} \
             2>&1 | tee {log:q}
         """
 

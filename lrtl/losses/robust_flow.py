@@ -1,0 +1,58 @@
+"""A flow loss for flow that is wrong in places. It is of no paper.
+
+The published loss squares residuals, so that the fastest videos and the estimator's worst errors
+make most of its gradient. This one is `lrtl.losses.robust` for a single dense step.
+"""
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from lrtl.losses.flow import quadratic_basis, squared_residuals
+from lrtl.losses.robust import NOISE
+from lrtl.losses.shapes import check_shapes
+
+STEEPEST = 0.05  # share of a flow's pixels that are its motion boundaries
+BAND = 0.05  # of the frame's height, either side of these
+
+
+def robust_flow_loss(masks: Tensor, flow: Tensor, trust: Tensor, dropped: float = 0.0) -> Tensor:
+    """Endpoint error of a quadratic motion per segment, relative to that of one segment.
+
+    The gradient holds the fitted motions fixed, as in `robust_track_loss`.
+
+    Args:
+        masks: (B, K, h, w) soft masks that sum to one; upsampled bilinearly to the flow's size.
+        flow: (B, 2, H, W) in pixels of a 854 x 480 frame.
+        trust: (B, H, W) weights of pixels in the fits and in the error, above 0.
+        dropped: share of the images, below 1, that do not count: those of the largest loss.
+
+    Returns:
+        Scalar without a unit, the mean over images: 1 where masks explain nothing.
+
+    Raises:
+        ValueError: the tensors do not fit together.
+
+    >>> import torch
+    >>> from lrtl.losses import robust_flow_loss
+    >>> masks, flow = torch.full((1, 2, 24, 40), 0.5), torch.randn(1, 2, 48, 80)
+    >>> round(robust_flow_loss(masks, flow, torch.ones(1, 48, 80)).item(), 3)
+    1.0
+    """
+    check_shapes(masks=(masks, "B K h w"), flow=(flow, "B 2 H W"), trust=(trust, "B H W"))
+    basis = quadratic_basis(*flow.shape[-2:], masks.device)
+    whole = trust.to(masks.dtype).flatten(1)[:, None]  # (B, 1, HW)
+    segments = F.interpolate(masks, flow.shape[-2:], mode="bilinear").flatten(2) * whole
+    weights = torch.cat([segments, whole], 1)  # (B, K + 1, HW)
+    squares = squared_residuals(weights, flow.to(masks.dtype).flatten(2), basis)
+    errors = (weights * (squares + NOISE**2).sqrt()).sum(2)  # (B, K + 1)
+    losses = errors[:, :-1].sum(1) / errors[:, -1]
+    return losses.sort().values[: len(losses) - int(dropped * len(losses))].mean()
+
+
+def near_boundaries(flow: Tensor) -> Tensor:
+    """The pixels (B, H, W) bool within `BAND` of where a flow (B, 2, H, W) is `STEEPEST`."""
+    slopes = torch.cat(torch.gradient(flow, dim=(2, 3)), 1).square().sum(1)  # (B, H, W)
+    steep = slopes > slopes.flatten(1).quantile(1 - STEEPEST, dim=1)[:, None, None]
+    reach = round(BAND * flow.shape[2])
+    return F.max_pool2d(steep.float(), 2 * reach + 1, 1, reach) > 0
