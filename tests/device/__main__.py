@@ -27,10 +27,12 @@ import torch  # noqa: E402
 from tests.device.agreement import agreement  # noqa: E402
 from tests.device.rows import Rows  # noqa: E402
 from tests.device.speed import halves, losses, raft, trackers  # noqa: E402
+from tests.device.synthetic import best_row, proposers  # noqa: E402
 from tests.device.training import training  # noqa: E402
 
-# Minutes each may take, in the order of what is most worth knowing; the last has what is left.
-PARTS = {agreement: 1, losses: 1, raft: 1, halves: 1, trackers: 0.5, training: 60}
+# Minutes each may take, in the order of what is most worth knowing; the last have what is left.
+PARTS = {agreement: 1, losses: 1, raft: 1, halves: 1, trackers: 0.5, proposers: 1}
+PARTS |= {training: 60, best_row: 90}
 
 
 class Call(NamedTuple):

@@ -51,6 +51,7 @@ def losses(call):
     cases = {
         "flow_released": (of.flow_loss, field),
         "flow_paper": (lambda m, f: of.flow_loss(m, f, convention="paper"), field),
+        "robust_flow": (of.robust_flow_loss, field, field[:, 0].sigmoid()),
         "trajectory": (lambda *a: of.trajectory_loss(*a, 5), points, tracks),
         "reconstruction": (lambda *a: of.reconstruction_loss(*a, 5), points, tracks),
         "perspective": (of.perspective_loss, points, tracks),

@@ -41,7 +41,15 @@ def test_all_parts_end_on_a_cpu_and_are_not_done_twice(tmp_path):
     printed, rows = call(tmp_path)
     assert list(rows[0]) == COLUMNS
     finished = [row["part"] for row in rows if row["name"] == "finished"]
-    assert finished == ["agreement", "losses", "raft", "halves", "training"]
+    assert finished == [
+        "agreement",
+        "losses",
+        "raft",
+        "halves",
+        "proposers",
+        "training",
+        "best_row",
+    ]
     assert "trackers: the rest is left out" in printed
     assert "0 above their bound" in printed
     assert {row["name"] for row in rows} >= {"J", "training_steps", "raft_large_over_unshared"}

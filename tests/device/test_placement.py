@@ -9,7 +9,10 @@ from torch import Tensor
 
 from lrtl import losses
 from lrtl.masks.affinity import appearance_affinity, departure, motion_affinity
+from lrtl.models.draft import Draft
+from lrtl.models.looks import Descriptors
 from lrtl.models.unet import UNet
+from lrtl.models.votes import Exemplars
 from lrtl.motion.estimators.raft import Raft
 
 
@@ -29,6 +32,7 @@ MASKS, POINTS, TRACKS = (2, 4, 24, 40), (2, 2, 100), (2, 5, 2, 100)
 LOSSES = {
     "flow": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50)),
     "flow_paper": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50), convention="paper"),
+    "robust_flow": lambda m: losses.robust_flow_loss(m, rand(2, 2, 30, 50), rand(2, 30, 50)),
     "trajectory": lambda m: losses.trajectory_loss(m, rand(*POINTS), rand(*TRACKS), 5),
     "reconstruction": lambda m: losses.reconstruction_loss(m, rand(*POINTS), rand(*TRACKS), 5),
     "perspective": lambda m: losses.perspective_loss(m, rand(*POINTS), rand(*TRACKS)),
@@ -68,3 +72,9 @@ def test_affinities_stay_where_the_masks_are():
     assert motion_affinity(masks, flow).device.type == "meta"
     assert all(sizes.device.type == "meta" for sizes in departure(masks[:, 0], flow))
     assert appearance_affinity(masks, rand(2, 8, 6, 10), 1e-6).device.type == "meta"
+
+
+def test_a_draft_stays_where_the_frames_are():
+    clip = rand(4, 3, 32, 48), rand(4, 2, 32, 48), Descriptors()(rand(4, 3, 32, 48))
+    known = Exemplars.of(*clip, rand(2, 3), rand(2, 3).long())
+    assert Draft().to("meta")(*clip, rand(4).long(), known).device.type == "meta"

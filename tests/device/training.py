@@ -10,6 +10,7 @@ import os
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -58,20 +59,28 @@ def training(call):
     steps = int(steps)
     yield "training_steps_per_second", 1 / seconds, "1/s", describe(settings)
     whole = replace(settings.training, steps=steps, decay_steps=steps)
-    stop, run, start = threading.Event(), call.work / "run", time.monotonic()
-    timer = threading.Timer(max(call.until - start, 0), stop.set)
-    timer.start()
-    try:
-        if not run.exists():
+    run, start = call.work / "run", time.monotonic()
+    if not run.exists():
+        with stopped_in_time(call) as stop:
             train(*given, whole, 0, run, stop)
-    finally:
-        timer.cancel()
     yield "training_steps", steps, "steps", f"{describe(settings)}, of {STEPS} planned"
     yield "training_seconds", time.monotonic() - start, "s", "of this call"
     if call.device.type == "cuda":
         yield "training_memory", torch.cuda.max_memory_allocated() / 1e9, "GB", "peak of the call"
     parameters = sum(p.numel() for p in NETWORKS["unet"](settings.network).parameters())
     yield "J", score(run, folders, settings), "0 to 100", f"{parameters / 1e6:.1f} M parameters"
+
+
+@contextmanager
+def stopped_in_time(call):
+    """An event that is set when the time of a call is up."""
+    stop = threading.Event()
+    timer = threading.Timer(max(call.until - time.monotonic(), 0), stop.set)
+    timer.start()
+    try:
+        yield stop
+    finally:
+        timer.cancel()
 
 
 def describe(settings: Settings) -> str:
@@ -95,7 +104,7 @@ def choose(call) -> Settings:
     from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
 
     sections = resolve(read_config(preset="cpu"), "davis", "lrtl")
-    estimator = {"estimator": "raft_small", "weights": f"{_mirror()}/raft-small.pth"}
+    estimator = {"estimator": "raft_small", "weights": f"{mirror()}/raft-small.pth"}
     if not _has_davis() or call.short:
         estimator = {"estimator": "dis", "weights": None}
     alone = {"affinity": "motion", "outlines": "components"}  # no proposals are made there
@@ -128,7 +137,7 @@ def prepare(call, settings: Settings) -> list[Path]:
     names, dataset, archive = demo.SCORED[: 1 if call.short else None], demo, None
     if _has_davis() and not call.short:
         archive, dataset = call.work / "DAVIS-data.zip", davis
-        names = reduce(Path(_mirror(), archive.name), archive, FRAMES)
+        names = reduce(Path(mirror(), archive.name), archive, FRAMES)
     folders = [call.work / name for name in names]
     for folder in folders:
         if not (folder / "frames").exists():
@@ -166,19 +175,20 @@ def score(run: Path, folders: list[Path], settings: Settings) -> float:
 
     values = []
     for folder in folders:
-        frames, components = folder / "frames", folder / "components.zarr"
-        write_components(run / "weights.safetensors", frames, components)
+        frames, components = folder / "frames", folder / f"{run.name}.zarr"
         flow, masks = folder / "flow.zarr", folder / "masks"
-        write_foreground(components, frames, flow, masks, settings.merge)
+        write_components(run / "weights.safetensors", frames, components, flow=flow)
+        merge = replace(settings.merge, proposals=components)
+        write_foreground(components, frames, flow, masks, merge)
         rows = score_sequence(frames, masks)
         counted = [row["J"] for row in rows if row["benchmark"]]
         values.append(100 * sum(counted) / len(counted))
     return sum(values) / len(values)
 
 
-def _mirror() -> str:
+def mirror() -> str:
     return os.environ.get("LRTL_MIRROR", "")
 
 
 def _has_davis() -> bool:
-    return all(Path(_mirror(), name).is_file() for name in ("DAVIS-data.zip", "raft-small.pth"))
+    return all(Path(mirror(), name).is_file() for name in ("DAVIS-data.zip", "raft-small.pth"))

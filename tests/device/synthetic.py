@@ -1,0 +1,76 @@
+"""The networks that learn from synthetic videos, and the best row, which is made of one."""
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import torch
+
+from tests.device.agreement import CPU, full_float32, relative
+from tests.device.speed import seconds
+from tests.device.training import choose, mirror, prepare, score, stopped_in_time
+
+NETWORKS_AT = {"proposals": "paper", "layered": "paper", "refined": "cpu"}  # these need no download
+
+
+def proposers(call):
+    """The loss of a batch against the CPU's, and the seconds of both passes."""
+    from lrtl.settings.methods import NETWORKS
+    from lrtl.train.synthetic import TASKS
+
+    for name, preset in NETWORKS_AT.items():
+        network = stages(call, name, preset)[0]
+        torch.manual_seed(0)
+        model, task = NETWORKS[network.network](network).eval(), TASKS[network.network]
+        loss = partial(_loss, model, task.objective, task.draw(0, 0, network))
+        with full_float32(), torch.no_grad():
+            error = relative(loss(call.device), loss(CPU))
+        yield f"{name}_loss", error, "relative", "float32 on the CPU", 1e-3
+        (step,) = seconds(call, lambda loss=loss: loss(call.device).backward())
+        yield f"{name}_step", step, "s", f"width {network.width} at {network.input_size}"
+
+
+def best_row(call):
+    """J by the shipped proposer, and by one that is trained here in full.
+
+    The probe refines both where LRTL_MIRROR has DINOv2's weights.
+    """
+    from lrtl.masks.instant import RUN
+    from lrtl.settings.methods import NETWORKS, REFINEMENTS
+    from lrtl.train.loop import fit
+    from lrtl.train.runs import network_settings, settings_text
+    from lrtl.train.synthetic import TASKS
+
+    network, training, merge = stages(call, "proposals", "cpu")
+    dino = Path(mirror(), str(REFINEMENTS["probe"].weights))
+    if dino.is_file() and not call.short:
+        merge = replace(merge, refinement="probe", refinement_weights=dino)
+    settings, case = choose(call)._replace(merge=merge), f"refinement: {merge.refinement}"
+    folders = prepare(call, settings)
+    yield "J_shipped", score(RUN, folders, settings), "0 to 100", case
+    task, run = TASKS[network.network], call.work / "proposer"
+    if not run.exists():
+        torch.manual_seed(0)
+        model, draw = NETWORKS[network.network](network), partial(task.draw, network=network)
+        about = settings_text({"network": network_settings(network)})
+        with stopped_in_time(call) as stop:
+            fit(model, draw, task.objective, training, 0, about, run, stop)
+    yield "J_trained", score(run, folders, settings), "0 to 100", f"{training.steps} steps, {case}"
+
+
+def stages(call, experiment: str, preset: str) -> list:
+    """Network, training and merging of an experiment; small ones for a short call."""
+    from lrtl.settings.resolve import resolve
+    from lrtl.settings.stages import SECTIONS
+    from tests.small import read_config
+
+    settings = resolve(read_config(preset=preset), "davis", experiment)
+    if call.short:
+        settings["network"] |= {"width": 8, "input_size": (32, 48)}
+        settings["training"] |= {"steps": 2}
+    return [SECTIONS[name](**settings[name]) for name in ("network", "training", "merge")]
+
+
+def _loss(model, objective, batch: dict, device: torch.device) -> torch.Tensor:
+    tensors = {name: torch.from_numpy(part).to(device) for name, part in batch.items()}
+    return objective(model.to(device), tensors, 0)["loss"]
