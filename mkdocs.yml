@@ -16,6 +16,6 @@ nav:
   - Which command for which need: needs.md
   - Gallery: gallery.md
   - How it works: [method.md, probe.md, robust.md, motion.md, movi.md]
-  - Results: [tables.md, proposers.md, products.md]
+  - Results: [tables.md, proposers.md, refinement.md, products.md]
   - At scale: cluster.md
   - Building on it: [extending.md, CONTRIBUTING.md]
