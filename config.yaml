@@ -43,6 +43,7 @@ samples:
   batches: independent    # quads are drawn each by itself; or shuffled, as released: in epochs of all;
                           # or frames, GWM's: frames that have nothing to do with each other
   flip: 0.5
+  augment: false          # crop, paste and recolour; for targets without losses of motion
   flow_size: [480, 854]
   flow_clip: 20.0
   flow_centre: none       # the papers'; median: what moves against a fast camera is not clipped away
@@ -77,6 +78,11 @@ losses:
   robust_track_weight: 0.0    # of a loss for noisy tracks, of no paper: see the experiment robust_tracks
   robust_flow_weight: 0.0     # of the same for flow: see the experiment robust_flow
   target_weight: 0.0          # of another experiment's masks, its `targets`
+  trust_inconsistent: 1.0     # in the robust flow loss: what flow counts that does not lead back,
+  trust_interior: 1.0         # and flow far from motion boundaries
+  dropped_pairs: 0.0          # share of a step's pairs that it leaves out, the worst
+  target_confidence: 0.0      # above 0, unsure and unsteady targets do not count
+  target_fade: 0              # steps in which target_weight falls to nothing; 0 keeps it
   flow_loss: released         # released (masks squared, one residual of the segments' sum), paper (Eq. 2:
                               # masks squared, residuals summed over K), gwm_paper (Eq. 3: masks, summed)
   flow_model: quadratic       # the papers'; constant, affine: GWM's Table 2
@@ -260,7 +266,7 @@ datasets:                   # a data set states what differs from the preset, if
     tracks: {tracker: chained_flow, size: [180, 320], radius: 20, stride: 6}
     training: {<<: *brief, steps: 60, decay_steps: 60}
   sprites: *fast            # flow of it is estimated alike at any preset
-  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3, parallax: background}}  # anybody's own
+  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}  # anybody's own
   movi_mini:                # a size for two CPU cores
     movi:
       every: 4

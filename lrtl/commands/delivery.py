@@ -25,8 +25,7 @@ from lrtl.media.paths import name_of
 MOTION_SHEET = "_motion"  # behind a clip's name: a picture of its flow and tracks
 LIMITS = (
     "slow motion is seen with --every N, and what is narrower than a fiftieth of a frame in a "
-    "cropped clip; what fills most of a frame is taken for the background, and so is what moves "
-    "like parallax, unless --keep-parallax"
+    "cropped clip; what fills most of a frame is taken for the background"
 )
 PAGE = """<!doctype html>
 <html lang="en">

@@ -60,7 +60,7 @@ def segment(
     cores: int | None = None,
     mirror: str | None = None,
     refine: bool = False,
-    keep_parallax: bool = False,
+    drop_parallax: bool = False,
 ) -> Segmented:
     """Segment what moves in a clip.
 
@@ -74,13 +74,13 @@ def segment(
         cores: of this machine; by default all that this process may use.
         mirror: a folder or URL with published weights, which each call fetches anew otherwise.
         refine: correct the masks of `instant`, `raft` or `sam` by DINOv2's features.
-        keep_parallax: keep what moves as a still thing near a travelling camera would.
+        drop_parallax: leave out what moves as a still thing near a travelling camera would.
 
     Raises:
         ValueError: frames of another shape or type, or a file that cannot be read.
         Stopped: a ValueError too; a job failed. What was made is kept, the error says where.
     """
-    settings = clip_settings(components, size, quality, refine, keep_parallax)
+    settings = clip_settings(components, size, quality, refine, drop_parallax)
     cores = cores or usable_cores()
     if isinstance(frames, str | Path):
         clips = find_clips(Path(frames))
@@ -143,7 +143,7 @@ def _train_on(
     except Stopped as end:
         network = settings["network"]
         given = {"components": network.get("components"), "size": network.get("input_size")}
-        given |= {"quality": quality, "mirror": mirror, "keep_parallax": "merge" in settings}
+        given |= {"quality": quality, "mirror": mirror, "drop_parallax": "merge" in settings}
         flags = to_flags({name: value for name, value in given.items() if value})
         command = f"lrtl segment {shlex.join([str(clip), '-o', str(out)])} {flags}"
         kept = f"frames, logs and what was made are kept in {folder}; to go on, {command}"

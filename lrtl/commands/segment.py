@@ -27,7 +27,7 @@ def segment_clips(
     out: Path,
     quality: Literal["instant", "raft", "sam", "fast", "dino", "cpu", "paper"] = "instant",
     refine: bool = False,
-    keep_parallax: bool = False,
+    drop_parallax: bool = False,
     frames: str = ":",
     every: PositiveInt = 1,
     each: bool = False,
@@ -47,7 +47,7 @@ def segment_clips(
             the clips.
         refine: correct the masks of instant, raft or sam by DINOv2's features (88 MB of weights):
             adds parts that rest and drops reflections and wakes, in 2 to 3 times the time.
-        keep_parallax: keep what moves as a still thing near a travelling camera would.
+        drop_parallax: leave out what moves as a still thing near a travelling camera would.
         frames: FIRST:END of every clip, END left out.
         every: use one frame in so many of every clip, where motion is below a pixel a frame.
         each: train a network on every clip alone.
@@ -62,7 +62,7 @@ def segment_clips(
         raise ValueError(f"--frames is {frames!r}, expected FIRST:END, for instance 0:100")
     span = int(first or 0), int(end) if end else None
     cores = threads or usable_cores()
-    settings = clip_settings(components, size, quality, refine, keep_parallax)
+    settings = clip_settings(components, size, quality, refine, drop_parallax)
     require(not each or quality not in AT_ONCE, "--each", "given", TRAINED)
     fetches = refine or quality != "instant"
     require(fetches or not mirror, "--mirror", "given", "none: instant needs no weights")
@@ -189,7 +189,7 @@ def clip_settings(
     size: tuple[int, int] | None,
     quality: str = "fast",
     refine: bool = False,
-    keep_parallax: bool = False,
+    drop_parallax: bool = False,
 ) -> dict:
     """Sections of the config in which clips differ by the arguments of `segment_clips`."""
     network, samples = {}, {}
@@ -210,7 +210,7 @@ def clip_settings(
         if quality != "dino":  # its masks are learnt at a quarter of that, where flow is as it was
             samples["flow_size"] = list(size)
     merge = {"refinement": "probe"} if refine else {}
-    merge |= {"parallax": "kept"} if keep_parallax else {}
+    merge |= {"parallax": "background"} if drop_parallax else {}
     return {"network": network, "samples": samples} | ({"merge": merge} if merge else {})
 
 

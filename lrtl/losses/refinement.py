@@ -67,7 +67,7 @@ def composition_loss(
 
     Args:
         made: (T, C, h, w) as they were put together.
-        features: (T, C, h, w) as they are; compared at unit deviation.
+        features: (T, C, h, w) as they are; compared at unit deviation, but see `FLATTEST`.
         shares: (T, Q, h, w) of queries, those of the K objects first.
         truth: (T, K, H, W) 0 or 1.
         counted: (T, K) as for `correction_loss`; features count in all frames.

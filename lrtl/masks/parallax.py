@@ -20,14 +20,16 @@ FEWEST = 20  # px of either, below which nothing is told
 APART = 3.0  # times the background's median Sampson distance, the noise
 EXACT = 0.002  # px, the least noise
 STILL, MOVES = 1, -1  # votes
-LEAD = 0.3  # of a region's area over time, by which `STILL` has to win
+QUORUM, VETO = 0.3, 0.02  # of a region's area over time: `STILL` at least, `MOVES` at most
 FOLLOWED, SLOWEST = 0.6, 0.9  # of the background's speed: below the one `MOVES`, above both `STILL`
 NEAR = 0.05  # of a frame, that a thing has to cover before a background without depth
 AROUND = np.ones((7, 7), np.uint8)  # a region's soft rim, in which flow is blurred too
 
 
 def without_parallax(soft: Tensor, there: Sequence[Tensor], back: Sequence[Tensor]) -> Tensor:
-    """Masks (F, h, w) without regions that are mostly `parallax`, but for frames where they move.
+    """Masks (F, h, w) without regions that are often `parallax` and hardly ever move.
+
+    A region goes in all of its frames or in none: of a few, colours would bring back shreds.
 
     Args:
         soft: (F, h, w) masks of a video, 0 to 1.
@@ -44,9 +46,11 @@ def without_parallax(soft: Tensor, there: Sequence[Tensor], back: Sequence[Tenso
     from scipy.ndimage import label  # half a second, that others need not wait
 
     tubes, count = label(foreground, np.ones((3, 3, 3)))  # regions that touch from frame to frame
-    areas = np.bincount(tubes.ravel(), minlength=count + 1)
-    lead = np.bincount(tubes.ravel(), voted.ravel()) > LEAD * areas
-    still = lead[tubes] & (voted != MOVES)
+    areas, ayes, noes = (
+        np.bincount(tubes[some], minlength=count + 1)
+        for some in (foreground, voted == STILL, voted == MOVES)
+    )
+    still = ((ayes > QUORUM * areas) & (noes < VETO * areas))[tubes]
     if still.any():
         frames = f"{still.any((1, 2)).sum()} of {len(still)} frames"
         tqdm.write(f"a region of {frames} moves by parallax alone, and is left out")

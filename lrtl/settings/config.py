@@ -211,6 +211,8 @@ def check(config: dict) -> None:
         useless, where = [key for key in UNTRAINED if key in said], f"config.{where}"
         expected = "none of these beside `of`, by which no network is trained"
         require(not (stated.get("of") and useless), where, useless, expected)
+        adapts = "adapt" not in said or "adapt" in stated
+        require(adapts, f"{where}.adapt", None, "a number of steps, as a preset changes it")
         unknown = sorted(stated.get("presets", {}).keys() - config["presets"].keys())
         require(not unknown, f"{where}.presets", unknown, f"some of {', '.join(config['presets'])}")
     mirror = config["mirror"]

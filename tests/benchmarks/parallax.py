@@ -16,8 +16,10 @@ def parallax() -> Iterator[tuple]:
     """Rows: the share of foreground without and with things that stand before the background."""
     scenes = still_scenes()
     for name, things in (("plane", False), ("things", True)):
-        shares = [foreground_share(one) for one in scenes if (len(one.layers) > 1) == things]
-        yield f"parallax_{name}", 100 * np.mean(shares), "%", f"0 is right; {len(shares)} scenes"
+        some = [one for one in scenes if (len(one.layers) > 1) == things]
+        for way, drop in (("kept", False), ("dropped", True)):
+            share = np.mean([foreground_share(one, drop) for one in some])
+            yield f"parallax_{name}_{way}", 100 * share, "%", f"0 is right; {len(some)} scenes"
 
 
 def still_scenes() -> list[Scene]:
@@ -29,6 +31,7 @@ def still_scenes() -> list[Scene]:
     return scenes
 
 
-def foreground_share(scene: Scene) -> float:
+def foreground_share(scene: Scene, drop: bool = False) -> float:
     """Of all pixels of some frames, 0 to 1."""
-    return float(np.mean(lrtl.segment(np.stack([scene.frame(t) for t in FRAMES])).masks))
+    frames = np.stack([scene.frame(t) for t in FRAMES])
+    return float(np.mean(lrtl.segment(frames, drop_parallax=drop).masks))

@@ -7,7 +7,10 @@ import torch
 
 import lrtl
 from lrtl.masks.parallax import STILL, parallax, sampson, without_parallax
+from lrtl.motion.store import FlowStore
 from tests.benchmarks.parallax import FRAMES, still_scenes
+from tests.conftest import merge_config, write_labels
+from tests.masks.test_foreground import merged
 
 SIZE, FOCAL = (64, 112), 120
 
@@ -55,8 +58,8 @@ def test_what_moves_is_not(name):
     assert STILL not in parallax(*seen(**MOVING[name]))
 
 
-@pytest.mark.parametrize(("rests", "kept"), [(2, [1] * 7), (5, [0] * 5 + [1] * 2)])
-def test_a_region_goes_where_it_stands_still_if_it_mostly_does(rests, kept):
+@pytest.mark.parametrize(("rests", "kept"), [(2, [1] * 7), (5, [1] * 7), (6, [0] * 7)])
+def test_a_region_goes_whole_or_stays_whole(rests, kept):
     (mask, still), (_, moving) = seen(), seen(own=(0, 0.03, 0))
     there = [torch.from_numpy(still if t < rests else moving)[None] for t in range(6)]
     soft = torch.from_numpy(mask).float().repeat(7, 1, 1)
@@ -68,9 +71,24 @@ def test_a_single_frame_stays():
     assert torch.equal(without_parallax(soft, [], []), soft)
 
 
-def test_clips_lose_it_unless_asked_and_are_told(capsys):
+def test_clips_lose_it_if_asked_and_are_told(capsys):
     scene = still_scenes()[20]
     frames = np.stack([scene.frame(t) for t in FRAMES])
-    assert np.mean(lrtl.segment(frames, keep_parallax=True).masks) > 0.05
-    assert np.mean(lrtl.segment(frames).masks) < 0.02
+    assert np.mean(lrtl.segment(frames).masks) > 0.05
+    assert np.mean(lrtl.segment(frames, drop_parallax=True).masks) < 0.02
     assert capsys.readouterr().out.count("parallax") == 1
+
+
+@pytest.mark.parametrize("setting", ["kept", "background"])
+def test_merging_drops_a_still_component_where_asked(setting, short, tmp_path):
+    (mask, flow), count = seen(), len(short.frames)
+    about = {"gaps": [-1, 1], "estimator": "exact", "weights_sha256": None, "updates": 1}
+    store = FlowStore.build(tmp_path / "flow.zarr", count, SIZE, about)
+    for t in range(count - 1):
+        store.write(0, t + 1, -flow)
+        store.write(1, t, flow)
+    store.finish()
+    components = write_labels(tmp_path / "components.zarr", short.frames, np.stack([mask] * count))
+    config = merge_config(parallax=setting)
+    masks = merged(components, short, tmp_path / "flow.zarr", config, tmp_path / "masks")
+    assert masks.any() == (setting == "kept")

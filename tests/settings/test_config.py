@@ -178,3 +178,9 @@ def test_names_and_settings_without_effect_are_refused(config):
     ):
         with pytest.raises(ValueError, match=fault):
             check(config | {where: config[where] | stated})
+
+
+def test_a_preset_alone_does_not_make_an_experiment_adapt(config):
+    config["experiments"]["own"] = {"of": "lrtl", "presets": {"cpu": {"adapt": 5}}}
+    with pytest.raises(ValueError, match=r"own\.adapt"):
+        check(config)

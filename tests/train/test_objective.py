@@ -14,6 +14,7 @@ from lrtl.losses import (
     track_flow_loss,
     trajectory_loss,
 )
+from lrtl.losses.robust_flow import near_boundaries, robust_flow_loss
 from lrtl.train.objective import loss_terms, smoothness_ramp
 from tests.small import LOSSES
 
@@ -116,3 +117,10 @@ def test_flow_that_does_not_lead_back_is_not_learnt_from(masks, batch):
     batch["flow"] *= batch["consistent"][:, None]
     torch.testing.assert_close(loss_terms(masks, batch, losses), before)
     assert losses.reads_flow and not losses.reads_tracks
+
+
+def test_the_band_and_the_dropped_pairs_reach_the_robust_flow_loss(masks, batch):
+    losses = replace(LOSSES, **NONE, robust_flow_weight=1.0, trust_interior=0.1, dropped_pairs=0.5)
+    trust = 0.1 + 0.9 * near_boundaries(batch["flow"])
+    expected = robust_flow_loss(masks, batch["flow"], trust, 0.5)
+    torch.testing.assert_close(loss_terms(masks, batch, losses)["loss"], expected)

@@ -171,7 +171,6 @@ experiments:
   # Of no paper: refined by a linear probe on DINOv2's keys, which needs no training on sprites.
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
-  proposals_parallax: {of: proposals, merge: {parallax: background}}  # as for clips of one's own
   # Drawn anew by Segment Anything, which people have taught.
   proposals_sam: {of: proposals, merge: {outlines: sam}}
   layered_sam: {of: layered, merge: {outlines: sam}}
