@@ -20,7 +20,7 @@ from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
 from lrtl.machine.device import device
 from lrtl.models.inputs import network_input
-from lrtl.models.refiner import Refiner, judge
+from lrtl.models.refiner import JUDGED, Refiner, judge
 from lrtl.settings.stages import NetworkConfig
 from lrtl.train.loop import Batch, Forward
 from lrtl.train.synthetic import correction_terms
@@ -126,15 +126,29 @@ def correct(model: Refiner, frames: Tensor, masks: Tensor) -> tuple[Tensor, Tens
     features, scores = judged(model, frames, masks)
     where, count = features.device, len(frames)
     frames, masks = model.normalise(frames.to(where)), masks.to(where)
-    best = scores.topk(min(model.exemplars, count)).indices.sort().values  # (K, E)
+    stretch = JUDGED * model.exemplars if model.drafted else count
+    best = choose_exemplars(scores, model.exemplars, stretch)  # (K, E)
     known, logits = (best, scores.gather(1, best).exp()), []
     for start in range(0, count, model.window):  # the last frames may come twice
         first = max(min(start, count - model.window), 0)
         window = torch.arange(first, min(first + model.window, count), device=where)
         correction, _ = model.correct(frames, masks, features, window, *known)
         logits.append(correction.logits[start - first :])
-    margin = MARGIN * (2 * masks - 1) if model.corrector.draft else 0
+    margin = MARGIN * (2 * masks - 1) if model.drafted else 0
     return (torch.cat(logits) + margin).cpu(), best.cpu(), known[1].cpu()
+
+
+def choose_exemplars(scores: Tensor, count: int, stretch: int) -> Tensor:
+    """The best frames (K, E) by scores (K, T), in their order: `count` or more, if there are.
+
+    Every stretch of up to so many frames has its share. The best of a whole video tend to be
+    neighbours, and their colours say nothing of a background that they do not show.
+    """
+    length = scores.shape[1]
+    each = torch.arange(length, device=scores.device).tensor_split(-(-length // stretch))
+    share = -(-count // len(each))
+    best = [times[scores[:, times].topk(min(share, len(times))).indices] for times in each]
+    return torch.cat(best, 1).sort().values
 
 
 @torch.inference_mode()
@@ -206,7 +220,7 @@ def taught_by_itself(model: Refiner, good: Good, steps: int) -> Refiner:
     if not good.known.any():
         return model
     model = only_corrector(deepcopy(model))
-    rate = QUICK if model.corrector.draft else RATE
+    rate = QUICK if model.drafted else RATE
     optimizer = torch.optim.Adam(model.corrector.parameters(), rate)
     for step in range(steps):
         batch = draw_good(np.random.default_rng(step), good)

@@ -21,10 +21,8 @@ from lrtl.models.between import (
     convolutions,
     places,
 )
-from lrtl.models.draft import Draft
+from lrtl.models.draft import draft_for
 from lrtl.models.votes import Exemplars
-
-QUIET = 0.01  # of the usual size, the last weights of a corrector that begins with a draft
 
 
 class Composition(NamedTuple):
@@ -58,10 +56,7 @@ class Corrector(nn.Module, ABC):
         self.known = nn.Linear(2, features)  # where in an exemplar
         self.whose = nn.Linear(1, features)  # which object is there
         self.up = Ascent([*self.down.sizes, self.widest], objects)
-        self.draft = Draft() if drafted else None
-        if drafted:
-            for weights in self.up.head.parameters():
-                weights.data *= QUIET
+        self.draft = draft_for(self.up) if drafted else None
 
     def forward(
         self,

@@ -1,4 +1,4 @@
-"""A first correction of masks, with which a corrector that has little time to learn begins.
+"""A first correction of masks, with which a network that has little time to learn begins.
 
 It is of no paper. The published corrector takes days to learn how to compare frames. Here they are
 compared by fixed rules, `lrtl.models.votes`, and a small network learns how far to believe each.
@@ -8,11 +8,13 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from lrtl.models.between import Ascent
 from lrtl.models.votes import Exemplars, colour_votes, propagation
 
 TRUST = 3.0  # logits of a proposed mask, before anything is learnt
 HINTS, WIDTH, COARSER = 9, 12, 4
 DILATIONS = (1, 2, 4, 1)
+QUIET = 0.01  # of the usual size, the last weights of a network that begins with a draft
 
 
 class Draft(nn.Module):
@@ -40,6 +42,13 @@ class Draft(nn.Module):
         gain, shift = F.interpolate(self.up(coarse), fine.shape[2:], mode="bilinear").chunk(2, 1)
         change = self.head(F.leaky_relu(self.mix(fine * 2 * gain.sigmoid() + shift)))
         return TRUST * (2 * masks - 1 + change.reshape(masks.shape))
+
+
+def draft_for(ascent: Ascent) -> Draft:
+    """A draft for the network that ends in `ascent`, which is made to add little to it at first."""
+    for weights in ascent.head.parameters():
+        weights.data *= QUIET
+    return Draft()
 
 
 def hints(

@@ -13,9 +13,10 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.between import Across, Ascent, Descent, convolutions
+from lrtl.models.between import HIDDEN, Across, Ascent, Descent, convolutions
 from lrtl.models.corrector import Correction, Corrector, PlaceCorrector, QueryCorrector
 from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
+from lrtl.models.draft import Draft, draft_for
 from lrtl.models.inputs import Normalise
 from lrtl.models.looks import Correspondence, Descriptors
 from lrtl.models.votes import Exemplars
@@ -27,17 +28,21 @@ PUBLISHED = {  # networks that learn by published features, and whose these are
     "refiner_dinov2": "dinov2_vits14",
     "refiner_mae": "mae_vitb16",
 }
-LARGE = 64  # the published width; a narrower corrector has little time, and begins with a draft
+LARGE = 64  # the published width; narrower networks have little time, and begin with a draft
+JUDGED = 3  # frames of a training clip for each exemplar, as the paper has 30 and 10
 NARROWER, NARROWEST = 4, 8  # the selector's width by the corrector's, and at least
 
 
 class Selector(nn.Module):
     """3.3 M parameters at width 16 and 384 features, as published.
 
-    One that learns scores and not errors says how large a mask's overlap with the truth is.
+    One that learns scores and not errors says how large a mask's overlap with the truth is. One
+    that is `drafted` adds its logits to what a `Draft` would change, by the masks of all frames.
     """
 
-    def __init__(self, width: int, features: int, scores: bool = False) -> None:
+    def __init__(
+        self, width: int, features: int, scores: bool = False, drafted: bool = False
+    ) -> None:
         super().__init__()
         self.scores = scores
         self.frame, self.mask = convolutions(3, width), convolutions(1, width)
@@ -46,6 +51,7 @@ class Selector(nn.Module):
         self.mix = nn.Linear(channels + features, channels)
         self.between = Across(channels)
         self.up = nn.Linear(channels, 1) if scores else Ascent(self.down.sizes, 3)
+        self.draft = draft_for(self.up) if drafted and isinstance(self.up, Ascent) else None
 
     def forward(self, frames: Tensor, masks: Tensor, features: Tensor) -> Tensor:
         """Say where masks are wrong.
@@ -70,8 +76,20 @@ class Selector(nn.Module):
         if self.scores:
             return self.up(tokens.unflatten(1, (length, -1)).mean(2)).squeeze(2)
         maps = tokens.transpose(1, 2).unflatten(2, (length, *smallest.shape[-2:]))
-        errors = self.up(maps.transpose(1, 2).flatten(0, 1), passed).softmax(1)
-        return errors.unflatten(0, (objects, length))
+        logits = self.up(maps.transpose(1, 2).flatten(0, 1), passed).unflatten(0, (objects, length))
+        if self.draft:
+            logits = logits + drafted_errors(self.draft, frames, masks, features)
+        return logits.softmax(2)
+
+
+def drafted_errors(draft: Draft, frames: Tensor, masks: Tensor, features: Tensor) -> Tensor:
+    """Logits (K, T, 3, H, W) of errors if every other frame is an exemplar; see `Selector`."""
+    times, each = torch.arange(len(frames), device=frames.device), masks.transpose(0, 1)
+    every = times.expand(len(masks), -1)
+    known = Exemplars.of(frames, each, features, masks.new_ones(every.shape), every)
+    inside = draft(frames, each, features, times, known).transpose(0, 1)
+    wrong, missed = HIDDEN * (1 - masks) - inside, HIDDEN * masks + inside
+    return torch.stack([wrong, torch.zeros_like(wrong), missed], 2)
 
 
 def judge(errors: Tensor, masks: Tensor) -> Tensor:
@@ -95,8 +113,9 @@ class Refiner(nn.Module):
         self.objects, self.normalise, self.features = config.components - 1, Normalise(), features
         self.window, self.exemplars = config.window, config.exemplars
         narrow, scores = max(config.width // NARROWER, NARROWEST), config.judges_by == "scores"
-        self.selector = Selector(narrow, channels, scores)
-        about = (self.objects, config.width, channels, config.width < LARGE)
+        self.drafted = config.width < LARGE
+        self.selector = Selector(narrow, channels, scores, self.drafted)
+        about = (self.objects, config.width, channels, self.drafted)
         by_queries = (config.background, config.draws_by == "shares")
         self.corrector: Corrector = (
             PlaceCorrector(*about)

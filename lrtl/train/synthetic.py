@@ -22,7 +22,7 @@ from lrtl.losses.refinement import (
 )
 from lrtl.models.corrector import Correction
 from lrtl.models.flow_unet import flow_input
-from lrtl.models.refiner import PUBLISHED
+from lrtl.models.refiner import JUDGED, PUBLISHED
 from lrtl.motion.reading import smaller_flow
 from lrtl.settings.methods import ESTIMATORS, NETWORKS, SHIPPED
 from lrtl.settings.stages import FlowConfig, NetworkConfig, TrainConfig
@@ -38,7 +38,6 @@ FIELDS = 16  # of a step
 SEEN = 12  # of these, flow that an estimator found in drawn frames
 FRAME = (240, 424)  # px of those
 FRAMES = 30  # of a clip, of which a step has one
-JUDGED = 3  # frames of a clip whose masks are refined, by exemplars, as the paper has 30 and 10
 CHANCE = 0.2  # of an exemplar to be any frame
 
 

@@ -92,9 +92,7 @@ def like_neighbours(clip: Proposed) -> np.ndarray:
 def any_frames(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
     """As `refine`, by exemplars that nobody chose."""
     other, generator = copy(model), torch.Generator().manual_seed(0)
-    other.judge = lambda frames, masks, coarse: torch.rand(
-        *(len(masks[0]), len(frames), 3, *frames.shape[2:]), generator=generator
-    )
+    other.judge = lambda frames, masks, coarse: torch.rand(1, len(frames), generator=generator)
     return refine(other, frames, masks)
 
 

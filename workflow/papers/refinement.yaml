@@ -73,11 +73,11 @@ experiments:
       cpu: &small
         network: &narrow {width: 16, input_size: [64, 112], exemplars: 4}
         training: &quick
-          steps: 1000
+          steps: 600
           learning_rate: 1.0e-3
           weight_decay: 0.0
           warmup_steps: 50
-          decay_steps: 1000
+          decay_steps: 600
           decay_power: 1.0
           gradient_clip: 5.0
           ema_warmup: 100
