@@ -43,6 +43,14 @@ def test_videos_may_be_of_any_length(model, length):
     torch.testing.assert_close(components.sum(1), torch.ones(length, *SIZE))
 
 
+@pytest.mark.parametrize(
+    ("count", "stretch", "chosen"),
+    [(2, 9, [7, 8]), (2, 3, [2, 5, 8]), (4, 5, [3, 4, 7, 8]), (20, 60, [*range(9)])],
+)
+def test_every_stretch_of_a_video_has_its_exemplars(count, stretch, chosen):
+    assert refining.choose_exemplars(torch.arange(9.0)[None], count, stretch).tolist() == [chosen]
+
+
 def test_what_is_hardly_seen_stays_as_it_is(model):
     frames, masks = video(9)
     masks[4:6, 1, :6, :6] = 1
@@ -72,7 +80,11 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
     assert not np.array_equal(good.truth, good.masks)
     _, scores = refining.judged(model, frames, masks)
     for best, each in zip(good.exemplars, scores.numpy(), strict=True):
-        assert each[best].min() >= np.delete(each, best).max()
+        for stretch in (range(20), range(20, 40)):
+            inside = np.intersect1d(stretch, best)
+            assert (
+                len(inside) == 5 and each[inside].min() >= each[np.setdiff1d(stretch, best)].max()
+            )
     for seed in range(20):
         batch = refining.draw_good(np.random.default_rng(seed), good)
         window, counted = batch["window"], batch["counted"]
