@@ -28,14 +28,23 @@ from lrtl.models.flow_unet import flow_input
 from lrtl.settings.stages import NetworkConfig
 
 PRIOR = -3.0  # logit that layers begin with: an object covers little of a frame (Lin et al. 2017)
+LARGE = 32  # the published width; a narrower network has little time, and is `direct`
+QUIET = 0.05  # of the usual size, the first weights by which its layers add to their tokens
 
 
 class Layered(nn.Module):
-    """20.7 M parameters at width 32 and three objects, as published."""
+    """20.7 M parameters at width 32 and three objects, as published.
 
-    def __init__(self, objects: int, width: int, see: Callable = flow_input) -> None:
+    One that is `direct` adds where a query looks to the logits of its object, and its transformer
+    begins near the identity. Without that, a short training makes all tokens and queries the same,
+    and leaves a U-Net of single frames (rank collapse, Noci et al. 2022).
+    """
+
+    def __init__(
+        self, objects: int, width: int, see: Callable = flow_input, direct: bool = False
+    ) -> None:
         super().__init__()
-        self.objects = objects
+        self.objects, self.direct = objects, direct
         self.see = see  # what it is given (4, h, w) of the flow (2, 2, h, w) at a frame
         self.down = Descent(4, width, 5)
         channels = self.down.sizes[-1]
@@ -47,6 +56,9 @@ class Layered(nn.Module):
         self.order = nn.Sequential(nn.Linear(channels, channels), nn.ReLU(), nn.Linear(channels, 1))
         self.up = Ascent(self.down.sizes, objects)
         nn.init.constant_(self.up.head.get_parameter("bias"), PRIOR)
+        for name, weights in self.named_parameters():
+            if direct and (".out_proj." in name or ".forwards.3." in name):
+                weights.data *= QUIET
 
     def forward(self, flow: Tensor) -> tuple[Tensor, Tensor]:
         """Find the layers of clips.
@@ -79,7 +91,11 @@ class Layered(nn.Module):
         x = F.relu(self.maps(maps.flatten(3))).flatten(0, 1)  # (BT, hw, C)
         x = x.transpose(1, 2).unflatten(2, smallest.shape[-2:])
         order = self.order(asked.amax(2)).squeeze(-1)  # (B, K)
-        return self.up(x, passed).unflatten(0, (clips, length)), order
+        logits = self.up(x, passed)
+        if self.direct:
+            coarse = maps.mean(4).flatten(0, 1).mT.unflatten(2, smallest.shape[-2:])
+            logits = logits + F.interpolate(coarse, flow.shape[-2:], mode="bilinear")
+        return logits.unflatten(0, (clips, length)), order
 
 
 class QueryLayer(nn.Module):
@@ -102,7 +118,7 @@ class QueryLayer(nn.Module):
 
 def build_layered(config: NetworkConfig) -> Layered:
     """Build the network; see `NETWORKS` in lrtl/settings/methods.py. The background is no layer."""
-    return Layered(config.components - 1, config.width)
+    return Layered(config.components - 1, config.width, direct=config.width < LARGE)
 
 
 def build_layered_released(config: NetworkConfig) -> Layered:

@@ -148,7 +148,7 @@ class NetworkConfig:
     backbone_weights: Path | None = None
     """The published file that the network is built on, if there is one."""
     window: PositiveInt = 7
-    """Frames whose masks a refiner corrects together."""
+    """Frames whose masks a refiner corrects together; of `layered`, those of a training step."""
     exemplars: Annotated[int, Field(ge=3)] = 10
     """Good frames of an object that it knows."""
     background: PositiveInt = 4

@@ -7,6 +7,7 @@ other depths. In front of it, or between them, are up to three objects that move
 swing their limbs and pause. Lengths are in px of the frame, `lrtl.synthetic.render.SIZE`.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -19,9 +20,12 @@ from lrtl.synthetic.shapes import blob, capsule, log_uniform
 from lrtl.synthetic.textures import draw_texture
 
 OBJECTS = 3  # at most
+FRAMES = 30  # of the video that a clip is taken from, at least
 CENTRE = np.array([SIZE[1] - 1, SIZE[0] - 1]) / 2
 SOLVED = 12  # steps in which a bend is inverted: to a thousandth of a px
 KNOTS = 5  # of a smooth path
+
+Paint = Callable[[np.random.Generator, int], np.ndarray]  # a texture of a size, as `draw_texture`
 
 
 @dataclass(frozen=True)
@@ -76,18 +80,30 @@ class Clip(NamedTuple):
 
 
 def draw_clip(rng: np.random.Generator, length: int, size: tuple[int, int]) -> Clip:
-    """Draw a video of `length` frames and see its flow at `size` = (h, w)."""
-    scene, (height, width) = draw_scene(rng, length + 2), size
+    """Draw a video and see the flow of `length` evenly spaced frames at `size` = (h, w)."""
+    whole = max(length, FRAMES)
+    scene, every = draw_scene(rng, whole + 2, _plain), rng.integers(whole // length) + 1
+    first = 1 + rng.integers(whole - every * (length - 1))
+    return see_clip(rng, scene, range(first, first + every * length, every), size)
+
+
+def see_clip(rng: np.random.Generator, scene: Scene, times: range, size: tuple[int, int]) -> Clip:
+    """Flow and objects of some frames of a video; see `see_flow`."""
     owners, points = np.array(scene.objects), points_of(size)
-    flows, masks = [], np.zeros((length, OBJECTS, height, width), np.float32)
-    for t in range(1, length + 1):
+    flows, masks = [], np.zeros((len(times), OBJECTS, *size), np.float32)
+    for frame, t in enumerate(times):
         covering = scene.covering(t, points)  # (layers, hw)
         flows.append(see_flow(rng, scene, t, front_of(covering), size))
         still = front_of(covering & (owners == 0)[:, None])  # it hides what is behind it
         covering &= np.arange(len(owners))[:, None] > still
         for thing in range(owners.max()):
-            masks[t - 1, thing] = covering[owners == thing + 1].any(0).reshape(size)
+            masks[frame, thing] = covering[owners == thing + 1].any(0).reshape(size)
     return Clip(np.array(flows, np.float32), masks)
+
+
+def _plain(_rng: np.random.Generator, _size: int) -> np.ndarray:
+    """A black texture, for flow alone: others take as long to draw as a short clip."""
+    return np.zeros((1, 1, 3), np.float32)
 
 
 def see_flow(
@@ -122,12 +138,12 @@ def points_of(size: tuple[int, int]) -> np.ndarray:
     return (np.stack([x.ravel(), y.ravel()]) + 0.5) * scale - 0.5
 
 
-def draw_scene(rng: np.random.Generator, length: int) -> Scene:
+def draw_scene(rng: np.random.Generator, length: int, paint: Paint = draw_texture) -> Scene:
     """Draw a video of `length` frames with one to three objects, as often each."""
     camera = _draw_camera(rng, length)
     tilt = rng.uniform(-1, 1, 2) * (0.4, 1.2)
     ground = _plane(rng.uniform(0.2, 0.6), tilt)
-    layers = [_sprite(rng, None, camera.over(ground), 0.0)]
+    layers = [_sprite(rng, paint, None, camera.over(ground), 0.0)]
     objects = [0]
     things = [*range(1, rng.integers(OBJECTS) + 2), *[0] * rng.choice(4, p=(0.4, 0.3, 0.2, 0.1))]
     order = rng.permutation(things)
@@ -136,9 +152,9 @@ def draw_scene(rng: np.random.Generator, length: int) -> Scene:
         centre = CENTRE + rng.uniform(-0.4, 0.4, 2) * SIZE[::-1]
         stands = camera.over(_plane(rng.uniform(0.3, 1.3))) @ _shift(centre)
         if thing:
-            parts = _draw_object(rng, stands, camera.pace)
+            parts = _draw_object(rng, paint, stands, camera.pace)
         else:
-            parts = [_sprite(rng, blob(rng, np.zeros(2), _radius(rng)), stands, 0.0)]
+            parts = [_sprite(rng, paint, blob(rng, np.zeros(2), _radius(rng)), stands, 0.0)]
         layers += parts
         objects += [int(thing)] * len(parts)
     return Scene(tuple(layers), tuple(objects), length)
@@ -178,11 +194,14 @@ def _draw_camera(rng: np.random.Generator, length: int) -> Camera:
     return Camera(turned, path[:, 3:], focal, pace)
 
 
-def _draw_object(rng: np.random.Generator, stands: np.ndarray, pace: float) -> list[Sprite]:
+def _draw_object(
+    rng: np.random.Generator, paint: Paint, stands: np.ndarray, pace: float
+) -> list[Sprite]:
     """The layers of an object: a body, and limbs that swing before it.
 
     Args:
         rng: where it is drawn from.
+        paint: what draws its texture.
         stands: (T, 3, 3) how it would move if it did not by itself.
         pace: px a frame that the camera moves by.
     """
@@ -196,7 +215,7 @@ def _draw_object(rng: np.random.Generator, stands: np.ndarray, pace: float) -> l
     wander = _path(rng, length, 4) * (0.4, 0.4, 0.5 / radius, 0.3 / radius)
     x, y, turn, growth = _sum_from_middle(speed * (along + wander) * awake[:, None]).T
     own = stands @ _similar(x, y, turn, np.exp(growth.clip(-0.5, 0.5)))
-    parts = [_sprite(rng, _outline(rng, radius), own, rng.uniform(0, 0.2), awake)]
+    parts = [_sprite(rng, paint, _outline(rng, radius), own, rng.uniform(0, 0.2), awake)]
     phase, rhythm = rng.uniform(0, 6), rng.uniform(0.2, 0.8)
     for limb in range(rng.choice(5, p=(0.4, 0.1, 0.2, 0.1, 0.2))):
         joint = radius * rng.uniform(-0.6, 0.6, 2)
@@ -204,7 +223,7 @@ def _draw_object(rng: np.random.Generator, stands: np.ndarray, pace: float) -> l
         stride = np.sin(phase + limb * np.pi + rhythm * np.cumsum(awake))
         angle = rng.normal(0, 1.2) + rng.uniform(0.1, 0.7) * stride
         swing = _similar(joint[0], joint[1], angle, np.ones(length))
-        parts.append(_sprite(rng, outline, own @ swing, 0.0, like=parts[0]))
+        parts.append(_sprite(rng, lambda *_: parts[0].texture, outline, own @ swing, 0.0))
     return parts
 
 
@@ -232,21 +251,21 @@ def _outline(rng: np.random.Generator, radius: float) -> np.ndarray:
 
 def _sprite(
     rng: np.random.Generator,
+    paint: Paint,
     outline: np.ndarray | None,
     motion: np.ndarray,
     bend: float,
     awake: np.ndarray | None = None,
-    like: Sprite | None = None,
 ) -> Sprite:
-    """A sprite of a new texture, or of one like another's, that bends while it is awake.
+    """A sprite that bends while it is awake.
 
     Args:
         rng: where it is drawn from.
+        paint: what draws its texture.
         outline: (n, 2) px about its origin.
         motion: (T, 3, 3).
         bend: the largest change of a length by bending.
         awake: (T,) in which frames it bends.
-        like: of which texture.
     """
     length, reach = len(motion), 2 * max(SIZE)
     distance = None
@@ -258,7 +277,7 @@ def _sprite(
             cv2.distanceTransform(side, cv2.DIST_L2, 5) for side in (inside, 1 - inside)
         )
         distance = inner - outer + np.where(inside, -0.5, 0.5).astype(np.float32)
-    texture = like.texture if like else draw_texture(rng, reach)
+    texture = paint(rng, reach)
     waves, bends = np.empty((0, 2)), np.empty((length, 0, 2))
     if bend:
         waves = rng.normal(0, 1, (3, 2)) * 4 / reach

@@ -37,7 +37,6 @@ from lrtl.train.runs import WEIGHTS, load_run, network_settings, settings_text, 
 FIELDS = 16  # of a step
 SEEN = 12  # of these, flow that an estimator found in drawn frames
 FRAME = (240, 424)  # px of those
-FRAMES = 30  # of a clip, of which a step has one
 CHANCE = 0.2  # of an exemplar to be any frame
 
 
@@ -134,7 +133,7 @@ def foreground_objective(
 
 def draw_clips(seed: int, step: int, network: NetworkConfig) -> Batch:
     """The flow of a clip, and its objects."""
-    clip = draw_clip(np.random.default_rng([seed, step]), FRAMES, network.input_size)
+    clip = draw_clip(np.random.default_rng([seed, step]), network.window, network.input_size)
     flow = np.stack([flow_input(flow) for flow in clip.flow])
     return {"flow": flow[None], "masks": clip.masks[None]}
 

@@ -35,3 +35,20 @@ def test_every_weight_has_a_part_in_it_and_clips_may_be_of_any_length():
     assert all(p.grad is not None and p.grad.any() for p in model.parameters())
     with pytest.raises(ValueError, match=r"flow are \(2, 4, 32, 48\), expected \(B, T, 4, H, W\)"):
         model(torch.randn(2, 4, 32, 48))
+
+
+def test_a_direct_network_begins_nearly_empty_and_with_tokens_that_stay_apart():
+    torch.manual_seed(0)
+    model, tokens = Layered(3, 8, direct=True).eval(), torch.randn(1, 6, 128)
+    passed = model.between.layers[0](tokens, torch.zeros(6, 6))
+    assert torch.cosine_similarity(passed, tokens, 2).min() > 0.97
+    assert model(torch.randn(1, 3, 4, 32, 48))[0].sigmoid().mean() < 0.2
+
+
+@pytest.mark.parametrize("direct", [True, False])
+def test_a_query_reaches_its_own_layer_past_the_decoder_if_direct(direct):
+    model = Layered(3, 8, direct=direct).eval()
+    model.up.head.weight.data.zero_()
+    model(torch.randn(1, 3, 4, 32, 48))[0][:, :, 1].sum().backward()
+    pull = model.queries.grad.norm(dim=1)
+    assert pull[1] > 10 * pull[[0, 2]].max() if direct else not pull.any()

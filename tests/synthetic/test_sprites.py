@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from lrtl.synthetic.render import SIZE, front_of
-from lrtl.synthetic.sprites import OBJECTS, draw_clip, draw_scene, points_of
+from lrtl.synthetic.sprites import OBJECTS, draw_clip, draw_scene, points_of, see_clip
 
 LENGTH = 30
 GRID = np.mgrid[4 : SIZE[0] : 8, 4 : SIZE[1] : 8][::-1].reshape(2, -1).astype(float)
@@ -61,12 +61,25 @@ def test_a_clip_depends_on_its_generator_alone_and_has_whole_objects():
     assert present[0] and (np.diff(present.astype(int)) <= 0).all()  # empty ones come last
 
 
+def two_frames(seed: int, size: tuple[int, int]):
+    rng = np.random.default_rng(seed)
+    return see_clip(rng, draw_scene(rng, 4), range(1, 3), size)
+
+
+@pytest.mark.parametrize("length", [1, 4, 30, 33])
+def test_every_frame_of_a_clip_has_one_before_and_one_behind_it(length, monkeypatch):
+    monkeypatch.setattr("lrtl.synthetic.sprites.see_clip", lambda _, *given: given)
+    for seed in range(20):
+        scene, times, _ = draw_clip(np.random.default_rng(seed), length, (32, 64))
+        assert len(times) == length and times[0] >= 1 and times[-1] <= scene.length - 2
+
+
 def test_a_clips_flow_is_ahead_and_from_the_frame_before():
     """On average: an estimator's faults are imitated."""
     size, alike = (32, 64), np.zeros((2, 2))
     scale = np.array([SIZE[1] / size[1], SIZE[0] / size[0]])[:, None]
     for seed in range(8):
-        clip = draw_clip(np.random.default_rng(seed), 2, size)
+        clip = two_frames(seed, size)
         scene, points = draw_scene(np.random.default_rng(seed), 4), points_of(size)
         for t, seen in enumerate(clip.flow.reshape(2, 2, 2, -1), 1):
             front = scene.front(t, points)
@@ -78,7 +91,7 @@ def test_a_clips_flow_is_ahead_and_from_the_frame_before():
 
 @pytest.mark.parametrize("seed", range(4))
 def test_what_stands_still_before_an_object_is_none_of_it(seed):
-    clip = draw_clip(np.random.default_rng(seed), 2, (32, 64))
+    clip = two_frames(seed, (32, 64))
     scene, points = draw_scene(np.random.default_rng(seed), 4), points_of((32, 64))
     for t, masks in enumerate(clip.masks, 1):
         seen = np.array(scene.objects)[front_of(scene.covering(t, points))]
