@@ -39,17 +39,18 @@ def _of(names: str, fault: str, inject: Callable[..., Outcome], often: bool = Tr
     return [Fault(name, fault, inject, often) for name in names.split()]
 
 
-ALL = " ".join(STAGES)
+REFINING = "layered refiner_descriptors adapt refine"  # they write as `train` and `components` do
+ALL = " ".join(name for name in STAGES if name not in REFINING.split())
 READERS = ALL.removeprefix("fetch ")
 FAULTS = [
-    *_of(ALL, "SIGKILL", interruptions.killed),
+    *_of(f"{ALL} {REFINING}", "SIGKILL", interruptions.killed),
     *_of("train", "SIGKILL while a checkpoint is written", interruptions.killed_while_saving),
     *_of("flow tracks train", "wrong dates after a SIGKILL", interruptions.killed_and_dated),
     *_of(ALL, "full disk", interruptions.out_of_room),
     *_of("flow tracks components", "full disk at a write", interruptions.full_at_a_write, False),
     *_of(ALL, "read-only disk", interruptions.read_only, False),
     *_of("flow tracks", "two processes at once", interruptions.twice_at_once),
-    *_of(READERS, "flipped bit in an input", hostile.bit_flipped),
+    *_of(f"{READERS} refine", "flipped bit in an input", hostile.bit_flipped),
     *_of(READERS, "truncated input", hostile.cut_short),
     *_of("flow train", "NaN", interruptions.not_a_number, False),
     *_of("train", "diverging loss", interruptions.diverging, False),

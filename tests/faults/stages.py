@@ -1,6 +1,6 @@
 """The stages of the pipeline as command lines, on a sequence of eight small frames."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from lrtl.settings.flags import to_flags
@@ -24,10 +24,10 @@ TINY = {
 RUN = "davis/lrtl/seed0"
 
 
-def flags(*sections: str) -> list[str]:
-    """Settings of config.yaml, with those of `TINY`, as flags."""
+def flags(*sections: str, **changed: dict) -> list[str]:
+    """Settings of config.yaml, with those of `TINY` and then the `changed`, as flags."""
     settings = resolve(read_config(preset="fast"), "demo", "lrtl")
-    values = [settings[name] | TINY.get(name, {}) for name in sections]
+    values = [settings[name] | TINY.get(name, {}) | changed.get(name, {}) for name in sections]
     return " ".join(map(to_flags, values)).split()
 
 
@@ -42,11 +42,12 @@ class Stage:
     products: tuple[str, ...]
     unit: str = "lrtl.__main__.main"  # the product itself
     calls: int = 1  # of the function in a unit
+    changed: dict = field(default_factory=dict)  # settings, by section
 
     @property
     def arguments(self) -> list[str]:
         """What follows `lrtl` on the command line."""
-        return [*self.command.split(), "--threads", "1", *flags(*self.settings)]
+        return [*self.command.split(), "--threads", "1", *flags(*self.settings, **self.changed)]
 
 
 ARCHIVE, SEQUENCE, FLOW, TRACKS = "DAVIS-data.zip", "datasets/dog", "flow.zarr", "tracks.zarr"
@@ -54,7 +55,7 @@ SCORES = f"scores/{RUN}.csv"
 TABLES = tuple(
     f"{name}.{kind}" for name in ("table", "sequences", "differences") for kind in ("csv", "html")
 )
-COMPONENTS = "components/dog.zarr"
+COMPONENTS, BOXES = "components/dog.zarr", "boxes"
 _STAGES = (
     Stage(
         "fetch",
@@ -134,4 +135,39 @@ _STAGES = (
         TABLES,
     ),
 )
-STAGES = {stage.name: stage for stage in _STAGES}
+_BRIEF = {"steps": 4, "checkpoint_every": 1}
+_SMALL = {"width": 8, "components": 4, "input_size": [32, 48], "window": 2, "exemplars": 3}
+_REFINEMENT = (
+    *(
+        Stage(
+            network,
+            f"train-synthetic --out {network} --seed 0",
+            ("network", "training"),
+            (),
+            (network,),
+            "lrtl.train.loop.take_step",
+            changed={"network": _SMALL | {"network": network}, "training": _BRIEF},
+        )
+        for network in ("layered", "refiner_descriptors")
+    ),
+    Stage(
+        "adapt",
+        f"adapt --start refiner_descriptors/weights.safetensors --sequences {SEQUENCE} "
+        f"--masks {BOXES} --out adapted --seed 0",
+        ("training",),
+        ("refiner_descriptors", SEQUENCE, BOXES),
+        ("adapted",),
+        "lrtl.train.loop.take_step",
+        changed={"training": _BRIEF},
+    ),
+    Stage(
+        "refine",
+        f"components --weights adapted/weights.safetensors --sequence {SEQUENCE} "
+        f"--masks {BOXES} --adapt 2 --out refined.zarr",
+        (),
+        ("adapted", SEQUENCE, BOXES),
+        ("refined.zarr",),
+        "lrtl.models.components.ComponentStore.write",
+    ),
+)
+STAGES = {stage.name: stage for stage in (*_STAGES, *_REFINEMENT)}

@@ -9,9 +9,11 @@ from typing import NamedTuple
 import numpy as np
 
 from lrtl.datasets import davis
+from lrtl.files.images import write_mask
+from lrtl.files.whole import whole_folder
 from tests.datasets.images import encoded, write_archive
 from tests.faults.jobs import Job
-from tests.faults.stages import ARCHIVE, FRAMES, SIZE, STAGES, Stage
+from tests.faults.stages import ARCHIVE, BOXES, FRAMES, SIZE, STAGES, Stage
 
 REMEDY = re.compile(r"again|make room|delete|writable|use |--config|lower|correct|another")
 
@@ -32,6 +34,9 @@ class Undisturbed:
     def __init__(self, folder: Path) -> None:
         self.folder = folder
         _write_archive(folder / "mirror")
+        with whole_folder(folder / BOXES) as boxes:  # masks to refine
+            for t in range(FRAMES):
+                write_mask(boxes / f"{t:05d}.png", np.pad(np.ones(SIZE, bool)[40:, 40:], 20))
         self.seconds, self.units, self.contents = {}, {}, {}
         Job(folder, STAGES["fetch"]).end()  # the first process takes seconds to start
         for name, stage in STAGES.items():
