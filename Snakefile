@@ -14,6 +14,7 @@
 #   results/object_scores/...  results/{dataset}_objects.csv    objects       rules/objects.smk
 #   results/tables/{table}.csv                   of papers                    rules/papers.smk
 #   results/pictures/...                                                      rules/pictures.smk
+#                                                of papers                    rules/figures.smk
 #   results/movi/...                             videos with exact tracks     rules/exact.smk
 from os.path import exists
 
@@ -65,6 +66,7 @@ include: "workflow/rules/stills.smk"
 include: "workflow/rules/objects.smk"
 include: "workflow/rules/papers.smk"
 include: "workflow/rules/pictures.smk"
+include: "workflow/rules/figures.smk"
 include: "workflow/rules/exact.smk"
 
 

@@ -16,7 +16,8 @@ set-resources:
   adapt:
     slurm_extra: "'--signal=TERM@120'"
   # A partition of GPUs, `slurm_partition: NAME` here, is for these three; for flow, tracks (with split
-  # flow_part, tracks_part), speed, stills, score_selection and exact_segment; and for all of the group `look` below.
+  # flow_part, tracks_part), speed, stills, score_selection, refinement_sheet and exact_segment;
+  # and for all of the group `look` below.
 
 # Small jobs share submissions. Jobs of a group that depend on each other are one job of Slurm, and
 # so are as many independent ones as group-components says; they use `cores` at once, and one GPU.

@@ -36,6 +36,8 @@ TARGETS = {
     "table": "results/demo_table.csv",
     "landscape_table": "results/demo_landscape.csv",
     "comparison": "results/pictures/demo_comparison.png",
+    "paper_comparison": "results/pictures/demo/ar_table13.png",
+    "refinement_sheet": "results/pictures/demo/refined/seed0/refinement/comet.png",
     "paper_table": "results/tables/lrtl_table10.csv",
     "paper_sequences": "results/tables/gwm_table10.csv",
     "paper_stills": "results/tables/gwm_table3.csv",

@@ -93,10 +93,10 @@ def test_every_table_of_a_paper_resolves(checkout):
     names = read_config()["paper_tables"]
     own = {"merging", "conventions", "features", "transfer"}
     own |= {"proposers", "teaching", "refining", "robust", "robust_flow"}
-    numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": (*range(1, 13), 14, 15)}
+    numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": {*range(1, 20)} - {16}}
     of_papers = {f"{paper}_table{n}" for paper, each in numbers.items() for n in each}
     assert set(names) == of_papers | own
-    for name in [*names, "lrtl_speed"]:
+    for name in [*names, "lrtl_speed", "ar_speed"]:
         pages_alone = names.get(name, {}).get("each")
         for suffix in ("csv", "html") if pages_alone else ("csv", "md", "tex", "html"):
             assert f"results/tables/{name}.{suffix}" in run.stdout

@@ -1,4 +1,4 @@
-"""Frames per second of a trained network, beside the paper's (LRTL, Appendix B)."""
+"""Frames per second of a trained network, beside the paper's (LRTL, Appendix B; AR, Table 14)."""
 
 import time
 from collections import deque
@@ -12,9 +12,13 @@ from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv, write_text
 from lrtl.machine.device import device
 from lrtl.masks.components import predict
+from lrtl.masks.refine import refined
+from lrtl.models.refiner import Refiner
+from lrtl.settings.methods import REFINE, SEE_FLOW
 from lrtl.train.runs import load_run
 
 PUBLISHED = {"unet": 6.4, "maskformer_dino": 3.3}  # "during DAVIS evaluation", device not stated
+REFINING, ADAPTING = 0.098, 2.03  # s a frame as published, without and with learning from it
 
 
 def measure_speed(
@@ -23,11 +27,14 @@ def measure_speed(
     out: Path,
     experiment: str,
     backbone_weights: Path | None = None,
+    masks: Path | None = None,
+    adapt: int = 0,
 ) -> None:
     """Write the frames per second of a run's network on a sequence, from files to soft masks.
 
-    Columns: `experiment, network, parameters, device, threads, frames, fps, fps_paper`. The second
-    of two passes is timed; merging and writing masks are no part of it.
+    Columns: `experiment, network, parameters, device, threads, frames, seconds_per_frame, fps,
+    fps_paper`. The second of two passes is timed; merging and writing masks are no part of it, nor
+    is finding the masks that a network refines.
 
     Args:
         weights: of the run, in its folder.
@@ -35,13 +42,24 @@ def measure_speed(
         out: the CSV file.
         experiment: the run's.
         backbone_weights: the file of weights that the network was built on, if it was.
+        masks: the folder of the sequence's objects, if the network refines them.
+        adapt: steps that such a network learns from them first, which are timed too.
+
+    Raises:
+        ValueError: the network sees flow, or masks that are not given.
     """
     model, network = load_run(weights, backbone_weights)
-    opened = Sequence.open(sequence)
+    if network.network in SEE_FLOW or (network.network in REFINE and not masks):
+        raise ValueError(f"{weights} is of {network.network}; time one that sees frames or --masks")
+    opened, published = Sequence.open(sequence), PUBLISHED.get(network.network)
     frames = range(len(opened.frames))
     for _ in range(2):
         start = time.perf_counter()
-        deque(predict(model, opened, network, frames), 0)
+        if isinstance(model, Refiner) and masks:
+            deque(refined(model, opened, masks, network, adapt), 0)
+            published = round(1 / (ADAPTING if adapt else REFINING), 2)
+        else:
+            deque(predict(model, opened, network, frames), 0)
         seconds = time.perf_counter() - start
     where = device()
     row = {
@@ -51,8 +69,9 @@ def measure_speed(
         "device": torch.cuda.get_device_name(where) if where.type == "cuda" else where.type,
         "threads": torch.get_num_threads(),
         "frames": len(frames),
+        "seconds_per_frame": round(seconds / len(frames), 4),
         "fps": round(len(frames) / seconds, 2),
-        "fps_paper": PUBLISHED.get(network.network),
+        "fps_paper": published,
     }
     write_csv(pd.DataFrame([row]), out)
 

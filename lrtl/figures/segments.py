@@ -101,7 +101,9 @@ def contact_sheet(
     write_sheet(sequence.name, captions, rows, legend, out, sequence.aspect)
 
 
-def compare(sequences: list[Path], runs: list[Path], title: str, out: Path) -> None:
+def compare(
+    sequences: list[Path], runs: list[Path], title: str, out: Path, objects: bool = False
+) -> None:
     """Draw the foreground of several runs side by side: the middle annotated frame of sequences.
 
     Rows are the frame, the ground truth and the foreground of every run.
@@ -111,10 +113,17 @@ def compare(sequences: list[Path], runs: list[Path], title: str, out: Path) -> N
         runs: folders of masks, `results/masks/{dataset}/{experiment}/seed{seed}`.
         title: of the sheet.
         out: the picture.
+        objects: whether every id has a colour of its own.
 
     Raises:
         ValueError: a mask is missing, damaged or of another size; the file is named.
     """
+
+    def draw(frame: np.ndarray, ids: np.ndarray) -> np.ndarray:
+        if objects:
+            return draw_objects(frame, ids)
+        return draw_foreground(frame, ids > 0, None, outline_width(frame))
+
     names = [run.parent.name for run in runs]
     rows: dict[str, list] = {row: [] for row in ("frame", "ground truth", *names)}
     chosen = [Sequence.open(sequences[i]) for i in spaced(len(sequences), SHEET_FRAMES)]
@@ -122,14 +131,13 @@ def compare(sequences: list[Path], runs: list[Path], title: str, out: Path) -> N
         stem = sequence.annotated[len(sequence.annotated) // 2]
         index, size = sequence.frames.index(stem), sequence.size
         frame, truth = sequence.frame(index), cast(np.ndarray, sequence.mask(index))
-        line = outline_width(frame)
         rows["frame"].append(frame)
-        rows["ground truth"].append(draw_foreground(frame, any_object(truth), None, line))
+        rows["ground truth"].append(draw(frame, truth * any_object(truth)))
         for name, run in zip(names, runs, strict=True):
             masks = checked_masks(run / sequence.name, sequence)
-            mask = read_mask(masks / f"{stem}.png", size) > 0
-            rows[name].append(draw_foreground(frame, mask, None, line))
-    write_sheet(title, [sequence.name for sequence in chosen], rows, LEGEND[:1], out)
+            rows[name].append(draw(frame, read_mask(masks / f"{stem}.png", size)))
+    legend = [] if objects else LEGEND[:1]
+    write_sheet(title, [sequence.name for sequence in chosen], rows, legend, out)
 
 
 def sequence_sheet(sequence: Sequence, out: Path) -> None:

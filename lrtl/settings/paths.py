@@ -184,11 +184,16 @@ class Paths:
         return network in SEE_FLOW or (network not in REFINE and bool(self.adapt(wildcards)))
 
     def refined(self, pattern: str) -> PerJob:
-        """Input: what the experiment made whose objects a job's network refines, if it does."""
+        """Input: what the experiment made whose objects a job's network refines, if it does.
+
+        A job that names no sequence has the first that is scored.
+        """
 
         def of(wildcards: Any) -> list[str]:
-            name = self.config["experiments"][wildcards.experiment].get("refines")
-            return expand(pattern, refines=name, **wildcards) if name else []
+            if not (name := self.config["experiments"][wildcards.experiment].get("refines")):
+                return []
+            sequence = wildcards.get("sequence") or self.sequences(wildcards.dataset, True)[0]
+            return expand(pattern, **{**wildcards, "refines": name, "sequence": sequence})
 
         return of
 

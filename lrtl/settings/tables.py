@@ -10,6 +10,8 @@ from lrtl.settings.params import PerJob, folder_of
 from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import as_paper, resolve, run_of, run_seeds, stores_of
 
+TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # of a paper, the table whose rows are timed
+
 
 class Tables:
     """Results that the tables of a config are made of."""
@@ -81,10 +83,25 @@ class Tables:
         runs = dict.fromkeys(folder_of([masks]) for masks in input.masks)
         return [run for run in runs if run.endswith(f"/seed{seed}")]
 
-    def timed(self, pattern: str) -> list[str]:
-        """A pattern for the first seed of the networks of Table 9."""
-        networks = dict.fromkeys(self.config["paper_tables"]["lrtl_table9"]["rows"].values())
-        return expand(pattern, experiment=networks, seed=run_seeds(self.config, "davis")[0])
+    def drawn(self, pattern: str) -> PerJob:
+        """Input: a pattern for the first seed of every row of a table, and all that is scored."""
+        return lambda job: expand(
+            pattern,
+            dataset=job.dataset,
+            experiment=self.order(job),
+            seed=run_seeds(self.config, job.dataset)[0],
+            sequence=self.paths.sequences(job.dataset, scored=True),
+        )
+
+    def timed(self, pattern: str) -> PerJob:
+        """Input: a pattern for the first seed of the networks whose speed a paper states."""
+
+        def of(wildcards: Any) -> list[str]:
+            rows = self.config["paper_tables"][TIMED[wildcards.paper]]["rows"].values()
+            seed = run_seeds(self.config, "davis")[0]
+            return expand(pattern, experiment=dict.fromkeys(rows), seed=seed)
+
+        return of
 
     def motion(self, pattern: str) -> PerJob:
         """Input: a pattern for the stores that the last experiment of a data set's table sees."""

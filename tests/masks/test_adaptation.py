@@ -1,10 +1,14 @@
 """Going on to learn from the masks of videos: what learns, from what, and what does not."""
 
 import numpy as np
+import pandas as pd
 import pytest
 import torch
+from PIL import Image
 from safetensors.torch import load_file
 
+from lrtl.evaluate.speed import measure_speed
+from lrtl.figures.refinement import write_refinement_sheet
 from lrtl.files.images import write_mask
 from lrtl.files.whole import whole_folder
 from lrtl.masks.adaptation import adapt_network, clips_of
@@ -33,8 +37,8 @@ def training(steps: int, **changes) -> TrainConfig:
 def run(tmp_path):
     """Weights of an untrained network by its name."""
 
-    def save(name: str):
-        network = NetworkConfig(**vars(NETWORK) | {"network": name, "width": 8})
+    def save(name: str, **changes):
+        network = NetworkConfig(**vars(NETWORK) | {"network": name, "width": 8} | changes)
         torch.manual_seed(0)
         save_run(
             tmp_path / name, NETWORKS[name](network), settings_text({"network": vars(network)})
@@ -77,7 +81,7 @@ def test_layers_are_learnt_from_what_is_in_sight(comet, objects, run, exact_flow
         [objects(99)],
         out,
         0,
-        training(8, learning_rate=1e-2),
+        training(8),
         [exact_flow],
     )
     adapt_network(*inputs)
@@ -122,6 +126,27 @@ def test_components_are_those_of_refined_masks_and_of_layers(
             range(len(comet.frames))
         )
         np.testing.assert_allclose(stored, expected, atol=1e-3)
+
+
+def test_a_sheet_has_a_row_for_all_that_a_refiner_says(comet, objects, run, tmp_path):
+    masks, out, heights = objects(99), tmp_path / "sheet.png", []
+    for changes in ({}, {"judges_by": "scores", "draws_by": "places"}):
+        weights = run("refiner_descriptors", input_size=(32, 48), **changes)
+        write_refinement_sheet(weights, comet.folder, masks, out)
+        heights.append(len(np.array(Image.open(out))))
+    assert heights[0] - heights[1] == 2 * (round(280 * comet.height / comet.width) + 4)
+    with pytest.raises(ValueError, match="is of layered; name a run that refines masks"):
+        write_refinement_sheet(run("layered"), comet.folder, masks, out)
+
+
+def test_a_refiner_is_timed_on_masks(comet, objects, run, tmp_path):
+    weights, out = run("refiner_descriptors", input_size=(32, 48)), tmp_path / "speed.csv"
+    with pytest.raises(ValueError, match="--masks"):
+        measure_speed(weights, comet.folder, out, "ar")
+    measure_speed(weights, comet.folder, out, "ar", masks=objects(99))
+    row = pd.read_csv(out).iloc[0]
+    assert row["fps_paper"] == 10.2
+    assert row["seconds_per_frame"] * row["fps"] == pytest.approx(1, abs=0.05)
 
 
 def test_what_cannot_go_on_learning_is_named(comet, objects, run, untrained, tmp_path):

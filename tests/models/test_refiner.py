@@ -148,3 +148,12 @@ def test_frames_with_fewer_errors_for_their_area_score_higher():
 def test_published_widths_have_dropout_on_attention_and_no_draft():
     assert [attention(channels).dropout for channels in (128, 256)] == [0, 0.1]
     assert Refiner(replace(CONFIG, width=64), Correspondence(8, 48), 48).corrector.draft is None
+
+
+def test_a_drafted_selector_doubts_what_its_draft_would_change(clip):
+    frames, masks = clip
+    selector, masks = Selector(8, 48, drafted=True), masks.transpose(0, 1)
+    features = torch.rand(FRAMES, 48, *(side // 16 for side in SIZE))
+    for bias, kind, where in ((20, MISSED, 1 - masks), (-20, WRONG, masks)):
+        selector.draft.head.bias.data.fill_(bias)  # all is the object, or nothing
+        torch.testing.assert_close(selector(frames / 255, masks, features)[:, :, kind], where)

@@ -1,4 +1,4 @@
-# "Appearance-based refinement for object-centric motion segmentation", as far as it is built: networks
+# "Appearance-based refinement for object-centric motion segmentation": networks
 # that see flow, with which it begins, and its selector and corrector; all learn from synthetic videos first.
 
 experiments:
@@ -29,7 +29,7 @@ experiments:
     presets:
       paper:                # steps and rate as released; there a step has two clips and not one, the
                             # rate is halved every 80,000 steps, and weights are not averaged
-        network: {width: 32, input_size: [128, 224]}
+        network: {width: 32, input_size: [128, 224], window: 30}
         training:
           steps: 600000
           learning_rate: 5.0e-5
@@ -40,12 +40,13 @@ experiments:
           gradient_clip: 5.0
           checkpoint_every: 1000
       cpu: &brief
-        network: {width: 8, input_size: [64, 112]}
+        network: {width: 8, input_size: [64, 112], window: 4}  # many short clips teach more
         training:
-          steps: 3000
-          decay_steps: 3000
+          steps: 9000
+          decay_steps: 9000
           decay_power: 1.0
-          learning_rate: 1.5e-3
+          gradient_clip: 1.0
+          learning_rate: 7.0e-4
           weight_decay: 0.0
           workers: 1
       fast: *brief
@@ -245,6 +246,10 @@ paper_tables:
       LRTL: lrtl
       AR without adaptation on LRTL: lrtl_refined
   ar_table12: {<<: *selection, rows: {selector by errors: ar}}  # of several seeds
+  ar_table13: &objects      # of several seeds, too
+    each: object
+    datasets: [ytvos18m, davis17m]
+    rows: {AR without adaptation: ar}
   ar_table14:
     each: object
     datasets: [ytvos18m, davis17m]
@@ -257,6 +262,12 @@ paper_tables:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {masks alone: ar_video_alone, masks and features: ar_video}
+  # Table 16 trains on labels, and is left out. Add the row `CRF: ar_crf` where pydensecrf2 is there.
+  ar_table17: {<<: *objects, rows: {AR without CRF: ar_sequence, SAM: ar_sam, HQ-SAM: ar_sam_hq}}
+  ar_table18: {<<: *objects, rows: {OCLR-flow with SAM: layered_sam, AR with SAM: ar_sam}}
+  ar_table19:
+    <<: *objects
+    rows: {OCLR-flow: layered, AR: ar_sequence, OCLR-flow with SAM: layered_sam, AR with SAM: ar_sam}
   refining:
     datasets: [davis]
     rows:

@@ -9,7 +9,7 @@ from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.params import each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
-from lrtl.settings.tables import Tables
+from lrtl.settings.tables import TIMED, Tables
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()

@@ -51,6 +51,7 @@ rule speed:
         sequence=lambda job: (
             f"results/datasets/{job.dataset}/{paths.sequences(job.dataset, True)[0]}"
         ),
+        masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
         backbone_weights=paths.weights("network"),
     output:
         "results/speed/{dataset}/{experiment}/seed{seed}.csv",
@@ -66,7 +67,8 @@ rule speed:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime="20m",
     params:
-        published=given("backbone_weights"),
+        read=given("backbone_weights", "masks"),
+        adapt=paths.adapt,
     shell:
         r"""
         lrtl speed \
@@ -75,7 +77,8 @@ rule speed:
             --sequence {input.sequence:q} \
             --out {output:q} \
             --threads {threads} \
-            {params.published} \
+            {params.read} \
+            {params.adapt} \
             2>&1 | tee {log:q}
         """
 
@@ -111,24 +114,26 @@ rule landscape:
 
 
 rule speed_table:
-    """Collect the frames per second of the networks of Table 9."""
+    """Collect the frames per second of a paper's networks."""
     input:
         tables.timed("results/speed/davis/{experiment}/seed{seed}.csv"),
     output:
-        csv="results/tables/lrtl_speed.csv",
-        markdown="results/tables/lrtl_speed.md",
-        latex="results/tables/lrtl_speed.tex",
+        csv="results/tables/{paper}_speed.csv",
+        markdown="results/tables/{paper}_speed.md",
+        latex="results/tables/{paper}_speed.tex",
         page=report(
-            "results/tables/lrtl_speed.html",
+            "results/tables/{paper}_speed.html",
             caption="../report/speed.rst",
             category="Tables",
             subcategory="papers",
-            labels={"table": "lrtl_speed"},
+            labels={"table": "{paper}_speed"},
         ),
     log:
-        "logs/speed_table.log",
+        "logs/speed_table/{paper}.log",
     benchmark:
-        "benchmarks/speed_table.tsv"
+        "benchmarks/speed_table/{paper}.tsv"
+    wildcard_constraints:
+        paper="|".join(TIMED),
     conda:
         "../../envs/lrtl.yaml"
     resources:

@@ -135,5 +135,5 @@ rule tables:
     """Every table of a paper that the config repeats, and the networks' speed."""
     input:
         expand("results/tables/{table}.csv", table=config["paper_tables"]),
-        "results/tables/lrtl_speed.csv",
+        expand("results/tables/{paper}_speed.csv", paper=TIMED),
     localrule: True

@@ -117,12 +117,14 @@ rule comparison:
         runtime="20m",
     params:
         runs=tables.first_runs,
+        objects="",
     shell:
         r"""
         lrtl comparison \
             --sequences {input.sequences:q} \
             --runs {params.runs:q} \
             --title {wildcards.dataset} \
+            {params.objects} \
             --out {output:q} \
             2>&1 | tee {log:q}
         """

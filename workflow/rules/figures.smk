@@ -1,0 +1,56 @@
+# Figures of papers: the rows of a table side by side, and the inside of a network that refines.
+
+
+use rule comparison as paper_comparison with:
+    # Draw the objects of the rows of a paper's table side by side, on any data set.
+    input:
+        sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
+        masks=tables.drawn(
+            "results/objects/{dataset}/{experiment}/seed{seed}/{sequence}"
+        ),
+    output:
+        "results/pictures/{dataset}/{table}.png",
+    log:
+        "logs/paper_comparison/{dataset}/{table}.log",
+    benchmark:
+        "benchmarks/paper_comparison/{dataset}/{table}.tsv"
+    wildcard_constraints:
+        table="|".join(config["paper_tables"]),
+    params:
+        runs=tables.first_runs,
+        objects="--objects",
+
+
+rule refinement_sheet:
+    """Draw what the selector and the corrector make of the objects of one sequence."""
+    input:
+        unpack(paths.network),
+        sequence="results/datasets/{dataset}/{sequence}",
+        masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
+        backbone_weights=paths.weights("network"),
+    output:
+        "results/pictures/{dataset}/{experiment}/seed{seed}/refinement/{sequence}.png",
+    log:
+        "logs/refinement_sheet/{dataset}/{experiment}/seed{seed}/{sequence}.log",
+    benchmark:
+        "benchmarks/refinement_sheet/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        gpu=int(ON_GPU),
+        mem_mb=memory(8000 if ON_GPU else 2000),
+        runtime="20m",
+    params:
+        read=given("backbone_weights", "masks"),
+        adapt=paths.adapt,
+    shell:
+        r"""
+        lrtl refinement-sheet \
+            --weights {input.weights:q} \
+            --sequence {input.sequence:q} \
+            --out {output:q} \
+            --threads {threads} \
+            {params.read} \
+            {params.adapt} \
+            2>&1 | tee {log:q}
+        """
