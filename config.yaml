@@ -98,6 +98,7 @@ losses:
 
 training:
   steps: 5000               # released 20000
+  optimizer: adamw          # the papers'; muon: the proposer learns faster by it
   learning_rate: 1.5e-4
   weight_decay: 0.01        # released: of biases too
   warmup_steps: 1500        # from a millionth

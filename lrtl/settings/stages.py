@@ -240,9 +240,9 @@ class TrainConfig:
     steps: NonNegativeInt
     """Optimisation steps; 0 for a network that learns nothing."""
     learning_rate: PositiveFloat
-    """Peak learning rate of AdamW."""
+    """Peak learning rate."""
     weight_decay: NonNegativeFloat
-    """Weight decay of AdamW; none on norms, biases and embeddings."""
+    """Decoupled weight decay; none on norms, biases and embeddings."""
     warmup_steps: NonNegativeInt
     """Steps of linear warm-up."""
     decay_steps: PositiveInt
@@ -263,6 +263,8 @@ class TrainConfig:
     """Steps between resume checkpoints."""
     workers: NonNegativeInt
     """Processes that read batches ahead; 0 for none."""
+    optimizer: Literal["adamw", "muon"] = "adamw"
+    """Of matrices and kernels; norms, biases and embeddings always have AdamW."""
 
     def __post_init__(self) -> None:
         require(self.decay_steps >= self.steps, "decay_steps", self.decay_steps, "at least steps")

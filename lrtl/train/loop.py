@@ -12,6 +12,7 @@ import numpy as np
 import pandas as pd
 import torch
 from torch import Tensor, nn
+from torch.optim import AdamW
 from torch.utils.data import DataLoader, Dataset
 from tqdm import tqdm
 
@@ -20,6 +21,7 @@ from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
+from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
 
 EMA_CAP = 0.9999
@@ -85,7 +87,8 @@ def fit(
     if not any(isinstance(part, nn.InstanceNorm2d) for part in model.modules()):  # it would copy
         model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
     average = deepcopy(model) if training.ema_every else model
-    optimizer = torch.optim.AdamW(parameter_groups(model, training.weight_decay))
+    groups = parameter_groups(model, training.weight_decay)
+    optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
     parts = {"model": model, "average": average, "optimizer": optimizer}
 
     checkpoint = Path(f"{out}.checkpoint")

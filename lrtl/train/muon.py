@@ -1,0 +1,50 @@
+"""Muon (Jordan et al. 2024): steps along momentum whose singular values are all brought near one.
+
+torch's own takes no kernels of convolutions, and computes in bfloat16, in which many processors are
+ten times as slow.
+"""
+
+import torch
+from torch import Tensor
+
+MOMENTUM = 0.95
+ROUNDS, QUINTIC = 5, (3.4445, -4.775, 2.0315)  # of the Newton-Schulz iteration
+SIZE = 0.2  # root mean square of a step over the learning rate, as AdamW's (Liu et al. 2025)
+
+
+class Muon(torch.optim.AdamW):
+    """Muon for the first group of parameters, matrices and kernels; AdamW for the others."""
+
+    def __init__(self, groups: list[dict], precision: str = "float32") -> None:
+        super().__init__(groups)
+        self.precision = getattr(torch, precision)  # of the iteration
+
+    @torch.no_grad()
+    def step(self, closure: None = None) -> None:  # ty: ignore[invalid-method-override]
+        """Take a step; the gradients of the first group are used up."""
+        group = self.param_groups[0]
+        for weights in (p for p in group["params"] if p.grad is not None):
+            state = self.state[weights]
+            if not state:
+                state.update(step=torch.zeros(()), momentum=torch.zeros_like(weights))
+            state["step"] += 1
+            momentum = state["momentum"].lerp_(weights.grad, 1 - MOMENTUM)
+            ahead = weights.grad.lerp(momentum, MOMENTUM)  # Nesterov's
+            matrix = orthogonalised(ahead.flatten(1).to(self.precision))
+            weights *= 1 - group["lr"] * group["weight_decay"]
+            rate = group["lr"] * SIZE * max(matrix.shape) ** 0.5
+            weights.sub_(matrix.reshape(weights.shape), alpha=rate)
+            weights.grad = None
+        super().step(closure)
+
+
+def orthogonalised(matrix: Tensor) -> Tensor:
+    """Nearly U V^T of a matrix U S V^T."""
+    if len(matrix) > matrix.shape[1]:
+        return orthogonalised(matrix.T).T
+    a, b, c = QUINTIC
+    x = matrix / (matrix.norm() + 1e-7)
+    for _ in range(ROUNDS):
+        gram = x @ x.T
+        x = torch.addmm(x, torch.addmm(gram, gram, gram, beta=b, alpha=c), x, beta=a)
+    return x
