@@ -16,7 +16,7 @@ from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.machine.device import device
 from lrtl.masks.layers import layers
 from lrtl.models.components import ComponentStore
-from lrtl.models.flow_unet import flow_input, input_size
+from lrtl.models.flow_unet import input_size, looks_of, proposer_input
 from lrtl.models.inputs import network_input
 from lrtl.models.layered import Layered
 from lrtl.models.refiner import Refiner
@@ -90,7 +90,7 @@ def write_components(
         found = enumerate(refined(model, frames, masks, network, adapt))
         predicted = (components for t, components in found if t in todo)
     elif flow and sees_flow:
-        predicted = predict_from_flow(model, FlowStore.open(flow), gap, size, todo)
+        predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)
     else:
         predicted = predict(BothWays(model) if mirrored else model, frames, network, todo)
     for frame, components in zip(todo, predicted, strict=True):
@@ -125,7 +125,12 @@ def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfi
 
 
 def predict_from_flow(
-    model: nn.Module, flow: FlowStore, gap: int, size: tuple[int, int], frames: Sequence[int]
+    model: nn.Module,
+    sequence: layout.Sequence,
+    flow: FlowStore,
+    gap: int,
+    size: tuple[int, int],
+    frames: Sequence[int],
 ) -> Iterator[Tensor]:
     """The components (K, h, w) of some frames of a sequence, by a network that sees their flow."""
     if isinstance(model, Layered):  # it sees many frames together
@@ -134,14 +139,15 @@ def predict_from_flow(
         )
         yield from (components for t, components in enumerate(found) if t in frames)
         return
-    for start in tqdm(range(0, len(frames), BATCH), f"components {flow.path.parent.name}"):
-        batch = [flow_around(flow, t, gap, size) for t in frames[start : start + BATCH]]
-        yield from proposals(model, batch)
+    for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
+        batch = frames[start : start + BATCH]
+        flows = [flow_around(flow, t, gap, size) for t in batch]
+        yield from proposals(model, flows, [sequence.frame(t) for t in batch])
 
 
 @torch.inference_mode()
-def proposals(model: nn.Module, flows: list[np.ndarray]) -> Tensor:
-    """Components (B, K, h, w) by the flow (2, 2, h, w) of frames; see `flow_input`."""
-    where = device()
-    inputs = torch.from_numpy(np.stack([flow_input(flow) for flow in flows]))
-    return model.to(where)(inputs.to(where)).softmax(1).cpu()
+def proposals(model: nn.Module, flows: list[np.ndarray], frames: list[np.ndarray]) -> Tensor:
+    """Components (B, K, h, w) of frames (H, W, 3) uint8 and their flow; see `proposer_input`."""
+    where, pairs = device(), zip(flows, frames, strict=True)
+    inputs = [proposer_input(flow, looks_of(frame, flow.shape[2:])) for flow, frame in pairs]
+    return model.to(where)(torch.from_numpy(np.stack(inputs)).to(where)).softmax(1).cpu()

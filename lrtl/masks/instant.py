@@ -1,6 +1,6 @@
 """What moves in a clip, at once: from its flow and its colours, without training on it.
 
-A network that has learnt from drawn flow alone says what moves on its own (`proposals`), and the
+A network that has learnt from drawn scenes alone says what moves on its own (`proposals`), and the
 colours of that say where it ends and what it looks like when it rests (`lrtl.masks.appearance`).
 Frames are taken as they come; as many are held as `HELD` bytes take, whatever a clip's length.
 """
@@ -201,7 +201,7 @@ def _moving(
         nearest = [flow for flow, _ in ahead[:1]] + [-flow for flow, _ in behind[:1]]
         flows = np.stack([smaller_flow(flow, size) for flow in (nearest * 2)[:2]])
         moving = flow_either_way(ahead, behind, size)
-        soft = propose(model, [moving])[0, 1].numpy()
+        soft = propose(model, [moving], [frame])[0, 1].numpy()
         yield Moving(
             frame, flows, soft, _follow_back(points, earlier, estimator.size, frame.shape[:2])
         )

@@ -1,26 +1,30 @@
-"""A small network from the flow at a frame to what moves in it on its own.
+"""A small network from a frame and the flow at it to what moves in it on its own.
 
 It sees what no camera before a still scene explains: flow without that of the plane which most of
-the frame agrees with, over its own size. Neither the camera's speed nor the object's matters then.
+the frame agrees with, over its usual size. The plane's own flow tells parallax from an object that
+the camera follows, and the frame says where things end and where flow is a guess.
 """
 
 from functools import lru_cache
 
+import cv2
 import numpy as np
 
-from lrtl.files.images import with_aspect
+from lrtl.files.images import resize_frame, with_aspect
 from lrtl.models.unet import UNet
 from lrtl.settings.stages import NetworkConfig
 
 MULTIPLE = 16  # px, of the sides of its input
 LEAST = 0.4 / 854  # longer sides: less than this is noise, whose size is not brought to one
 LARGEST = 4.0
+FRAME = (240, 424)  # px: the area at which a frame's contrast is measured
+CHANNELS = 12  # of `proposer_input`
 ROUNDS, EVERY = 8, 4  # of the plane's fit, which looks at one px in so many, each way
 
 
 def build_flow_unet(config: NetworkConfig) -> UNet:
     """Build the network; see `NETWORKS` in lrtl/settings/methods.py."""
-    return UNet(config.components, config.width, inputs=4)
+    return UNet(config.components, config.width, inputs=CHANNELS)
 
 
 def input_size(network: NetworkConfig, frame: tuple[int, int]) -> tuple[int, int]:
@@ -33,8 +37,40 @@ def input_size(network: NetworkConfig, frame: tuple[int, int]) -> tuple[int, int
     return with_aspect(network.input_size, frame, MULTIPLE)
 
 
+def proposer_input(flows: np.ndarray, looks: np.ndarray) -> np.ndarray:
+    """What the network sees of a frame, (12, h, w) float32.
+
+    Channels 0 to 3 are both flows less the plane's, in logarithmic lengths, so that a slow object
+    shows beside wild guesses. 4 and 5 are the plane's flow, 6 and 7 the rest along and across that,
+    8 to 10 standardised colours, 11 is the contrast.
+
+    Args:
+        flows: as for `flow_input`.
+        looks: (4, h, w), see `looks_of`.
+    """
+    planes = np.stack([plane_flow(flow) for flow in flows]).astype(np.float32)
+    own, least = flows - planes, LEAST * max(flows.shape[2:])
+    speed = np.hypot(own[:, :1], own[:, 1:]) + 1e-9  # (2, 1, h, w)
+    usual = max(np.median(speed[..., ::EVERY, ::EVERY]), least / 2)
+    moving, camera = own / speed * np.log1p(speed / usual), planes.mean(0)
+    size = max(np.sqrt(np.square(speed).mean((1, 2, 3)).max()), least)
+    (u, v), (x, y) = moving.mean(0), camera / (np.hypot(*camera).mean() + 2 * size)
+    colours = looks[:3] - looks[:3].mean((1, 2), keepdims=True)
+    colours = (2 * colours - colours.mean(0)) / (colours.std() + 10)  # hues count twice
+    parts = [*moving[0], *moving[1], x, y, u * x + v * y, np.abs(u * y - v * x), *colours]
+    return np.stack([*parts, np.log(looks[3] + 0.5) - 1], dtype=np.float32)
+
+
+def looks_of(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Colours and contrast (4, h, w) float32 of a frame (H, W, 3) uint8, in grey levels."""
+    frame = resize_frame(frame, with_aspect(FRAME, frame.shape[:2], 8))
+    slopes = cv2.spatialGradient(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY))
+    looks = np.dstack([frame, np.abs(slopes).sum(0, np.float32) / 8])
+    return cv2.resize(looks, size[::-1], interpolation=cv2.INTER_AREA).transpose(2, 0, 1)
+
+
 def flow_input(flows: np.ndarray) -> np.ndarray:
-    """What the network sees of a frame, (4, h, w) float32.
+    """Flow less that of the plane, over its size: (4, h, w) float32, what `layered` sees.
 
     Args:
         flows: (2, 2, h, w) in px, to a later frame, and from an earlier one to this.

@@ -87,7 +87,7 @@ NETWORKS = {
     "spectral_colour": Method(_CLUSTERS),
 }
 
-# They see the flow of a frame, `flow_input`, in place of the frame.
+# They see the flow at a frame, see lrtl/models/flow_unet.py.
 SEE_FLOW = ("flow_unet", "layered", "layered_released")
 # They see masks of another experiment beside frames.
 REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))

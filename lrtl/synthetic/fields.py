@@ -2,9 +2,9 @@
 
 The camera is a pinhole that turns and moves through what stands still (Longuet-Higgins and Prazdny
 1980), seen by its inverse depth: ground, walls, ledges, things at other depths. That moves in the
-frame by parallax, and is background all the same; so are water, leaves, and the smoke, spray and
-reflections of what moves. In front are objects of one to five parts, each with an affine motion of
-its own. Lengths are in widths of the frame, x to the right, y down, both 0 in its middle.
+frame by parallax, and is background all the same; so are water, leaves, and the smoke, spray,
+shadows and reflections of what moves. In front are objects of lumps and limbs, which swing and
+flutter. Lengths are in widths of the frame, x to the right, y down, both 0 in its middle.
 """
 
 from typing import NamedTuple
@@ -12,7 +12,6 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.synthetic.faults import draw_sight, estimated
 from lrtl.synthetic.shapes import (
     PIXEL,
     beyond,
@@ -27,14 +26,6 @@ from lrtl.synthetic.shapes import (
 )
 
 STILL = 0.5 * PIXEL  # own motion below which nobody can tell an object from the background
-
-
-class Field(NamedTuple):
-    """What an estimator would make of the motion at a frame, and the truth."""
-
-    flow: np.ndarray  # (2, 2, h, w), to the next frame, and from the one before; in px
-    mask: np.ndarray  # (h, w), the objects, 0 to 1
-    certain: np.ndarray  # (h, w), 0 where an object does not move, else 1
 
 
 class Camera(NamedTuple):
@@ -52,28 +43,14 @@ class Layer(NamedTuple):
     flow: np.ndarray  # (2, 2, h, w), to the next frame, and from the one before; in widths
     moving: bool = False  # an object, that is, not the background
     certain: float = 1.0  # 0 where nobody can tell
-
-
-def draw_field(rng: np.random.Generator, size: tuple[int, int]) -> Field:
-    """Draw the motion between three frames of `size` = (h, w), with an estimator's faults."""
-    layers = [layer for thing in draw_things(rng, size) for layer in thing]
-    bleeds = rng.random() < 0.6  # what is in front takes some of what is behind along
-    flow = np.zeros((2, 2, *size), np.float32)
-    for layer in layers:
-        around = cv2.dilate(layer.inside, np.ones((3, 3))) if bleeds else layer.inside
-        flow += around * (layer.flow - flow)
-    mask, certain = truth(layers)
-    texture = draw_sight(rng, size, mask)
-    flow = np.stack([estimated(rng, one, texture) for one in flow])
-    if rng.random() < 0.05:  # at a video's ends there is flow in one direction alone
-        flow[rng.integers(2)] = flow[rng.integers(2)]
-    return Field(flow * size[1], mask, certain)
+    churn: float = 0.0  # share of its texture that is new in every frame, as of water or smoke
+    light: float = 1.0  # of its colours: 0 for a shadow
 
 
 def truth(layers: list[Layer]) -> tuple[np.ndarray, np.ndarray]:
     """The objects (h, w) that are seen of layers, and how certain (h, w) that is."""
     mask, certain = np.zeros_like(layers[0].inside), np.ones_like(layers[0].inside)
-    for layer in layers:
+    for layer in (layer for layer in layers if layer.light):
         mask += layer.inside * (layer.moving - mask)
         certain += layer.inside * (layer.certain - certain)
     return mask, certain
@@ -81,17 +58,15 @@ def truth(layers: list[Layer]) -> tuple[np.ndarray, np.ndarray]:
 
 def draw_things(rng: np.random.Generator, size: tuple[int, int]) -> list[list[Layer]]:
     """Draw the things of a scene at `size` = (h, w), the background first, each of some layers."""
-    grid, speed = grid_of(size), log_uniform(rng, 0.5 * PIXEL, 30 * PIXEL)
-    if rng.random() < 0.15:
-        speed *= 0.01  # on a tripod
-    cameras = _draw_cameras(rng, speed)
+    grid, speed = grid_of(size), log_uniform(rng, 0.7 * PIXEL, 35 * PIXEL)
+    cameras = _draw_cameras(rng, speed * (0.01 if rng.random() < 0.15 else 1))  # on a tripod
     background = _still(cameras, _draw_depth(rng, grid), grid)
-    if rng.random() < 0.25:
-        background = background + _draw_waves(rng, grid, speed)
     scene = [[Layer(np.ones(size, np.float32), background)]]
+    if rng.random() < 0.3:
+        scene[0].append(_draw_waves(rng, grid, background, speed))
     for _ in range(rng.choice(3, p=(0.65, 0.25, 0.1))):
         scene.append([_draw_ledge(rng, grid, cameras)])
-    things = [True] * rng.choice(4, p=(0.08, 0.62, 0.2, 0.1))
+    things = [True] * rng.choice(4, p=(0.1, 0.67, 0.16, 0.07))
     things += [False] * rng.choice(4, p=(0.4, 0.3, 0.2, 0.1))
     for moving in rng.permutation(things):
         if moving:
@@ -103,7 +78,7 @@ def draw_things(rng: np.random.Generator, size: tuple[int, int]) -> list[list[La
 
 def camera_flow(camera: Camera, depth: np.ndarray | float, grid: np.ndarray) -> np.ndarray:
     """Flow (2, h, w) of things that stand still at an inverse depth (h, w)."""
-    (a, b, c), (p, q, r), (x, y) = camera.turn, camera.move, grid / camera.focal
+    (a, b, c), (p, q, r), (x, y) = camera.turn.tolist(), camera.move.tolist(), grid / camera.focal
     u = a * x * y - b * (1 + x * x) + c * y + depth * (r * x - p)
     v = a * (1 + y * y) - b * x * y - c * x + depth * (r * y - q)
     return (camera.focal * np.stack([u, v])).astype(np.float32)
@@ -134,8 +109,10 @@ def _draw_depth(rng: np.random.Generator, grid: np.ndarray) -> np.ndarray:
     return (depth + rng.uniform(0, 0.25) * smooth_noise(rng, depth.shape, 4)).clip(0, 1.5)
 
 
-def _draw_waves(rng: np.random.Generator, grid: np.ndarray, speed: float) -> np.ndarray:
-    """Motion (2, 2, h, w) of water or leaves in a part of the frame, which may drift or gust."""
+def _draw_waves(
+    rng: np.random.Generator, grid: np.ndarray, still: np.ndarray, speed: float
+) -> Layer:
+    """Water or leaves in a part of the frame, which may drift or gust."""
     size, height = grid.shape[1:], max(speed, 2 * PIXEL) * log_uniform(rng, 0.05, 1.2)
     patches = smooth_noise(rng, size, 3) > rng.uniform(-0.5, 1)
     where = beyond(rng, grid) if rng.random() < 0.6 else patches
@@ -144,7 +121,7 @@ def _draw_waves(rng: np.random.Generator, grid: np.ndarray, speed: float) -> np.
         waves = waves * (0.3 + np.abs(smooth_noise(rng, size, 4)))
     if rng.random() < 0.5:
         waves = waves + rng.uniform(0, 2) * rng.normal(0, 1, (2, 1, 1))
-    return height * where * waves
+    return Layer(where.astype(np.float32), still + height * waves, churn=rng.uniform(0, 0.6))
 
 
 def _draw_ledge(rng: np.random.Generator, grid: np.ndarray, cameras: list[Camera]) -> Layer:
@@ -173,12 +150,12 @@ def _draw_object(
     height = grid.shape[1] / grid.shape[2]
     spread = 1 if rng.random() < 0.5 else 0.4  # people who film have it in the middle
     centre = spread * rng.uniform(-0.5, 0.5, 2) * (1, height)
-    radius = log_uniform(rng, 0.03, 0.4)
+    radius = np.exp(rng.triangular(*np.log([0.02, 0.11, 0.5])))
     still = _still(cameras, rng.uniform(0.1, 1.2), grid)
-    pace = max(speed, 1.5 * PIXEL) * log_uniform(rng, 0.25, 3)
+    pace = max(speed, 2.5 * PIXEL) * log_uniform(rng, 0.2, 4)
     angle = rng.normal(0, 0.5) + np.pi * rng.integers(2)
     own = pace * np.array([np.cos(angle), np.sin(angle)])
-    if rng.random() < 0.35:  # a camera that follows it holds it in its place
+    if rng.random() < 0.45:  # a camera that follows it holds it in its place
         middle = still[:, :, grid.shape[1] // 2, grid.shape[2] // 2].mean(0)
         own = own * 0.2 - middle * rng.uniform(0.6, 1.1)
     size = float(np.hypot(*own))
@@ -187,24 +164,49 @@ def _draw_object(
     flow = still + own[:, None, None] + np.einsum("ij,jhw->ihw", linear, around)
     flow = flow + 0.1 * size * rng.normal(0, 1, (2, 2, 1, 1))  # it speeds up, and bounces
     flow = flow + rng.uniform(0, 0.3) * size * warps(rng, grid.shape[1:], 5)
-    parts = [Layer(filled(blob(rng, centre, radius), grid), flow, True, float(size > STILL))]
-    for _ in range(rng.choice(5, p=(0.3, 0.15, 0.2, 0.15, 0.2))):
-        joint = centre + radius * rng.uniform(-0.8, 0.8, 2)
-        end = joint + radius * rng.normal(0, 1, 2) * (1, 1.2)
-        limb = filled(capsule(joint, end, radius * rng.uniform(0.08, 0.35)), grid)
-        swing = rng.normal(0, 0.6) * size / max(radius, 0.05)
-        turned = swing * np.stack([joint[1] - grid[1], grid[0] - joint[0]])
-        rests = rng.random() < 0.15  # a foot on the ground
-        parts.append(parts[0]._replace(inside=limb, flow=still if rests else flow + turned))
+    churn = rng.uniform(0, 0.6) if rng.random() < 0.4 else 0.0  # it flutters, or turns in the light
+    if churn:
+        flow = flow + 0.5 * churn * size * swirls(rng, grid.shape[1:], int(rng.integers(6, 20)))
+    body = Layer(np.empty(0), flow.astype(np.float32), True, float(size > STILL), churn)
+    parts = _draw_parts(rng, grid, body, still, centre, radius, size)
     stirred = []
-    if rng.random() < 0.08:
-        stirred.append([_draw_reflection(rng, parts, size)])
-    if rng.random() < 0.2:
-        tail = centre - radius * (rng.uniform(0.3, 2.5) * own / (size + 1e-9))
+    if rng.random() < 0.35:
+        stirred.append([_draw_shadow(rng, parts)])
+    if rng.random() < 0.12:
+        parts.insert(0, _draw_reflection(rng, parts, size))
+    if rng.random() < 0.25:
+        tail = centre - radius * (rng.uniform(0.3, 3.5) * own / (size + 1e-9))
         tail = tail + radius * rng.normal(0, 0.4, 2)
-        trail = capsule(centre, tail, radius * log_uniform(rng, 0.3, 1.2))
+        trail = capsule(centre, tail, radius * log_uniform(rng, 0.3, 1.6))
         stirred.append([_draw_plume(rng, filled(trail, grid), still, flow, size)])
     return [*stirred, parts]
+
+
+def _draw_parts(
+    rng: np.random.Generator,
+    grid: np.ndarray,
+    body: Layer,
+    still: np.ndarray,
+    centre: np.ndarray,
+    radius: float,
+    speed: float,
+) -> list[Layer]:
+    """One to three lumps that move as `body` does, and limbs with a joint that swing or rest."""
+    lumps = rng.integers(1, 4)
+    places = centre + radius * rng.normal(0, 0.3 * np.sqrt(lumps - 1), (lumps, 2))
+    outlines = (blob(rng, place, radius * rng.uniform(0.7, 1) / lumps**0.5) for place in places)
+    parts = [body._replace(inside=filled(outline, grid)) for outline in outlines]
+    for _ in range(rng.choice(7, p=(0.2, 0.1, 0.15, 0.15, 0.2, 0.1, 0.1))):
+        hip = rng.choice(places) + radius * rng.uniform(-0.4, 0.4, 2)
+        thigh = radius * rng.normal((0, 0.4), 0.55)
+        knee, thick = hip + thigh, radius * log_uniform(rng, 0.05, 0.25)
+        foot = knee + 0.7 * thigh + radius * rng.normal(0, 0.3, 2)
+        limb = np.maximum(*(filled(capsule(end, knee, thick), grid) for end in (hip, foot)))
+        swing = rng.normal(0, 0.5) * speed / max(radius, 0.05)
+        turned = np.float32(swing) * np.stack([hip[1] - grid[1], grid[0] - hip[0]])
+        rests = rng.random() < 0.15  # a foot on the ground
+        parts.append(body._replace(inside=limb, flow=still if rests else body.flow + turned))
+    return parts
 
 
 def _draw_plume(
@@ -213,15 +215,36 @@ def _draw_plume(
     """Smoke, spray or dust (h, w) that an object carries along, a part of its way."""
     swirl = size * rng.uniform(0.1, 0.7) * swirls(rng, trail.shape, int(rng.integers(5, 20)))
     carried = still + rng.uniform(0, 0.9) * (flow - still)
-    return Layer(trail * np.float32(rng.uniform(0.6, 1)), carried + swirl)
+    soft = cv2.blur(trail, (1 + round(log_uniform(rng, 0.015, 0.1) * trail.shape[1]),) * 2)
+    ragged = 1 + rng.uniform(0.1, 0.6) * smooth_noise(rng, trail.shape, int(rng.integers(8, 60)))
+    inside = (soft * ragged * np.float32(rng.uniform(0.5, 1.2))).clip(0, 1)
+    return Layer(inside, carried + swirl, churn=rng.uniform(0, 0.6), light=rng.uniform(1, 2))
+
+
+def _draw_shadow(rng: np.random.Generator, parts: list[Layer]) -> Layer:
+    """An object's shadow on the ground, from its lowest row on."""
+    inside, lowest = _silhouette(parts)
+    lean, height = rng.normal(0, 0.8), rng.choice([-1, 1]) * rng.uniform(0.1, 0.5)
+    foot = lowest - rng.uniform(0, 0.02) * inside.shape[1]
+    cast = np.array([[1, lean, -lean * foot], [0, height, (1 - height) * foot]])
+    shadow = cv2.warpAffine(inside, cast, inside.shape[::-1])
+    shadow = cv2.GaussianBlur(shadow, (0, 0), log_uniform(rng, 0.001, 0.01) * inside.shape[1])
+    return Layer(shadow * np.float32(rng.uniform(0.25, 0.8)), parts[0].flow, light=0.0)
+
+
+def _silhouette(parts: list[Layer]) -> tuple[np.ndarray, int]:
+    """What (h, w) an object's parts cover, and the lowest row of that."""
+    inside = np.max([part.inside for part in parts], 0)
+    return inside, np.flatnonzero(inside.max(1) > 0.5).max(initial=0)
 
 
 def _draw_reflection(rng: np.random.Generator, parts: list[Layer], size: float) -> Layer:
     """An object's image in the water below it."""
-    inside = np.max([part.inside for part in parts], 0)
+    inside, lowest = _silhouette(parts)
     rows = np.arange(len(inside))
-    lowest = rows[inside.max(1) > 0.5].max(initial=0)
     above = 2 * lowest - rows
     image = np.where(((rows > lowest) & (above >= 0))[:, None], inside[above.clip(0, lowest)], 0)
     swirl = size * rng.uniform(0.1, 0.8) * swirls(rng, inside.shape, int(rng.integers(8, 30)))
-    return Layer(image, parts[0].flow + swirl)
+    ripples = cv2.resize(smooth_noise(rng, (60, 20), 60), inside.shape[::-1])
+    image = cv2.blur(image, (int(rng.integers(2, 20)), 2)) * (rng.uniform(0.3, 0.8) + 0.1 * ripples)
+    return Layer(image.clip(0, 1), parts[0].flow + swirl, churn=rng.uniform(0, 0.5))

@@ -1,66 +1,128 @@
 """Drawn images of scenes in motion, for flow with the faults that an estimator really has."""
 
 from collections.abc import Callable
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from lrtl.synthetic.fields import Field, Layer, draw_things, truth
-from lrtl.synthetic.textures import draw_leaves
+from lrtl.synthetic.faults import draw_sight, estimated
+from lrtl.synthetic.fields import Layer, draw_things, truth
+from lrtl.synthetic.shapes import beyond, blob, filled, grid_of, log_uniform, smooth_noise
+from lrtl.synthetic.textures import draw_surface
 
-SOLVED = 3  # steps in which is found where a pixel comes from
+SOLVED = 2  # steps in which is found where a pixel comes from
 
 
-def draw_seen(
+class Field(NamedTuple):
+    """A frame, what an estimator makes of the motion at it, and the truth."""
+
+    frame: np.ndarray  # (H, W, 3) uint8
+    flow: np.ndarray  # (2, 2, h, w), to the next frame, and from the one before; in px
+    mask: np.ndarray  # (h, w), the objects, 0 to 1
+    certain: np.ndarray  # (h, w), 0 where an object does not move, else 1
+
+
+def draw_field(
     rng: np.random.Generator,
     size: tuple[int, int],
     seen: tuple[int, int],
-    see: Callable[[list[np.ndarray]], np.ndarray],
+    see: Callable[[list[np.ndarray]], np.ndarray] | None = None,
 ) -> Field:
     """Draw three frames and see their motion.
 
     Args:
         rng: where they are drawn from.
-        size: (h, w) of the result.
+        size: (h, w) of flow and truth.
         seen: (H, W) of the frames.
-        see: makes flow (2, 2, h, w), as a `Field` has it, of frames (H, W, 3) uint8: that before,
-            that between and that after.
+        see: makes flow, as a `Field` has it, of frames (H, W, 3) uint8: that before, that between
+            and that after. Without it an estimator is imitated, whose flow is smooth as RAFT's.
     """
     scene = draw_things(rng, seen)
-    flow = see(draw_frames(rng, scene))
-    mask, certain = (
-        cv2.resize(part, size[::-1], interpolation=cv2.INTER_AREA)
-        for part in truth([layer for thing in scene for layer in thing])
-    )
-    return Field(flow, mask, certain)
+    frames, layers = draw_frames(rng, scene), [layer for thing in scene for layer in thing]
+    mask, certain = (_smaller(part, size) for part in truth(layers))
+    return Field(frames[1], see(frames) if see else _imitated(rng, layers, mask), mask, certain)
+
+
+def _imitated(rng: np.random.Generator, layers: list[Layer], mask: np.ndarray) -> np.ndarray:
+    """The flow (2, 2, h, w) in px of layers, with faults; `mask` (h, w) has their objects."""
+    size, bleeds = mask.shape, rng.random() < 0.6  # what is in front takes some background along
+    flow = np.zeros((2, 2, *size), np.float32)
+    for layer in layers:
+        inside = _smaller(layer.inside, size)
+        around = cv2.dilate(inside, np.ones((3, 3))) if bleeds else inside
+        flow += around * ([[_smaller(axis, size) for axis in step] for step in layer.flow] - flow)
+    texture = draw_sight(rng, size, mask)
+    return size[1] * np.stack([estimated(rng, step, texture) for step in flow])
+
+
+def _smaller(plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    return cv2.resize(plane.astype(np.float32), size[::-1], interpolation=cv2.INTER_AREA)
 
 
 def draw_frames(rng: np.random.Generator, scene: list[list[Layer]]) -> list[np.ndarray]:
     """Three frames (H, W, 3) uint8 of a scene, the second where its layers are drawn."""
     size = scene[0][0].inside.shape
-    frames = [np.zeros(size, np.float32) for _ in range(3)]
+    frames = [np.zeros((*size, 3), np.float32) for _ in range(3)]
+    light, shutter = rng.uniform(50, 190) + rng.normal(0, 15, 3), max(rng.uniform(-0.5, 0.5), 0)
     for thing in scene:
-        texture = draw_leaves(rng, size)
+        texture = _patched(rng, size, light, 5 if thing is scene[0] else 1)
         for layer in thing:
-            if layer is not thing[0] and rng.random() < 0.4:
-                texture = draw_leaves(rng, size)
-            drawn = np.dstack([texture, layer.inside]).astype(np.float32)
-            steps = -layer.flow[1], None, layer.flow[0]
-            for frame, step in zip(frames, steps, strict=True):
-                grey, inside = np.moveaxis(drawn if step is None else moved(drawn, step), 2, 0)
-                frame += inside * (grey - frame)
-    blur, noise = rng.uniform(0.3, 0.9), 1.5 * rng.uniform() ** 2
-    seen = [cv2.GaussianBlur(frame, (0, 0), blur) for frame in frames]
-    seen = [frame + noise * rng.standard_normal(size, np.float32) for frame in seen]
-    return [np.dstack([frame.clip(0, 255).astype(np.uint8)] * 3) for frame in seen]
+            if layer is not thing[0] and rng.random() < 0.5:
+                texture = draw_surface(rng, size, light)
+            _paint(rng, frames, layer, texture, shutter)
+    blur, noise = rng.uniform(0.3, 0.9), 1.5 * rng.uniform() ** 3
+    seen = [cv2.GaussianBlur(frame, (0, 0), blur) * rng.normal(1, 0.001) for frame in frames]
+    seen = [frame + noise * rng.standard_normal((*size, 1), np.float32) for frame in seen]
+    return [frame.clip(0, 255).round().astype(np.uint8) for frame in seen]
+
+
+def _patched(
+    rng: np.random.Generator, size: tuple[int, int], light: np.ndarray, most: int
+) -> np.ndarray:
+    """A texture (H, W, 3) of up to `most` surfaces: outlines alone must not tell an object."""
+    texture, grid = draw_surface(rng, size, light), grid_of(size)
+    for _ in range(rng.integers(most)):
+        outline = blob(rng, rng.uniform(-0.5, 0.5, 2) * (1, 0.5), log_uniform(rng, 0.04, 0.3))
+        where = beyond(rng, grid) if rng.random() < 0.6 else filled(outline, grid)
+        texture = cv2.blendLinear(draw_surface(rng, size, light), texture, where, 1 - where)
+    return texture
+
+
+def _paint(
+    rng: np.random.Generator,
+    frames: list[np.ndarray],
+    layer: Layer,
+    texture: np.ndarray,
+    shutter: float,
+) -> None:
+    """Lay a layer over three frames (H, W, 3), blurred by `shutter` of its motion."""
+    x, y, width, height = cv2.boundingRect((layer.inside > 0.01).view(np.uint8))
+    if not width:
+        return
+    steps = layer.flow * layer.inside.shape[1]  # px
+    way = np.abs(steps[..., y : y + height, x : x + width])
+    far = int(way.max()) + 2
+    box = np.s_[max(y - far, 0) : y + height + far, max(x - far, 0) : x + width + far]
+    colours = texture[box] * np.float32(layer.light)
+    drawn = np.dstack([colours, layer.inside[box].astype(np.float32)])
+    drawn = cv2.blur(drawn, (1 + 2 * (shutter * way.mean((0, 2, 3)) / 2).astype(int)).tolist())
+    for frame, step in zip(frames, (-steps[1], None, steps[0]), strict=True):
+        seen = drawn if step is None else moved(drawn, step[:, *box])
+        colours, inside = np.ascontiguousarray(seen[..., :3]), np.ascontiguousarray(seen[..., 3])
+        if layer.churn:
+            new = smooth_noise(rng, layer.inside.shape, 80)[box]
+            colours += (layer.churn * drawn[..., 1].std() * new)[..., None]
+        frame[box] = cv2.blendLinear(colours, frame[box], inside, 1 - inside)
 
 
 def moved(image: np.ndarray, flow: np.ndarray) -> np.ndarray:
-    """An image (H, W, C) after its pixels went where a flow (2, H, W) in widths takes them."""
-    height, width = image.shape[:2]
-    place = np.mgrid[:height, :width][::-1].astype(np.float32)  # (2, H, W), x and y
-    steps, (x, y) = (flow * width).astype(np.float32), place
+    """An image (H, W, C) after its pixels went where a flow (2, H, W) in px takes them."""
+    place = np.dstack(np.mgrid[: len(image), : image.shape[1]][::-1]).astype(np.float32)  # x, y
+    steps = np.dstack(flow).astype(np.float32)
+    source = place - steps
     for _ in range(SOLVED):
-        there = [cv2.remap(s, x, y, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE) for s in steps]
-        x, y = place - there
-    return cv2.remap(image, x, y, cv2.INTER_LINEAR, None, cv2.BORDER_REFLECT)
+        source = place - cv2.remap(
+            steps, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE
+        )
+    return cv2.remap(image, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REFLECT)

@@ -38,7 +38,7 @@ def draw_proposed(
     rng: np.random.Generator,
     length: int,
     size: tuple[int, int],
-    find: Callable[[np.ndarray], np.ndarray],
+    find: Callable[[np.ndarray, np.ndarray], np.ndarray],
     seen: tuple[int, int],
 ) -> Proposed:
     """Draw a video of `length` frames, up to three apart, at `size` = (h, w).
@@ -47,7 +47,7 @@ def draw_proposed(
         rng: where it is drawn from.
         length: frames.
         size: (h, w).
-        find: what is proposed by the flow (2, 2, h', w') at a frame: a soft mask (h', w').
+        find: what is proposed by the flow (2, 2, h', w') and a frame: a soft mask (h', w').
         seen: (h', w').
     """
     every, faults = int(rng.integers(1, 4)), int(rng.integers(2**32))
@@ -55,13 +55,14 @@ def draw_proposed(
     frames, truth, masks = [], np.zeros((length, OBJECTS, *size), bool), []
     for frame in range(length):
         t = 1 + every * frame
-        frames.append(resize_frame(scene.frame(t), size).transpose(2, 0, 1))
+        image = scene.frame(t)
+        frames.append(resize_frame(image, size).transpose(2, 0, 1))
         ids = scene.ids(t, points_of(size)).reshape(size)
         truth[frame] = ids == np.arange(1, OBJECTS + 1)[:, None, None]
         if by_flow:
             front = front_of(scene.covering(t, points_of(seen)))
             lasting = np.random.default_rng(faults)  # what misleads in a frame does so in the next
-            moving = cv2.resize(find(see_flow(lasting, scene, t, front, seen)), size[::-1])
+            moving = cv2.resize(find(see_flow(lasting, scene, t, front, seen), image), size[::-1])
             masks.append(part(moving > 0.5, truth[frame], max(scene.objects)))
     if not by_flow:
         masks = np.stack([damage(rng, truth, thing) for thing in range(OBJECTS)], 1)

@@ -1,5 +1,7 @@
 """Textures of synthetic things: noise, stripes, checks and cells between a few colours."""
 
+from functools import cache
+
 import cv2
 import numpy as np
 
@@ -7,6 +9,7 @@ from lrtl.synthetic.render import noise_texture
 from lrtl.synthetic.shapes import log_uniform, smooth_noise
 
 CELLS = (3, 6, 12, 24, 48, 96)  # of clouds, over a texture's height
+LEAVES = 512  # textures of leaves that surfaces are made of: to draw one takes longer than its use
 
 
 def draw_texture(rng: np.random.Generator, size: int) -> np.ndarray:
@@ -43,24 +46,49 @@ def _cells(rng: np.random.Generator, size: int) -> np.ndarray:
 
 
 def draw_leaves(rng: np.random.Generator, size: tuple[int, int]) -> np.ndarray:
-    """A grey texture (h, w) about 0 to 255: leaves of all sizes, and clouds; a part may be blank.
+    """A texture (h, w) of about unit deviation: leaves of all sizes, and clouds.
 
     Leaves that cover each other have the statistics of photographs (Lee, Mumford and Huang 2001).
     """
     smooth = rng.uniform(0.3, 1.1)
-    clouds = np.sum([n**-smooth * smooth_noise(rng, size, n) for n in CELLS], 0)
-    texture = clouds / clouds.std()
+    clouds = sum(n**-smooth * smooth_noise(rng, size, n) for n in CELLS)
+    texture = clouds / np.std(clouds)
     if rng.random() < 0.8:
         count, smallest = int(log_uniform(rng, 60, 1200)), log_uniform(rng, 1.5, 8)
-        radii = (smallest * rng.uniform(1e-3, 1, count) ** -0.5).clip(0, size[0] / 2)
+        radii = -np.sort(-smallest * rng.uniform(1e-3, 1, count) ** -0.5).clip(-size[0] / 2)
+        centres = rng.integers(size[::-1], size=(count, 2))
+        axes = 1 + np.stack([radii, radii * rng.uniform(0.1, 1, count)], 1).astype(int)
+        tilts = rng.choice([0, 90]) + rng.normal(0, log_uniform(rng, 5, 200), count)
         leaves = np.zeros(size, np.float32)
-        for radius in np.sort(radii)[::-1]:
-            centre = int(rng.integers(size[1])), int(rng.integers(size[0]))
-            axes = int(radius) + 1, int(radius * rng.uniform(0.2, 1)) + 1
-            tilt, grey = rng.uniform(0, 180), rng.normal()
-            cv2.ellipse(leaves, centre, axes, tilt, 0, 360, grey, -1, cv2.LINE_AA)
+        for leaf in zip(centres.tolist(), axes.tolist(), tilts, strict=True):
+            cv2.ellipse(leaves, *leaf, 0, 360, rng.normal(), -1)
         texture = rng.uniform(0, 0.8) * texture + leaves
-    contrast = log_uniform(rng, 10, 55)
+    texture = (texture - texture.mean()) / texture.std()
+    return texture + log_uniform(rng, 0.05, 0.6) * smooth_noise(rng, size, size[0] // 2)
+
+
+@cache
+def _leaves(number: int, size: tuple[int, int]) -> np.ndarray:
+    """One texture (h, w) int8 of leaves, with a deviation of 32."""
+    return (32 * draw_leaves(np.random.default_rng(number), size)).clip(-128, 127).astype(np.int8)
+
+
+def draw_surface(rng: np.random.Generator, size: tuple[int, int], light: np.ndarray) -> np.ndarray:
+    """Leaves (h, w, 3) float32 in colours, 0 to 255; a part, or all of it, may be blank.
+
+    Args:
+        rng: where it is drawn from.
+        size: (h, w).
+        light: (3,) a colour that all of a scene is more or less like.
+    """
+    leaves = np.roll(_leaves(rng.integers(LEAVES), size), rng.integers(size), (0, 1))
+    leaves = leaves * np.float32(rng.choice([-1, 1]))
     if rng.random() < 0.3:
-        contrast = contrast / (1 + np.exp(-4 * smooth_noise(rng, size, 3) - 2))
-    return rng.uniform(40, 215) + contrast * texture / texture.std()
+        leaves /= 1 + np.exp(-4 * smooth_noise(rng, size, 3) - 2)
+    contrast = log_uniform(rng, 10, 55) if rng.random() < 0.88 else log_uniform(rng, 1.5, 10)
+    own = rng.uniform(20, 225) + rng.normal(0, log_uniform(rng, 5, 45), 3)
+    levels = np.linspace(-4, 4, 256)[:, None]
+    hues = np.sin(rng.uniform(0.3, 3, 3) * levels + rng.uniform(0, 7, 3)) * rng.uniform() ** 2
+    palette = light + rng.uniform(0, 1) ** 0.5 * (own - light) + contrast * (levels + hues)
+    indices = (leaves + 128).clip(0, 255).astype(np.uint8)
+    return palette.clip(0, 255).astype(np.float32).take(indices, 0)

@@ -5,6 +5,7 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 import torch
 from torch import Tensor, nn
@@ -21,22 +22,22 @@ from lrtl.losses.refinement import (
     selection_loss,
 )
 from lrtl.models.corrector import Correction
-from lrtl.models.flow_unet import flow_input
+from lrtl.models.flow_unet import FRAME, flow_input, looks_of, proposer_input
 from lrtl.models.refiner import JUDGED, PUBLISHED
 from lrtl.motion.reading import smaller_flow
 from lrtl.settings.methods import ESTIMATORS, NETWORKS, SHIPPED
 from lrtl.settings.stages import FlowConfig, NetworkConfig, TrainConfig
 from lrtl.settings.types import require
-from lrtl.synthetic.fields import Field, draw_field
-from lrtl.synthetic.images import draw_seen
+from lrtl.synthetic.images import draw_field
 from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
 from lrtl.train.runs import WEIGHTS, load_run, network_settings, settings_text, training_settings
 
 FIELDS = 16  # of a step
-SEEN = 12  # of these, flow that an estimator found in drawn frames
-FRAME = (240, 424)  # px of those
+IMITATED = 4  # of so many one has imitated flow; in the others an estimator finds it
+CROP = 0.8  # of a field's sides, about the least that a step sees
+FLOW, LOOKS, MASK, CERTAIN = slice(4), slice(4, 8), 8, 9  # its channels
 CHANCE = 0.2  # of an exemplar to be any frame
 
 
@@ -82,52 +83,60 @@ class Task(NamedTuple):
 
 
 def draw_fields(seed: int, step: int, network: NetworkConfig) -> Batch:
-    """The flow at single frames, and what moves in them.
+    """Single frames with their flow, and what moves in them.
 
-    Most of it an estimator finds in drawn frames. That takes forty times as long as to imitate its
-    faults, so that such fields come again, also mirrored and backwards in time; a new one joins
-    them in every other step.
+    To draw one takes as long as to learn from ten, so that they come again, varied. A new one joins
+    them in every step, and the newer are the likelier.
     """
-    rng, size, known = np.random.default_rng([seed, step]), network.input_size, SEEN + step // 2
-    fields = [turned(rng, *seen_field(seed, i, size)) for i in rng.integers(known, size=SEEN)]
-    fields += [draw_field(rng, size) for _ in range(FIELDS - SEEN)]
-    return {
-        "flow": np.stack([flow_input(field.flow) for field in fields]),
-        "mask": np.stack([field.mask for field in fields]),
-        "certain": np.stack([field.certain for field in fields]),
-    }
+    rng, size = np.random.default_rng([seed, step]), network.input_size
+    drawn = (round(size[0] / CROP), round(size[1] / CROP))
+    indices = ((FIELDS + step) * rng.power(2, FIELDS)).astype(int)
+    fields = np.stack([varied(rng, seen_field(seed, i, drawn), size) for i in indices])
+    inputs = [proposer_input(one[FLOW].reshape(2, 2, *size), one[LOOKS]) for one in fields]
+    return {"seen": np.stack(inputs), "mask": fields[:, MASK], "certain": fields[:, CERTAIN]}
 
 
 @cache
-def seen_field(seed: int, index: int, size: tuple[int, int]) -> tuple[np.ndarray, ...]:
-    """What a `Field` has, in half precision, of some drawn frames and their flow."""
-    estimator = ESTIMATORS["dis"](FlowConfig("dis", FRAME, (-1, 1), 1, "float32"))
+def seen_field(seed: int, index: int, size: tuple[int, int]) -> np.ndarray:
+    """`FLOW`, `LOOKS`, `MASK` and `CERTAIN` of a drawn frame, (10, h, w) float16."""
+    estimator = ESTIMATORS["dis_fast"](FlowConfig("dis_fast", FRAME, (-1, 1), 1, "float32"))
 
     def see(frames: list[np.ndarray]) -> np.ndarray:
         before, frame, after = map(estimator.encode, frames)
         ahead, back = estimator.flow([frame, frame], [after, before])
         return np.stack([smaller_flow(flow, size) for flow in (ahead, -back)])
 
-    field = draw_seen(np.random.default_rng([seed, index, 1]), size, FRAME, see)
-    return tuple(part.astype(np.float16) for part in field)
+    rng = np.random.default_rng([seed, index, 1])
+    frame, flow, *truth = draw_field(rng, size, FRAME, see if index % IMITATED else None)
+    return np.concatenate([*flow, looks_of(frame, size), truth], dtype=np.float16)
 
 
-def turned(
-    rng: np.random.Generator, flow: np.ndarray, mask: np.ndarray, certain: np.ndarray
-) -> Field:
-    """A field, mirrored or not, forwards or backwards in time."""
-    flow, mask, certain = (part.astype(np.float32) for part in (flow, mask, certain))
+def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """A crop (10, h, w) of a `seen_field` in other colours, at times mirrored or backwards."""
+    whole = np.array(field.shape[1:])
+    height, width = sides = np.rint(whole * rng.uniform(CROP, 1) * rng.uniform(0.92, 1, 2))
+    top, left = rng.integers(whole - sides + 1)
+    crop = field[:, top : top + int(height), left : left + int(width)].astype(np.float32)
+    field = np.stack([cv2.resize(plane, size[::-1]) for plane in crop])
+    flow, colours = field[FLOW].reshape(2, 2, *size), field[LOOKS][:3]  # views
+    flow *= np.float32([size[1] / width, size[0] / height])[:, None, None]
     if rng.random() < 0.5:
-        flow, mask, certain = (part[..., ::-1] for part in (flow, mask, certain))
+        flow[:] = -flow[::-1]
+    if rng.random() < 0.05:  # at a video's ends there is flow in one direction alone
+        flow[0] = flow[1]
+    grey, saturation = colours.mean(0), rng.uniform(-1.3, 1.3) * (rng.random() < 0.9)
+    colours[:] = grey + saturation * (rng.permutation(colours) - grey)
+    if rng.random() < 0.5:
         flow[:, 0] *= -1
-    return Field(flow if rng.random() < 0.5 else -flow[::-1], mask, certain)
+        return field[..., ::-1]
+    return field
 
 
 def foreground_objective(
     forward: Forward, batch: dict[str, Tensor], _step: int
 ) -> dict[str, Tensor]:
     """Of components (B, 2, h, w)."""
-    logits = forward(batch["flow"]).float()
+    logits = forward(batch["seen"]).float()
     return {"loss": foreground_loss(logits, batch["mask"], batch["certain"])}
 
 
@@ -180,9 +189,10 @@ def proposed_clip(rng: np.random.Generator, network: NetworkConfig) -> Proposed:
     """A clip for a refiner, whose masks the network of `proposals` has found or are damaged."""
     proposer, about = _shipped()
 
-    def find(flow: np.ndarray) -> np.ndarray:
+    def find(flow: np.ndarray, frame: np.ndarray) -> np.ndarray:
+        seen = proposer_input(flow, looks_of(frame, about.input_size))
         with torch.inference_mode():
-            return proposer(torch.from_numpy(flow_input(flow))[None]).softmax(1)[0, 1].numpy()
+            return proposer(torch.from_numpy(seen)[None]).softmax(1)[0, 1].numpy()
 
     length = JUDGED * network.exemplars
     return draw_proposed(rng, length, network.input_size, find, about.input_size)

@@ -42,7 +42,8 @@ def layered_objects() -> Iterator[tuple]:
             seen = compose(logits.sigmoid(), places)[0].numpy() > 0.5  # (T, K, h, w)
         layers, count = logits[0].numpy() > 0, whole.shape[1]
         found["layered"].append(overlap(seen.any(1), ids > 0))
-        found["proposals"].append(overlap(proposals(unet, flows)[:, 1].numpy() > 0.5, ids > 0))
+        soft = proposals(unet, flows, [*map(scene.frame, range(scene.length))])[:, 1].numpy()
+        found["proposals"].append(overlap(soft > 0.5, ids > 0))
         ways = permutations(range(layers.shape[1]), count)
         way = max(
             ways, key=lambda way: sum(overlap(layers[:, way[k]], whole[:, k]) for k in range(count))

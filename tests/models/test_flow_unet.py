@@ -2,10 +2,14 @@
 
 import numpy as np
 import pytest
+from sklearn.datasets import load_sample_image
 
-from lrtl.models.flow_unet import flow_input, input_size, plane_flow
+from lrtl.masks.components import proposals
+from lrtl.masks.instant import RUN
+from lrtl.models.flow_unet import flow_input, input_size, looks_of, plane_flow, proposer_input
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of
+from lrtl.train.runs import WEIGHTS, load_run
 from tests.small import NETWORK
 
 SIZE = (64, 112)
@@ -49,3 +53,48 @@ def test_flow_is_seen_at_the_aspect_of_the_frames():
     assert input_size(network, (854, 480)) == SIZE[::-1]
     assert input_size(network, (480, 480)) == (80, 80)
     assert min(input_size(network, (100, 9000))) == 16
+
+
+def test_looks_are_colours_and_the_slope_of_brightness():
+    ramp = np.tile(np.arange(424) // 2, (240, 1)).astype(np.uint8)
+    looks = looks_of(np.dstack([ramp] * 3), SIZE)
+    np.testing.assert_allclose(looks[:3].mean((1, 2)), ramp.mean(), atol=0.1)
+    np.testing.assert_allclose(looks[3, :, 1:-1], 0.5, atol=0.01)
+
+
+def test_parallax_goes_with_the_background_and_what_is_followed_against_it():
+    flow = np.zeros((2, 2, *SIZE), np.float32)
+    flow[:, 0] = 2
+    flow[:, 0, :16, :16], flow[:, 0, -16:, :16], flow[:, 1, :16, -16:] = 3, 0, 1
+    along, across = proposer_input(flow, np.ones((4, *SIZE)))[6:8]
+    assert along[8, 8] > 1 and along[-8, 8] < -1 and across[8, -8] > 1
+    assert max(across[8, 8], across[-8, 8], abs(along[8, -8])) < 0.05
+
+
+def mirrored(frame, flow, mask):
+    return frame[:, ::-1], flow[..., ::-1] * np.array([-1, 1])[:, None, None], mask[:, ::-1]
+
+
+CHANGES = {
+    "slower": lambda frame, flow, mask: (frame, 0.2 * flow, mask),
+    "faster": lambda frame, flow, mask: (frame, 5 * flow, mask),
+    "cropped": lambda frame, flow, mask: (frame[:288, :480], flow[..., :48, :80], mask[:48, :80]),
+    "mirrored": mirrored,
+    "turned": lambda frame, flow, mask: (frame[::-1, ::-1], -flow[..., ::-1, ::-1], np.flip(mask)),
+    "grey": lambda frame, flow, mask: (frame[..., [1, 1, 1]], flow, mask),
+    "dark": lambda frame, flow, mask: (frame // 4, flow, mask),
+}
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_the_shipped_network_finds_an_object_however_it_is_filmed(change):
+    rng, (y, x) = np.random.default_rng(0), np.mgrid[:64, :112]
+    mask = np.hypot(y - 28, x - 45) < 14
+    bleeding = np.hypot(y - 28, x - 45) < 15  # as an estimator's flow does
+    flow = moving_plane(rng) + bleeding * np.array([1, -1])[:, None, None]
+    flow = flow + 0.02 * rng.standard_normal((2, 2, *SIZE))
+    scene, thing = (load_sample_image(name)[:384, :640] for name in ("china.jpg", "flower.jpg"))
+    inside = np.hypot(*(np.mgrid[:384, :640] / [[[6]], [[640 / 112]]] - [[[28.5]], [[45.5]]])) < 14
+    frame, flow, mask = CHANGES[change](np.where(inside[..., None], thing, scene), flow, mask)
+    found = proposals(load_run(RUN / WEIGHTS)[0], [flow], [frame])[0, 1].numpy() > 0.5
+    assert (found & mask).sum() > 0.8 * (found | mask).sum()

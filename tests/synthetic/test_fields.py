@@ -1,9 +1,9 @@
-"""Drawn flow fields: a camera's motion against projected points, and what is in them."""
+"""Drawn flow fields: a camera's motion against projected points."""
 
 import numpy as np
 import pytest
 
-from lrtl.synthetic.fields import Camera, camera_flow, draw_field
+from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of
 
 SIZE = (64, 112)
@@ -32,16 +32,3 @@ def test_a_cameras_flow_is_that_of_projected_points(seed):
     flow = camera_flow(Camera(turn, move, focal), depth, grid)
     assert np.abs(moved).max() > 0.2 * small
     np.testing.assert_allclose(flow, moved, atol=20 * small**2)
-
-
-def test_fields_depend_on_their_generator_alone_and_hold_what_they_should():
-    fields = [draw_field(np.random.default_rng([1, i]), SIZE) for i in range(300)]
-    again = draw_field(np.random.default_rng([1, 7]), SIZE)
-    np.testing.assert_array_equal(fields[7].flow, again.flow)
-    shares = np.array([field.mask.mean() for field in fields])
-    assert 0.05 < (shares == 0).mean() < 0.2  # nothing moves
-    assert (shares > 0.5).any() and ((shares > 0) & (shares < 0.01)).any()
-    for field in fields:
-        assert field.flow.shape == (2, 2, *SIZE) and np.isfinite(field.flow).all()
-        assert field.mask.min() >= 0 and field.mask.max() <= 1
-    assert 0.9 < np.mean([field.certain.mean() for field in fields]) < 1

@@ -6,26 +6,32 @@ import numpy as np
 import pandas as pd
 import pytest
 import torch
+from scipy.ndimage import center_of_mass
 from sklearn.metrics import roc_auc_score
 
 from lrtl.losses.sampling import sample_masks
 from lrtl.masks.components import proposals
 from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.settings.stages import NetworkConfig, TrainConfig
-from lrtl.synthetic.fields import draw_field, draw_things
+from lrtl.synthetic.fields import draw_things
+from lrtl.synthetic.images import draw_field
 from lrtl.train.runs import load_run
 from lrtl.train.synthetic import (
+    FLOW,
     FRAME,
+    LOOKS,
+    MASK,
     draw_refinement,
     refinement_objective,
     seen_field,
     train_synthetic,
-    turned,
+    varied,
 )
 from tests.small import NETWORK, TRAINING
 
 pytestmark = pytest.mark.long
 
+FORTH_BACK_OR_ONE_WAY = ((1, 2), (-2, -1), (2, 2), (-1, -1))
 FLOW_NETWORK = NetworkConfig(
     **vars(NETWORK) | {"network": "flow_unet", "components": 2, "width": 8, "input_size": (32, 64)}
 )
@@ -33,6 +39,7 @@ SHORT = TrainConfig(
     **vars(TRAINING)
     | {
         "steps": 60,
+        "optimizer": "muon",
         "learning_rate": 5e-3,
         "decay_steps": 60,
         "decay_power": 1.0,
@@ -51,10 +58,12 @@ def run(tmp_path_factory):
 def test_a_short_training_tells_what_moves_from_what_does_not(run):
     model, network = load_run(run / "weights.safetensors")
     assert network == FLOW_NETWORK
-    fields = [draw_field(np.random.default_rng([9, i]), network.input_size) for i in range(64)]
-    found = proposals(model, [field.flow for field in fields])[:, 1]
-    truth = np.stack([field.mask for field in fields]) > 0.5
-    assert roc_auc_score(truth.ravel(), found.ravel()) > 0.78  # 0.5 by chance; two seeds have 0.82
+    rngs = (np.random.default_rng([9, i]) for i in range(64))
+    frames, flows, masks, _ = zip(
+        *(draw_field(rng, (32, 64), (96, 192)) for rng in rngs), strict=True
+    )
+    found, truth = proposals(model, flows, frames)[:, 1], np.stack(masks) > 0.5
+    assert roc_auc_score(truth.ravel(), found.ravel()) > 0.78  # 0.5 by chance
     metrics = pd.read_csv(run / "metrics.csv")
     assert metrics["loss"][-20:].mean() < 0.8 * metrics["loss"][:20].mean()
 
@@ -69,8 +78,7 @@ def test_a_network_has_a_component_for_each_object_that_is_drawn(tmp_path):
 def test_an_estimator_finds_the_flow_of_drawn_frames_in_both_steps():
     errors = []
     for index in range(12):
-        flow, mask, _ = seen_field(0, index, (64, 112))
-        assert flow.shape == (2, 2, 64, 112) and mask.shape == (64, 112)
+        flow = seen_field(0, index, (64, 112))[FLOW].reshape(2, 2, 64, 112)
         scene = draw_things(np.random.default_rng([0, index, 1]), FRAME)  # as it was drawn there
         background = scene[0][0].flow[:, :, 2::4, 2::4][..., :60, :106] * 112
         seen = flow[:, :, :60, :106].astype(np.float32)
@@ -80,19 +88,23 @@ def test_an_estimator_finds_the_flow_of_drawn_frames_in_both_steps():
     assert (np.median(errors, 0) < 0.3).all()
 
 
-def test_a_field_is_seen_from_the_other_side_and_backwards():
-    flow = np.zeros((2, 2, 4, 6), np.float16)
-    flow[0], flow[1] = np.array([1, 2])[:, None, None], np.array([3, 4])[:, None, None]
-    mask = np.arange(24, dtype=np.float16).reshape(4, 6)
-    found = set()
-    for seed in range(20):
-        field = turned(np.random.default_rng(seed), flow, mask, mask)
-        mirrored = field.mask[0, 0] == 5
-        assert (field.certain == field.mask).all() and mirrored == (field.mask[0, 5] == 0)
-        found.add((bool(mirrored), tuple(field.flow[:, :, 0, 0].ravel())))
-    forth, back = (1, 2, 3, 4), (-3, -4, -1, -2)
-    there, again = (-1, 2, -3, 4), (3, -4, 1, -2)
-    assert found == {(False, forth), (False, back), (True, there), (True, again)}
+def test_flow_and_truth_of_a_varied_field_are_those_of_what_it_shows():
+    """A spot goes 8 px right and 4 down, and came twice as far; its end is drawn bright."""
+    field, ways = np.zeros((10, 80, 140), np.float16), set()
+    field[FLOW] = np.array([8, 4, 16, 8])[:, None, None]
+    y, x = np.mgrid[:80, :140]
+    field[MASK] = np.exp(-((x - 66) ** 2 + (y - 38) ** 2) / 20)
+    field[LOOKS] = 100 * np.roll(field[MASK], (4, 8), (0, 1))
+    for seed in range(40):
+        one = varied(np.random.default_rng(seed), field, (64, 112))
+        ahead, before = one[FLOW, 0, 0].reshape(2, 2)
+        for looks in one[LOOKS]:
+            way = np.subtract(center_of_mass(looks), center_of_mass(one[MASK]))[::-1]
+            steps = np.array([ahead, before]) / way
+            np.testing.assert_allclose(steps, steps.round(), atol=0.05)
+        assert steps.round().tolist() in ([[a, a], [b, b]] for a, b in FORTH_BACK_OR_ONE_WAY)
+        ways.add((way[0] > 0, ahead[1] > 0))
+    assert len(ways) == 4  # mirrored or not, forwards or backwards
 
 
 def test_masks_of_a_clip_are_refined_after_a_few_steps():

@@ -7,19 +7,20 @@ experiments:
     tracks: &enough chained_flow  # they say no more than how steady objects are
     network: {network: flow_unet, width: 16, components: 2, input_size: [64, 112]}
     training:
-      steps: 6000
-      learning_rate: 3.0e-3
-      weight_decay: 1.0e-4
+      steps: 2500           # before the rate is 0: longer, it may learn the looks of drawn scenes
+      optimizer: muon
+      learning_rate: 5.0e-3
+      weight_decay: 0.05
       warmup_steps: 100
-      decay_steps: 6000
+      decay_steps: 4500
       decay_power: 1.0
       gradient_clip: 5.0
       ema_power: 0.6667
       ema_warmup: 100
       ema_every: 1
-      precision: float32    # the same on any machine
+      precision: auto
       checkpoint_every: 250
-      workers: 0
+      workers: 1            # each would draw all scenes again
     merge: &proposed {affinity: proposals, steady: 5, outlines: appearance}
   layered:                  # OCLR: the objects of a clip as layers, which its sprites teach
     trained_on: synthetic

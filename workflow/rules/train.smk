@@ -96,7 +96,7 @@ rule train_synthetic:
     threads: 1 if not ON_GPU else 4
     resources:
         gpu=int(ON_GPU),
-        mem_mb=memory(2000 if not ON_GPU else 8000),
+        mem_mb=memory(3000 if not ON_GPU else 8000),
         runtime="6h" if not ON_GPU else "2d",
     params:
         settings=paths.flags("network", "training"),

@@ -8,20 +8,26 @@ network:
   resize: area
   decoder: paper
   backbone_weights: null
+  window: 7
+  exemplars: 10
+  background: 4
+  draws_by: maps
+  judges_by: errors
+  composes: true
 training:
-  steps: 6000
-  learning_rate: 0.003
-  weight_decay: 0.0001
+  steps: 2500
+  learning_rate: 0.005
+  weight_decay: 0.05
   warmup_steps: 100
-  decay_steps: 6000
+  decay_steps: 4500
   decay_power: 1.0
   gradient_clip: 5.0
   ema_power: 0.6667
   ema_warmup: 100
   ema_every: 1
-  precision: float32
-  checkpoint_every: 250
+  precision: auto
+  optimizer: muon
 seed: 0
 version: 0.1.0
 computed_in:
-- float32
+- bfloat16
