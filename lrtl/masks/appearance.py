@@ -36,7 +36,7 @@ WIDE = 1 / 8  # of the frame's width, how far from there: a camera may turn mean
 BRIGHTNESS = 0.3  # of full, the mean of every frame when colours are told: clips fade
 DARKEST = 0.05  # mean brightness; darker frames are brightened as if they had this
 SPECK = 0.02  # of the largest region's area: what is smaller is left out
-RADIUS, SMOOTH = 4, 1e-4  # px and squared share of full brightness, of the guided filter
+RADIUS, SMOOTH = 6, 1e-4  # px and squared share of full brightness, of the guided filter
 
 
 class Appearance:
