@@ -61,7 +61,7 @@ RULES = {
     "landscape-table": "lrtl.evaluate.tables:write_landscape_table",
     "pictures": "lrtl.figures.segments:write_pictures",
     "comparison": "lrtl.figures.segments:compare",
-    "refinement-sheet": "lrtl.figures.refinement:write_refinement_sheet",
+    "refinement-sheet": "lrtl.evaluate.refinement:write_refinement_sheet",
     "motion-sheet": "lrtl.figures.motion:write_motion_sheet",
     "exact-video": "lrtl.exact.movi:write_exact_video",
     "exact-segment": "lrtl.exact.segmentation:segment_video",

@@ -1,7 +1,7 @@
 """Drawn images of scenes in motion, for flow with the faults that an estimator really has."""
 
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -118,11 +118,10 @@ def _paint(
 
 def moved(image: np.ndarray, flow: np.ndarray) -> np.ndarray:
     """An image (H, W, C) after its pixels went where a flow (2, H, W) in px takes them."""
-    place = np.dstack(np.mgrid[: len(image), : image.shape[1]][::-1]).astype(np.float32)  # x, y
-    steps = np.dstack(flow).astype(np.float32)
+    remap: Any = cv2.remap  # by one map of x and y, which OpenCV's types leave out
+    place = np.dstack([*np.mgrid[: len(image), : image.shape[1]][::-1]]).astype(np.float32)
+    steps = np.dstack([*flow]).astype(np.float32)
     source = place - steps
     for _ in range(SOLVED):
-        source = place - cv2.remap(
-            steps, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE
-        )
-    return cv2.remap(image, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REFLECT)
+        source = place - remap(steps, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE)
+    return remap(image, source, None, cv2.INTER_LINEAR, None, cv2.BORDER_REFLECT)

@@ -20,7 +20,7 @@ class Muon(torch.optim.AdamW):
         self.precision = getattr(torch, precision)  # of the iteration
 
     @torch.no_grad()
-    def step(self, closure: None = None) -> None:  # ty: ignore[invalid-method-override]
+    def step(self, closure: None = None) -> None:  # ty: ignore[incompatible-method-override]
         """Take a step; the gradients of the first group are used up."""
         group = self.param_groups[0]
         for weights in (p for p in group["params"] if p.grad is not None):

@@ -119,7 +119,7 @@ def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -
     crop = field[:, top : top + int(height), left : left + int(width)].astype(np.float32)
     field = np.stack([cv2.resize(plane, size[::-1]) for plane in crop])
     flow, colours = field[FLOW].reshape(2, 2, *size), field[LOOKS][:3]  # views
-    flow *= np.float32([size[1] / width, size[0] / height])[:, None, None]
+    flow *= np.array([size[1] / width, size[0] / height], np.float32)[:, None, None]
     if rng.random() < 0.5:
         flow[:] = -flow[::-1]
     if rng.random() < 0.05:  # at a video's ends there is flow in one direction alone

@@ -7,8 +7,8 @@ import torch
 from PIL import Image
 from safetensors.torch import load_file
 
+from lrtl.evaluate.refinement import write_refinement_sheet
 from lrtl.evaluate.speed import measure_speed
-from lrtl.figures.refinement import write_refinement_sheet
 from lrtl.files.images import write_mask
 from lrtl.files.whole import whole_folder
 from lrtl.masks.adaptation import adapt_network, clips_of
