@@ -11,6 +11,8 @@ from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
 
 CHOICES = ("J", "J_gt_choice", "J_oracle", "F")
+BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
+HARM = 5.0  # points of J that a sequence loses
 RUN = ["dataset", "experiment", "network", "seed"]
 TABLE = [
     *("experiment", "network", "seeds"),
@@ -23,17 +25,12 @@ SEQUENCES = [
     *("experiment", "sequence", "network", "seeds"),
     *("J", "J_std", "J_gt_choice", "J_oracle", "J_recall", "J_decay"),
     *("J_released", "J_gt_choice_released", "J_oracle_released"),
-    *("F", "F_recall", "F_decay"),
+    *("J_headroom", "F", "F_recall", "F_decay"),
     *("frames", "source"),
 ]
 DIFFERENCES = [
-    "experiment",
-    "compared_with",
-    "J_difference",
-    "low",
-    "high",
-    "higher_in",
-    "sequences",
+    *("experiment", "compared_with", "J_difference", "low", "high"),
+    *("higher_in", "harmed_in", "sequences"),
 ]
 _NAMES = {"sequence": str, "frame": str}  # columns that may look like numbers and are not
 
@@ -50,8 +47,9 @@ def write_tables(
     frames, see `metrics.statistics`, and averaged as these are; `_gt_choice` and `_oracle` as in
     `score`, `_released` under the released code's protocol. Rows of papers stand below, with their
     figure under `J_gt_choice`, since there ground truth chose each frame's foreground, and the
-    checkpoint; `J` stays empty, `J_recall` and `J_decay` are of the published figure. Beside each
-    CSV file is a page of the same name.
+    checkpoint; `J` stays empty, `J_recall` and `J_decay` are of the published figure.
+    `J_headroom` is how far a sequence's ten best frames lie above its mean: what they could teach
+    the others. Beside each CSV file is a page of the same name.
 
     Args:
         dataset: its name.
@@ -109,7 +107,8 @@ def sequence_figures(rows: pd.DataFrame) -> pd.DataFrame:
         for measure in ("J", "F"):
             shape = statistics(frames.loc[frames["benchmark"], measure].to_numpy())
             figure |= {f"{measure}_{name}": 100 * shape[name] for name in ("recall", "decay")}
-        figures.append(figure)
+        best = frames.loc[frames["benchmark"], "J"].nlargest(BEST)
+        figures.append(figure | {"J_headroom": 100 * best.mean() - figure["J"]})
     return pd.DataFrame(figures)
 
 
@@ -161,7 +160,8 @@ def compared(runs: pd.DataFrame) -> pd.DataFrame:
     """How much higher J of each experiment is than that of each one above it in the table.
 
     `J_difference` is of means over seeds and sequences; `low` and `high` bound its 95 % interval,
-    see `metrics.difference_interval`; `higher_in` so many of the sequences J is higher.
+    see `metrics.difference_interval`; `higher_in` so many of the sequences J is higher, `harmed_in`
+    so many it is lower by more than five.
     """
     figures = {
         experiment: rows.pivot(index="seed", columns="sequence", values="J")
@@ -171,7 +171,7 @@ def compared(runs: pd.DataFrame) -> pd.DataFrame:
     for (other, lower), (experiment, higher) in combinations(figures.items(), 2):
         gains = higher.mean() - lower.mean()
         interval = difference_interval(higher.to_numpy(), lower.to_numpy())
-        counts = (gains > 0).sum(), len(gains)
+        counts = (gains > 0).sum(), (gains < -HARM).sum(), len(gains)
         rows.append((experiment, other, gains.mean(), *interval, *counts))
     return pd.DataFrame(rows, columns=DIFFERENCES).round(2)
 

@@ -108,12 +108,26 @@ def test_rows_are_compared_by_hand(tmp_path):
     differences = pd.read_csv(tmp_path / "differences.csv")
     assert differences.columns.tolist() == DIFFERENCES
     assert differences.to_numpy().tolist() == [
-        ["two", "one", 2.5, 0, 5, 1, 2],
-        ["three", "one", 0, 0, 0, 0, 2],
-        ["three", "two", -2.5, -5, 0, 0, 2],
+        ["two", "one", 2.5, 0, 5, 1, 0, 2],
+        ["three", "one", 0, 0, 0, 0, 0, 2],
+        ["three", "two", -2.5, -5, 0, 0, 0, 2],
     ]
     tables(tmp_path, {("one", 0): even})
     assert pd.read_csv(tmp_path / "differences.csv").empty
+
+
+def test_a_gain_on_average_does_not_hide_the_sequences_that_lose(tmp_path):
+    before = {name: [0.5] * 4 for name in "abc"}
+    after = {"a": [0.9] * 4, "b": [0.46] * 4, "c": [0.44] * 4}
+    tables(tmp_path, {("before", 0): before, ("after", 0): after})
+    (row,) = pd.read_csv(tmp_path / "differences.csv").to_dict("records")
+    assert (row["J_difference"], row["higher_in"], row["harmed_in"]) == (10, 1, 1)
+
+
+def test_headroom_is_of_the_ten_best_frames_that_count(tmp_path):
+    uneven = [1.0, *[0.8, 0.2] * 10, 1.0]
+    _, sequences = tables(tmp_path, {("lrtl", 0): {"uneven": uneven, "short": CAT}})
+    assert sequences["J_headroom"].tolist() == [30, 0]
 
 
 def test_papers_figures_are_those_chosen_by_ground_truth(tmp_path):
