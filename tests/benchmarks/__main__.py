@@ -15,7 +15,7 @@ from tests.benchmarks.parallax import parallax
 from tests.benchmarks.pipeline import pipeline
 from tests.benchmarks.precision import half_precision
 from tests.benchmarks.raft import raft_speed
-from tests.benchmarks.refinement import refined_masks
+from tests.benchmarks.refinement import of_seeds, refined_masks
 from tests.benchmarks.step import step_losses
 from tests.benchmarks.stores import stores
 from tests.benchmarks.trackers import (
@@ -43,8 +43,8 @@ def main() -> None:
         *landscape_of_trackers(),
         *stores(),
         *parallax(),
-        *layered_objects(),
-        *refined_masks(),
+        *of_seeds("layered", layered_objects),
+        *of_seeds("refined", refined_masks),
         *pipeline(),
     ]
     table = pd.DataFrame(rows, columns=["name", "value", "unit", "reference"])

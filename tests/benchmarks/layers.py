@@ -19,19 +19,12 @@ from lrtl.synthetic.sprites import points_of
 from lrtl.train.runs import WEIGHTS, load_run
 from tests.benchmarks.refinement import each_overlap
 
-RUN = Path("results/runs/synthetic/layered/seed0")
 HIDDEN = 0.2  # of an object, at least, whose whole mask is looked at
 
 
-def layered_objects() -> Iterator[tuple]:
+def layered_objects(weights: Path) -> Iterator[tuple]:
     """Rows: J of foreground, objects and what is hidden of them, and how often order is right."""
-    if not RUN.exists():
-        print(f"{RUN} is not there: make {RUN / WEIGHTS} with snakemake")
-        return
-    (model, network), (unet, _) = (
-        load_run(RUN / WEIGHTS),
-        load_run(SHIPPED / "proposals/seed0" / WEIGHTS),
-    )
+    (model, network), (unet, _) = map(load_run, (weights, SHIPPED / "proposals/seed0" / WEIGHTS))
     size, found = network.input_size, {name: [] for name in ("layered", "proposals", "objects")}
     hidden, order = [], []
     for index in range(len(sprites.SEQUENCES)):
@@ -52,15 +45,16 @@ def layered_objects() -> Iterator[tuple]:
             found["objects"].append(overlap(seen[:, way[k]], ids == k + 1))
             half = (ids == k + 1).sum((1, 2)) < (1 - HIDDEN) * whole[:, k].sum((1, 2))
             if half.any():
-                pair = (layers[half, way[k]], ids[half] == k + 1)
-                hidden.append([overlap(masks, whole[half, k]) for masks in pair])
+                three = (layers[half, way[k]], seen[half, way[k]], ids[half] == k + 1)
+                hidden.append([overlap(masks, whole[half, k]) for masks in three])
         for back, front in combinations(range(count), 2):
             if (whole[:, back] & whole[:, front]).any():
                 order.append(bool(places[0, way[back]] > places[0, way[front]]))
     for name, values in found.items():
         yield f"J on sprites, {name}", 100 * np.mean(values), "%", "tests/benchmarks/layers.py"
-    whole, visible = 100 * np.mean(hidden, 0)
-    yield "J of whole objects, partly hidden", whole, "%", f"their visible part has {visible:.1f}"
+    whole, own, visible = 100 * np.mean(hidden, 0)
+    beside = f"their visible part has {own:.1f} as found, {visible:.1f} as it is"
+    yield "J of whole objects, partly hidden", whole, "%", beside
     yield "order of objects that meet", 100 * np.mean(order), "% right", f"{len(order)} pairs"
 
 

@@ -1,6 +1,6 @@
 """How much a trained selector and corrector make of masks of sprites that they have not seen."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from copy import copy
 from pathlib import Path
 
@@ -21,16 +21,23 @@ from lrtl.synthetic.proposed import Proposed
 from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.synthetic import proposed_clip
 
-RUN = Path("results/runs/synthetic/refined/seed0")
+RUNS = Path("results/runs/synthetic")
 CLIPS, SEED = 48, 777  # no training has this seed
 
 
-def refined_masks(run: Path = RUN) -> Iterator[tuple]:
+def of_seeds(experiment: str, measure: Callable[[Path], Iterator[tuple]]) -> Iterator[tuple]:
+    """The rows that `measure` makes of the weights of every seed that has been trained."""
+    trained = sorted((RUNS / experiment).glob(f"seed*/{WEIGHTS}"))
+    if not trained:
+        print(f"{experiment} is left out: make {RUNS / experiment}/seed0/{WEIGHTS} with snakemake")
+    for weights in trained:
+        for name, *rest in measure(weights):
+            yield f"{name}, {weights.parent.name}", *rest
+
+
+def refined_masks(weights: Path) -> Iterator[tuple]:
     """Rows: J of objects as proposed and in all `WAYS`, gains, and how well frames are ranked."""
-    if not run.exists():
-        print(f"{run} is not there: make {run / WEIGHTS} with snakemake")
-        return
-    model, network = load_run(run / WEIGHTS)
+    model, network = load_run(weights)
     clips = (proposed_clip(np.random.default_rng([SEED, i]), network) for i in range(CLIPS))
     table = pd.DataFrame([row for clip in clips for row in objects_of(model, clip)])
     by_flow, source = table.pop("by_flow"), f"{len(table)} objects of {CLIPS} drawn clips"
