@@ -174,6 +174,27 @@ def test_a_dry_run_of_videos_with_exact_trajectories(checkout):
     assert not {"flow", "train", "table"} & jobs(run.stdout)
 
 
+COUNTING = """
+import threading
+
+rule small:
+    output: touch("small/{number}")
+    shell: "true"
+
+onsuccess:
+    print("timers:", sum(isinstance(one, threading.Timer) for one in threading.enumerate()))
+"""
+
+
+@pytest.mark.parametrize("limit", [[], ["--max-jobs-per-timespan=99/2s"]], ids=["usual", "asked"])
+def test_finished_jobs_leave_no_timers_unless_a_limit_is_asked_for(checkout, limit):
+    with (checkout / "Snakefile").open("a") as snakefile:
+        snakefile.write(COUNTING)
+    run = snakemake(checkout, *limit, *(f"small/{number}" for number in range(5)))
+    assert run.returncode == 0, run.stdout + run.stderr
+    assert ("timers: 0" in run.stdout) == (not limit)
+
+
 def test_an_unknown_experiment_is_named(checkout):
     edit(checkout, "demo: [proposals, lrtl]", "demo: [ours]")
     run = snakemake(checkout, "-n", "results/demo_table.csv")

@@ -45,3 +45,12 @@ wildcard_constraints:
     part="[0-9]+",
     method="|".join(config["movi_methods"]),
     video="[0-9]+",
+
+
+# To hold a limit of jobs a second, Snakemake 9.27 starts one more timer with every job that ends, and
+# each goes off every second for good: hundreds of jobs cost a core. No run comes near its default
+# limit, which no option lifts. Another one stays.
+onstart:
+    limit = workflow.scheduling_settings.max_jobs_per_timespan
+    if limit and (limit.max_jobs, limit.timespan) == (100, 1):
+        workflow.scheduler.job_rate_limiter = None
