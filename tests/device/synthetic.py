@@ -1,4 +1,4 @@
-"""The networks that learn from synthetic videos, and the best row, which is made of one."""
+"""The networks that learn from synthetic videos, and the best row, which needs one."""
 
 from dataclasses import replace
 from functools import partial
@@ -8,7 +8,7 @@ import torch
 
 from tests.device.agreement import CPU, full_float32, relative
 from tests.device.speed import seconds
-from tests.device.training import choose, mirror, prepare, score, stopped_in_time
+from tests.device.training import choose, load, mirror, prepare, score, stopped_in_time
 
 NETWORKS_AT = {"proposals": "paper", "layered": "paper", "refined": "cpu"}  # these need no download
 
@@ -31,23 +31,34 @@ def proposers(call):
 
 
 def best_row(call):
-    """J by the shipped proposer, and by one that is trained here in full.
+    """J by the shipped proposer, with a segmenter of full width, and by a proposer trained here.
 
-    The probe refines both where LRTL_MIRROR has DINOv2's weights.
+    The second is `with_proposals_probed`. The probe refines all where LRTL_MIRROR has
+    DINOv2's weights.
     """
     from lrtl.masks.instant import RUN
     from lrtl.settings.methods import NETWORKS, REFINEMENTS
     from lrtl.train.loop import fit
     from lrtl.train.runs import network_settings, settings_text
+    from lrtl.train.segmenter import train
     from lrtl.train.synthetic import TASKS
 
     network, training, merge = stages(call, "proposals", "cpu")
     dino = Path(mirror(), str(REFINEMENTS["probe"].weights))
     if dino.is_file() and not call.short:
         merge = replace(merge, refinement="probe", refinement_weights=dino)
-    settings, case = choose(call)._replace(merge=merge), f"refinement: {merge.refinement}"
-    folders = prepare(call, settings)
+    settings = choose(call, "flow_only")._replace(merge=merge)
+    folders, case = prepare(call, settings), f"refinement: {merge.refinement}"
     yield "J_shipped", score(RUN, folders, settings), "0 to 100", case
+
+    run, share = call.work / "flow_only", stages(call, "with_proposals_probed", "cpu")[2].proposed
+    if not run.exists():
+        given = settings.samples, settings.network, settings.losses, settings.training
+        with stopped_in_time(call) as stop:
+            train([load(folder, settings) for folder in folders], *given, 0, run, stop)
+    both = settings._replace(merge=replace(merge, proposed=share))
+    yield "J_with_segmenter", score(run, folders, both, RUN), "0 to 100", case
+
     task, run = TASKS[network.network], call.work / "proposer"
     if not run.exists():
         torch.manual_seed(0)

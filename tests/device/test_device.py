@@ -53,6 +53,7 @@ def test_all_parts_end_on_a_cpu_and_are_not_done_twice(tmp_path):
     assert "trackers: the rest is left out" in printed
     assert "0 above their bound" in printed
     assert {row["name"] for row in rows} >= {"J", "training_steps", "raft_large_over_unshared"}
+    assert {row["name"] for row in rows} >= {"J_shipped", "J_with_segmenter", "J_trained"}
     _, again = call(tmp_path, "--parts", *finished)
     assert again == rows
 

@@ -89,7 +89,7 @@ def describe(settings: Settings) -> str:
     return f"U-Net of width {network.width} at {size}, precision {training.precision}"
 
 
-def choose(call) -> Settings:
+def choose(call, experiment: str = "lrtl") -> Settings:
     """The preset's settings at the papers' size, or those of the tests."""
     from lrtl.settings.resolve import resolve
     from lrtl.settings.stages import (
@@ -101,26 +101,26 @@ def choose(call) -> Settings:
         TracksConfig,
         TrainConfig,
     )
-    from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
+    from tests.small import NETWORK, SAMPLES, TRAINING, read_config
 
-    sections = resolve(read_config(preset="cpu"), "davis", "lrtl")
+    sections = resolve(read_config(preset="cpu"), "davis", experiment)
     estimator = {"estimator": "raft_small", "weights": f"{mirror()}/raft-small.pth"}
     if not _has_davis() or call.short:
         estimator = {"estimator": "dis", "weights": None}
     alone = {"affinity": "motion", "outlines": "components"}  # no proposals are made there
-    merge = MergeConfig(**sections["merge"] | alone)
+    merge, losses = MergeConfig(**sections["merge"] | alone), LossConfig(**sections["losses"])
     if call.short:
         flow = FlowConfig("dis", (48, 80), (-1, 1), 1, "float32")
         shorter = {"size": flow.size, "radius": 7, "stride": 8}
         tracks = TracksConfig(**sections["tracks"] | shorter)
-        return Settings(flow, tracks, SAMPLES, NETWORK, LOSSES, TRAINING, merge)
+        return Settings(flow, tracks, SAMPLES, NETWORK, losses, TRAINING, merge)
     size = {"input_size": (192, 352), "width": 64}
     return Settings(
         FlowConfig(**sections["flow"] | estimator),
         TracksConfig(**sections["tracks"]),
         SamplesConfig(**sections["samples"] | {"flow_size": (192, 352)}),
         NetworkConfig(**sections["network"] | size),
-        LossConfig(**sections["losses"]),
+        losses,
         replace(TrainConfig(**sections["training"]), steps=STEPS, decay_steps=STEPS, workers=8),
         merge,
     )
@@ -167,8 +167,11 @@ def load(folder: Path, settings: Settings):
     return Motion.load(Sequence.open(folder / "frames"), *stores, settings.network)
 
 
-def score(run: Path, folders: list[Path], settings: Settings) -> float:
-    """J of the merged masks, 0 to 100: the mean over sequences of the mean over frames."""
+def score(run: Path, folders: list[Path], settings: Settings, by: Path | None = None) -> float:
+    """J of the merged masks, 0 to 100: the mean over sequences of the mean over frames.
+
+    Proposals are the run's own, or those of the run `by`, which has been scored before.
+    """
     from lrtl.evaluate.score import score_sequence
     from lrtl.masks.components import write_components
     from lrtl.masks.foreground import write_foreground
@@ -178,7 +181,7 @@ def score(run: Path, folders: list[Path], settings: Settings) -> float:
         frames, components = folder / "frames", folder / f"{run.name}.zarr"
         flow, masks = folder / "flow.zarr", folder / "masks"
         write_components(run / "weights.safetensors", frames, components, flow=flow)
-        merge = replace(settings.merge, proposals=components)
+        merge = replace(settings.merge, proposals=folder / f"{(by or run).name}.zarr")
         write_foreground(components, frames, flow, masks, merge)
         rows = score_sequence(frames, masks)
         counted = [row["J"] for row in rows if row["benchmark"]]
