@@ -171,7 +171,7 @@ experiments: {}             # your own, beside those of workflow/papers/, e.g. w
                             # no_smoothness: {losses: {smoothness_weight: 0.0}}
 
 tables:                     # experiments in results/{dataset}_table.csv, in this order
-  davis: [proposals, probed, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]
+  davis: [proposals, probed, flow_only, with_proposals, with_proposals_probed, tracks_only, flow_and_tracks, lrtl]
   demo: [proposals, lrtl]
   segtrackv2: [proposals, probed, flow_only, lrtl]
   fbms59: [proposals, probed, flow_only, lrtl]

@@ -17,7 +17,7 @@ from tests.datasets.images import box, write_archive
 from tests.datasets.test_fbms59 import colour, grey
 from tests.small import read_config
 
-ROWS = "davis: [proposals, probed, flow_only, with_proposals, tracks_only, flow_and_tracks, lrtl]"
+ROWS = f"davis: [{', '.join(read_config()['tables']['davis'])}]"
 
 
 def jobs(output: str) -> set[str]:

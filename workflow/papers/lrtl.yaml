@@ -112,6 +112,7 @@ experiments:
   with_proposals:           # their foregrounds averaged: one finds what the other misses
     of: flow_only
     merge: &averaged {affinity: proposals, proposed: 0.5}
+  with_proposals_probed: {of: flow_only, merge: {<<: *averaged, refinement: probe}}
   dino_with_proposals: {of: unet_dino, merge: *averaged}
   lrtl_motion: {of: lrtl, merge: {affinity: motion}}  # small presets have proposals choose
   lrtl_frame: {of: lrtl, merge: {affinity: motion, decision: frame}}
