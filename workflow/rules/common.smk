@@ -48,8 +48,8 @@ wildcard_constraints:
 
 
 # To hold a limit of jobs a second, Snakemake 9.27 starts one more timer with every job that ends, and
-# each goes off every second for good: hundreds of jobs cost a core. No run comes near its default
-# limit, which no option lifts. Another one stays.
+# each goes off every second for good: after 200 jobs that took 42 % of a core. No option lifts its
+# default of 100 a second, so it is dropped here; another limit that is asked for stays.
 onstart:
     limit = workflow.scheduling_settings.max_jobs_per_timespan
     if limit and (limit.max_jobs, limit.timespan) == (100, 1):
