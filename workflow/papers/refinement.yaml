@@ -126,7 +126,11 @@ experiments:
     adapt: 200
     presets: &sooner {cpu: {adapt: 40}, fast: {adapt: 40}}
   lrtl_refined: {of: refined, refines: lrtl}
-  lrtl_distilled: {targets: lrtl_refined, losses: {target_weight: 0.3}}  # what these teach another
+  lrtl_distilled:           # LRTL's network goes on learning, from these masks too
+    start: lrtl
+    targets: lrtl_refined
+    losses: {target_weight: 0.3}
+    training: {steps: 500, decay_steps: 500, warmup_steps: 50, ema_warmup: 100}
   # The paper's own line begins with OCLR, and its networks go on learning from real videos: the
   # corrector from its masks of good frames, OCLR from refined ones, and the corrector once more from
   # each video. Numbers of steps are ours, but for the last.
