@@ -20,13 +20,14 @@ from lrtl.train.runs import WEIGHTS, load_run
 from tests.benchmarks.refinement import each_overlap
 
 HIDDEN = 0.2  # of an object, at least, whose whole mask is looked at
+FOUND = 0.25  # J, at least, of both objects of a pair that is told apart while they meet
 
 
 def layered_objects(weights: Path) -> Iterator[tuple]:
     """Rows: J of foreground, objects and what is hidden of them, and how often order is right."""
     (model, network), (unet, _) = map(load_run, (weights, SHIPPED / "proposals/seed0" / WEIGHTS))
     size, found = network.input_size, {name: [] for name in ("layered", "proposals", "objects")}
-    hidden, order = [], []
+    hidden, order, apart = [], [], []
     for index in range(len(sprites.SEQUENCES)):
         scene = sprites.scene(index)
         flows, (ids, whole) = flows_of(scene, size), truth_of(scene, size)
@@ -48,14 +49,17 @@ def layered_objects(weights: Path) -> Iterator[tuple]:
                 three = (layers[half, way[k]], seen[half, way[k]], ids[half] == k + 1)
                 hidden.append([overlap(masks, whole[half, k]) for masks in three])
         for back, front in combinations(range(count), 2):
-            if (whole[:, back] & whole[:, front]).any():
+            if (meet := (whole[:, back] & whole[:, front]).any((1, 2))).any():
                 order.append(bool(places[0, way[back]] > places[0, way[front]]))
+                both = [overlap(seen[meet, way[k]], ids[meet] == k + 1) for k in (back, front)]
+                apart.append(min(both) >= FOUND)
     for name, values in found.items():
         yield f"J on sprites, {name}", 100 * np.mean(values), "%", "tests/benchmarks/layers.py"
     whole, own, visible = 100 * np.mean(hidden, 0)
     beside = f"their visible part has {own:.1f} as found, {visible:.1f} as it is"
     yield "J of whole objects, partly hidden", whole, "%", beside
     yield "order of objects that meet", 100 * np.mean(order), "% right", f"{len(order)} pairs"
+    yield "objects that meet, told apart", 100 * np.mean(apart), "%", "order is a guess in the rest"
 
 
 def flows_of(scene: Scene, size: tuple[int, int]) -> list[np.ndarray]:
