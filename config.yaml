@@ -90,7 +90,8 @@ losses:
   smoothness: paper           # Eq. 7 over visible tracks, both ways; or released: in the other frame at
                               # the averaged track, of the wrong frame where a window is shifted, and
                               # pairs weighed by the visibility of the step's other quads too
-  smoothness_ramp: 0          # the paper's; released 160000
+  smoothness_ramp: 160000     # released; 0, the paper's full weight at once, tempts a small U-Net to make
+                              # two components copies of each other
   rank: 5                     # r
   track_use: exact            # masks are read where tracks are; or released: up to half a pixel of the
                               # frame further out, and visibility is a share of the whole video, above

@@ -23,7 +23,7 @@ SAMPLES = SamplesConfig(
     | {"track_count": 64, "track_visibility": 0.7, "track_floor": 0.3}
     | {"track_least": 16, "track_filter": 3}
 )
-LOSSES = LossConfig(**_of("losses"))
+LOSSES = LossConfig(**_of("losses", smoothness_ramp=0))  # so that it counts within a few steps
 TRAINING = TrainConfig(
     **_of("training", steps=12, learning_rate=1e-3, weight_decay=1e-4, gradient_clip=5.0)
     | {"warmup_steps": 4, "decay_steps": 100, "ema_warmup": 4, "ema_every": 2}

@@ -128,3 +128,14 @@ def test_a_pair_without_common_tracks_counts_as_zero():
     value.backward()
     assert value == 0
     assert torch.isfinite(masks.grad).all()
+
+
+def test_a_segment_that_two_components_share_costs_half():
+    """Why its weight is ramped: at full weight a network gives a component away for this."""
+    points, visible = torch.zeros(1, 2, 1), torch.ones(1, 1, dtype=torch.bool)
+
+    def loss(*shares: float) -> float:
+        masks = torch.tensor(shares)[None, :, None, None].expand(1, -1, 2, 2)
+        return smoothness_loss(masks, 0 * masks, points, points, visible).item()
+
+    assert loss(0.5, 0.5) == pytest.approx(loss(1.0, 0.0) / 2)

@@ -129,6 +129,18 @@ def test_scales_with_the_tracks_and_ignores_their_order(scale, seed):
     torch.testing.assert_close(excess_rank(weights[..., order], tracks[..., order], 5), value)
 
 
+def test_parting_noisy_tracks_costs_more_than_sharing_them():
+    """So this loss does not keep two components from becoming copies of each other."""
+    _, tracks = problem(1.0, low_rank=3, batch=1, count=4000)
+    first = (torch.arange(4000) < 2000).double()
+    whole, shared, parted = (
+        excess_rank(torch.stack([mask, 1 - mask])[None], tracks, 5).sum().item()
+        for mask in (0 * first + 1, 0 * first + 0.5, first)
+    )
+    assert shared == pytest.approx(whole)
+    assert parted == pytest.approx(2**0.5 * whole, rel=0.02)
+
+
 def test_repeating_the_tracks_leaves_the_loss_as_it_is():
     """The released code fills up to 70,000 tracks by repetition: the weight means the same."""
     generator = torch.Generator().manual_seed(0)

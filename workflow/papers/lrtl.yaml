@@ -134,7 +134,8 @@ experiments:
     merge: &released {<<: *published, affinity: dino_vits8, affinity_floor: 1.0e-6}
   # Conventions: the equations as they are written, and every value of the released code that is
   # unlike the paper's; docs/method.md lists what is left.
-  equations: {losses: {flow_loss: paper, over_components: sum}}
+  equations: {losses: {flow_loss: paper, over_components: sum, smoothness_ramp: 0}}
+  unramped: {losses: {smoothness_ramp: 0}}
   gwm_equation: {losses: {flow_loss: gwm_paper}}
   shared_tracks: {tracks: shared}
   released:
@@ -239,6 +240,7 @@ paper_tables:               # results/tables/{name}.csv, .md and .tex: a row's n
     rows:
       as the paper preset has it: lrtl
       equations as written: equations
+      smoothness without a ramp: unramped
       GWM's Eq. 3: gwm_equation
       released code: released
       shared tracks: shared_tracks
