@@ -15,8 +15,9 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.robust_flow import near_boundaries, robust_flow_loss
+from lrtl.settings.resolve import resolve
 from lrtl.train.objective import loss_terms, smoothness_ramp
-from tests.small import LOSSES
+from tests.small import LOSSES, read_config
 
 NONE = {f"{name}_weight": 0.0 for name in ("flow", "trajectory", "smoothness")}
 NAMES = ("flow", "trajectory", "smoothness", "reconstruction", "perspective", "track_flow")
@@ -124,3 +125,13 @@ def test_the_band_and_the_dropped_pairs_reach_the_robust_flow_loss(masks, batch)
     trust = 0.1 + 0.9 * near_boundaries(batch["flow"])
     expected = robust_flow_loss(masks, batch["flow"], trust, 0.5)
     torch.testing.assert_close(loss_terms(masks, batch, losses)["loss"], expected)
+
+
+@pytest.mark.parametrize("preset", ["paper", "cpu", "fast"])
+def test_lrtl_ramps_its_smoothness_as_released(preset):
+    config = read_config(preset=preset)
+    ours, released, without = (
+        resolve(config, "davis", name)["losses"]["smoothness_ramp"]
+        for name in ("lrtl", "released", "unramped")
+    )
+    assert ours == released > without == 0
