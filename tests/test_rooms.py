@@ -7,7 +7,7 @@ import lrtl
 
 # From what people call to what everything stands on; see CONTRIBUTING.md.
 ROOMS = [
-    *("__main__", "commands", "exact", "evaluate", "masks", "train", "figures", "models"),
+    *("__main__", "commands", "clips", "exact", "evaluate", "masks", "train", "figures", "models"),
     *(
         "motion",
         "losses",
@@ -18,6 +18,7 @@ ROOMS = [
         "machine",
         "files",
         "published",
+        "compat",
     ),
 ]
 ROOT = Path(lrtl.__file__).parent
@@ -46,7 +47,7 @@ def imports() -> list[tuple[str, str]]:
 
 def test_every_room_has_its_place():
     there = {path.name.removesuffix(".py") for path in ROOT.iterdir() if path.name != "__pycache__"}
-    assert there - {"__init__"} == set(ROOMS)
+    assert there - {"__init__", "py.typed"} == set(ROOMS)
 
 
 def test_imports_point_down():

@@ -1,0 +1,1 @@
+"""Names, config keys and stored data of earlier releases; see docs/upgrading.md."""
