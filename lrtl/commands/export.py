@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 from PIL import Image
 
-from lrtl.commands.clip_masks import Clip, Region, find_clips, is_shot_of
+from lrtl.clips.clip_masks import Clip, Region, find_clips, is_shot_of
 from lrtl.figures.videos import write_video
 from lrtl.files.images import read_mask
 from lrtl.files.whole import whole_file, whole_folder

@@ -12,7 +12,7 @@ from PIL import Image
 from pycocotools import mask as coco
 from pycocotools.coco import COCO
 
-from lrtl.commands.clip_masks import MADE_OF, Clip, find_clips
+from lrtl.clips.clip_masks import MADE_OF, Clip, find_clips
 from lrtl.commands.export import export
 from lrtl.figures.videos import write_video
 from lrtl.files.images import write_mask
