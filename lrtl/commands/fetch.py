@@ -1,24 +1,32 @@
 """`lrtl fetch`: any file that a data set or a method is published in, by its name."""
 
+import os
 from pathlib import Path
 
 from lrtl.datasets.registry import ARCHIVES
+from lrtl.files.cache import fetch_weights
 from lrtl.files.fetch import fetch_file
 from lrtl.settings.methods import WEIGHTS
 
+MIRROR_VARIABLE = "LRTL_FETCH_MIRROR"
+
 
 def fetch(name: str, out: Path, mirror: str | None = None) -> None:
-    """Fetch a published archive or checkpoint.
+    """Fetch a published archive or checkpoint. Checkpoints go through the per-user cache.
 
     Args:
-        name: its published name.
-        out: where it is to be; `lrtl.files.fetch` says what is kept beside.
+        name: the file's published name.
+        out: the file to write; its size, sha256 and source are recorded in OUT.json.
         mirror: folder or URL that holds published files under their names; searched first.
+            The default is the environment variable LRTL_FETCH_MIRROR.
 
     Raises:
         ValueError: unknown name.
     """
-    known = ARCHIVES | WEIGHTS
-    if name not in known:
-        raise ValueError(f"unknown file {name!r}; known: {', '.join(known)}")
-    fetch_file(name, known[name], out, mirror)
+    mirror = mirror or os.environ.get(MIRROR_VARIABLE) or None
+    if name in WEIGHTS:
+        fetch_weights(name, WEIGHTS[name], out, mirror)
+    elif name in ARCHIVES:
+        fetch_file(name, ARCHIVES[name], out, mirror)
+    else:
+        raise ValueError(f"unknown file {name!r}; known: {', '.join(ARCHIVES | WEIGHTS)}")

@@ -15,7 +15,7 @@ import numpy as np
 
 from lrtl.files.archive import LARGEST_MEMBER, Archive
 from lrtl.files.images import read_pixels
-from lrtl.files.sources import Source
+from lrtl.files.sources import DatasetSource, Source
 
 _ECSSD = "https://www.cse.cuhk.edu.hk/leojia/projects/hsaliency/data/ECSSD"
 _SALIENCY = "http://saliencydetection.net"
@@ -53,7 +53,12 @@ BENCHMARKS = {
         best_threshold=True,
     ),
     "duts": Benchmark(
-        {"DUTS-TE.zip": Source(f"{_SALIENCY}/duts/download/DUTS-TE.zip")},
+        {
+            "DUTS-TE.zip": DatasetSource(
+                f"{_SALIENCY}/duts/download/DUTS-TE.zip",
+                "d9905c33307e1d35c397604a701ed87f019acf060033076eec633f13a2eb8104",
+            )
+        },
         "DUTS-TE/DUTS-TE-Image",
         "DUTS-TE/DUTS-TE-Mask",
         5019,

@@ -1,57 +1,93 @@
-"""Source files: from a mirror or their official address, whole, checked and recorded."""
+"""Source files: from a mirror or their official address, complete, checked and recorded."""
 
 import json
 import os
 import shutil
+import sys
 from datetime import UTC, datetime
 from pathlib import Path
-from urllib.parse import urljoin, urlsplit
+from urllib.parse import quote, urlsplit
 
 import requests
 
 from lrtl.files.archive import Archive
 from lrtl.files.download import discard, download, tag_of
-from lrtl.files.sources import Source, sum_of_record
+from lrtl.files.kinds import kind_error
+from lrtl.files.logins import without_login
+from lrtl.files.sources import DatasetSource, Source, sum_of_record
 from lrtl.files.whole import sha256_of, whole_file
 
 
 def fetch_file(name: str, published: Source, out: Path, mirror: str | None = None) -> None:
     """Put a published file at `out` and record its size, sha256 and source in `{out}.json`.
 
+    No cache is used. For weights see `lrtl.files.cache`.
+
     Args:
         name: the file's published name.
-        published: where it is.
+        published: its official address and checksum.
         out: its final name; an interrupted download is kept beside it as `{out}.part`.
         mirror: folder or http(s) URL that holds published files, or the archives they come in,
             under their names; searched first.
 
     Raises:
-        ValueError: its content has another sha256 than the published one.
-        OSError: no way to the file, with the remedy, or no room for it: what arrived is kept.
+        ValueError: the file is not what its name says, or has the wrong checksum.
+        OSError: the file is not available, or the disk is full; what arrived is kept.
     """
     part = Path(f"{out}.part")
     part.parent.mkdir(parents=True, exist_ok=True)
-    source = _from_mirror(name, published, mirror, part) if mirror else None
-    if source is None:
-        source = _from_official(name, published, part, mirror)
-    _accept(name, published, part, source, out)
+    origin = copy_from_mirror(name, mirror, part) if mirror else None
+    if origin is None and published.member is not None:
+        origin = _fetch_member(name, published, mirror, part)
+    origin = origin or download_official(name, published, mirror, part)
+    if not accept(name, published, part, origin, out):
+        report_unchecked(name, published, origin)
 
 
-def _from_mirror(name: str, published: Source, mirror: str, part: Path) -> str | None:
-    """Take the file, or the archive it is published in, from the mirror; None if it has neither."""
-    source = _copy(name, mirror, part)
-    if source is None and published.member is not None:
-        whole = _whole(published, part)
-        source = _copy(Path(published.url).name, mirror, whole)
-        if source is not None:
-            _extract(published.member, source, whole, part)
-    return source
+def _fetch_member(name: str, published: Source, mirror: str | None, part: Path) -> str:
+    """Fetch the archive around a file and extract the file. A full disk keeps the archive."""
+    archive = part.with_name(f"{part.stem}.{archive_name(published)}.part")
+    origin = copy_from_mirror(archive_name(published), mirror, archive) if mirror else None
+    origin = origin or download_official(name, published, mirror, archive)
+    try:
+        extract(published, archive, origin, part)
+    except ValueError:
+        discard(archive)
+        raise
+    discard(archive)
+    return origin
 
 
-def _copy(name: str, mirror: str, part: Path) -> str | None:
-    """Copy or download `name` from the mirror to `part`; None if the mirror lacks it."""
-    if urlsplit(mirror).scheme in ("http", "https"):
-        url = urljoin(mirror.rstrip("/") + "/", name)
+def archive_name(published: Source) -> str:
+    """Return the name of the archive that holds `published.member`."""
+    return Path(urlsplit(published.url).path).name
+
+
+def extract(published: Source, archive: Path, origin: str, part: Path) -> None:
+    """Write `published.member` of a zip archive from `origin` to `part`."""
+    tag_of(part).unlink(missing_ok=True)
+    try:
+        part.write_bytes(Archive(archive).read(str(published.member)))
+    except ValueError as error:
+        raise ValueError(f"from {origin}: {error}") from error
+
+
+def is_url(mirror: str) -> bool:
+    """Tell an http(s) mirror from a folder."""
+    return mirror.lower().startswith(("http://", "https://"))
+
+
+def mirror_folder(mirror: str) -> Path:
+    """Return a mirror as a path, or raise ValueError if it is no folder."""
+    if not os.path.isdir(mirror):
+        raise ValueError(f"mirror {without_login(mirror)!r} is neither a folder nor an http(s) URL")
+    return Path(mirror)
+
+
+def copy_from_mirror(name: str, mirror: str, part: Path) -> str | None:
+    """Copy or download `name` to `part`; return its origin, or None if the mirror lacks it."""
+    if is_url(mirror):
+        url = f"{mirror.rstrip('/')}/{quote(name)}"
         try:
             return without_login(url) if download(url, part, missing_is_none=True) else None
         except requests.RequestException as error:
@@ -60,78 +96,79 @@ def _copy(name: str, mirror: str, part: Path) -> str | None:
                 "--config mirror=, --mirror for lrtl segment, or leave it out to load from the "
                 "official address"
             ) from error
-    folder = Path(mirror)
-    if not folder.is_dir():
-        raise ValueError(f"mirror {mirror!r} is neither a folder nor an http(s) URL")
-    if not (folder / name).is_file():
+    path = mirror_folder(mirror) / name
+    if not path.is_file():
         return None
+    copy_to_part(path, part)
+    return str(path)
+
+
+def copy_to_part(path: Path, part: Path) -> None:
+    """Replace a partial download by a copy of a local file."""
     tag_of(part).unlink(missing_ok=True)
-    shutil.copyfile(folder / name, part)
-    return str(folder / name)
+    shutil.copyfile(path, part)
 
 
-def without_login(url: str) -> str:
-    """A URL to be told and recorded.
-
-    >>> without_login("https://me:secret@host/data")
-    'https://host/data'
-    """
-    parts = urlsplit(url)
-    return parts._replace(netloc=parts.netloc.rpartition("@")[2]).geturl()
-
-
-def _from_official(name: str, published: Source, part: Path, mirror: str | None) -> str:
-    """Download from the official address to `part`, taking a member out of its archive."""
-    whole = part if published.member is None else _whole(published, part)
+def download_official(name: str, published: Source, mirror: str | None, part: Path) -> str:
+    """Download `published.url` to `part` and return the URL; `name` and `mirror` are for errors."""
+    if published.login:
+        raise unavailable(name, published, mirror, "it is given to people who sign in there")
     try:
-        if published.login:
-            raise requests.RequestException("it is given to people who sign in there")
-        download(published.url, whole)
+        download(published.url, part)
     except requests.RequestException as error:
-        hint = f"{without_login(mirror)} has no {name}" if mirror else "no mirror is set"
-        raise OSError(
-            f"cannot download {name} from {published.url} ({error}); {hint}: put {name} into a "
-            "folder and name that: --config mirror=FOLDER, or --mirror FOLDER for lrtl segment"
-        ) from error
-    if published.member is not None:
-        _extract(published.member, published.url, whole, part)
-    return published.url
+        raise unavailable(name, published, mirror, error) from error
+    return without_login(published.url)
 
 
-def _whole(published: Source, part: Path) -> Path:
-    """Where the archive around a file is kept: one per file, as jobs may run side by side."""
-    return part.with_name(f"{part.stem}.{Path(published.url).name}.part")
+def unavailable(name: str, published: Source, mirror: str | None, reason: object) -> OSError:
+    """Make the error for a file that neither the mirror nor the official address delivers."""
+    hint = f"{without_login(mirror)} has no {name}" if mirror else "no mirror is set"
+    return OSError(
+        f"cannot download {name} from {without_login(published.url)} ({reason}); {hint}: put "
+        f"{name} into a folder and name that: --config mirror=FOLDER, or --mirror FOLDER for "
+        "lrtl segment"
+    )
 
 
-def _extract(member: str, source: str, whole: Path, part: Path) -> None:
-    """Take `member` out of the archive `whole`, which stays only if there is no room for it.
+def check(name: str, published: Source, path: Path, origin: str) -> str:
+    """Check a file against its name and its published checksum, and return its sha256.
 
-    `source` is where the archive is from.
+    Raises:
+        ValueError: the file is of another kind, is truncated, or has the wrong checksum.
     """
-    tag_of(part).unlink(missing_ok=True)
-    try:
-        part.write_bytes(Archive(whole).read(member))
-    except ValueError as error:
-        discard(whole)
-        raise ValueError(f"from {source}: {error}") from error
-    discard(whole)
-
-
-def _accept(name: str, published: Source, part: Path, source: str, out: Path) -> None:
-    """Check a whole download, record it and give it its final name."""
-    digest = sha256_of(part)
-    if published.sha256 not in (None, digest):
-        discard(part)
+    digest = sha256_of(path)
+    if digest == published.sha256:
+        return digest
+    problem = kind_error(path, name)
+    may_be_subset = isinstance(published, DatasetSource) and origin != published.url
+    if published.sha256 and not may_be_subset:
+        wrong_sum = f"it has sha256 {digest}, published is {published.sha256}"
+        problem = f"{problem}, and {wrong_sum}" if problem else wrong_sum
+    if problem:
         raise ValueError(
-            f"{name} from {source} has sha256 {digest}, published is {published.sha256}; it was "
-            "removed: fetch it from another source"
+            f"{name} from {origin} is refused: {problem}; fetch it from another source, and name "
+            "its folder with --config mirror=FOLDER, or --mirror FOLDER for lrtl segment"
         )
+    return digest
+
+
+def accept(name: str, published: Source, part: Path, origin: str, out: Path) -> bool:
+    """Check a complete download, record it and rename it to `out`; remove it if it is refused.
+
+    Returns:
+        Whether the file matched a published checksum.
+    """
+    try:
+        digest = check(name, published, part, origin)
+    except ValueError:
+        discard(part)
+        raise
     record = {
         "name": name,
-        "source": source,
+        "source": origin,
         "size": part.stat().st_size,
         "sha256": digest,
-        "checked": published.sha256 is not None,
+        "checked": digest == published.sha256,
         "fetched": datetime.now(UTC).date().isoformat(),
     }
     record["record_sha256"] = sum_of_record(record)
@@ -139,3 +176,12 @@ def _accept(name: str, published: Source, part: Path, source: str, out: Path) ->
         path.write_text(json.dumps(record, indent=1) + "\n")
     os.replace(part, out)
     discard(part)
+    return digest == published.sha256
+
+
+def report_unchecked(name: str, published: Source, origin: str) -> None:
+    """Tell the user that no checksum vouches for a file."""
+    reason = "no checksum of it is known"
+    if published.sha256:
+        reason = "its checksum is not the official archive's, so it is used as a partial copy"
+    print(f"{name} from {origin} is unchecked: {reason}", file=sys.stderr)

@@ -17,6 +17,15 @@ class Source(NamedTuple):
     login: bool = False  # `url` is a page that gives it to people who sign in
 
 
+class DatasetSource(Source):
+    """A dataset archive whose checksum binds the official address only.
+
+    A mirror may hold a subset of the dataset under the same name. It is reported as unchecked.
+    """
+
+    __slots__ = ()
+
+
 def recorded(path: Path) -> dict:
     """What `fetch` recorded of a file: name, source, size, sha256, day; empty without a record.
 

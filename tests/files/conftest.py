@@ -1,4 +1,4 @@
-"""Fixture: a local server."""
+"""Fixtures: a local server and a private cache."""
 
 import pytest
 
@@ -10,3 +10,12 @@ def server(monkeypatch):
     monkeypatch.setattr("lrtl.files.download.time.sleep", lambda seconds: None)
     with serve() as server:
         yield server
+
+
+@pytest.fixture(autouse=True)
+def cache(monkeypatch, tmp_path_factory):
+    """An empty cache of weights in place of the user's."""
+    folder = tmp_path_factory.mktemp("cache")
+    monkeypatch.setenv("LRTL_CACHE", str(folder))
+    monkeypatch.delenv("LRTL_FETCH_MIRROR", raising=False)
+    return folder

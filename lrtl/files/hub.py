@@ -1,0 +1,64 @@
+"""Files on the Hugging Face Hub, through its client, cache and environment variables."""
+
+import errno
+import re
+from pathlib import Path
+from typing import NamedTuple
+from urllib.parse import unquote
+
+from lrtl.files.sources import Source
+
+_URL = re.compile(r"https://huggingface\.co/([^/]+/[^/]+)/resolve/([^/]+)/([^?#]+)")
+NOT_WRITABLE = (errno.EACCES, errno.EPERM, errno.EROFS, errno.ENOTDIR)
+
+
+class HubFile(NamedTuple):
+    """A file of a model repository."""
+
+    repository: str
+    revision: str
+    filename: str
+
+
+def hub_file(source: Source) -> HubFile | None:
+    """Parse the address of a file on the Hub; return None for any other address."""
+    found = _URL.fullmatch(source.url)
+    return HubFile(*map(unquote, found.groups())) if found and not source.login else None
+
+
+def download_from_hub(file: HubFile, has_checksum: bool, spare_cache: Path) -> Path:
+    """Return the file's path in the Hub's cache, and download it if it is not there.
+
+    Args:
+        file: the file and its revision.
+        has_checksum: the caller verifies the content. The main branch then replaces a pinned
+            revision that an offline cache or a proxy at `HF_ENDPOINT` lacks.
+        spare_cache: the cache to use if the Hub's own cache is not writable.
+
+    Raises:
+        ConnectionError: the file is neither cached nor available.
+        OSError: the file cannot be written.
+    """
+    try:
+        return _download(file, spare_cache)
+    except ConnectionError:
+        if not has_checksum or file.revision == "main":
+            raise
+        return _download(file._replace(revision="main"), spare_cache)
+
+
+def _download(file: HubFile, spare_cache: Path, cache: Path | None = None) -> Path:
+    from huggingface_hub import hf_hub_download  # slow to import
+
+    try:
+        return Path(
+            hf_hub_download(file.repository, file.filename, revision=file.revision, cache_dir=cache)
+        )
+    except Exception as error:  # the client raises its own errors and those of its HTTP library
+        code = getattr(error, "errno", None)
+        if code in NOT_WRITABLE and cache is None:
+            return _download(file, spare_cache, spare_cache)
+        if code in (*NOT_WRITABLE, errno.ENOSPC, errno.EDQUOT):
+            raise
+        reason = re.sub(r"(?<=://)[^/\s]*@", "", " ".join(str(error).split()))
+        raise ConnectionError(reason) from None
