@@ -16,36 +16,22 @@
 #   results/pictures/...                                                      rules/pictures.smk
 #                                                of papers                    rules/figures.smk
 #   results/movi/...                             videos with exact tracks     rules/exact.smk
-from os.path import exists
-
 from snakemake.utils import min_version
 
 from lrtl.datasets.registry import DATASETS
-from lrtl.settings.config import check
-from lrtl.settings.resolve import merged_as_papers
+from lrtl.workflow.setup import configure
 
 min_version("9.27")
-
-# The working folder's, if it has one, else the checkout's.
-CONFIG = "config.yaml"
-if not exists(CONFIG):
-    CONFIG = f"{workflow.basedir}/{CONFIG}"
-
-
-configfile: f"{workflow.basedir}/workflow/papers/gwm.yaml"
-configfile: f"{workflow.basedir}/workflow/papers/lrtl.yaml"
-configfile: f"{workflow.basedir}/workflow/papers/refinement.yaml"
-configfile: CONFIG
 
 
 report: "workflow/report/workflow.rst"
 
 
-check(config)
-config["experiments"] |= merged_as_papers(config)
+configure(workflow, config)
 
 
 rule all:
+    default_target: True
     """Every table of every data set in the config."""
     input:
         expand(

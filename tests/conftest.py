@@ -76,8 +76,8 @@ def snakemake(folder: Path, *arguments: str, config=TINY, **options) -> subproce
 
 def lay_out(folder: Path) -> Path:
     """Copy the workflow's files to a folder, with small settings."""
-    for name in ("Snakefile", "config.yaml"):
-        shutil.copy(ROOT / name, folder)
+    shutil.copy(ROOT / "Snakefile", folder)
+    shutil.copy(ROOT / "workflow/defaults.yaml", folder / "config.yaml")
     for name in ("workflow", "envs", "slurm"):
         shutil.copytree(ROOT / name, folder / name)
     for old, new in SMALLER.items():

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.long
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 EDITS = {  # not in the text: fewer steps, frames and pixels
-    "config.yaml": SMALLER | {"steps: 2000\n": "steps: 30\n"},
+    "workflow/defaults.yaml": SMALLER | {"steps: 2000\n": "steps: 30\n"},
     "lrtl/datasets/demo.py": {"OVER_FRAMES = 48,": "OVER_FRAMES = 12,"},
 }
 

@@ -7,7 +7,18 @@ import lrtl
 
 # From what people call to what everything stands on; see CONTRIBUTING.md.
 ROOMS = [
-    *("__main__", "commands", "clips", "exact", "evaluate", "masks", "train", "figures", "models"),
+    *(
+        "__main__",
+        "commands",
+        "clips",
+        "workflow",
+        "exact",
+        "evaluate",
+        "masks",
+        "train",
+        "figures",
+        "models",
+    ),
     *(
         "motion",
         "losses",

@@ -80,7 +80,7 @@ def test_another_folder_has_the_settings_of_the_checkout(checkout, tmp_path_fact
     run = snakemake(checkout, f"--directory={elsewhere}", "-n", "demo")
     assert run.returncode == 0, run.stdout + run.stderr
     shutil.copy(checkout / "config.yaml", elsewhere)
-    edit(elsewhere, "split: 1 ", "split: 0 ")
+    edit(elsewhere, "split: 1", "split: 0")
     run = snakemake(checkout, f"--directory={elsewhere}", "-n", "demo")
     assert "config.split is 0, expected greater than 0" in run.stdout + run.stderr
 
@@ -272,7 +272,7 @@ def test_what_reruns_after_a_change(demo_run, tmp_path):
     changed = shutil.copytree(demo_run, tmp_path / "changed")
     again = snakemake(changed, "-n", "results/demo_table.csv")
     assert "Nothing to be done" in again.stdout + again.stderr
-    edit(changed, "smoothness_weight: 0.1 ", "smoothness_weight: 0.2 ")
+    edit(changed, "smoothness_weight: 0.1", "smoothness_weight: 0.2")
     loss = jobs(snakemake(changed, "-n", "results/demo_table.csv").stdout)
     assert loss == {"train", "components", "merge", "score", "table"}
     edit(changed, "gaps: [-1, 1], updates", "gaps: [-1, 1, 2], updates")

@@ -1,26 +1,36 @@
-"""`lrtl init`: the workflow and its settings in a folder, to be changed there."""
+"""`lrtl init`: a project folder whose Snakefile includes the rules of the installed lrtl."""
 
+import shlex
 import shutil
 from pathlib import Path
 
-from lrtl.commands.jobs import ROOT
 from lrtl.files.whole import whole_folder
+from lrtl.settings.layers import CONFIG, ROOT
 
-PARTS = ("Snakefile", "config.yaml", "workflow", "envs", "slurm", "profiles")
+PROFILES = ("slurm", "profiles")
+SNAKEFILE = """\
+# This includes the rules of the installed lrtl, so an upgrade reaches this project too.
+# Your settings are in config.yaml. Add rules of your own at the end of this file.
+from lrtl.workflow import SNAKEFILE
+
+
+include: SNAKEFILE
+"""
 
 
 def init(folder: Path) -> None:
-    """Lay out Snakefile, rules, settings and the Slurm profile in a new folder.
+    """Create a project folder with a Snakefile, a config.yaml and the Slurm profile.
 
     Args:
-        folder: a new one; in it, `snakemake --cores 2 demo --config preset=cpu` runs.
+        folder: the folder to create.
     """
     if folder.exists():
         raise ValueError(f"{folder} is there already; remove it, or name another")
-    with whole_folder(folder, record=False) as made:
-        for part in PARTS:
-            if (ROOT / part).is_dir():
-                shutil.copytree(ROOT / part, made / part)
-            else:
-                shutil.copy(ROOT / part, made)
-    print(f"{folder} has a workflow; settings are in {folder / 'config.yaml'}")
+    with whole_folder(folder, record=False) as project:
+        (project / "Snakefile").write_text(SNAKEFILE)
+        shutil.copy(ROOT / CONFIG, project)
+        for name in PROFILES:
+            shutil.copytree(ROOT / name, project / name)
+    print(f"Created {folder}. Its settings are in {folder / CONFIG}, over the defaults in")
+    print(f"{ROOT / 'workflow/defaults.yaml'}. To run the demo:\n")
+    print(f"  cd {shlex.quote(str(folder))} && snakemake --cores 2 demo --config preset=cpu")

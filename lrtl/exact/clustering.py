@@ -31,7 +31,7 @@ def cluster(tracks: np.ndarray, method: str, config: MoviConfig) -> np.ndarray:
         labels = _kmeans((offsets for _ in config.clusters), config.clusters)
         return np.stack(labels).reshape(-1, height, width)
     chosen = tracks[:, :, :: config.stride, :: config.stride].reshape(2 * frames, -1)  # (2T, n)
-    labels = spectral(METHODS[method](chosen), config.clusters)
+    labels = spectral(METHODS[method](chosen, config), config.clusters)
     if config.stride > 1:
         nearest = KNeighborsClassifier(1).fit(chosen.T, np.stack(labels, 1))
         labels = nearest.predict(everything).T
@@ -57,5 +57,9 @@ def _kmeans(points: Iterable[np.ndarray], counts: tuple[int, ...]) -> list[np.nd
     ]
 
 
-# Trajectories (2T, n) to coefficients (n, n).
-METHODS = {"ssc": sparse, "lrr": low_rank, "lsr": least_squares}
+# Trajectories (2T, n) and the settings to coefficients (n, n).
+METHODS = {
+    "ssc": lambda data, c: sparse(data, c.ssc_alpha, c.ssc_subspaces == "affine"),
+    "lrr": lambda data, c: low_rank(data, c.lrr_penalty, c.lrr_growth, c.lrr_iterations),
+    "lsr": lambda data, c: least_squares(data, c.lsr_penalty),
+}

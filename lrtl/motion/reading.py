@@ -241,7 +241,7 @@ def choose_tracks(
 
 def _frames_and_sources(store: TrackStore, frame: int, samples: SamplesConfig):
     """Frames (R,) to read a frame's tracks in, its window's rows (T,) there, and query frames."""
-    count, half = store.attributes["frames"], samples.track_filter // 2
+    count, half = store.attributes["frames"], samples.margin
     window, _ = BOUNDARIES[samples.boundary](frame, samples.context, count)
     first, last = max(window.min() - half, 0), min(window.max() + half, count - 1)
     sources, _ = shifted_window(frame, samples.neighbours, count)

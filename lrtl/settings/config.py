@@ -4,17 +4,28 @@ A section is checked as the stage's own settings; what presets, data sets and ex
 checked as an overlay of them, so that a slip is named where it stands.
 """
 
+import os
 from collections.abc import Iterator
 from dataclasses import fields
+from functools import cache
 from itertools import chain, product
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
-import yaml
-from pydantic import BaseModel, ConfigDict, Field, NonNegativeInt, PositiveInt, ValidationError
+from pydantic import (
+    BaseModel,
+    ConfigDict,
+    Field,
+    NonNegativeInt,
+    PositiveInt,
+    TypeAdapter,
+    ValidationError,
+)
 
+from lrtl.compat.config import expand_merges, without_merges
 from lrtl.datasets.registry import DATASETS
 from lrtl.datasets.stills import BENCHMARKS
+from lrtl.settings.layers import CONFIG, layered
 from lrtl.settings.methods import RIGID
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import run_of
@@ -137,7 +148,7 @@ class PaperTable(Strict):
 
 
 class Config(Sections):
-    """All of `config.yaml`, with what `workflow/papers/` adds."""
+    """A user's `config.yaml` together with the defaults under it."""
 
     preset: str
     """The scale of a run, a key of `presets`."""
@@ -149,7 +160,9 @@ class Config(Sections):
     """Sequences to restrict a data set to, a list or names joined by commas; null for all."""
     clips: list[str]
     """Names of somebody's own clips, described in resources/clips/."""
-    seeds: Seeds | NonNegativeInt | Annotated[str, Field(pattern="^[0-9]+(,[0-9]+)*$")] | None
+    seeds: (
+        Seeds | NonNegativeInt | Annotated[str, Field(pattern="^ *[0-9]+( *, *[0-9]+)* *$")] | None
+    )
     """Seeds of every training, also as 0,1,2; null for the data set's or the preset's."""
     stills: list[OneOfStills]
     """Benchmarks of still images that tables try networks on."""
@@ -163,49 +176,50 @@ class Config(Sections):
     """Videos of MOVi-F and movi_mini that are segmented."""
     stores: Stores
     experiments: dict[Name, Experiment]
-    paper_merge: Overlay | None
+    paper_merge: Overlay | str | None
     """How a paper merges, by which its figures are compared with ours; null: as the experiment."""
     presets: dict[str, Preset]
     datasets: dict[Annotated[str, OneOf((*DATASETS, *RIGID))], Dataset]
     tables: dict[str, Names]
     """Data set to the experiments its result table shows, a row each, in this order."""
     paper_tables: dict[Name, PaperTable]
+    merges: dict[Name, Overlay] = {}
+    """Named ways of merging, of format version 1: `lrtl.NAME` is `lrtl` merged in that way."""
+    evaluation: dict[Literal["crf"], Literal["none", "gwm"]] = {}
+    """Of format version 1: `crf: gwm` adds the column J_crf, the score after a dense CRF."""
 
 
 def read_config(root: Path) -> dict:
-    """`config.yaml` of a checkout on top of what its papers state, as the workflow has them."""
-    config: dict = {}
-    for path in [*sorted((root / "workflow/papers").glob("*.yaml")), root / "config.yaml"]:
-        config = _joined(config, yaml.safe_load(path.read_text()))
-    return config
-
-
-def _joined(config: Any, above: Any) -> Any:
-    """Settings with others on top, key by key where both have keys, as Snakemake joins files."""
-    if not (isinstance(config, dict) and isinstance(above, dict)):
-        return above
-    return config | {key: _joined(config.get(key), value) for key, value in above.items()}
+    """Read the config of a checkout as its workflow has it, without checking it."""
+    return layered(root, [root / CONFIG])
 
 
 def check(config: dict) -> None:
-    """Stop at the first setting that is not right.
+    """Check a config, and replace its values by the checked ones, as `"2"` by 2.
 
     Args:
-        config: the loaded `config.yaml` with what papers and the command line add.
+        config: all layers put together; see `lrtl.settings.layers`.
 
     Raises:
         ValueError: the setting is named, with what is expected. Of the rows of papers' tables only
             the names are looked up: `check_run` is for those that are planned.
     """
     try:
-        Config(**config)
+        config |= Config(**without_merges(config)).model_dump(exclude_unset=True)
+    except TypeError:
+        odd = [key for key in config if not isinstance(key, str)]
+        raise ValueError(f"config.{odd[0]} is unknown") from None
     except ValidationError as error:
         fault = error.errors(include_url=False)[0]
         quotes = "; text that reads as something else is quoted once more, KEY='\"TEXT\"'"
         remedy = quotes if fault["type"] == "string_type" else ""
         raise ValueError(f"config.{explain(error)}{remedy}") from error
+    aliases = expand_merges(config)
     for where, section, overlay in _overlays(config):
-        _check_overlay(f"config.{where}", SECTIONS[section], config[section] | overlay, overlay)
+        follows = ["flow"] if where.startswith("stores.tracks.") else []
+        stated = {key: value for key, value in overlay.items() if key not in follows}
+        _check_overlay(f"config.{where}", SECTIONS[section], config[section] | stated, stated)
+        overlay |= {key: _converted(section, key, value) for key, value in stated.items()}
     for name, stated in config["experiments"].items():
         said, where = {*stated, *chain(*stated.get("presets", {}).values())}, f"experiments.{name}"
         useless, where = [key for key in UNTRAINED if key in said], f"config.{where}"
@@ -215,6 +229,9 @@ def check(config: dict) -> None:
         require(adapts, f"{where}.adapt", None, "a number of steps, as a preset changes it")
         unknown = sorted(stated.get("presets", {}).keys() - config["presets"].keys())
         require(not unknown, f"{where}.presets", unknown, f"some of {', '.join(config['presets'])}")
+    config["experiments"] |= aliases
+    for key in ("mirror", "movi_source"):
+        config[key] = config[key] and os.path.expanduser(config[key])
     mirror = config["mirror"]
     if mirror and "://" not in mirror and not Path(mirror).is_dir():
         raise ValueError(f"config.mirror: there is no folder {mirror}; give a folder or a URL")
@@ -227,6 +244,17 @@ def check(config: dict) -> None:
             require(False, where, table["datasets"], expected)
         for dataset, experiment in product(table["datasets"], table["rows"].values()):
             run_of(config, dataset, experiment)
+
+
+def _converted(section: str, key: str, value: Any) -> Any:
+    """Convert a setting that has passed its check to its declared type, with lists for tuples."""
+    adapter = _adapter(section, key)
+    return adapter.dump_python(adapter.validate_python(value), mode="json")
+
+
+@cache
+def _adapter(section: str, key: str) -> TypeAdapter:
+    return TypeAdapter(SECTIONS[section].__annotations__[key])
 
 
 def _overlays(config: dict) -> Iterator[tuple[str, str, dict]]:
@@ -244,8 +272,9 @@ def _overlays(config: dict) -> Iterator[tuple[str, str, dict]]:
                 yield f"experiments.{name}.presets.{preset}.{section}", section, layer[section]
     for kind, stores in config["stores"].items():
         for name, overlay in stores.items():
-            stated = {key: value for key, value in overlay.items() if key != "flow"}
-            yield f"stores.{kind}.{name}", kind, stated
+            yield f"stores.{kind}.{name}", kind, overlay
+    for name, overlay in config.get("merges", {}).items():
+        yield f"merges.{name}", "merge", overlay
     yield "paper_merge", "merge", config["paper_merge"] or {}
 
 

@@ -127,6 +127,9 @@ def store_overlay(config: dict, kind: str, name: str) -> dict:
     method, methods = METHODS[kind]
     if name in methods:
         return {method: name}
+    tracker, _, radius = name.partition("-")
+    if kind == "tracks" and tracker in methods and radius.isdigit():  # as in cotracker2-31
+        return {method: tracker, "radius": int(radius)}
     stores = config["stores"][kind]
     if name not in stores:
         known = ", ".join([*methods, *stores])
@@ -168,7 +171,7 @@ def sequence_names(config: dict, available: tuple[str, ...]) -> list[str]:
     wanted = config["sequences"]
     if wanted is None:
         return list(available)
-    wanted = wanted.split(",") if isinstance(wanted, str) else wanted
+    wanted = [name.strip() for name in wanted.split(",")] if isinstance(wanted, str) else wanted
     known = set(available).union(*(data.SEQUENCES for data in DATASETS.values()))
     left = [name for name in available if name in wanted]
     unknown = [name for name in wanted if name not in known]
@@ -190,5 +193,6 @@ def _of_dataset(config: dict, name: str) -> dict:
 def _look_up(config: dict, group: str, name: str) -> dict:
     known = config[group]
     if name not in known:
-        raise ValueError(f"unknown {group[:-1]} {name!r} in the config; one of {', '.join(known)}")
+        names = ", ".join(one for one in known if "." not in one)  # without aliases
+        raise ValueError(f"unknown {group[:-1]} {name!r} in the config; one of {names}")
     return known[name]

@@ -1,6 +1,6 @@
 """Settings of the stages on videos with exact trajectories."""
 
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
 from pydantic.dataclasses import dataclass
@@ -34,6 +34,18 @@ class MoviConfig:
     """Numbers of clusters the baselines try."""
     stride: PositiveInt
     """Px between trajectories given to subspace clustering."""
+    ssc_alpha: PositiveFloat = 100.0
+    """Weight of the fit in sparse subspace clustering."""
+    ssc_subspaces: Literal["affine", "linear"] = "affine"
+    """Kind of its subspaces; its authors use affine ones for motion segmentation."""
+    lrr_penalty: PositiveFloat = 0.2
+    """Weight of the errors in the low-rank representation, lambda."""
+    lrr_growth: Annotated[float, Field(gt=1)] = 1.01
+    """Growth of its penalty per iteration, rho."""
+    lrr_iterations: PositiveInt = 10_000
+    """Largest number of its iterations."""
+    lsr_penalty: PositiveFloat = 0.01
+    """Regularisation of least squares regression, lambda."""
 
     def __post_init__(self) -> None:
         require(self.tracks > self.rank, "tracks", self.tracks, "more than rank")

@@ -1,8 +1,8 @@
 """What every stage can be told: each setting once, with its type, range, unit and meaning.
 
 pydantic checks values by these classes; the flags of the command line and their help are made from
-them, too. Values are in `config.yaml` alone. What has `None` for a default is a file that a job is
-given, not a setting.
+them, too. Values are in `workflow/defaults.yaml`. What has `None` for a default is a file that a
+job is given, not a setting.
 """
 
 from pathlib import Path
@@ -111,6 +111,10 @@ class SamplesConfig:
     """Frames either way whose queried tracks are used too."""
     augment: bool = False
     """Whether images are cropped, pasted together and recoloured; for targets without motion."""
+    filter_in_window: bool = False
+    """Whether the moving average stops at the window's ends, so that shorter tracks suffice."""
+    flows_per_image: Annotated[int, Field(ge=1, le=2)] = 1
+    """With 2, the flow loss is averaged with that of a second gap, as the authors' code allows."""
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility
@@ -124,9 +128,12 @@ class SamplesConfig:
         the moving average, or those over which the released code (`track_use`) counts visibility.
         """
         window = self.context + max(self.neighbours, self.context * (self.boundary == "released"))
-        return max(
-            window + self.track_filter // 2, RELEASED_REACH if track_use == "released" else 0
-        )
+        return max(window + self.margin, RELEASED_REACH if track_use == "released" else 0)
+
+    @property
+    def margin(self) -> int:
+        """Frames beyond each end of the window that the moving average reads."""
+        return 0 if self.filter_in_window else self.track_filter // 2
 
 
 @dataclass(frozen=True, config=STRICT)

@@ -37,6 +37,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     terms = {}
     if losses.flow_weight:
         value = flow_loss(masks, batch["flow"], losses.flow_model, losses.flow_loss)
+        if "second_flow" in batch:
+            second = flow_loss(masks, batch["second_flow"], losses.flow_model, losses.flow_loss)
+            value = (value + second) / 2
         terms["flow"] = losses.flow_weight, value
     if losses.robust_flow_weight:
         value = robust_flow_loss(masks, batch["flow"], _trust(batch, losses), losses.dropped_pairs)

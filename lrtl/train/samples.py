@@ -246,6 +246,10 @@ class Quads:
     def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
         motion = self.motions[index]
         image = {"frames": motion.frames[frame], "flow": self._flow(index, frame, gap)}
+        if self.samples.flows_per_image == 2:
+            stored, count = motion.flow.attributes["gaps"], len(motion.frames)
+            others = [other for other in stored if other != gap and 0 <= frame + other < count]
+            image["second_flow"] = self._flow(index, frame, rng.choice(others or [gap]))
         if self.losses.trust_inconsistent < 1:
             image["consistent"] = self._consistent(motion.flow, frame, gap, self.samples.flow_size)
         if (targets := self.targets[index]) is not None:
@@ -301,10 +305,10 @@ def _cached(read: Callable, entries: int) -> Callable:
 def _flip(image: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
     """Mirror an image and its motion left to right."""
     mirror = np.array([[-1], [1]], np.float32)
-    flow = image["flow"][..., ::-1] * mirror[..., None]
+    flows = {key: image[key][..., ::-1] * mirror[..., None] for key in image if "flow" in key}
     points = {key: image[key] * mirror for key in image if "points" in key}
     if "tracks" in image:  # of this sample alone
         x = image["tracks"][:, 0]
         np.subtract(REFERENCE[1] - 1, x, out=x)
     pictures = {key: image[key][..., ::-1] for key in PICTURES if key in image}
-    return image | {"flow": flow} | points | pictures
+    return image | flows | points | pictures

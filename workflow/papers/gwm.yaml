@@ -1,5 +1,5 @@
-# "Guess What Moves": the flow loss alone, on frames that have nothing to do with each other. What an
-# experiment says of the preset `paper` is the paper's; at others a preset's own settings hold.
+# The experiments and tables of "Guess What Moves", which trains with the flow loss on single frames.
+# The paper's settings apply at the preset `paper`. Other presets keep their own settings.
 
 experiments:
   gwm: &gwm
@@ -10,7 +10,8 @@ experiments:
         samples: &eight {quads: 2, flip: 0.0}
         network: {input_size: [128, 224]}
         training: &steps {steps: 15000, ema_every: 0}
-  gwm_unet:                 # from scratch, 16 frames a step
+  # The U-Net trains from scratch, with 16 frames per step.
+  gwm_unet:
     <<: *gwm
     network: {network: unet}
     presets:
@@ -23,13 +24,15 @@ experiments:
           weight_decay: 1.0e-4
           gradient_clip: 5.0
           warmup_steps: 0
-  gwm_crf: {of: gwm, merge: {outlines: crf}}  # of Tables 1 and 10 to 12; needs a package, see docs
+  # Tables 1 and 10 to 12 also report a CRF, which needs pydensecrf2.
+  gwm_crf: {of: gwm, merge: {outlines: crf}}
   gwm_constant: {<<: *gwm, losses: {<<: *flow, flow_model: constant}}
   gwm_affine: {<<: *gwm, losses: {<<: *flow, flow_model: affine}}
   gwm_2: {<<: *gwm, network: {components: 2}}
   gwm_3: {<<: *gwm, network: {components: 3}}
   gwm_5: {<<: *gwm, network: {components: 5}}
-  gwm_joint: {<<: *gwm, joint_with: [segtrackv2, fbms59]}  # as for still images, Tables 3 and 9
+  # The still-image results of Tables 3 and 9 train on three datasets together.
+  gwm_joint: {<<: *gwm, joint_with: [segtrackv2, fbms59]}
   gwm_unseen: {<<: *gwm, unseen: true}
   gwm_unseen_20: {of: gwm_unseen, adapt: 20}
   gwm_unseen_arflow: {<<: *gwm, unseen: true, flow: arflow}
@@ -59,19 +62,21 @@ experiments:
     presets: {<<: *published, short: *few}
   gwm_arflow: {<<: *gwm, flow: arflow}
   gwm_pwc_net: {<<: *gwm, flow: pwc_net}
-  # No motion: clusters of features, which are merged by these, too, and in every frame by itself.
+  # These baselines use no motion. They cluster features and merge the clusters in each frame.
   kmeans_4: &clusters
     losses: *flow
     samples: {batches: frames}
     network: {network: kmeans_dino, components: 4, input_size: [128, 224]}
     training: {steps: 0}
-    merge:                  # nor do masks follow motion, or take colours' outlines, as presets have it
+    # Temporal smoothing and boundary refinement are off at every preset.
+    merge:
       affinity: dino_vitb8
       grouping: normalised_cut
       decision: frame
       steady: 0
       outlines: components
-    presets:                # without DINO's weights, which take seconds a frame
+    # Small presets cluster colours, because DINO takes seconds per frame on a CPU.
+    presets:
       cpu: &colours
         network: {network: kmeans_colour}
         merge: {affinity: colour}
@@ -100,7 +105,8 @@ paper_tables:
       "quadratic, K = 4": gwm
       "quadratic, K = 5": gwm_5
   gwm_table3: &stills {datasets: [davis], rows: {GWM: gwm_joint}, each: benchmark}
-  gwm_table4:               # videos that no training has seen, and after 20 steps on each
+  # This scores unseen videos, before and after 20 steps of test-time adaptation.
+  gwm_table4:
     datasets: [davis, fbms59]
     rows:
       ARFlow, zero-shot: gwm_unseen_arflow
@@ -129,7 +135,8 @@ paper_tables:
   gwm_table8:
     datasets: [davis]
     rows: {GWM by ARFlow: gwm_arflow}
-  gwm_table9: *stills       # Table 3 with more methods of others
+  # This is Table 3 with more reported baselines.
+  gwm_table9: *stills
   gwm_table10: {datasets: [davis], rows: &itself {GWM: gwm}, each: sequence}
   gwm_table11: {datasets: [segtrackv2], rows: *itself, each: sequence}
   gwm_table12: {datasets: [fbms59], rows: *itself, each: sequence}

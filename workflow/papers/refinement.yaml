@@ -1,35 +1,18 @@
-# "Appearance-based refinement for object-centric motion segmentation": networks
-# that see flow, with which it begins, and its selector and corrector; all learn from synthetic videos first.
+# The experiments and tables of "Appearance-based refinement for object-centric motion segmentation".
+# All of its networks are pretrained on synthetic videos.
 
 experiments:
-  proposals:                # seed 0 comes with lrtl, other seeds are trained first
+  # OCLR segments the objects of a clip as layers, from optical flow.
+  layered:
     trained_on: synthetic
-    tracks: &enough chained_flow  # they say no more than how steady objects are
-    network: {network: flow_unet, width: 16, components: 2, input_size: [64, 112]}
-    training:
-      steps: 2500           # before the rate is 0: longer, it may learn the looks of drawn scenes
-      optimizer: muon
-      learning_rate: 5.0e-3
-      weight_decay: 0.05
-      warmup_steps: 100
-      decay_steps: 4500
-      decay_power: 1.0
-      gradient_clip: 5.0
-      ema_power: 0.6667
-      ema_warmup: 100
-      ema_every: 1
-      precision: auto
-      checkpoint_every: 250
-      workers: 1            # each would draw all scenes again
-    merge: &proposed {affinity: proposals, steady: 5, outlines: appearance}
-  layered:                  # OCLR: the objects of a clip as layers, which its sprites teach
-    trained_on: synthetic
-    tracks: *enough
+    # Tracks serve only to link objects here, so chained flow is enough.
+    tracks: &enough chained_flow
     network: {network: layered, components: 4}
     merge: &as_found {affinity: proposals, steady: 0, outlines: components}
     presets:
-      paper:                # steps and rate as released; there a step has two clips and not one, the
-                            # rate is halved every 80,000 steps, and weights are not averaged
+      # Steps and learning rate are those of the authors' code. That code has two clips per step,
+      # halves the learning rate every 80,000 steps and keeps no EMA weights.
+      paper:
         network: {width: 32, input_size: [128, 224], window: 30}
         training:
           steps: 600000
@@ -41,7 +24,8 @@ experiments:
           gradient_clip: 5.0
           checkpoint_every: 1000
       cpu: &brief
-        network: {width: 8, input_size: [64, 112], window: 4}  # many short clips teach more
+        # Many short clips train better than a few long ones.
+        network: {width: 8, input_size: [64, 112], window: 4}
         training:
           steps: 9000
           decay_steps: 9000
@@ -51,17 +35,18 @@ experiments:
           weight_decay: 0.0
           workers: 1
       fast: *brief
-  refined: &refined         # what moves, made better by its good frames; its networks learn from sprites
+  # The selector picks exemplar frames, and the corrector repairs the other masks with them.
+  refined: &refined
     trained_on: synthetic
     refines: proposals
     tracks: *enough
     network: {network: refiner_descriptors, components: 4}
-    merge: *as_found        # the outlines of the masks it refines stay: found anew, they
-                            # lose what is thin
+    # Boundary refinement is off, because it would lose thin parts.
+    merge: *as_found
     presets:
-      paper:                # on DINO's features, as published. The paper states rate and warm-up, and
-                            # halves the rate every 80,000 steps; here it falls to 0, and the number of
-                            # steps, the batch and averaged weights are ours
+      # The paper states the features, the learning rate and the warm-up, and halves the rate every
+      # 80,000 steps. The decay to zero, the number of steps, the batch and the EMA are our choices.
+      paper:
         network: &by_dino {<<: &large {width: 64, input_size: [128, 224]}, network: refiner_dino}
         training: &released
           steps: 240000
@@ -88,7 +73,7 @@ experiments:
           checkpoint_every: 100
           workers: 1
       fast: *small
-  # Its ablations, which train networks of their own.
+  # Each ablation trains a network of its own.
   refined_window5: {<<: *refined, network: {network: refiner_descriptors, components: 4, window: 5}}
   refined_window10: {<<: *refined, network: {network: refiner_descriptors, components: 4, window: 10}}
   refined_by5:
@@ -107,11 +92,13 @@ experiments:
   refined_shares: {<<: *refined, network: {network: refiner_descriptors, components: 4, draws_by: shares}}
   refined_places: {<<: *refined, network: {network: refiner_descriptors, components: 4, draws_by: places}}
   refined_scores: {<<: *refined, network: {network: refiner_descriptors, components: 4, judges_by: scores}}
-  refined_dinov2:           # these features are published, and the same at all presets
+  # These features are pretrained, and the same at every preset.
+  refined_dinov2:
     <<: *refined
     network: {network: refiner_dinov2, components: 4}
     presets: &by_others {paper: {network: *large, training: *released}, cpu: *small, fast: *small}
-  refined_correspondence:   # those are learnt along, from the tracks of sprites
+  # These features are trained along with the corrector, on the tracks of sprites.
+  refined_correspondence:
     <<: *refined
     network: {network: refiner_correspondence, components: 4}
     presets: *by_others
@@ -119,21 +106,10 @@ experiments:
     <<: *refined
     network: {network: refiner_mae, components: 4}
     presets: *by_others
-  # The same weights, learning from each video's own masks first, and on masks of another kind.
-  refined_adapted:
-    of: refined
-    refines: proposals
-    adapt: 200
-    presets: &sooner {cpu: {adapt: 40}, fast: {adapt: 40}}
   lrtl_refined: {of: refined, refines: lrtl}
-  lrtl_distilled:           # LRTL's network goes on learning, from these masks too
-    start: lrtl
-    targets: lrtl_refined
-    losses: {target_weight: 0.3}
-    training: {steps: 500, decay_steps: 500, warmup_steps: 50, ema_warmup: 100}
-  # The paper's own line begins with OCLR, and its networks go on learning from real videos: the
-  # corrector from its masks of good frames, OCLR from refined ones, and the corrector once more from
-  # each video. Numbers of steps are ours, but for the last.
+  # The paper starts from OCLR's masks and adapts to real videos in three stages: the corrector on
+  # exemplar frames, OCLR on refined masks, and the corrector again on each video. Only the last
+  # stage's number of steps is from the paper.
   ar: {of: refined, refines: layered}
   ar_corrector: &ar_corrector
     start: refined
@@ -159,7 +135,7 @@ experiments:
     training: *adapting
     presets: *longer
   ar_flow: {of: ar_corrector, refines: layered_adapted}
-  ar_sequence: {of: ar_corrector, refines: layered_adapted, adapt: 200, presets: *sooner}
+  ar_sequence: {of: ar_corrector, refines: layered_adapted, adapt: 200, presets: &sooner {cpu: {adapt: 40}, fast: {adapt: 40}}}
   ar_video: {of: ar_corrector, refines: layered, adapt: 200, presets: *sooner}
   ar_corrector_alone: {<<: *ar_corrector, network: {composes: false}}
   ar_video_alone: {of: ar_corrector_alone, refines: layered, adapt: 200, presets: *sooner}
@@ -174,35 +150,25 @@ experiments:
   ar_dinov2: {of: refined_dinov2, refines: layered}
   ar_mae: {of: refined_mae, refines: layered}
   ar_crf: {of: ar_sequence, merge: {outlines: crf}, objects: {touching: crf}}
-  # Of no paper: refined by a linear probe on DINOv2's keys, which needs no training on sprites.
-  probed: {of: proposals, merge: {refinement: probe}}
-  lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
-  # Drawn anew by Segment Anything, which people have taught.
-  proposals_sam: {of: proposals, merge: {outlines: sam}}
+  # Segment Anything, which was trained on annotated masks, predicts the boundaries.
   layered_sam: {of: layered, merge: {outlines: sam}}
   ar_sam: {of: ar_sequence, merge: {outlines: sam}}
   ar_sam_hq: {of: ar_sequence, merge: {outlines: sam_hq}}
-  # The same weights on other flow.
-  proposals_dis: {of: proposals, flow: dis}
-  proposals_raft_small: {of: proposals, flow: raft_small}
-  proposals_raft_refined: {of: proposals, flow: raft_refined}
-  proposals_raft_large: {of: proposals, flow: raft_large}
+  # These run the same weights on other optical flow.
   layered_arflow: {of: layered, flow: arflow}
   ar_arflow: {of: refined, refines: layered_arflow}
-  # A network that learns from the clips, of which proposals say which components are foreground.
-  lrtl_by_proposals: {of: lrtl, merge: *proposed}
 
 paper_tables:
-  merging:
-    rows: {by proposals: lrtl_by_proposals}
-  ar_table1:                # "AR" is published with a CRF, ar_crf, which is worth 0.2 and 0.7 there
+  # The reported "AR" includes a CRF (our ar_crf), which adds 0.2 and 0.7 there.
+  ar_table1:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {OCLR-flow: layered, AR: ar_sequence}
   ar_table2:
     datasets: [davis, segtrackv2, fbms59]
     rows: {OCLR-flow: layered, AR: ar_sequence}
-  ar_table3: &selection     # random choice and propagation stand beside
+  # The table also has rows for random selection and for propagation.
+  ar_table3: &selection
     each: selection
     datasets: [davis17m]
     rows: {selector by scores: ar_scores, selector by errors: ar}
@@ -210,27 +176,31 @@ paper_tables:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {OCLR-flow: layered, AR without adaptation: ar}
-  ar_table5:                # what masks are drawn by
+  # This varies the corrector's mask head.
+  ar_table5:
     each: object
     datasets: [ytvos18m, davis17m]
     rows:
       objects' shares of features: ar_shares
       no queries of objects: ar_places
       objects' attention: ar
-  ar_table6:                # frames that are corrected together
+  # This varies the number of frames that are corrected together.
+  ar_table6:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {5 frames: ar_window5, 7 frames: ar, 10 frames: ar_window10}
-  ar_table7:                # good frames that are known
+  # This varies the number of exemplar frames.
+  ar_table7:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {5 exemplars: ar_by5, 10 exemplars: ar, 15 exemplars: ar_by15}
-  ar_table8:                # queries of the background
+  # This varies the number of background queries.
+  ar_table8:
     each: object
     datasets: [davis17m]
     rows: {1 query: ar_background1, 4 queries: ar}
-  ar_table9:                # features, here of the selector, too; at small presets DINO's row has
-                            # descriptors
+  # This varies the features, for the selector too. Small presets use descriptors in place of DINO.
+  ar_table9:
     each: object
     datasets: [davis17m]
     rows: {MAE: ar_mae, DINO: ar, DINOv2: ar_dinov2}
@@ -250,8 +220,9 @@ paper_tables:
       AR without adaptation on OCLR-flow: ar
       LRTL: lrtl
       AR without adaptation on LRTL: lrtl_refined
-  ar_table12: {<<: *selection, rows: {selector by errors: ar}}  # of several seeds
-  ar_table13: &objects      # of several seeds, too
+  ar_table12: {<<: *selection, rows: {selector by errors: ar}}
+  # Tables 12 and 13 report the spread over seeds.
+  ar_table13: &objects
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {AR without adaptation: ar}
@@ -263,31 +234,14 @@ paper_tables:
       corrector adapted: ar_corrector
       and the flow model: ar_flow
       and to each sequence: ar_sequence
-  ar_table15:               # what a corrector learns from real videos
+  # This varies the losses with which the corrector is adapted.
+  ar_table15:
     each: object
     datasets: [ytvos18m, davis17m]
     rows: {masks alone: ar_video_alone, masks and features: ar_video}
-  # Table 16 trains on labels, and is left out. Add the row `CRF: ar_crf` where pydensecrf2 is there.
+  # Table 16 trains on labels and is left out. With pydensecrf2, add the row `CRF: ar_crf` to Table 17.
   ar_table17: {<<: *objects, rows: {AR without CRF: ar_sequence, SAM: ar_sam, HQ-SAM: ar_sam_hq}}
   ar_table18: {<<: *objects, rows: {OCLR-flow with SAM: layered_sam, AR with SAM: ar_sam}}
   ar_table19:
     <<: *objects
     rows: {OCLR-flow: layered, AR: ar_sequence, OCLR-flow with SAM: layered_sam, AR with SAM: ar_sam}
-  refining:
-    datasets: [davis]
-    rows:
-      proposals: proposals
-      probed: probed
-      refined: refined
-      refined, by each video: refined_adapted
-      LRTL: lrtl
-      LRTL, probed: lrtl_probed
-      LRTL, refined: lrtl_refined
-      LRTL, taught by these: lrtl_distilled
-  proposers:
-    datasets: [davis]
-    rows:
-      DIS: proposals_dis
-      RAFT-small: proposals_raft_small
-      RAFT-small, refined: proposals_raft_refined
-      RAFT: proposals_raft_large

@@ -1,6 +1,7 @@
 # What all rules share: how their commands run, what wildcards may be, and where inputs are.
 import gc
 import os
+import re
 from functools import partial
 from itertools import chain
 
@@ -38,8 +39,10 @@ wildcard_constraints:
         )
     ),
     flow="|".join(ESTIMATORS | config["stores"]["flow"]),
-    tracks="|".join(TRACKERS | config["stores"]["tracks"]),
-    experiment="|".join(config["experiments"]),
+    tracks="|".join(
+        [*(f"{name}(?:-[0-9]+)?" for name in TRACKERS), *config["stores"]["tracks"]]
+    ),
+    experiment="|".join(map(re.escape, config["experiments"])),
     seed="[0-9]+",
     benchmark="|".join(BENCHMARKS),
     part="[0-9]+",

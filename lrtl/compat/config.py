@@ -1,0 +1,208 @@
+"""Config files of earlier releases in today's keys."""
+
+from collections.abc import Iterator
+from copy import deepcopy
+from typing import Any
+
+Layer = dict[str, Any]
+
+# Format version 1 had these keys of `samples` in other sections.
+MOVED_TO_SAMPLES = {
+    "losses": (
+        *("context", "flow_centre", "flow_clip", "flow_size", "neighbours"),
+        *("track_count", "track_filter", "track_visibility"),
+    ),
+    "training": ("flip", "flows_per_image", "quads", "quad_gaps", "quad_offset"),
+    "tracks": ("boundary",),
+}
+# Settings that format version 1 did not have, at the values that give its behaviour.
+IMPLIED_BY_VERSION_1 = {
+    "samples": {"batches": "independent", "track_least": 1, "filter_in_window": True},
+    "network": {"resize": "area"},
+    "losses": {
+        "robust_track_weight": 0.0,
+        "target_weight": 0.0,
+        "smoothness": "paper",
+        "track_use": "exact",
+    },
+}
+# Format version 1 named `EXPERIMENT.MERGE` an experiment with other merging. Its four merges are
+# those of these experiments.
+MERGES = {
+    "published": "lrtl_published",
+    "published_video": "lrtl_published_video",
+    "released": "lrtl_released_merge",
+    "frame": "lrtl_frame",
+}
+RELEASED_KEYS = {"flow", "tracks", "network", "losses", "training", "presets", "datasets", "tables"}
+
+
+def is_complete(config: Layer) -> bool:
+    """Tell whether a config states every section, as the config.yaml of both releases did."""
+    return all(isinstance(config.get(key), dict) for key in RELEASED_KEYS)
+
+
+def defaults_under(defaults: Layer, config: Layer) -> Layer:
+    """Select the defaults that lie under a config.
+
+    A complete config defines its presets, datasets and tables in full. A key that a later release
+    adds to a preset of the same name would otherwise change what that config computes.
+    """
+    if not is_complete(config):
+        return defaults
+    kept = {
+        group: {name: layer for name, layer in defaults[group].items() if name not in config[group]}
+        for group in ("presets", "datasets")
+    }
+    return defaults | kept | {"tables": {}}
+
+
+def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
+    """Rewrite a config of format version 1 in today's keys, and leave any other as it is.
+
+    Args:
+        config: the content of one file, complete or not.
+        preset: the preset that the command line chooses, if any.
+
+    Returns:
+        The migrated config, and the old keys that it had.
+    """
+    config = deepcopy(config)
+    is_version_1 = is_complete(config) and "samples" not in config and "quads" in config["training"]
+    old_keys = []
+    for layer in _layers(config):
+        old_keys += _move_keys(layer)
+        if layer is not config and "evaluation" in layer:
+            config["evaluation"] = layer.pop("evaluation")
+            old_keys.append("evaluation")
+    for experiment in _group(config, "experiments"):
+        for kind, key in (("flow", "estimator"), ("tracks", "tracker")):
+            if isinstance(experiment.get(kind), dict) and experiment[kind].keys() == {key}:
+                experiment[kind] = experiment[kind][key]
+                old_keys.append(f"experiments.*.{kind}.{key}")
+    if is_version_1:
+        _keep_version_1_behaviour(config, str(preset or config.get("preset")))
+    return config, list(dict.fromkeys(old_keys))
+
+
+def migrate_run(settings: Layer) -> Layer:
+    """Rewrite the settings stored in a run or checkpoint of format version 1 in today's keys."""
+    settings = deepcopy(settings)
+    if "losses" in settings and "samples" not in settings:
+        trained = {name: settings[name] for name in ("network", "losses", "training")}
+        _move_keys(trained)
+        _add_implied(trained)
+        trained["samples"]["boundary"] = (settings.get("tracks") or {}).get("boundary", "paper")
+        trained["samples"]["track_floor"] = trained["samples"]["track_visibility"]
+        settings |= trained
+    settings["network"] = IMPLIED_BY_VERSION_1["network"] | settings["network"]
+    return settings
+
+
+def expand_merges(config: Layer) -> Layer:
+    """Define the experiments `EXPERIMENT.MERGE`, and resolve a `paper_merge` given by name.
+
+    Returns:
+        The experiments to add. `config` has its `paper_merge` replaced.
+    """
+    experiments = config["experiments"]
+    merges = {
+        name: experiments[source]["merge"]
+        for name, source in MERGES.items()
+        if source in experiments
+    }
+    merges |= config.get("merges", {})
+    if isinstance(name := config["paper_merge"], str):
+        if name not in merges:
+            raise ValueError(f"config.paper_merge is {name!r}, expected one of {', '.join(merges)}")
+        config["paper_merge"] = merges[name]
+    later_keys = {"of", "trained_on", "start", "targets", "presets"}  # version 1 had none of them
+    return {
+        f"{name}.{merge}": {"of": name, "merge": settings}
+        for name, stated in experiments.items()
+        if not later_keys & stated.keys()
+        for merge, settings in merges.items()
+    }
+
+
+def without_merges(config: Layer) -> Layer:
+    """Drop the experiments that `expand_merges` has defined."""
+    experiments, merges = config.get("experiments"), {*MERGES, *(config.get("merges") or ())}
+    if not isinstance(experiments, dict):
+        return config
+    own = {k: v for k, v in experiments.items() if str(k).partition(".")[2] not in merges}
+    return config | {"experiments": own}
+
+
+def _group(config: Layer, group: str) -> list[Layer]:
+    """List the presets, datasets or experiments of a config that has not been checked yet."""
+    layers = config.get(group)
+    return [v for v in layers.values() if isinstance(v, dict)] if isinstance(layers, dict) else []
+
+
+def _layers(config: Layer) -> Iterator[Layer]:
+    yield config
+    for group in ("presets", "datasets", "experiments"):
+        yield from _group(config, group)
+
+
+def _move_keys(layer: Layer) -> list[str]:
+    """Move the keys of one layer to `samples`, and list them."""
+    moved = []
+    for section, keys in MOVED_TO_SAMPLES.items():
+        stated = layer.get(section)
+        if not isinstance(stated, dict) or not stated.keys() & set(keys):
+            continue
+        # YAML anchors share a section between layers, so it is replaced and not changed.
+        layer[section] = {key: value for key, value in stated.items() if key not in keys}
+        samples = {key: stated[key] for key in keys if key in stated}
+        moved += [f"{section}.{key}" for key in samples]
+        samples = {key: value for key, value in samples.items() if value is not None}
+        layer["samples"] = samples | (layer.get("samples") or {})
+        if not layer[section]:
+            del layer[section]
+    return moved
+
+
+def _add_implied(layer: Layer) -> None:
+    for section, values in IMPLIED_BY_VERSION_1.items():
+        layer[section] = values | layer[section]
+
+
+def _keep_version_1_behaviour(config: Layer, preset: str) -> None:
+    """State what version 1 derived: the context, the radius of tracks, and the use of a GPU."""
+    _add_implied(config)
+    if isinstance(config["presets"].get("paper"), dict):
+        config["presets"]["paper"] = {"gpu": True} | config["presets"]["paper"]
+    chosen = config["presets"].get(preset) or {}
+    stacks = [[config], *([config, layer] for layer in _group(config, "presets"))]
+    stacks += [[config, chosen, layer] for layer in _group(config, "datasets") if _windowed(layer)]
+    windows = [(stack[-1], _window(stack)) for stack in stacks]
+    tracker, usual = _section([config, chosen], "tracks")["tracker"], _window([config, chosen])[1]
+    for experiment in _group(config, "experiments"):
+        radius = _window([config, chosen, experiment])[1]
+        if radius > usual:
+            experiment["tracks"] = f"{experiment.get('tracks', tracker)}-{radius}"
+    for layer, (context, radius) in windows:
+        layer["samples"] = (layer.get("samples") or {}) | {"context": context}
+        layer["tracks"] = (layer.get("tracks") or {}) | {"radius": radius}
+    for layer in _layers(config):
+        if "track_visibility" in (layer.get("samples") or {}):
+            layer["samples"]["track_floor"] = layer["samples"]["track_visibility"]
+
+
+def _section(stack: list[Layer], name: str) -> Layer:
+    stated = [layer[name] for layer in stack if isinstance(layer.get(name), dict)]
+    return {key: value for section in stated for key, value in section.items()}
+
+
+def _windowed(layer: Layer) -> bool:
+    stated = {*_section([layer], "samples"), *_section([layer], "tracks")}
+    return bool(stated & {"context", "neighbours", "radius"})
+
+
+def _window(stack: list[Layer]) -> tuple[int, int]:
+    """Derive the context of the loss and the radius of the tracks as version 1 did."""
+    samples, radius = _section(stack, "samples"), _section(stack, "tracks")["radius"]
+    context = samples.get("context") or radius
+    return context, max(radius, context + samples["neighbours"])

@@ -1,0 +1,130 @@
+"""Read config files and lay them over the shipped defaults."""
+
+import codecs
+import logging
+import re
+from collections.abc import Hashable, Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from lrtl.compat.config import defaults_under, migrate
+
+PACKAGE = Path(__file__).parents[1]
+FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
+ROOT = PACKAGE.parent if FROM_CHECKOUT else PACKAGE / "checkout"  # a wheel has a copy of the rules
+CONFIG = "config.yaml"
+SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  # under workflow/
+ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
+
+logger = logging.getLogger(__name__)
+
+
+def _refuse_doubled_keys(mapping: yaml.MappingNode) -> None:
+    lines: dict[Hashable, int] = {}
+    for key, _ in mapping.value:
+        line = key.start_mark.line + 1
+        if isinstance(key, yaml.ScalarNode) and key.value != "<<":
+            if key.value in lines:
+                where = f"lines {lines[key.value]} and {line}"
+                raise ValueError(f"the key {key.value} is given twice, in {where}; join the two")
+            lines[key.value] = line
+
+
+def read_yaml(path: Path) -> dict[str, Any]:
+    """Read a config file as people save it: UTF-8, UTF-16 or Windows-1252, and possibly empty.
+
+    Raises:
+        ValueError: the file is no YAML mapping, or has a key twice. The message names the line.
+    """
+    text = _decode(path.read_bytes())
+    for number, line in enumerate(text.splitlines(), 1):
+        if ODD_SPACE.match(line):
+            raise ValueError(f"{path}, line {number}: replace the special space by a plain one")
+    try:
+        content = _parse(text)
+    except yaml.YAMLError as error:
+        mark = getattr(error, "problem_mark", None)
+        line = f", line {mark.line + 1}" if mark else ""
+        problem = getattr(error, "problem", None) or str(error).splitlines()[0]
+        remedy = "write `key: value`, and indent with spaces, not tabs"
+        raise ValueError(f"{path}{line} is not valid YAML ({problem}); {remedy}") from None
+    except ValueError as error:
+        raise ValueError(f"{path}: {error}") from None
+    if content is not None and not isinstance(content, dict):
+        raise ValueError(f"{path} holds no settings; write one `key: value` per line")
+    if content and content.get("__use_yte__"):
+        import yte  # the template engine of Snakemake's config files
+
+        return yte.process_yaml(text, require_use_yte=True)
+    return content or {}
+
+
+def _decode(data: bytes) -> str:
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return data.decode("utf-16", errors="replace")
+    try:
+        return data.decode("utf-8-sig")
+    except UnicodeDecodeError:
+        return data.decode("cp1252", errors="replace")
+
+
+def _parse(text: str) -> Any:
+    """Parse YAML safely, and refuse a mapping that has a key twice."""
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)(text)
+    document = loader.get_single_node()
+    pending, seen = [document], set()
+    while pending:
+        node = pending.pop()
+        if id(node) in seen or not isinstance(node, yaml.CollectionNode):
+            continue
+        seen.add(id(node))
+        if isinstance(node, yaml.MappingNode):
+            _refuse_doubled_keys(node)
+            pending += [value for _, value in node.value]
+        else:
+            pending += node.value
+    return document and loader.construct_document(document)
+
+
+def overlay(below: Any, above: Any) -> Any:
+    """Lay settings over others, key by key where both are mappings. Neither is changed."""
+    if not isinstance(above, Mapping):
+        return above
+    below = below if isinstance(below, dict) else {}
+    return below | {key: overlay(below.get(key), value) for key, value in above.items()}
+
+
+def layered(
+    root: Path, files: Iterable[Path] = (), overrides: Mapping[str, Any] | None = None
+) -> dict[str, Any]:
+    """Put a config together, without checking it.
+
+    Keys of an earlier release are migrated, with a warning.
+
+    Args:
+        root: the folder whose `workflow/` has the defaults.
+        files: config files, each of which lies over those before it.
+        overrides: settings of the command line, which lie over all files.
+    """
+    config: dict[str, Any] = {}
+    for pattern in SHIPPED:
+        for path in sorted((root / "workflow").glob(pattern)):
+            config = overlay(config, read_yaml(path))
+    layers = [(str(path), read_yaml(path)) for path in files]
+    layers.append(("--config", overlay({}, overrides or {})))
+    preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
+    for source, stated in layers:
+        layer, old_keys = migrate(stated, preset)
+        if old_keys:
+            count = f" and {len(old_keys) - 1} more" if len(old_keys) > 1 else ""
+            logger.warning(
+                f"{source} has keys of an earlier release ({old_keys[0]}{count}), which were "
+                "migrated; see docs/upgrading.md"
+            )
+        # A heading with nothing under it, as left by commenting out its keys, changes nothing.
+        empty = {k for k, v in layer.items() if v is None and isinstance(config.get(k), dict)}
+        layer = {key: value for key, value in layer.items() if key not in empty - {"paper_merge"}}
+        config = overlay(defaults_under(config, layer), layer)
+    return config

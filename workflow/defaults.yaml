@@ -1,0 +1,367 @@
+# The default value of every setting. Put your changes in config.yaml, not here.
+#
+# A job's settings are the sections below, overlaid in this order by the preset, the dataset and the
+# experiment. Each layer states only what differs. `lrtl SUBCOMMAND --help` gives types and ranges.
+# The value "released" selects the behaviour of the authors' code where it differs from their paper.
+
+# The scale of a run. It is a key of `presets` below.
+preset: paper
+# A folder or URL that holds archives and weights under their published names. It is searched first.
+mirror: null
+# The number of jobs that share the flow, and the tracks, of one sequence.
+split: 1
+# The sequences to use, for training and for scoring. null uses all of them.
+sequences: null
+# Each experiment is trained once per seed. null uses the seeds of the dataset or of the preset.
+seeds: null
+# `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
+clips: []
+
+flow:
+  # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
+  # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights).
+  estimator: raft_large
+  # Sizes are height and width in pixels.
+  size: [480, 854]
+  # Flow is estimated from frame t to frame t + gap. Trackers that follow flow need -1 and 1.
+  gaps: [-2, -1, 1, 2]
+  # RAFT refines its estimate this many times.
+  updates: 20
+  precision: float32
+
+tracks:
+  # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
+  # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow and
+  # multi_flow follow the optical flow and need no weights.
+  tracker: cotracker2
+  size: [480, 854]
+  # Points are tracked this many frames in each direction. The radius covers samples.context, one
+  # neighbouring frame and half of samples.track_filter.
+  radius: 26
+  # Query points are this many pixels apart. The grid's offset cycles from frame to frame.
+  stride: 4
+  # every_frame starts a full grid in each frame. shared starts tracks only where none passes yet.
+  queries: every_frame
+  # Shared tracks cover this fraction of each frame's grid cells.
+  coverage: 0.95
+  # CoTracker also tracks auxiliary grids from 7 frames away: paper (stride 32), released or none.
+  auxiliary: paper
+  # The points of one call attend to each other, so a lower limit changes the tracks slightly.
+  points_per_call: 32768
+  precision: float32
+
+samples:
+  # A quad is two pairs of frames. A training step uses this many quads.
+  quads: 2
+  # The frames of a pair are this far apart. flow.gaps must hold each gap with both signs.
+  quad_gaps: [1, 2]
+  # The two pairs of a quad are this many frames apart.
+  quad_offset: 5
+  # independent samples each quad on its own, shuffled goes through all quads in epochs (released),
+  # and frames samples single frames (Guess What Moves).
+  batches: independent
+  # A quad is mirrored with this probability.
+  flip: 0.5
+  flow_size: [480, 854]
+  # Flow is clipped to this many pixels of an 854 x 480 frame.
+  flow_clip: 20.0
+  # median subtracts the frame's median flow before clipping, which helps with a fast camera.
+  flow_centre: none
+  # This many tracks are sampled per frame (released: 70000). The losses are scaled by the count.
+  track_count: 25000
+  # A track must be visible in this fraction of the window. The paper states no value.
+  track_visibility: 0.1
+  # A frame with fewer than track_least such tracks is filled up with tracks that are visible in at
+  # least the fraction track_floor. The training log counts these frames.
+  track_floor: 0.05
+  track_least: 128
+  # Tracks are smoothed by a moving average of this many frames.
+  track_filter: 11
+  # The loss sees this many frames in each direction (f in the paper).
+  context: 20
+  # At the ends of a video the window is reflected (paper) or shifted (released).
+  boundary: paper
+  # 1 also uses the tracks queried in the two adjacent frames, as the paper does.
+  neighbours: 1
+
+network:
+  # The papers use maskformer_dino, MaskFormer on a frozen DINO ViT-B/8. Others are maskformer_swin,
+  # maskformer_swin_moby, maskformer_swin_scratch, maskformer_resnet, unet and unet_dino.
+  network: maskformer_dino
+  # A U-Net of width 64 has the papers' 13.4 M parameters. MaskFormer ignores the width.
+  width: 64
+  # The network predicts this many components (K in the paper).
+  components: 4
+  # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer.
+  input_size: [192, 352]
+  # area averages pixels. released uses bicubic filters, which differ for training and inference.
+  resize: area
+  # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes
+  # Swin's patch embedding. The U-Net ignores this setting.
+  decoder: paper
+
+losses:
+  # These weigh the flow loss (Eq. 2), the trajectory loss (Eq. 4) and temporal smoothness (Eq. 7).
+  flow_weight: 0.03
+  trajectory_weight: 5.0e-5
+  smoothness_weight: 0.1
+  # These weigh the alternatives of Table 3: Eq. 3, Eq. 6 and tracks as flow (Sec. 5.3).
+  reconstruction_weight: 0.0
+  perspective_weight: 0.0
+  track_flow_weight: 0.0
+  # This weighs our robust loss for noisy tracks; see the experiment robust_tracks.
+  robust_track_weight: 0.0
+  # This weighs the cross-entropy with pseudo-labels, the masks of an experiment's `targets`.
+  target_weight: 0.0
+  # released squares the masks and takes one residual of their sum. paper (Eq. 2) squares the masks
+  # and sums the residuals. gwm_paper (its Eq. 3) sums the residuals without squaring the masks.
+  flow_loss: released
+  # The papers fit quadratic flow. constant and affine are for Table 2 of Guess What Moves.
+  flow_model: quadratic
+  # Track losses are averaged (mean, released) or summed (sum, paper) over the components.
+  over_components: mean
+  # paper applies Eq. 7 to visible tracks in both directions. released samples the other frame at
+  # the smoothed track, picks the wrong frame in a shifted window, and mixes visibility across quads.
+  smoothness: paper
+  # The smoothness weight ramps up over this many steps (released). With 0, as in the paper, a small
+  # U-Net tends to make two components copies of each other.
+  smoothness_ramp: 160000
+  # This many singular values are not penalised (r in the paper).
+  rank: 5
+  # exact samples masks at the tracks. released samples up to half a pixel further out, and measures
+  # visibility over the whole video.
+  track_use: exact
+
+training:
+  # The authors' code trains for 20000 steps.
+  steps: 5000
+  # The papers use adamw. The proposer trains faster with muon.
+  optimizer: adamw
+  learning_rate: 1.5e-4
+  # Norms, biases and embeddings do not decay. In the authors' code biases do.
+  weight_decay: 0.01
+  warmup_steps: 1500
+  # The learning rate decays polynomially, and would reach zero at this step.
+  decay_steps: 160000
+  decay_power: 0.9
+  gradient_clip: 0.01
+  # The EMA decay is 1 - (1 + steps after ema_warmup) ^ -ema_power.
+  ema_power: 0.6667
+  ema_warmup: 1500
+  # The EMA weights are updated this often. 0 keeps the last weights (released).
+  ema_every: 10
+  # The choices are float32, bfloat16 and auto, which uses bfloat16 where it is faster.
+  precision: float32
+  checkpoint_every: 250
+  # This many processes load batches. With 0 the training process loads them itself.
+  workers: 4
+
+# Merging groups the components into foreground and background, without ground truth. The paper uses
+# affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.
+merge:
+  # Components are compared by motion, colour or DINO features, or with the masks of `proposals`.
+  affinity: motion
+  # Feature similarities are at least this large (released: 1.0e-6).
+  affinity_floor: 1.0e-12
+  # correlation_clustering lets moving objects differ from each other; normalised_cut does not.
+  grouping: correlation_clustering
+  # The foreground is chosen once per video, or in every frame.
+  decision: video
+  # probe corrects the masks with a linear probe on DINOv2 features, fitted to the video itself.
+  refinement: none
+  # Boundaries come from the components (the papers), from the video's colours (appearance), from a
+  # dense CRF (crf, needs pydensecrf2) or from Segment Anything (sam, sam_base, sam_hq), which was
+  # trained on annotated masks.
+  outlines: components
+  # Temporal smoothing radius in frames. 0 disables smoothing, as in the papers.
+  steady: 0
+  # With affinity proposals, the proposals are blended into the foreground with this weight.
+  proposed: 0.0
+  # A foreground that moves less against the background, in pixels at 854 x 480, is dropped.
+  still: 0.0
+  # background removes static objects that appear to move because of parallax.
+  parallax: kept
+
+objects:
+  # Regions smaller than this fraction of the frame are not objects.
+  smallest: 0.002
+  # An object keeps its id while it is missing for this many frames, at most tracks.radius.
+  gap: 10
+  # A region continues an object if they share this fraction of the smaller one.
+  overlap: 0.1
+  # Objects that appear in fewer frames are merged into another object or dropped.
+  shortest: 8
+  # The layered and refined networks separate touching objects by their components, or by crf.
+  touching: components
+
+# results/movi_table.csv reads MOVi-F's TFRecords, or exported videos, from this folder.
+movi_source: null
+# These methods are its rows.
+movi_methods: [kmeans, ssc, lrr, lsr, lrtl]
+# The paper does not say how many videos it segments.
+movi_videos: 5
+
+# These are the settings of Table 1 (appendix E.4). The paper does not state width, batch, tracks,
+# rank, learning_rate or weight_decay. They follow its other experiments, at half the usual width.
+movi:
+  every: 1
+  components: 25
+  width: 32
+  steps: 5000
+  batch: 4
+  # This many tracks are enough for objects of 100 pixels.
+  tracks: 8192
+  rank: 5
+  learning_rate: 7.0e-4
+  weight_decay: 1.0e-4
+  # Each baseline tries these numbers of clusters. Ground truth picks the best one per video.
+  clusters: [2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 14, 16, 18, 20, 22, 24]
+  # Subspace clustering uses every n-th trajectory. Its memory is quadratic in their number.
+  stride: 1
+
+# These are the settings of Figure 3 and appendix D. The paper does not state video, tracks or logit.
+feasibility:
+  # All objects of this video are in sight.
+  video: 4
+  frame: 8
+  tracks: 4096
+  rank: 5
+  trials: 25
+  # With a much larger logit the masks are nearly hard, and a split object has the lower loss.
+  logit: 4.0
+  # The paper calls these three eta, tau and s.
+  noise: [0.0, 0.25, 0.5, 0.75, 1.0]
+  temperature: [1.0, 1.5, 2.0, 3.0, 4.0]
+  structure: [-3, -2, -1, 0, 1, 2, 3, 4]
+
+# The experiments are defined in papers/, methods.yaml and studies/ beside this file.
+experiments: {}
+
+# results/{dataset}_table.csv has a row for each of these experiments, in this order.
+tables:
+  davis: [proposals, probed, flow_only, with_proposals, with_proposals_probed, tracks_only, flow_and_tracks, lrtl]
+  demo: [proposals, lrtl]
+  segtrackv2: [proposals, probed, flow_only, lrtl]
+  fbms59: [proposals, probed, flow_only, lrtl]
+  davis17m: [proposals, layered, refined]
+  ytvos18m: [proposals, layered, refined]
+  sprites: [proposals, layered, refined]
+  clips: [taught]
+
+# results/{dataset}_stills.csv scores networks on these benchmarks of still images.
+stills: [cub, duts, ecssd, omron]
+
+presets:
+  # The papers' setting. With `gpu: true`, jobs that run a network ask for a GPU.
+  paper: {seeds: [0, 1, 2], gpu: true}
+
+  # A small U-Net for two CPU cores.
+  cpu:
+    seeds: [0]
+    flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12}
+    tracks: {tracker: chained_flow, size: [240, 424], radius: 25}
+    # Tracks from chained flow end where a point is occluded, so they must be mostly visible.
+    samples: &small
+      quad_gaps: [1]
+      flow_size: [64, 128]
+      flow_centre: median
+      track_count: 1024
+      track_visibility: 0.7
+      track_floor: 0.3
+      neighbours: 0
+    network: &narrow {network: unet, width: 16, input_size: [64, 128]}
+    # The optimiser's settings are those of the papers' U-Net. The learning rate decays to zero.
+    training:
+      steps: 6000
+      decay_steps: 6000
+      learning_rate: 7.0e-4
+      weight_decay: 1.0e-4
+      gradient_clip: 5.0
+      warmup_steps: 100
+      ema_warmup: 500
+      ema_every: 1
+      workers: 0
+      precision: auto
+    merge: &looks {affinity: proposals, steady: 5, outlines: appearance}
+
+  # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
+  fast: &fast
+    seeds: [0]
+    flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
+    tracks: {tracker: chained_flow, size: [270, 480], radius: 20, stride: 6}
+    samples: {<<: *small, context: 10}
+    network: *narrow
+    training: &brief
+      steps: 2000
+      decay_steps: 2000
+      learning_rate: 7.0e-4
+      weight_decay: 1.0e-4
+      gradient_clip: 5.0
+      warmup_steps: 50
+      ema_warmup: 100
+      ema_every: 1
+      workers: 0
+      precision: auto
+    merge: *looks
+
+  # Runs the tables of Guess What Moves in an hour on two CPU cores, without post-processing.
+  short:
+    <<: *fast
+    flow: &quick {estimator: dis_fast, size: [240, 424], gaps: [-1, 1], updates: 1, precision: float32}
+    samples: {<<: *small, flow_size: [64, 96], context: 10}
+    network: {network: unet, width: 16, input_size: [64, 96]}
+    training: {<<: *brief, steps: 400, decay_steps: 400}
+    merge: {}
+
+  # The remaining presets are qualities of `lrtl segment`. This is its default, which trains nothing.
+  instant:
+    <<: *fast
+    flow: *quick
+  # The same with RAFT-small in place of DIS.
+  raft:
+    <<: *fast
+    flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
+  # Trains a U-Net with DINOv2 features on the flow of the clips.
+  dino:
+    <<: *fast
+    network: {network: unet_dino, width: 16, input_size: [256, 512]}
+  # The default, with boundaries from Segment Anything.
+  sam:
+    <<: *fast
+    flow: *quick
+    merge: {steady: 5, outlines: sam_base}
+
+# A dataset states what differs from the preset.
+datasets:
+  # The paper averages the weights over more steps here.
+  segtrackv2:
+    training: {ema_power: 0.8}
+  # Motion is slow, so training uses gaps of 3 and 6. Chained flow also needs a gap of 1.
+  fbms59:
+    flow: {gaps: [-6, -3, -1, 1, 3, 6]}
+    samples: {quad_gaps: [3, 6]}
+  # Motion is slow here too.
+  ytvos18m:
+    flow: {gaps: [-3, -1, 1, 3]}
+    samples: {quad_gaps: [3]}
+  # The demo and the sprites have the same settings at every preset.
+  demo:
+    <<: *fast
+    flow: {<<: *quick, size: [180, 320]}
+    tracks: {tracker: chained_flow, size: [180, 320], radius: 20, stride: 6}
+    training: {<<: *brief, steps: 60, decay_steps: 60}
+  sprites: *fast
+  # These are a user's own videos.
+  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
+  # A synthetic substitute for MOVi-F, sized for two CPU cores.
+  movi_mini:
+    movi:
+      every: 4
+      width: 8
+      batch: 1
+      steps: 1500
+      tracks: 2048
+      # At 1.0e-3 large objects stay in the background's component for the whole run.
+      learning_rate: 3.0e-3
+      clusters: [2, 3, 4, 5, 6, 7, 8, 10, 12]
+      stride: 4

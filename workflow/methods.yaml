@@ -1,0 +1,58 @@
+# The project's own methods, which are in none of the papers.
+
+experiments:
+  # The proposer segments moving objects from RGB and flow. It is pretrained on synthetic scenes.
+  # Seed 0 is bundled with lrtl, and other seeds are trained first.
+  proposals:
+    trained_on: synthetic
+    # Tracks serve only to link objects here, so chained flow is enough.
+    tracks: chained_flow
+    network: {network: flow_unet, width: 16, components: 2, input_size: [64, 112]}
+    training:
+      # Training stops before the learning rate reaches zero. Longer runs may overfit to the
+      # appearance of the synthetic scenes.
+      steps: 2500
+      optimizer: muon
+      learning_rate: 5.0e-3
+      weight_decay: 0.05
+      warmup_steps: 100
+      decay_steps: 4500
+      decay_power: 1.0
+      gradient_clip: 5.0
+      ema_power: 0.6667
+      ema_warmup: 100
+      ema_every: 1
+      precision: auto
+      checkpoint_every: 250
+      # Each further worker would render all scenes again.
+      workers: 1
+    merge: &proposed {affinity: proposals, steady: 5, outlines: appearance}
+
+  # A linear probe on DINOv2 features corrects the masks.
+  probed: {of: proposals, merge: {refinement: probe}}
+  lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
+
+  # The proposals choose which components of a trained segmenter are foreground.
+  lrtl_by_proposals: {of: lrtl, merge: *proposed}
+
+  # The foregrounds of the segmenter and of the proposer are averaged, as they miss different things.
+  with_proposals:
+    of: flow_only
+    merge: &averaged {affinity: proposals, proposed: 0.5}
+  with_proposals_probed: {of: flow_only, merge: {<<: *averaged, refinement: probe}}
+
+  # The segmenter is trained with the flow loss and with the proposals as pseudo-labels. It then finds
+  # an object also in frames where it rests. `lrtl segment --quality fast` trains this.
+  taught:
+    targets: proposals
+    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 0.3}
+    merge: {affinity: proposals}
+    presets: {cpu: {training: {steps: 2000, decay_steps: 2000}}}
+
+  # The flow loss trains a U-Net that also takes DINOv2 features as input.
+  unet_dino:
+    network: {network: unet_dino, input_size: [256, 512]}
+    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0}
+    training: {learning_rate: 7.0e-4, weight_decay: 1.0e-4, gradient_clip: 5.0}
+    presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
+  dino_with_proposals: {of: unet_dino, merge: *averaged}

@@ -1,0 +1,31 @@
+# Side study: the refinement paper's corrector on our proposals, beside the DINOv2 probe.
+# Status: the corrector gains nothing on real video at preset=cpu. The probe does.
+
+experiments:
+  # The corrector is adapted to each video at test time.
+  refined_adapted:
+    of: refined
+    refines: proposals
+    adapt: 200
+    presets: {cpu: {adapt: 40}, fast: {adapt: 40}}
+  # LRTL's network is fine-tuned with its own refined masks as pseudo-labels.
+  lrtl_distilled:
+    start: lrtl
+    targets: lrtl_refined
+    losses: {target_weight: 0.3}
+    training: {steps: 500, decay_steps: 500, warmup_steps: 50, ema_warmup: 100}
+  # Segment Anything, which was trained on annotated masks, predicts the boundaries.
+  proposals_sam: {of: proposals, merge: {outlines: sam}}
+
+paper_tables:
+  refining:
+    datasets: [davis]
+    rows:
+      proposals: proposals
+      probed: probed
+      refined: refined
+      refined, by each video: refined_adapted
+      LRTL: lrtl
+      LRTL, probed: lrtl_probed
+      LRTL, refined: lrtl_refined
+      LRTL, taught by these: lrtl_distilled
