@@ -5,23 +5,24 @@ videos. Traps: depth is 16 bit over a range of its own; at 256 and 128 px, depth
 are samples of the 512 px render beside the pixels' centres, while colours are averages around them.
 """
 
-import struct
 import zlib
-from collections.abc import Iterator
 from dataclasses import asdict
+from io import BytesIO
 from pathlib import Path
 from zipfile import BadZipFile
 
-import cv2
-import google_crc32c
 import numpy as np
 
 from lrtl.exact import movi_mini
+from lrtl.exact.tfrecord import parse_example, read_records
 from lrtl.exact.trajectories import RigidVideo
+from lrtl.files.archive import Archive
+from lrtl.files.images import UNREADABLE, open_image
 from lrtl.files.whole import whole_file
 from lrtl.settings.methods import RIGID
 
 RENDERED = 512  # px, the side MOVi-F was rendered at
+MAX_FRAMES = 256  # of a video in a record, whose frames are all held in memory; MOVi-F has 24
 REMEDY = (
     "copy some files of gs://kubric-public/tfds/movi_f/{128x128,256x256,512x512}/1.0.0/ to a "
     "folder and set movi_source to it; the public bucket refuses anonymous access at times, then "
@@ -67,6 +68,7 @@ def read_video(path: Path) -> RigidVideo:
         ValueError: the file is no such archive, or a field is missing or of another shape.
     """
     try:
+        Archive(path)  # checks the sizes that its members unpack to
         with np.load(path, allow_pickle=False) as fields:
             values = {name: fields[name] for name in fields}
         scalars = {name: value.item() for name, value in values.items() if value.ndim == 0}
@@ -96,41 +98,34 @@ def find_video(source: Path | None, index: int) -> RigidVideo:
     raise ValueError(f"{source} has {index - left} videos, number {index} is asked for; {REMEDY}")
 
 
-def read_records(path: Path) -> Iterator[bytes]:
-    """The records of a TFRecord file: length, its checksum, data, its checksum (masked crc32c).
+def parse_video(record: bytes, where: str) -> RigidVideo:
+    """Parse a tf.train.Example in the schema of tensorflow_datasets' movi_f 1.0.0.
 
     Raises:
-        ValueError: a record is cut off or damaged; the file and the record's number are named.
+        ValueError: it is malformed, or has another schema; the message begins with `where`.
     """
-    with open(path, "rb") as file:
-        for number, header in enumerate(iter(lambda: file.read(12), b"")):
-            length = int.from_bytes(header[:8], "little")
-            whole = len(header) == 12 and _masked_sum(header[:8]) == header[8:]
-            data = file.read(length) if whole else b""
-            if len(data) < length or _masked_sum(data) != file.read(4):
-                raise ValueError(f"{path}: record {number} is cut off or damaged; copy it again")
-            yield data
+    try:
+        return _as_video(parse_example(record, {*FLOATS, *BYTES}))
+    except (*UNREADABLE, ValueError, IndexError) as error:
+        problem = f"a record is not a video of MOVi-F ({error})"
+        raise ValueError(f"{where}: {problem}; use the official files") from error
 
 
-def parse_video(record: bytes, where: str) -> RigidVideo:
-    """A video from a tf.train.Example in the schema of tensorflow_datasets' movi_f 1.0.0."""
-    features = _parse_example(record, {*FLOATS, *BYTES})
+def _as_video(features: dict[str, list[bytes]]) -> RigidVideo:
     missing = sorted({*FLOATS, *BYTES} - features.keys())
     if missing:
-        raise ValueError(f"{where}: an example has no feature {missing[0]}; it is none of MOVi-F")
+        raise ValueError(f"it has no feature {missing[0]}")
     floats = {
         name: np.frombuffer(b"".join(features[name]), "<f4").reshape(shape)
         for name, shape in FLOATS.items()
     }
-    images = {
-        name: np.stack([_decode(data, where) for data in features[name]]) for name in BYTES[1:]
-    }
+    images = {name: _decode(features[name]) for name in BYTES[1:]}
     frames, _, width = images["depth"].shape
     low, high = floats["metadata/depth_range"].astype(np.float64)
     return _checked(
         RigidVideo(
             name=features["metadata/video_name"][0].decode(),
-            video=images["video"][..., ::-1],
+            video=images["video"],
             segmentations=images["segmentations"],
             depth=(images["depth"] / 65535 * (high - low) + low).astype(np.float32),
             focal_length=float(floats["camera/focal_length"]),
@@ -170,59 +165,14 @@ def _checked(video: RigidVideo) -> RigidVideo:
     return video
 
 
-def _decode(data: bytes, where: str) -> np.ndarray:
-    image = cv2.imdecode(np.frombuffer(data, np.uint8), cv2.IMREAD_UNCHANGED)
-    if image is None:
-        raise ValueError(f"{where}: a frame cannot be read as an image")
-    return image
-
-
-def _masked_sum(data: bytes) -> bytes:
-    """The checksum of a TFRecord: crc32c, rotated and moved by a constant."""
-    value = google_crc32c.value(data)
-    return struct.pack("<I", ((value >> 15 | value << 17) + 0xA282EAD8) & 0xFFFFFFFF)
-
-
-def _parse_example(data: bytes, wanted: set[str]) -> dict[str, list[bytes]]:
-    """The values of the wanted features of a tf.train.Example, as bytes; floats may be packed.
-
-    Example.features (1) is a map (1) from name (1) to feature (2): a list (1 bytes, 2 floats, 3
-    integers) of values (1).
-    """
-    features = {}
-    for entry in _fields(_only(data, 1)):
-        name = bytes(_only(entry[1], 1)).decode()
-        if name in wanted:
-            lists = list(_fields(_only(entry[1], 2)))
-            features[name] = [bytes(value) for _, value in _fields(lists[0][1])] if lists else []
-    return features
-
-
-def _only(data, number: int) -> memoryview:
-    """The last field `number` of a protocol buffer's message."""
-    return dict(_fields(data)).get(number, memoryview(b""))
-
-
-def _fields(data) -> Iterator[tuple[int, memoryview]]:
-    """Number and payload of the fields of a protocol buffer's message."""
-    view, place = memoryview(data), 0
-    while place < len(view):
-        key, place = _varint(view, place)
-        start = place
-        if key & 7 == 2:  # bytes after their length
-            length, start = _varint(view, place)
-            place = start + length
-        else:  # an integer of variable length, 8 or 4 bytes
-            place = place + {1: 8, 5: 4}[key & 7] if key & 7 else _varint(view, place)[1]
-        yield key >> 3, view[start:place]
-
-
-def _varint(view: memoryview, place: int) -> tuple[int, int]:
-    """An integer of 7 bits a byte, lowest first, and where it ends."""
-    value = shift = 0
-    while True:
-        byte = view[place]
-        value |= (byte & 127) << shift
-        place, shift = place + 1, shift + 7
-        if byte < 128:
-            return value, place
+def _decode(files: list[bytes]) -> np.ndarray:
+    """Decode the frames of one feature, after checking their number and the size of each."""
+    if len(files) > MAX_FRAMES:
+        raise ValueError(f"it has {len(files)} frames")
+    frames = []
+    for data in files:
+        with open_image(BytesIO(data), "a frame") as image:
+            if max(image.size) > RENDERED:
+                raise ValueError(f"a frame is {image.width} x {image.height} px")
+            frames.append(np.array(image))
+    return np.stack(frames)

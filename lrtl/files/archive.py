@@ -1,20 +1,44 @@
 """Reading members of zip archives that nobody vouches for."""
 
 import io
+import lzma
 import re
 import stat
+import weakref
 import zipfile
 import zlib
 from pathlib import Path, PurePosixPath
 
 import numpy as np
-from PIL import Image
 
-from lrtl.files.images import UNREADABLE
+from lrtl.files.images import UNREADABLE, open_image
+from lrtl.files.limits import MAX_ARCHIVE_BYTES, MAX_MEMBER_BYTES, MAX_MEMBERS, TooLarge
 
-LARGEST_MEMBER = 2**30  # bytes unpacked
-LARGEST_TOTAL = 2**36  # bytes of all members unpacked
+LARGEST_MEMBER = MAX_MEMBER_BYTES
+LARGEST_TOTAL = MAX_ARCHIVE_BYTES
+LISTED_BYTES = 256  # per member, on average, that the listing of the most members may take
+SMALL_READ = 64  # bytes of bzip2 or LZMA read at a time; zipfile unpacks all that it reads
 REMEDY = "use the official archive"
+DAMAGED = (  # what zipfile raises; RuntimeError is for encryption and unknown versions
+    *(zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError),
+    *(UnicodeDecodeError, OverflowError),
+)
+
+
+class _ListingGuard(io.FileIO):
+    """A zip file that refuses too long a listing, which zipfile reads in one piece."""
+
+    listed = False
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        if self.listed:
+            return super().read(size)
+        if (size or 0) <= LISTED_BYTES * MAX_MEMBERS:
+            data = super().read(size)
+            if data.count(b"PK\x01\x02") <= MAX_MEMBERS:  # the start of each entry
+                return data
+        limit = f"the limit of {MAX_MEMBERS:,} members"
+        raise TooLarge(f"{self.name} is refused: its listing is above {limit}; {REMEDY}")
 
 
 class Archive:
@@ -22,25 +46,30 @@ class Archive:
 
     Raises:
         ValueError: the file is no zip archive or is cut short, or a member is a link, has an
-            absolute path or `..` in its name, or would unpack to an absurd size.
+            absolute path or `..` in its name, or the archive exceeds a limit.
         OSError: there is no such file.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = Path(path)
+        file = _ListingGuard(path)
+        weakref.finalize(self, file.close)
         try:
-            self._zip = zipfile.ZipFile(path)
-        except zipfile.BadZipFile as error:
+            self._zip = zipfile.ZipFile(file)
+        except (*DAMAGED, OSError) as error:
             raise ValueError(
                 f"{path} is not a whole zip archive ({error}); delete it and fetch it again"
             ) from error
-        self.members = {info.filename: info for info in self._zip.infolist() if not info.is_dir()}
+        file.listed = True
+        listed = self._zip.infolist()
+        self.members = {info.filename: info for info in listed if not info.filename.endswith("/")}
         for info in self.members.values():
             self._check(info)
         total = sum(info.file_size for info in self.members.values())
         if total > LARGEST_TOTAL:
-            raise ValueError(
-                f"{path} is refused: its members would unpack to {total} bytes; {REMEDY}"
+            raise TooLarge(
+                f"{path} is refused: its members would unpack to {total} bytes, above the limit "
+                f"of {LARGEST_TOTAL}; {REMEDY}"
             )
 
     def names(self, folder: str, suffixes: tuple[str, ...]) -> list[str]:
@@ -55,8 +84,10 @@ class Archive:
 
     def folders(self, root: str) -> list[str]:
         """Names of the folders directly in `root`, sorted."""
-        folders = {folder for name in self.members for folder in PurePosixPath(name).parents}
-        return sorted(folder.name for folder in folders if str(folder.parent) == root)
+        start = PurePosixPath(root).parts
+        parents = (PurePosixPath(name).parts[:-1] for name in self.members)
+        inside = (parts[len(start) :] for parts in parents if parts[: len(start)] == start)
+        return sorted({parts[0] for parts in inside if parts})
 
     def frames(self, root: str, sequence: str, suffixes: tuple[str, ...]) -> list[str]:
         """Frames of a sequence, the members directly in `{root}/{sequence}`, sorted."""
@@ -83,7 +114,7 @@ class Archive:
         Without a mode (H, W) ids of an indexed image, and 1 where one of another kind is not black.
         """
         try:
-            with Image.open(io.BytesIO(self.read(name))) as image:
+            with open_image(io.BytesIO(self.read(name)), f"{self.path}: {name}") as image:
                 if mode is None and image.mode != "P":
                     return np.asarray(np.array(image.convert("RGB")).any(-1), np.uint8)
                 return np.array(image.convert(mode or "P"))
@@ -94,14 +125,19 @@ class Archive:
         """Read one member."""
         if name not in self.members:
             raise ValueError(f"{self.path} has no {name}; is it the official archive?")
-        size = self.members[name].file_size
+        info = self.members[name]
+        size = info.file_size
         try:
-            with self._zip.open(self.members[name]) as member:
-                data = member.read(size)  # no more than stated, whatever it would unpack to
+            with self._zip.open(info) as member:
+                if info.compress_type in (zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA):
+                    vars(member)["MIN_READ_SIZE"] = SMALL_READ
+                    data = b"".join(iter(lambda: member.read(SMALL_READ), b""))
+                else:
+                    data = member.read(size)  # no more than stated, whatever it would unpack to
             if len(data) != size:
                 raise EOFError(f"{len(data)} of {size} bytes")
             return data
-        except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError) as error:
+        except (*DAMAGED, OSError) as error:
             remedy = "delete the archive and fetch it again"
             raise ValueError(f"{self.path}: {name} is damaged ({error}); {remedy}") from error
 
@@ -117,9 +153,9 @@ class Archive:
                 f"{self.path} is refused: {info.filename!r} is not a plain file; {REMEDY}"
             )
         if info.file_size > LARGEST_MEMBER:
-            raise ValueError(
+            raise TooLarge(
                 f"{self.path} is refused: {info.filename!r} would unpack {info.compress_size} "
-                f"bytes to {info.file_size}; {REMEDY}"
+                f"bytes to {info.file_size}, above the limit of {LARGEST_MEMBER}; {REMEDY}"
             )
 
 

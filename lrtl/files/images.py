@@ -1,17 +1,21 @@
 """Images and masks in files: read and checked, written, resized."""
 
 import re
+import traceback
+import warnings
 from pathlib import Path
+from typing import BinaryIO
 
 import cv2
 import numpy as np
-from PIL import Image, UnidentifiedImageError
+from PIL import Image, ImageFile, UnidentifiedImageError
 
+from lrtl.files.limits import check_pixels
 from lrtl.files.whole import whole_file
 
-Image.MAX_IMAGE_PIXELS = 2**28  # of a photo, without a warning; twice as many are refused
 JPEG_QUALITY = 95
-UNREADABLE = (OSError, UnidentifiedImageError, SyntaxError, Image.DecompressionBombError)
+# What Pillow raises for a damaged file. The last three come from the later pages of one.
+UNREADABLE = (OSError, SyntaxError, Image.DecompressionBombError, EOFError, KeyError, TypeError)
 
 
 def _palette() -> list[int]:
@@ -37,6 +41,32 @@ def natural(name: str) -> tuple:
     parts = re.split(r"(\d+)", name)
     parts[1::2] = map(int, parts[1::2])
     return parts, name
+
+
+def open_image(file: Path | BinaryIO, what: str | None = None) -> ImageFile.ImageFile:
+    """Open an image without decoding it, and check its size. Errors name `what`, or the path.
+
+    Raises:
+        TooLarge: the image has more pixels than the limit.
+        OSError: it cannot be read; `UNREADABLE` lists what else Pillow raises.
+    """
+    what = what or str(file)
+    try:
+        with warnings.catch_warnings(action="ignore", category=Image.DecompressionBombWarning):
+            image = Image.open(file)
+    except Image.DecompressionBombError as error:
+        # Pillow's own, higher limit. Only the frame that raised it knows width and height.
+        *_, (frame, _) = traceback.walk_tb(error.__traceback__)
+        check_pixels(*frame.f_locals.get("size", (0, 0)), what)
+        raise
+    except ValueError as error:  # a damaged header, in some formats
+        raise OSError(error) from error
+    try:
+        check_pixels(*image.size, what)
+    except ValueError:
+        image.close()
+        raise
+    return image
 
 
 def read_image(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
@@ -69,7 +99,7 @@ def encode_jpeg(frame: np.ndarray) -> bytes:
 def read_pixels(file, mode: str | None, size, what: str, remedy: str) -> np.ndarray:
     """Decode an image file to `mode`, or to ids where it is None; errors speak of `what`."""
     try:
-        with Image.open(file) as image:
+        with open_image(file, what) as image:
             if mode is None and image.mode not in ("P", "L", "1"):
                 raise ValueError(
                     f"{what} has {len(image.getbands())} channels, expected an indexed or grey PNG "

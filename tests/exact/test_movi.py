@@ -8,9 +8,18 @@ import google_crc32c
 import numpy as np
 import pytest
 
-from lrtl.exact.movi import find_video, read_records, read_video, write_exact_video, write_video
+from lrtl.exact.movi import (
+    FLOATS,
+    find_video,
+    parse_video,
+    read_video,
+    write_exact_video,
+    write_video,
+)
 from lrtl.exact.movi_mini import SIDE, render
+from lrtl.exact.tfrecord import read_records
 from lrtl.exact.trajectories import trajectories
+from lrtl.files.limits import TooLarge
 
 PIXELS = np.arange(0, SIDE * SIDE, 7)
 
@@ -163,3 +172,54 @@ def test_errors_say_what_to_do(video, tmp_path):
     np.savez(tmp_path / "a.npz", **asdict(replace(video, positions=video.positions[:1])))
     with pytest.raises(ValueError, match=r"quaternions is .*expected \(1, 24, 4\)"):
         read_video(tmp_path / "a.npz")
+
+
+def entry(name, values):
+    return message(1, message(1, message(1, name) + message(2, feature(values))))
+
+
+MALFORMED = {  # records with a valid checksum, of the kinds that fuzzing found
+    "unknown wire type": b"\x0e\x00",
+    "cut integer": b"\x0a\x80",
+    "endless integer": b"\x80" * 10**6,
+    "field past the end": b"\x0a\x7f\x00",
+    "name that is not UTF-8": entry(b"\xbb", [b""]),
+}
+
+
+@pytest.mark.parametrize("kind", MALFORMED)
+def test_malformed_records_name_their_file(tmp_path, kind):
+    (tmp_path / "a.tfrecord").write_bytes(record(MALFORMED[kind]))
+    with pytest.raises(ValueError, match=r"a\.tfrecord"):
+        find_video(tmp_path, 0)
+
+
+TINY = png(np.zeros((2, 2), np.uint8))
+WRONG = {
+    "floats of three bytes": {"camera/focal_length": [b"abc"]},
+    "no name": {"metadata/video_name": []},
+    "no frames": {"video": []},
+    "too many frames": {"video": [TINY] * 257},
+    "too large a frame": {"video": [png(np.zeros((1, 513), np.uint8))]},
+    "chunk of 4 GB": {"video": [TINY[:33] + b"\xff\xff\xff\xf0tEXt" + TINY[41:]]},
+}
+
+
+@pytest.mark.parametrize("kind", WRONG)
+def test_wrong_features_name_their_file(kind, monkeypatch):
+    features = {name: [bytes(4 * abs(int(np.prod(shape))))] for name, shape in FLOATS.items()}
+    features |= {"metadata/video_name": [b"a"], "video": [png(np.zeros((2, 2, 3), np.uint8))]}
+    features |= {"segmentations": [TINY], "depth": [TINY]}
+    monkeypatch.setattr("lrtl.exact.movi.parse_example", lambda *_: features)
+    assert parse_video(b"", "a.tfrecord").video.shape == (1, 2, 2, 3)
+    features |= WRONG[kind]
+    with pytest.raises(ValueError, match=r"a\.tfrecord"):
+        parse_video(b"", "a.tfrecord")
+
+
+@pytest.mark.parametrize("length", [2**30 + 1, 2**64 - 1])
+def test_the_stated_length_of_a_record_is_not_allocated(tmp_path, length):
+    stated = struct.pack("<Q", length)
+    (tmp_path / "a.tfrecord").write_bytes(stated + masked(stated))
+    with pytest.raises(TooLarge, match=r"a\.tfrecord"):
+        find_video(tmp_path, 0)

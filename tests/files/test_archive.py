@@ -7,6 +7,7 @@ import zipfile
 import pytest
 
 from lrtl.files.archive import Archive
+from lrtl.files.limits import TooLarge
 
 
 def write(folder, name, data=b"data", mode=None):
@@ -85,3 +86,62 @@ def test_hidden_members_are_no_frames(tmp_path):
             archive.writestr(f"frames/dog/{name}", b"data")
     frames = Archive(tmp_path / "a.zip").frames("frames", "dog", (".jpg",))
     assert frames == ["frames/dog/0.jpg", "frames/dog/1.jpg"]
+
+
+DAMAGED_LISTINGS = {  # offsets and bytes in the first entry, of the kinds that fuzzing found
+    "unknown version": [(6, b"\x4c")],
+    "name that is not UTF-8": [(9, b"\x08"), (46, b"\xff")],
+    "empty name": [(46, b"\0")],
+    "unknown compression": [(10, b"\x63")],
+    "deflate called bzip2": [(10, b"\x0c")],
+}
+
+
+@pytest.mark.parametrize("kind", DAMAGED_LISTINGS)
+def test_damaged_listings_name_the_archive(tmp_path, kind):
+    path = write(tmp_path, "a.jpg")
+    for offset, value in DAMAGED_LISTINGS[kind]:
+        patch_directory(path, offset, value)
+    with pytest.raises(ValueError, match=r"evil\.zip"):
+        Archive(path).read("a.jpg")
+
+
+@pytest.mark.parametrize("offset", [7, 30, 45])  # a name's encoding, the name, the packed data
+def test_damaged_members_name_the_archive(tmp_path, offset):
+    with zipfile.ZipFile(tmp_path / "a.zip", "w", zipfile.ZIP_LZMA) as archive:
+        archive.writestr("é.jpg", bytes(range(200)))
+    assert Archive(tmp_path / "a.zip").read("é.jpg") == bytes(range(200))
+    data = bytearray((tmp_path / "a.zip").read_bytes())
+    data[offset] ^= 0xFF
+    (tmp_path / "a.zip").write_bytes(data)
+    with pytest.raises(ValueError, match=r"a\.zip"):
+        Archive(tmp_path / "a.zip").read("é.jpg")
+
+
+def test_no_more_lzma_is_unpacked_than_stated(tmp_path):
+    with zipfile.ZipFile(tmp_path / "a.zip", "w", zipfile.ZIP_LZMA) as archive:
+        archive.writestr("liar.jpg", bytes(2**24))
+    patch_directory(tmp_path / "a.zip", 24, (1000).to_bytes(4, "little"))
+    tracemalloc.start()
+    with pytest.raises(ValueError, match=r"liar\.jpg"):
+        Archive(tmp_path / "a.zip").read("liar.jpg")
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    assert peak < 2**23 + 2**21  # its dictionary takes 8 MiB
+
+
+@pytest.mark.parametrize("names", [["a", "b", "c"], ["a" * 600]])
+def test_long_listings_are_refused_before_they_are_parsed(tmp_path, monkeypatch, names):
+    with zipfile.ZipFile(tmp_path / "a.zip", "w") as archive:
+        for name in names:
+            archive.writestr(name, b"")
+    monkeypatch.setattr("lrtl.files.archive.MAX_MEMBERS", 2)
+    monkeypatch.setattr(zipfile, "ZipInfo", None)
+    with pytest.raises(TooLarge, match=r"a\.zip"):
+        Archive(tmp_path / "a.zip")
+
+
+def test_folders_of_a_very_deep_name(tmp_path):
+    archive = Archive(write(tmp_path, "a/" * 30_000 + "b.jpg"))
+    assert archive.folders("a/a") == archive.folders(".") == ["a"]
+    assert archive.folders("b") == []
