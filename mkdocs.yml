@@ -13,6 +13,7 @@ exclude_docs: hooks.py
 nav:
   - Start: index.md
   - Your own clips: clips.md
+  - Input limits and decoding: limits.md
   - Which command for which need: needs.md
   - Gallery: gallery.md
   - How it works: [method.md, probe.md, robust.md, motion.md, movi.md]

@@ -5,12 +5,14 @@ from pathlib import Path
 
 import numpy as np
 
+from lrtl.files.limits import check_frames, check_pixels
+
 
 def as_frames(frames: np.ndarray | Sequence[np.ndarray]) -> np.ndarray:
     """Frames as one array (F, H, W, 3) uint8; they may come one by one.
 
     Raises:
-        ValueError: they have another shape or type.
+        ValueError: they have another shape or type, or exceed a limit.
     """
     if not isinstance(frames, np.ndarray):
         if isinstance(frames, str | Path) or not hasattr(frames, "__iter__"):
@@ -25,4 +27,6 @@ def as_frames(frames: np.ndarray | Sequence[np.ndarray]) -> np.ndarray:
     if frames.ndim != 4 or frames.shape[-1] != 3 or frames.dtype != np.uint8:
         found = f"{frames.dtype} {frames.shape}"
         raise ValueError(f"frames are {found}, expected uint8 (F, H, W, 3)")
+    check_frames(len(frames), "frames")
+    check_pixels(frames.shape[2], frames.shape[1], "frames")
     return frames

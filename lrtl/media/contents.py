@@ -2,10 +2,9 @@
 
 import os
 import re
-import struct
-from collections.abc import Iterator
 from pathlib import Path
-from typing import BinaryIO
+
+from lrtl.media.containers import EBML, MAX_PARTS, MP4_STARTS, SEGMENT, boxes, elements
 
 HEAD = 4096  # bytes by which a kind of file is told
 HEIC = (b"heic", b"heix", b"hevc", b"heim", b"heis", b"mif1", b"msf1")
@@ -51,7 +50,8 @@ def remedy_of(path: Path, otherwise: str) -> str:
 def lacks_index(path: Path) -> bool:
     """Whether a file of MP4's kind says nowhere what is in it, as photos and what is cut off do."""
     with open(path, "rb") as file:
-        return file.read(8)[4:] == b"ftyp" and b"moov" not in (name for name, _ in _boxes(file))
+        names = (box.name for box in boxes(file, 0, path.stat().st_size))
+        return file.read(8)[4:] == b"ftyp" and b"moov" not in names
 
 
 def ends_whole(path: Path) -> bool | None:
@@ -59,17 +59,19 @@ def ends_whole(path: Path) -> bool | None:
     size = path.stat().st_size
     with open(path, "rb") as file:
         head = file.read(HEAD)
-        if head[4:8] in (b"ftyp", b"moov", b"mdat", b"wide", b"free", b"skip"):
-            return max((end for _, end in _boxes(file)), default=0) <= size
+        if head[4:8] in MP4_STARTS:
+            ends = [box.end or 0 for box in boxes(file, 0, size)]
+            return max(ends, default=0) <= size if len(ends) < MAX_PARTS else None
         if head[:4] == b"GIF8":
             file.seek(-min(size, 16), 2)
             return file.read().rstrip(b"\0\r\n").endswith(b";")
         if head[:4] == b"RIFF":
             return 8 + int.from_bytes(head[4:8], "little") <= size
-        if head[:4] == b"\x1a\x45\xdf\xa3":
-            return _ends_whole_matroska(head, size)
+        if head[:4] == EBML:
+            end = next((part.end for part in elements(file, 0, size) if part.name == SEGMENT), None)
+            return None if end is None else end <= size
         if head[:3] == b"FLV":  # behind every tag is its length
-            file.seek(-4, 2)
+            file.seek(-min(size, 4), 2)
             length = int.from_bytes(file.read(4), "big")
             if not 11 <= length <= size - 13:
                 return False
@@ -79,33 +81,3 @@ def ends_whole(path: Path) -> bool | None:
         if properties >= 0:
             return int.from_bytes(head[properties + 40 : properties + 48], "little") <= size
     return None
-
-
-def _boxes(file: BinaryIO) -> Iterator[tuple[bytes, int]]:
-    """Names of the outermost boxes of an MP4 file, and where they end, be that behind the file."""
-    size, start = file.seek(0, 2), 0
-    while start + 8 <= size:
-        file.seek(start)
-        length, name, large = struct.unpack(">I4sQ", file.read(16).ljust(16, b"\0"))
-        length = {0: size - start, 1: large}.get(length, length)
-        if length < 8:
-            return
-        start += length
-        yield name, start
-
-
-def _ends_whole_matroska(head: bytes, size: int) -> bool | None:
-    """Whether the segment of an MKV or WebM file ends in it; None of one of unknown length."""
-    length, start = _vint(head, 4)
-    header = length or 0
-    if head[start + header : start + header + 4] != b"\x18\x53\x80\x67":
-        return None
-    length, start = _vint(head, start + header + 4)
-    return None if length is None else start + length <= size
-
-
-def _vint(data: bytes, at: int) -> tuple[int | None, int]:
-    """A number of Matroska, None if it is said to be unknown, and where it ends."""
-    width = 9 - data[at].bit_length()
-    value = int.from_bytes(data[at : at + width], "big") - (1 << 7 * width)
-    return None if value == (1 << 7 * width) - 1 else value, at + width

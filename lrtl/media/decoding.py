@@ -7,36 +7,35 @@ from pathlib import Path
 
 import numpy as np
 
+from lrtl.files.limits import check_frames
 from lrtl.files.whole import sha256_of
 from lrtl.media.paths import frames_of, gaps
 from lrtl.media.pictures import is_picture, others_of, page_rate, pages_of, read_pictures
 from lrtl.media.videos import Say, read_video, video_facts
 
-LARGEST = 2**26  # px of a frame, of which some dozens are held
 
-
-def decode(clip: Path, say: Say = print) -> Iterator[np.ndarray]:
+def decode(clip: Path, say: Say = print, cropped: bool = True) -> Iterator[np.ndarray]:
     """Frames of a clip as RGB (H, W, 3) uint8, upright, in order; one of an image of one page.
 
     Frames of a variable rate are neither repeated nor dropped; 10-bit and grey video is converted.
-    What is transparent shows grey. What is not read as it is stored is said.
+    What is transparent shows grey. What is not read as it is stored is said. HDR video is tone
+    mapped. The crop that a video's container states is applied, unless `cropped` is false.
 
     Raises:
         ValueError: a frame is missing, damaged or of another size; the clip and the frame are
             named.
+        TooLarge: a ValueError too; the clip has too many frames, or they are too large.
     """
     size, read = None, 0
     if clip.is_dir() or is_picture(clip):
         files = frames_of(clip) if clip.is_dir() else [clip]
+        check_frames(len(files), clip)
         _say_of_files(clip, files, say)
         frames = read_pictures(files, say)
     else:
-        frames = read_video(clip, say)
+        frames = read_video(clip, say, cropped)
     for frame in frames:
-        if frame.shape[0] * frame.shape[1] > LARGEST:
-            height, width = frame.shape[:2]
-            remedy = "take too much memory; make them smaller, ffmpeg -vf scale=1920:-2"
-            raise ValueError(f"{clip}: frames of {width} x {height} px {remedy}")
+        check_frames(read + 1, clip)  # not every header states the number
         if size not in (None, frame.shape[:2]):
             raise ValueError(
                 f"{clip}: frame {read} is {frame.shape[:2]} px (H, W), the first is {size}; "

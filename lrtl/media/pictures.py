@@ -4,14 +4,17 @@ Deep are values of more than 8 bits: 12 or 16 bits, 32 bits, floats. Those of a 
 one range, that of all its pages, so that brightness does not flicker.
 """
 
+import struct
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import cv2
 import numpy as np
-from PIL import Image, ImageOps
+from PIL import Image, ImageOps, TiffImagePlugin, UnidentifiedImageError
 
-from lrtl.files.images import UNREADABLE
+from lrtl.files.images import UNREADABLE, open_image
+from lrtl.files.limits import TooLarge, check_frames, check_pixels
 from lrtl.media.contents import check_there, remedy_of
 from lrtl.media.videos import Say, on_grey
 
@@ -21,7 +24,7 @@ SUFFIXES = (
 )
 STREAMS = (".mjpeg", ".mjpg")  # JPEG after JPEG, of which Pillow sees the first
 PAGED = ("TIFF", "PNG", "WEBP", "AVIF", "GIF")  # formats whose further pictures are a clip
-PAGE, ORIENTATION, SIGN = 254, 274, 339  # tags of TIFF
+PAGE, WIDTH, HEIGHT, ORIENTATION, SIGN = 254, 256, 257, 274, 339  # tags of TIFF
 SMALL_OR_MASK = 5  # bits of PAGE of what is no page
 FULL = 65535  # white of 16 bits
 CUT = (0.01, 99.99)  # percentiles of a page between which its values are told apart
@@ -30,9 +33,11 @@ CUT = (0.01, 99.99)  # percentiles of a page between which its values are told a
 def is_picture(path: Path) -> bool:
     """Whether a file is an image by its content; it may have several pages."""
     try:
-        with Image.open(path) as image:
+        with open_image(path) as image:
             stream = image.format == "JPEG" and path.suffix.lower() in STREAMS
             return not stream and image.format not in ("GIF", "MPEG")
+    except TooLarge:  # refused when it is read
+        return True
     except UNREADABLE:
         return _told_as_tiff(path)
 
@@ -40,12 +45,15 @@ def is_picture(path: Path) -> bool:
 def pages_of(path: Path) -> list[int]:
     """Which pictures of an image file are its pages; previews and masks of a TIFF are none."""
     try:
-        with Image.open(path) as image:
+        with open_image(path) as image:
             if image.format not in PAGED:
                 return [0]
+            check_frames(getattr(image, "n_frames", 1), path)
             first = int(image.info.get("default_image", False))  # an APNG's still, not shown
             pages = range(first, getattr(image, "n_frames", 1)) or [0]
             return [page for page in pages if _is_page(image, page)] or [0]
+    except ValueError:  # too large or damaged, which is reported when it is read
+        return [0]
     except UNREADABLE:
         return list(range(cv2.imcount(str(path)))) or [0] if _told_as_tiff(path) else [0]
 
@@ -53,9 +61,9 @@ def pages_of(path: Path) -> list[int]:
 def others_of(path: Path) -> int:
     """How many pictures of an image file are no pages of it and are left out."""
     try:
-        with Image.open(path) as image:
+        with open_image(path) as image:
             return getattr(image, "n_frames", 1) - len(pages_of(path))
-    except UNREADABLE:
+    except (*UNREADABLE, ValueError):
         return 0
 
 
@@ -64,7 +72,7 @@ def page_rate(path: Path) -> float | None:
     total, pages = 0.0, pages_of(path)
     if len(pages) == 1:
         return None
-    with Image.open(path) as image:
+    with open_image(path) as image:
         for page in pages:
             image.seek(page)
             image.load()
@@ -72,11 +80,40 @@ def page_rate(path: Path) -> float | None:
     return 1000 * len(pages) / total if total else None
 
 
+def check_limits(path: Path) -> None:
+    """Raise TooLarge if the header of an image file states too many pages or too large a page."""
+    try:
+        with open_image(path) as image:
+            check_frames(count := getattr(image, "n_frames", 1), path)
+            for page in range(1, count) if image.format == "TIFF" else ():  # each has its own size
+                image.seek(page)
+                check_pixels(*image.size, path)
+    except TooLarge:
+        raise
+    except (*UNREADABLE, ValueError):  # reading it reports why
+        for width, height in _tiff_sizes(path) if _told_as_tiff(path) else ():
+            check_pixels(width, height, path)
+
+
+def _tiff_sizes(path: Path) -> Iterator[tuple[int, int]]:
+    """Yield width and height of each page of a TIFF whose pixels only OpenCV can read."""
+    with open(path, "rb") as file, suppress(*UNREADABLE, ValueError, struct.error):
+        head, seen = file.read(16), {0}
+        tags = TiffImagePlugin.ImageFileDirectory_v2(head if b"+" in head[:4] else head[:8])
+        while tags.next not in seen and tags.next < path.stat().st_size:
+            seen.add(file.seek(tags.next))
+            tags.load(file)
+            width, height = tags.get(WIDTH), tags.get(HEIGHT)
+            if isinstance(width, int) and isinstance(height, int):
+                yield width, height
+
+
 def read_pictures(paths: list[Path], say: Say = print) -> Iterator[np.ndarray]:
     """All pages of image files as RGB (H, W, 3) uint8.
 
     Raises:
         ValueError: a file is missing or damaged, or has values that are no numbers; it is named.
+        TooLarge: a ValueError too; a file exceeds a limit. It is not decoded.
     """
     deep = [_ends(values, path) for path in paths if _is_deep(path) for values in _pages(path)]
     clip = paths[0] if len(paths) == 1 else paths[0].parent
@@ -88,12 +125,13 @@ def read_pictures(paths: list[Path], say: Say = print) -> Iterator[np.ndarray]:
 
 def _pages(path: Path) -> Iterator[np.ndarray]:
     """Pages of a file: RGB (H, W, 3) uint8, or deep values (H, W) or (H, W, C) as they are."""
+    check_limits(path)
     deep, pages = _is_deep(path), pages_of(path)
     try:
         if deep and not _grey_mode(path):
             yield from (_deep_colours(path, page) for page in pages)
             return
-        with Image.open(path) as image:  # once, as to seek a page takes all before it
+        with open_image(path) as image:  # once, as to seek a page takes all before it
             for page in pages:
                 yield _deep_grey(image, page) if deep else _page(image, page)
     except (*UNREADABLE, ValueError) as error:
@@ -118,6 +156,8 @@ def _deep_grey(image: Image.Image, page: int) -> np.ndarray:
 
 def _deep_colours(path: Path, page: int) -> np.ndarray:
     """Colours by OpenCV, which keeps their bits."""
+    with suppress(UnidentifiedImageError), open_image(path) as image:
+        image.verify()  # OpenCV allocates whatever length a damaged chunk of a PNG states
     done, pages = cv2.imreadmulti(str(path), page, 1, flags=cv2.IMREAD_UNCHANGED)
     if not done:
         raise ValueError("its values of more than 8 bits cannot be read")
@@ -175,7 +215,7 @@ def _range(ends: np.ndarray, clip: Path, say: Say) -> tuple[float, float]:
 def _grey_mode(path: Path) -> bool:
     """Whether Pillow keeps all bits of a file: grey of 16 or 32 bits, or floats."""
     try:
-        with Image.open(path) as image:
+        with open_image(path) as image:
             return image.mode in ("I", "F") or image.mode.startswith("I;16")
     except UNREADABLE:
         return False
@@ -184,7 +224,7 @@ def _grey_mode(path: Path) -> bool:
 def _is_deep(path: Path) -> bool:
     """Whether a file has values of more than 8 bits, of which Pillow drops those of colours."""
     try:
-        with Image.open(path) as image:
+        with open_image(path) as image:
             coded = (image.tile and image.tile[0].args) or ()
             largest = max((a for a in coded if isinstance(a, int)), default=0) > 255
             ppm = image.format == "PPM" and not isinstance(coded, str) and largest
@@ -202,5 +242,7 @@ def _told_as_tiff(path: Path) -> bool:
 
 
 def _is_page(image: Image.Image, page: int) -> bool:
+    if image.format != "TIFF":  # seeking in an animation would decode it
+        return True
     image.seek(page)
     return not getattr(image, "tag_v2", {}).get(PAGE, 0) & SMALL_OR_MASK

@@ -1,4 +1,4 @@
-"""A video as a player shows it: its stream, turns and mirrors, rate and shape of pixels."""
+"""A video as a player shows it: its stream, crop, turns and mirrors, rate and shape of pixels."""
 
 import re
 from collections.abc import Callable, Iterable, Iterator
@@ -10,7 +10,10 @@ import av
 import numpy as np
 from av.stream import Disposition
 
+from lrtl.files.limits import MAX_PIXELS, check_frames, check_pixels
+from lrtl.media.containers import read_crop
 from lrtl.media.contents import check_there, ends_whole, lacks_index, remedy_of
+from lrtl.media.hdr import is_hdr, tone_map
 
 SUFFIXES = (
     *(".mp4", ".mov", ".m4v", ".mkv", ".webm", ".avi", ".mpg", ".mpeg", ".gif", ".ogv"),
@@ -27,25 +30,36 @@ ASIDE = (  # what a player does not show as the video
 )
 UNDECODABLE = (av.error.FFmpegError, EOFError, UnicodeDecodeError)
 ALPHA = {"vp8": "libvpx", "vp9": "libvpx-vp9"}  # what decodes the alpha of WebM
+# Keeps FFmpeg from allocating oversized frames. It counts padded rows, hence the margin.
+BOUNDED = {"max_pixels": str(MAX_PIXELS * 9 // 8)}
+STATE_DURATION = ("matroska,webm", "flv", "asf")  # formats whose header has no number of frames
 Say = Callable[[str], None]
 
 
-def read_video(path: Path, say: Say = print) -> Iterator[np.ndarray]:
+def read_video(path: Path, say: Say = print, cropped: bool = True) -> Iterator[np.ndarray]:
     """Frames of a video as RGB (H, W, 3) uint8, upright, each as it was stored.
+
+    HDR is tone mapped. The container's crop is applied, unless `cropped` is false.
 
     Raises:
         ValueError: there is no video in it, a frame is damaged, or its end is lost.
+        TooLarge: a ValueError too; the video exceeds a limit.
     """
     count = 0
     try:
-        with av.open(path.absolute()) as container:  # a colon would make a protocol of a name
+        with _open(path) as container:
             stream, steps = _shown(container, path, say), _Times()
             decoder = _decoder(stream)
+            crop = read_crop(path, stream.index) if cropped else None
             for packet in chain(steps.watch(container.demux(), stream), [None]):
                 for frame in decoder.decode(packet):
                     if frame.is_corrupt:
                         raise EOFError("it is damaged")
-                    yield upright(_rgb(frame), _matrix(frame), path, say if count == 0 else None)
+                    check_pixels(frame.width, frame.height, path)
+                    if count == 0 and is_hdr(frame):
+                        say(f"{path}: HDR video, converted to standard dynamic range")
+                    picture = crop.apply(_rgb(frame), _chroma_grid(frame)) if crop else _rgb(frame)
+                    yield upright(picture, _matrix(frame), path, say if count == 0 else None)
                     count += 1
             steps.check(container, stream, path)
     except UNDECODABLE as error:
@@ -58,7 +72,7 @@ def video_facts(path: Path) -> tuple[float | None, float]:
     The rate is None if nothing believable is said.
     """
     try:
-        with av.open(path.absolute()) as container:
+        with _open(path) as container:
             stream = _shown(container, path, lambda line: None)
             rates = [stream.average_rate, stream.guessed_rate]
             aspect = stream.sample_aspect_ratio or Fraction(1)
@@ -72,6 +86,27 @@ def video_facts(path: Path) -> tuple[float | None, float]:
     believed = [float(rate) for rate in rates if rate and 0 < rate <= FASTEST]
     square = not 1 / FLATTEST <= aspect <= FLATTEST
     return next(iter(believed), None), 1.0 if square else float(aspect)
+
+
+def _open(path: Path, options: dict[str, str] = BOUNDED) -> av.container.InputContainer:
+    """Open a video; its absolute path keeps a colon in its name from being read as a protocol."""
+    return av.open(path.absolute(), options=options, metadata_errors="replace")
+
+
+def _check_limits(
+    container: av.container.InputContainer, stream: av.VideoStream, path: Path
+) -> None:
+    """Raise TooLarge if the header of a video states too many frames or too large a frame."""
+    if not stream.width:  # a decoder that refuses a size erases it; probe again without decoders
+        with _open(path, {"codec_whitelist": "none"}) as undecoded:
+            for same in (s for s in undecoded.streams.video if s.index == stream.index):
+                check_pixels(same.width, same.height, path)
+    check_pixels(stream.width, stream.height, path)
+    count, rate = stream.frames, stream.average_rate
+    if container.format.name in STATE_DURATION and rate and rate <= FASTEST:
+        count = round((container.duration or 0) / av.time_base * rate)
+    check_frames(count, path)
+    stream.codec_context.options = dict(BOUNDED)
 
 
 def _as_mean(container, stream: av.VideoStream, rates: list) -> list:
@@ -103,8 +138,8 @@ def upright(
     A row of the matrix has what a step in x, and one in y, adds to x and to y of the screen.
     """
     (xx, xy), (yx, yy) = matrix
-    angle = np.degrees(np.arctan2(xy, xx)) % 90
-    if say and min(angle, 90 - angle) > 1:
+    angle = abs(np.degrees(np.arctan2(xy, xx)))
+    if say and min(angle % 90, -angle % 90) > 1:
         say(f"{path}: to be turned by {angle:.0f} degrees, read at the nearest quarter turn")
     if _turned(matrix):
         picture, xx, yy = picture.swapaxes(0, 1), yx, xy
@@ -188,6 +223,7 @@ def _shown(container, path: Path, say: Say) -> av.VideoStream:
         covers = ["a cover picture"] * bool(container.streams.video)
         raise EOFError(f"there is no video in it, but {' and '.join(kinds + covers) or 'nothing'}")
     chosen = min(streams, key=lambda s: not Disposition(s.disposition) & Disposition.default)
+    _check_limits(container, chosen, path)
     others = [f"{s.index} ({s.width} x {s.height})" for s in streams if s is not chosen]
     if others:
         shown = f"stream {chosen.index} ({chosen.width} x {chosen.height}) is read"
@@ -199,16 +235,23 @@ def _decoder(stream: av.VideoStream):
     """The decoder of a stream, one that reads alpha too where the stream has some."""
     tags = {name.lower(): value for name, value in stream.metadata.items()}
     if tags.get("alpha_mode") == "1" and stream.codec_context.name in ALPHA:
-        return av.CodecContext.create(ALPHA[stream.codec_context.name], "r")
+        decoder = av.CodecContext.create(ALPHA[stream.codec_context.name], "r")
+        decoder.options = dict(BOUNDED)
+        return decoder
     return stream.codec_context
 
 
 def _rgb(frame: av.VideoFrame) -> np.ndarray:
     """A frame as RGB (H, W, 3) uint8; what is transparent shows grey."""
     if not any(component.is_alpha for component in frame.format.components):
-        return frame.to_ndarray(format="rgb24")
+        return tone_map(frame) if is_hdr(frame) else frame.to_ndarray(format="rgb24")
     pixels = frame.to_ndarray(format="rgba")
-    return on_grey(pixels[..., :3], pixels[..., 3] / 255)
+    return on_grey(tone_map(frame) if is_hdr(frame) else pixels[..., :3], pixels[..., 3] / 255)
+
+
+def _chroma_grid(frame: av.VideoFrame) -> tuple[int, int]:
+    """Return the width and height, in pixels, of one chroma sample."""
+    return 4 // frame.format.chroma_width(4), 4 // frame.format.chroma_height(4)
 
 
 def _matrix(frame: av.VideoFrame) -> np.ndarray:

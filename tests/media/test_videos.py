@@ -12,7 +12,6 @@ from PIL import Image
 
 from lrtl.datasets.clips import find_shots
 from lrtl.figures.videos import write_video
-from lrtl.media import decoding
 from lrtl.media.decoding import aspect_of, decode, frame_rate
 from lrtl.media.videos import UNSEEN
 from tests.datasets.test_clips import scene
@@ -208,10 +207,11 @@ def test_turned_and_mirrored_video_is_upright(tmp_path, name, capsys):
     assert capsys.readouterr().out == ""
 
 
-def test_an_odd_angle_is_said(tmp_path, capsys):
+@pytest.mark.parametrize("angle", [20, -20])
+def test_an_odd_angle_is_said(tmp_path, capsys, angle):
     path = write(tmp_path / "a.mp4", FRAMES[:2])
     plain = next(decode(path))
-    cosine, sine = np.cos(np.radians(20)), np.sin(np.radians(20))
+    cosine, sine = np.cos(np.radians(angle)), np.sin(np.radians(angle))
     set_matrix(path, cosine, sine, -sine, cosine)
     np.testing.assert_array_equal(next(decode(path)), plain)
     assert (
@@ -258,12 +258,6 @@ def test_names_with_a_colon_are_no_protocol(tmp_path, monkeypatch):
     write_video(FRAMES, Path("at 12:30/cam:1.mp4"), 25)
     clip = Path("at 12:30/cam:1.mp4").rename("cam:1.mp4")
     assert len(list(decode(clip))) == len(FRAMES) and frame_rate(clip) == 25
-
-
-def test_frames_that_no_memory_holds_are_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr(decoding, "LARGEST", 98 * 60 - 1)
-    with pytest.raises(ValueError, match=r"frames of 98 x 60 px take too much memory"):
-        next(decode(write(tmp_path / "a.mp4")))
 
 
 def test_no_video_is_read_from_text(tmp_path):
