@@ -16,7 +16,6 @@ from lrtl.commands.clip_masks import OBJECTS, WORK
 from lrtl.commands.delivery import MOTION_SHEET, made_of
 from lrtl.commands.jobs import ROOT
 from lrtl.datasets.clips import Shot
-from lrtl.figures.motion import colour_flows, draw_tracks, track_legend
 from lrtl.figures.segments import (
     LEGEND,
     draw_foreground,
@@ -24,7 +23,9 @@ from lrtl.figures.segments import (
     overlay_line,
 )
 from lrtl.figures.sheets import SHEET_FRAMES, Legend, outline_width, spaced, write_sheet
+from lrtl.figures.trails import draw_tracks, track_legend
 from lrtl.figures.videos import write_video
+from lrtl.figures.wheel import colour_flows
 from lrtl.files.fetch import fetch_file
 from lrtl.files.images import write_mask
 from lrtl.files.whole import sum_of, whole_file, whole_folder

@@ -2,20 +2,15 @@
 
 from pathlib import Path
 
-import cv2
 import numpy as np
 
 from lrtl.datasets.layout import Sequence
-from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, TITLE, Legend, spaced, write_sheet
-from lrtl.figures.trails import draw_trails, time_colours
-from lrtl.figures.wheel import flow_colours, wheel
-from lrtl.motion.grids import resized_points
+from lrtl.figures.sheets import SHEET_FRAMES, Legend, spaced, write_sheet
+from lrtl.figures.trails import draw_tracks, track_legend
+from lrtl.figures.wheel import colour_flows
 from lrtl.motion.store import FlowStore, TrackStore
 
 REACH = 10  # frames either way that trails are drawn through; longer ones hide each other
-PAPER = 240  # grey of what trails are drawn on where there are no frames
-WASH = 0.45  # share of white in a frame under trails
-QUANTILE = 0.998  # of the lengths in a sheet that are within the wheel's radius
 
 
 def write_motion_sheet(sequence: Path, flow: Path, tracks: Path, out: Path) -> None:
@@ -29,10 +24,10 @@ def write_motion_sheet(sequence: Path, flow: Path, tracks: Path, out: Path) -> N
     rows = {"frame": [frames.frame(i) for i in chosen]}
     gap = min(field.attributes["gaps"], key=lambda gap: (abs(gap), gap < 0))
     flows, flow_legend = _flow_rows(field, chosen, [gap])
-    trails, track_legend = _track_row(points, chosen, frames)
+    trails, trail_legend = _track_row(points, chosen, frames)
     title = f"{frames.name}: motion"
     columns = [frames.frames[i] for i in chosen]
-    legend = flow_legend + track_legend
+    legend = flow_legend + trail_legend
     write_sheet(title, columns, rows | flows | trails, legend, out, frames.aspect)
 
 
@@ -103,20 +98,6 @@ def _flow_rows(store: FlowStore, chosen: np.ndarray, gaps: list[int]) -> tuple[d
     )
 
 
-def colour_flows(rows: dict[str, list]) -> tuple[dict[str, list], Legend]:
-    """Rows of flows (2, h, w), or None, as colours of one wheel, and that."""
-    flows = [flow for row in rows.values() for flow in row if flow is not None]
-    lengths = [np.hypot(*flow) for flow in flows]
-    radius = max(float(np.quantile(np.stack(lengths), QUANTILE)), 1.0) if flows else 1.0
-    coloured = {
-        name: [flow if flow is None else flow_colours(flow, radius) for flow in row]
-        for name, row in rows.items()
-    }
-    size = " x ".join(map(str, flows[0].shape[:0:-1])) if flows else "none"
-    text = f"radius {radius:.3g} px in {size}, darker beyond"
-    return coloured, [(text, wheel(TITLE - 4))]
-
-
 def _track_row(
     store: TrackStore, chosen: np.ndarray, sequence: Sequence | None
 ) -> tuple[dict, Legend]:
@@ -132,25 +113,3 @@ def _track_row(
         tracks = positions[rows], visibility[rows], window[rows] - frame
         pictures.append(draw_tracks(under, tracks, seen, reach))
     return {"tracks": pictures}, track_legend(reach)
-
-
-def draw_tracks(
-    frame: np.ndarray | None, tracks: tuple, seen: tuple[int, int], reach: int
-) -> np.ndarray:
-    """Draw tracks, as `draw_trails` takes them but in px of a size (h, w), on a pale frame."""
-    width = 2 * SHEET_WIDTH  # drawn at twice the size
-    size = (width, round(width * seen[0] / seen[1]))
-    picture = np.full((size[1], size[0], 3), PAPER, np.uint8)
-    if frame is not None:
-        picture = cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
-        picture = (picture + WASH * (255.0 - picture)).round().astype(np.uint8)
-    positions, visibility, offsets = tracks
-    draw_trails(picture, resized_points(positions, seen, size[::-1]), visibility, offsets, reach)
-    return picture
-
-
-def track_legend(reach: int, ahead: bool = True) -> Legend:
-    """The colours of trails, which go ahead in time or only back."""
-    colours, after = time_colours(50), f" to {reach} after" if ahead else ""
-    bar = np.repeat(colours[None, : None if ahead else 51], 13, 0)
-    return [(f"{reach} frames before{after}", bar)]

@@ -1,10 +1,10 @@
 """Tables and videos as pages of HTML of their own, which Snakemake's report shows as they are."""
 
 from base64 import b64encode
+from html import escape
 from pathlib import Path
 
-import pandas as pd
-
+from lrtl.files.tables import read_csv
 from lrtl.files.whole import whole_file
 
 PAGE = """<!doctype html>
@@ -39,11 +39,11 @@ def write_page(product: Path) -> None:
     """
     body = {".csv": _table, ".mp4": _video}[product.suffix](product)
     with whole_file(product.with_suffix(".html")) as temporary:
-        temporary.write_text(PAGE.format(title=product.name, body=body))
+        temporary.write_text(PAGE.format(title=escape(product.name), body=body))
 
 
 def _table(csv: Path) -> str:
-    cells = pd.read_csv(csv, dtype=str, keep_default_na=False)
+    cells = read_csv(csv, dtype=str, na_filter=False)
     return cells.to_html(index=False, border=0) + SORT
 
 

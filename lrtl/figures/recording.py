@@ -8,8 +8,9 @@ import cv2
 import numpy as np
 
 from lrtl.datasets.layout import Sequence
-from lrtl.figures.motion import REACH, colour_flows
+from lrtl.figures.motion import REACH
 from lrtl.figures.trails import time_colours
+from lrtl.figures.wheel import colour_flows
 from lrtl.files.images import read_mask
 from lrtl.files.whole import whole_file
 from lrtl.machine.packages import optional

@@ -4,10 +4,18 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import cast
 
-import cv2
 import numpy as np
 
 from lrtl.datasets.layout import Sequence, any_object, checked_masks
+from lrtl.figures.overlays import (
+    FOREGROUND,
+    TRUTH,
+    draw_foreground,
+    draw_objects,
+    draw_outline,
+    object_colour,
+    overlay_line,
+)
 from lrtl.figures.pages import write_page
 from lrtl.figures.sheets import SHEET_FRAMES, Legend, outline_width, spaced, swatch, write_sheet
 from lrtl.figures.videos import write_video
@@ -15,9 +23,6 @@ from lrtl.files.images import natural, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.models.components import ComponentStore
 
-FOREGROUND = (255, 64, 64)
-TRUTH = (0, 230, 255)
-WHITE = (255, 255, 255)
 COMPONENTS = np.array(
     [
         *[(80, 120, 220), (240, 160, 50), (90, 180, 110), (200, 80, 160)],
@@ -25,11 +30,6 @@ COMPONENTS = np.array(
     ],
     np.float32,
 )
-TINT = 0.45  # share of the colour in a foreground
-TINTED = np.array(  # (1, 256, 3): what becomes there of each value of red, green and blue
-    [[[(1 - TINT) * value + TINT * colour for colour in FOREGROUND] for value in range(256)]]
-)
-TINTED = TINTED.round().astype(np.uint8)
 LEGEND = [("foreground", swatch(FOREGROUND, 6)), ("ground truth", swatch(TRUTH, 2))]
 
 
@@ -78,7 +78,7 @@ def contact_sheet(
 ) -> None:
     """Write a sheet (PNG) of evenly spaced frames: as they are, components, foreground, objects.
 
-    Eight components, and eight objects, have colours of their own, further ones repeat them.
+    Eight components have colours of their own; further ones repeat them.
 
     Raises:
         ValueError: a mask is missing, damaged or of another size; the file is named.
@@ -191,7 +191,8 @@ def segment_sheet(folder: Path, sequence: Sequence | None, out: Path) -> None:
         else:
             picture = draw_foreground(frame, mask > 0, truth, outline_width(frame))
         pictures.append(picture)
-    legend = (_colours(ids) if several else LEGEND[:1]) + _truth_legend(sequence)
+    colours = [(f"id {i}", swatch(object_colour(i), 6)) for i in ids]
+    legend = (colours if several else LEGEND[:1]) + _truth_legend(sequence)
     rows = {"segments" if several else "foreground": pictures}
     aspect, captions = sequence.aspect if sequence else 1.0, [path.stem for path in paths]
     write_sheet(folder.resolve().name, captions, rows, legend, out, aspect)
@@ -220,46 +221,10 @@ def _outline_truth(picture: np.ndarray, truth: np.ndarray | None) -> None:
     """Outline every object of the ground truth (H, W), if there is any, in place."""
     if truth is not None:
         for identity in np.unique(truth[any_object(truth)]):
-            _outline(picture, np.asarray(truth == identity), TRUTH, outline_width(picture))
-
-
-def overlay_line(width: int) -> int:
-    """Thickness in px of an outline on a picture that is shown at its own width."""
-    return max(1, round(width / 400))
-
-
-def draw_foreground(
-    frame: np.ndarray, mask: np.ndarray, truth: np.ndarray | None, line: int
-) -> np.ndarray:
-    """Tint and outline a mask on a frame, and outline the ground truth half as thick.
-
-    Args:
-        frame: (H, W, 3) uint8, RGB.
-        mask: (H, W) bool.
-        truth: (H, W) ids of objects as of `Sequence.mask`; None if there are none.
-        line: thickness of the mask's outline in px.
-    """
-    picture = cv2.copyTo(cv2.LUT(frame, TINTED), mask.astype(np.uint8), frame.copy())
-    _outline(picture, mask, FOREGROUND, line)
-    if truth is not None:
-        _outline(picture, any_object(truth), TRUTH, max(1, line // 2))
-    return picture
+            draw_outline(picture, np.asarray(truth == identity), TRUTH, outline_width(picture))
 
 
 def draw_components(frame: np.ndarray, labels: np.ndarray) -> np.ndarray:
     """Colour the components (H, W) of a frame (H, W, 3)."""
     colours = COMPONENTS[labels % len(COMPONENTS)]  # (H, W, 3)
     return (0.35 * frame + 0.65 * colours).round().astype(np.uint8)
-
-
-def draw_objects(frame: np.ndarray, ids: np.ndarray) -> np.ndarray:
-    """Colour and outline the objects (H, W) of a frame (H, W, 3), 0 where there is none."""
-    picture = np.where(ids[..., None] > 0, draw_components(frame, ids), frame)
-    for number in np.unique(ids[ids > 0]):
-        _outline(picture, np.asarray(ids == number), WHITE, outline_width(frame))
-    return picture
-
-
-def _outline(picture: np.ndarray, mask: np.ndarray, colour: tuple, width: int) -> None:
-    contours, _ = cv2.findContours(mask.astype(np.uint8), cv2.RETR_LIST, cv2.CHAIN_APPROX_NONE)
-    cv2.drawContours(picture, contours, -1, colour, width, cv2.LINE_AA)

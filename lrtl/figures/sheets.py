@@ -5,8 +5,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from PIL import Image, ImageDraw, ImageFont
+from PIL import Image
 
+from lrtl.figures.text import render_text
 from lrtl.files.whole import whole_file
 
 SHEET_FRAMES = 6
@@ -39,11 +40,12 @@ def write_sheet(
     legend: Legend,
     out: Path,
     aspect: float = 1.0,
+    record: bool = True,
 ) -> None:
     """Write a sheet of pictures (H, W, 3), a list for the name of each row, as PNG.
 
     The first picture sets the shape of all, its pixels being `aspect` as wide as high; None leaves
-    its place white.
+    its place white. With `record` the checksum is written beside the sheet.
     """
     height, width = next(p for row in rows.values() for p in row if p is not None).shape[:2]
     cell = (SHEET_WIDTH, round(SHEET_WIDTH * height / (width * aspect)))
@@ -53,8 +55,8 @@ def write_sheet(
             if picture is not None:
                 small = cv2.resize(picture, cell, interpolation=cv2.INTER_AREA)
                 sheet.paste(Image.fromarray(small), _corner(row, column, cell))
-    with whole_file(out) as temporary:
-        sheet.save(temporary)
+    with whole_file(out, record) as temporary:
+        sheet.save(temporary, compress_level=3)
 
 
 def _corner(row: int, column: int, cell: tuple[int, int]) -> tuple[int, int]:
@@ -62,41 +64,39 @@ def _corner(row: int, column: int, cell: tuple[int, int]) -> tuple[int, int]:
     return MARGIN + column * (cell[0] + GAP), TITLE + CAPTION + row * (cell[1] + GAP)
 
 
-def _titled(title: str, columns: list[str], rows: list[str], legend: Legend, cell) -> Image.Image:
-    """A sheet without its pictures: title, legend, and names of rows and columns."""
-    small, large = ImageFont.load_default(14), ImageFont.load_default(22)
+def _titled(
+    title: str, columns: list[str], rows: list[str], legend: Legend, cell: tuple[int, int]
+) -> Image.Image:
+    """Make a sheet without its pictures: title, legend, and names of rows and columns."""
+    heading = render_text(title, 22, INK)
+    keys = [(Image.fromarray(picture), render_text(text, 14, INK)) for text, picture in legend]
+    legend_width = sum(picture.width + text.width + 32 for picture, text in keys)
     width, height = _corner(len(rows), len(columns), cell)
-    widths = [round(small.getlength(text)) + 32 + picture.shape[1] for text, picture in legend]
-    width = max(width, MARGIN + round(large.getlength(title)) + sum(widths) + GAP)
+    width = max(width, MARGIN + heading.width + legend_width + GAP)
     sheet = Image.new("RGB", (width, height), "white")
-    draw = ImageDraw.Draw(sheet)
-    draw.text((MARGIN, TITLE / 2), title, INK, large, "lm")
-    _draw_legend(sheet, legend, small)
+
+    def paste(image: Image.Image, left: int, middle: int) -> None:
+        sheet.paste(image, (left, middle - image.height // 2))
+
+    paste(heading, MARGIN, TITLE // 2)
+    left = width - GAP - legend_width + 24
+    for picture, text in keys:
+        paste(picture, left, TITLE // 2)
+        paste(text, left + picture.width + 8, TITLE // 2)
+        left += picture.width + text.width + 32
     for column, name in enumerate(columns):
-        x, y = _corner(0, column, cell)
-        draw.text((x + cell[0] / 2, y - CAPTION / 2), _fitted(name, cell[0]), GREY, small, "mm")
+        (x, y), caption = _corner(0, column, cell), _caption(name, cell[0])
+        paste(caption, x + (cell[0] - caption.width) // 2, y - CAPTION // 2)
     for row, name in enumerate(rows):
-        label = Image.new("RGB", (cell[1], MARGIN), "white")
-        ImageDraw.Draw(label).text((cell[1] / 2, MARGIN / 2), name, GREY, small, "mm")
-        sheet.paste(label.rotate(90, expand=True), (0, _corner(row, 0, cell)[1]))
+        label = _caption(name, cell[1]).rotate(90, expand=True)
+        paste(label, (MARGIN - label.width) // 2, _corner(row, 0, cell)[1] + cell[1] // 2)
     return sheet
 
 
-def _fitted(name: str, width: int) -> str:
-    """The end of a name, which tells frames apart, as far as it fits into `width` px."""
-    font, kept = ImageFont.load_default(14), name
-    while kept and font.getlength(kept if kept == name else f"...{kept}") > width:
-        kept = kept[1:]
-    return kept if kept == name else f"...{kept}"
-
-
-def _draw_legend(sheet: Image.Image, legend: Legend, font) -> None:
-    """Draw a legend into the upper right corner of a sheet, from right to left."""
-    draw, right = ImageDraw.Draw(sheet), sheet.width - GAP
-    for text, picture in reversed(legend):
-        draw.text((right, TITLE / 2), text, INK, font, "rm")
-        right -= draw.textlength(text, font) + 8
-        height, width = picture.shape[:2]
-        right -= width - 1
-        sheet.paste(Image.fromarray(picture), (int(right), TITLE // 2 - height // 2))
-        right -= 24
+def _caption(name: str, width: int) -> Image.Image:
+    """Render a name, or as much of its end as fits into `width` px; the end tells frames apart."""
+    image = render_text(name, 14, GREY)
+    while name and image.width > width:
+        name = name[max(1, int(len(name) * (1 - width / image.width))) :]
+        image = render_text(f"...{name}", 14, GREY)
+    return image

@@ -3,10 +3,15 @@
 import cv2
 import numpy as np
 
+from lrtl.figures.sheets import SHEET_WIDTH, Legend
+from lrtl.motion.grids import resized_points
+
 CELLS = 20  # trails across a frame, at most
 WIDTH, DOT = 2, 2  # px of a trail, and of the radius of the dot where it is in the frame
 INK = (30, 30, 30)  # of the dots
 MAP, BRIGHTEST = cv2.COLORMAP_PLASMA, 230  # of its 255 colours; the last ones fade on white
+PAPER = 240  # grey level under trails where there is no frame
+WASH = 0.45  # fraction of white in a frame under trails
 FRACTION = 4  # bits of a pixel's fraction that OpenCV draws with
 
 
@@ -48,3 +53,25 @@ def draw_trails(
         cv2.polylines(picture, list(ends), False, colour, WIDTH, cv2.LINE_AA, FRACTION)
     for x, y in points[now].T.tolist():
         cv2.circle(picture, (x, y), DOT << FRACTION, INK, cv2.FILLED, cv2.LINE_AA, FRACTION)
+
+
+def draw_tracks(
+    frame: np.ndarray | None, tracks: tuple, seen: tuple[int, int], reach: int
+) -> np.ndarray:
+    """Draw tracks, as `draw_trails` takes them but in px of a size (h, w), on a pale frame."""
+    width = 2 * SHEET_WIDTH  # drawn at twice the size
+    size = (width, round(width * seen[0] / seen[1]))
+    picture = np.full((size[1], size[0], 3), PAPER, np.uint8)
+    if frame is not None:
+        picture = cv2.resize(frame, size, interpolation=cv2.INTER_AREA)
+        picture = cv2.convertScaleAbs(picture, alpha=1 - WASH, beta=255 * WASH)
+    positions, visibility, offsets = tracks
+    draw_trails(picture, resized_points(positions, seen, size[::-1]), visibility, offsets, reach)
+    return picture
+
+
+def track_legend(reach: int, ahead: bool = True) -> Legend:
+    """Make the legend of trails that reach back in time, and also `ahead`."""
+    colours, after = time_colours(50), f" to {reach} after" if ahead else ""
+    bar = np.repeat(colours[None, : None if ahead else 51], 13, 0)
+    return [(f"{reach} frames before{after}", bar)]
