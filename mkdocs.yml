@@ -13,6 +13,7 @@ exclude_docs: hooks.py
 nav:
   - Start: index.md
   - Your own clips: clips.md
+  - Exports: export.md
   - Input limits and decoding: limits.md
   - Which command for which need: needs.md
   - Gallery: gallery.md

@@ -1,47 +1,15 @@
-"""What is there of clips that were segmented: their masks, and the objects in these, by frame."""
+"""Find the masks of the shots in an output folder."""
 
 import json
-import re
-from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-import cv2
-import numpy as np
-from pycocotools import mask as coco
-
-from lrtl.files.images import natural, read_mask
+from lrtl.files.images import natural
 from lrtl.files.whole import PARTIAL
-from lrtl.media import pictures, videos
-from lrtl.media.contents import check_there
-from lrtl.media.decoding import frame_names
 
 OBJECTS = "_objects"  # behind the name of a clip: the folder with ids of its objects
 WORK = "pipeline"  # beside them: what masks are made from
 MADE_OF = f"{WORK}/shots.json"  # says what they were made of
-
-
-class Region(NamedTuple):
-    """What one object covers in a frame."""
-
-    id: int
-    mask: np.ndarray  # (H, W) uint8
-
-    @property
-    def rle(self) -> dict:
-        """COCO's compressed run lengths."""
-        encoded = coco.encode(np.asfortranarray(self.mask))
-        return {"size": encoded["size"], "counts": encoded["counts"].decode()}
-
-    @property
-    def box(self) -> list[int]:
-        """Left, top, width and height."""
-        return list(cv2.boundingRect(self.mask))
-
-    @property
-    def area(self) -> int:
-        """Px."""
-        return int(np.count_nonzero(self.mask))
 
 
 class Clip(NamedTuple):
@@ -57,32 +25,6 @@ class Clip(NamedTuple):
         if self.source is None or self.source.name in ("", ".."):
             return self.name
         return self.source.name if self.source.is_dir() else self.source.stem
-
-    @property
-    def places(self) -> list[int]:
-        """Which frame of its source every mask is of, counted from 0."""
-        names = [path.stem for path in self.masks]
-        if self.source is None:
-            return [*range(len(names))]
-        file = self.source.suffix.lower() in videos.SUFFIXES + pictures.SUFFIXES  # maybe gone
-        if self.source.is_file() or (file and not self.source.is_dir()):
-            return [int(name) if name.isdecimal() else 0 for name in names]
-        check_there(self.source)
-        known = {name: place for place, name in enumerate(frame_names(self.source))}
-        return [known.get(name, place) for place, name in enumerate(names)]
-
-    def frames(self) -> Iterator[tuple[str, np.ndarray, list[Region]]]:
-        """The name of every frame, its ids (H, W) and its objects."""
-        for path in self.masks:
-            ids = read_mask(path)
-            found = (int(number) for number in np.unique(ids) if number)
-            regions = [Region(number, (ids == number).astype(np.uint8)) for number in found]
-            yield path.stem, ids, regions
-
-
-def is_shot_of(shot: str, clip: str) -> bool:
-    """Whether a shot is called as a clip, or as one between its cuts."""
-    return re.fullmatch(rf"{re.escape(clip)}(_\d+)?", shot) is not None
 
 
 def read_sources(folder: Path) -> dict[str, list[str]]:
@@ -107,7 +49,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         ValueError: there are none.
     """
     whole = (path for path in folder.glob("*") if path.suffix != PARTIAL)
-    inside = {path for path in whole if path.is_dir() and any(path.glob("*.png"))}
+    inside = {path for path in whole if path.is_dir() and any(path.glob("[!.]*.png"))}
     own = folder.absolute()
     if not inside and (own.parent / MADE_OF).exists():
         names = own.name, own.name.removesuffix(OBJECTS)
@@ -121,7 +63,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         name, found = path.absolute().name, parted.get(path) if objects else None
         name = name if path in parted else name.removesuffix(OBJECTS)
         source = Path(sources[name][0]) if name in sources else None
-        masks = sorted((found or path).glob("*.png"), key=lambda mask: natural(mask.stem))
+        masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
         clips.append(Clip(name, masks, source))
     if not clips[0].masks:
         raise ValueError(f"{folder} has no masks; name a folder that `lrtl segment` wrote")

@@ -80,6 +80,14 @@ def page_rate(path: Path) -> float | None:
     return 1000 * len(pages) / total if total else None
 
 
+def is_plain(path: Path, size: tuple[int, int]) -> bool:
+    """Tell whether an image has a size (H, W) and is stored upright, opaque and in 8 bits."""
+    with open_image(path) as image:
+        opaque = image.mode in ("RGB", "L") and not image.has_transparency_data
+        upright = image.getexif().get(ORIENTATION, 1) == 1
+        return opaque and upright and image.size == size[::-1] and not _is_deep(path)
+
+
 def check_limits(path: Path) -> None:
     """Raise TooLarge if the header of an image file states too many pages or too large a page."""
     try:

@@ -8,7 +8,6 @@ import torch
 from torch import Tensor, nn
 from torch.export import Dim
 
-from lrtl.files.whole import whole_file
 from lrtl.masks.shares import find_shares, read_shares
 from lrtl.settings.methods import SEE_FLOW
 from lrtl.train.runs import WEIGHTS, folder_of, load_run
@@ -66,6 +65,7 @@ def write_onnx(run: Path, out: Path) -> None:
     except ImportError as error:
         raise ValueError(f"{error}; it takes pip install onnx onnxscript") from error
     assert program is not None  # it is for the older exporter alone
+    for node in program.model.graph.all_nodes():
+        node.metadata_props.clear()  # stack traces, with the paths of this installation
     program.model.metadata_props["input_size"] = "{} x {}".format(*network.input_size)
-    with whole_file(out, record=False) as path:
-        program.save(path)
+    program.save(out)

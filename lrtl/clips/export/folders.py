@@ -1,0 +1,206 @@
+"""Write MOTS, YOLO, CVAT, COLMAP and alpha videos. Each writer returns how to load its output."""
+
+import shlex
+import xml.etree.ElementTree as ET
+from collections import Counter
+from collections.abc import Iterable
+from itertools import islice
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from lrtl.clips.export.coco import run_lengths
+from lrtl.clips.export.frames import read_frames, write_frames
+from lrtl.clips.export.polygons import yolo_polygon
+from lrtl.clips.export.request import Request
+from lrtl.clips.export.videos import CLASS, Shot, TrackIds, Video
+from lrtl.figures.videos import FRAME_RATE, write_video
+from lrtl.media.decoding import aspect_of, frame_rate
+from lrtl.media.pictures import is_plain
+
+PEDESTRIAN = 2  # the only class of MOTSChallenge that evaluators count
+DATA_YAML = f"""\
+# Both splits list all frames. Move whole clips to another folder to get a validation set.
+train: images
+val: images
+names:
+  0: {CLASS}
+"""
+
+
+def write_mots(request: Request, folder: Path) -> str:
+    """Write MOTSChallenge: a text file per video, with a line per object and frame.
+
+    Frames are numbered from 1: as in the source, or consecutively if they are written too.
+    """
+    for video in request.videos:
+        lines, track_ids = [], TrackIds()
+        frames = ((shot, *found) for shot in video.shots for found in shot.objects())
+        for index, (shot, frame, size, regions) in enumerate(frames):
+            number = 1 + (index if request.with_frames else frame.position)
+            for region in regions:
+                track = 1000 * PEDESTRIAN + track_ids.of(shot, region)
+                values = number, track, PEDESTRIAN, *size, region.rle["counts"]
+                lines.append(" ".join(map(str, values)))
+        _write_lines(folder / f"{video.name}.txt", lines)
+        if request.with_frames:
+            _write_lines(folder / video.name / "gt/gt.txt", lines)
+            _write_sequence(video, folder / video.name)
+    if not request.with_frames:
+        return (
+            "TrackEval loads it as results from TRACKERS_FOLDER/lrtl/data/; "
+            "--with-frames writes ground truth with frames."
+        )
+    _write_lines(folder / "seqmap.csv", ["name", *(_csv(video.name) for video in request.videos)])
+    return (
+        f"Load it with TrackEval's MOTSChallenge: GT_FOLDER={request.python()}, "
+        f"SEQMAP_FILE={request.python('seqmap.csv')}, SKIP_SPLIT_FOL=True"
+    )
+
+
+def _write_sequence(video: Video, folder: Path) -> None:
+    """Write the numbered frames and `seqinfo.ini` of a MOTSChallenge sequence."""
+    first, count = video.frames[0], len(video.frames)
+    suffix, (height, width) = Path(first.file).suffix.lower(), video.shots[0].masks.size(first.name)
+    write_frames(video, folder / "img1", [f"{n:06d}{suffix}" for n in range(1, count + 1)])
+    about = {"name": video.name.replace("%", "%%"), "imDir": "img1", "imExt": suffix}
+    rate = round(_rate(video, video.shots[0]) or FRAME_RATE) or 1
+    sizes = {"frameRate": rate, "seqLength": count, "imWidth": width, "imHeight": height}
+    lines = [f"{key}={value}" for key, value in (about | sizes).items()]
+    _write_lines(folder / "seqinfo.ini", ["[Sequence]", *lines])
+
+
+def _csv(text: str) -> str:
+    return '"{}"'.format(text.replace('"', '""')) if {",", '"'} & set(text) else text
+
+
+def write_yolo(request: Request, folder: Path) -> str:
+    """Write a YOLO segmentation dataset: `images/`, `labels/` and `data.yaml`."""
+    claims = Counter(f for v in request.videos for f in {shot.former_folder for shot in v.shots})
+    for video in request.videos:
+        # Ultralytics finds a label by replacing the last /images/, and skips hidden folders.
+        misread = any(part == "images" or part[0] == "." for part in Path(video.folder).parts)
+        name = f"_{video.name}" if misread else video.folder
+        for shot in video.shots:
+            for frame, size, regions in shot.objects():
+                polygons = (yolo_polygon(region.mask) / size[::-1] for region in regions)
+                lines = [" ".join(["0", *map("{:.6f}".format, points.flat)]) for points in polygons]
+                _write_lines(folder / "labels" / name / f"{Path(frame.file).stem}.txt", lines)
+                if claims[shot.former_folder] == 1:  # where earlier releases put the labels
+                    _write_lines(folder / shot.former_folder / f"{frame.name}.txt", lines)
+        if not video.problem:
+            write_frames(video, folder / "images" / name)
+    (folder / "data.yaml").write_text(DATA_YAML)
+    if missing := [video.name for video in request.videos if video.problem]:
+        return f"It has only labels, no images, for {', '.join(missing)}; export again with --clip."
+    data = shlex.quote(f"data={request.out / 'data.yaml'}")
+    return f"Train on it with Ultralytics: yolo segment train {data} model=yolo11n-seg.pt"
+
+
+def write_cvat(request: Request, folder: Path) -> str:
+    """Write "CVAT for images 1.1": a file per shot, or one for all with the frames."""
+    if not request.with_frames:
+        for shot in (shot for video in request.videos for shot in video.shots):
+            _write_xml([(shot, None)], folder / f"{shot.masks.name}.xml")
+        return (
+            "In CVAT, upload a file to the task of its clip in the format 'CVAT 1.1'; "
+            "--with-frames writes a dataset with frames."
+        )
+    shots = [(shot, video.folder) for video in request.videos for shot in video.shots]
+    _write_xml(shots, folder / "annotations.xml")
+    for video in request.videos:
+        write_frames(video, folder / "images" / video.folder)
+    return (
+        "Zip it and import it into a CVAT project in the format 'CVAT 1.1',\n"
+        f"or load it with Datumaro: Dataset.import_from({request.python()}, 'cvat')"
+    )
+
+
+def _write_xml(shots: Iterable[tuple[Shot, str | None]], path: Path) -> None:
+    """Write shots, each with the folder of its frames. Without one, ids are the source's."""
+    root, track_ids = ET.Element("annotations"), TrackIds()
+    ET.SubElement(root, "version").text = "1.1"
+    label = ET.SubElement(root, "meta")
+    for level in ("task", "labels", "label"):
+        label = ET.SubElement(label, level)
+    ET.SubElement(label, "name").text = CLASS
+    frames = ((shot, folder, *found) for shot, folder in shots for found in shot.objects())
+    for index, (shot, folder, frame, (height, width), regions) in enumerate(frames):
+        number, name = (index, f"{folder}/{frame.file}") if folder else (frame.position, frame.file)
+        image = _element(root, "image", id=number, name=name, width=width, height=height)
+        for region in regions:
+            x, y, w, h = region.box
+            runs = ", ".join(map(str, run_lengths(region.mask[y : y + h, x : x + w])))
+            about = {"label": CLASS, "group_id": track_ids.of(shot, region), "rle": runs}
+            box = {"left": x, "top": y, "width": w, "height": h}
+            _element(image, "mask", source="auto", occluded=0, z_order=0, **about, **box)
+    ET.indent(root)
+    path.parent.mkdir(exist_ok=True)
+    ET.ElementTree(root).write(path, "utf-8", xml_declaration=True)
+
+
+def _element(parent: ET.Element, tag: str, /, **attributes: object) -> ET.Element:
+    return ET.SubElement(parent, tag, {key: str(value) for key, value in attributes.items()})
+
+
+def write_colmap(request: Request, folder: Path) -> str:
+    """Write COLMAP's masks, which are black where no features are to be extracted."""
+    for video in request.videos:
+        masks = folder / "masks" / video.folder if request.with_frames else folder / video.folder
+        masks.mkdir(parents=True, exist_ok=True)
+        for shot in video.shots:
+            for frame, (_, moving) in zip(shot.frames, shot.masks.read(), strict=True):
+                Image.fromarray(np.uint8(255) * ~moving).save(masks / f"{frame.file}.png")
+        if request.with_frames:
+            write_frames(video, folder / "images" / video.folder)
+    command = "Load it with: colmap feature_extractor --database_path database.db --image_path"
+    if request.with_frames:
+        return (
+            f"{command} {request.shell('images')} --ImageReader.mask_path {request.shell('masks')}"
+        )
+    lines = []
+    for video in request.videos:
+        if images := _usable_images(video):
+            paths = (
+                f"{shlex.quote(str(images))} --ImageReader.mask_path {request.shell(video.folder)}"
+            )
+            lines.append(f"{command} {paths}")
+        else:
+            lines.append(f"COLMAP needs frames of {video.name} that fit these; add --with-frames.")
+    return "\n".join(lines)
+
+
+def _usable_images(video: Video) -> Path | None:
+    """Return the source's folder if COLMAP, which ignores EXIF orientation, can use it as it is."""
+    frame = video.frames[0]
+    if frame.original is None or frame.original.name != frame.file:
+        return None
+    fits = is_plain(frame.original, video.shots[0].masks.size(frame.name))
+    return frame.original.parent if fits else None
+
+
+def write_alpha(request: Request, folder: Path) -> str:
+    """Write a video per shot in which everything but the objects is transparent."""
+    folder.mkdir()
+    for video in request.videos:
+        frames = read_frames(video, video.frames)
+        aspect = aspect_of(video.source.path) if video.source else 1.0
+        for shot in video.shots:
+            pairs = zip(shot.masks.read(), islice(frames, len(shot.frames)), strict=True)
+            pictures = (np.dstack([rgb, np.uint8(255) * (ids > 0)]) for (ids, _), rgb in pairs)
+            write_video(pictures, folder / f"{shot.masks.name}.webm", _rate(video, shot), aspect)
+    first = request.shell(f"{request.videos[0].shots[0].masks.name}.webm")
+    return f"Chrome and Firefox play it. FFmpeg needs its other decoder: -c:v libvpx-vp9 -i {first}"
+
+
+def _rate(video: Video, shot: Shot) -> float | None:
+    """Return the exported frames per second, which --every lowers."""
+    rate = frame_rate(video.source.path) if video.source else None
+    span = shot.frames[-1].position - shot.frames[0].position
+    return rate * (len(shot.frames) - 1) / span if rate and span else rate
+
+
+def _write_lines(path: Path, lines: list[str]) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text("".join(f"{line}\n" for line in lines), "utf-8", "surrogateescape")

@@ -1,0 +1,214 @@
+"""Group shots into the videos that an export describes, and name their frames."""
+
+import os
+import re
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from pycocotools import mask as coco
+
+from lrtl.clips.clip_masks import Clip, find_clips
+from lrtl.clips.export.corrections import ShotMasks
+from lrtl.clips.export.sources import Source, SourceFinder
+from lrtl.files.images import natural
+from lrtl.media.decoding import is_image
+from lrtl.media.paths import frames_of
+
+CLASS = "object"  # lrtl does not classify
+DEFAULT_SUFFIX = ".jpg"
+COMMON_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp")  # other tools read
+
+
+class Region(NamedTuple):
+    """The pixels of one object in one frame."""
+
+    id: int  # within its shot
+    mask: np.ndarray  # (H, W) uint8
+
+    @property
+    def rle(self) -> dict:
+        """COCO's compressed run lengths."""
+        encoded = coco.encode(np.asfortranarray(self.mask))
+        return {"size": encoded["size"], "counts": encoded["counts"].decode()}
+
+    @property
+    def box(self) -> list[int]:
+        """Left, top, width and height."""
+        return list(cv2.boundingRect(self.mask))
+
+    @property
+    def area(self) -> int:
+        """The number of pixels."""
+        return int(np.count_nonzero(self.mask))
+
+
+class Frame(NamedTuple):
+    """A frame that has a mask."""
+
+    name: str  # of its mask, without the suffix
+    file: str  # what the export calls its image
+    position: int  # in the source, from 0
+    original: Path | None  # its image file, if it has one of its own
+    in_source: bool
+
+
+class Shot(NamedTuple):
+    """The frames between two cuts. Object ids count within it."""
+
+    masks: ShotMasks
+    frames: list[Frame]
+    former_folder: str  # see `Clip.folder`
+
+    def objects(self) -> Iterator[tuple[Frame, tuple[int, int], list[Region]]]:
+        """Yield each frame with its height and width and its objects."""
+        for frame, (ids, _) in zip(self.frames, self.masks.read(), strict=True):
+            found = np.unique(ids[ids > 0]).tolist()
+            yield frame, ids.shape, [Region(n, (ids == n).astype(np.uint8)) for n in found]
+
+
+@dataclass
+class Video:
+    """The shots of one source, in order."""
+
+    name: str  # unique in the export, and a single path component
+    folder: str  # of its frames, as the export names it; unique too
+    source: Source | None
+    shots: list[Shot]
+
+    @property
+    def frames(self) -> list[Frame]:
+        """The frames of all its shots."""
+        return [frame for shot in self.shots for frame in shot.frames]
+
+    @property
+    def problem(self) -> str | None:
+        """Why its frames are not available, and the remedy; None if they are."""
+        if self.source is None:
+            return f"the clip of {self.name} is not known; name it with --clip"
+        if self.source.problem:
+            return f"{self.source.path} {self.source.problem}; name the clip with --clip"
+        return None
+
+
+class TrackIds:
+    """Number the objects of successive shots so that no two share an id."""
+
+    def __init__(self) -> None:
+        self._shot: Shot | None = None
+        self._offset = self._highest = 0
+
+    def of(self, shot: Shot, region: Region) -> int:
+        """Return an object's id. Those of the first shot keep theirs."""
+        if shot is not self._shot:
+            self._shot, self._offset = shot, self._highest
+        self._highest = max(self._highest, self._offset + region.id)
+        return self._offset + region.id
+
+
+def find_videos(masks: Path, given: list[Path], suffix: str, with_frames: bool) -> list[Video]:
+    """Collect the videos whose masks are in a folder.
+
+    Args:
+        masks: an output folder, or the masks of one shot.
+        given: where to look for the sources first.
+        suffix: of the frames of videos. Image files keep theirs unless this is not the default.
+        with_frames: whether the export will contain the frames.
+
+    Raises:
+        ValueError: the folder has no masks.
+    """
+    clips = find_clips(masks)
+    finder = SourceFinder(clips, given, verify=with_frames)
+    by_source: dict[Source | str, list[Clip]] = {}
+    for clip in clips:
+        by_source.setdefault(finder.find(clip.name) or clip.name, []).append(clip)
+    videos = []
+    for key, group in by_source.items():
+        source = key if isinstance(key, Source) else None
+        videos += _videos_of(source, _shots_of(source, group, suffix, with_frames))
+    if not videos:
+        raise ValueError(f"{masks} has no masks left; run `lrtl segment` again")
+    _make_distinct(videos)
+    return videos
+
+
+def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bool) -> list[Shot]:
+    """Match the masks of a source's shots with its frames."""
+    images = _images_of(source)
+    numbered = source is not None and (source.by_index or not (source.is_folder or images))
+    positions = {image.stem: position for position, image in enumerate(images)}
+
+    def position_of(name: str) -> int | None:
+        return (int(name) if name.isdecimal() else None) if numbered else positions.get(name)
+
+    shots, count = [], 0
+    for clip in sorted(clips, key=lambda clip: natural(clip.name)):
+        masks, frames = ShotMasks(clip, lambda name: position_of(name) is not None), []
+        for name in masks.frames:
+            position = position_of(name)
+            original = images[position] if position is not None and position < len(images) else None
+            file = _file_name(original, suffix, written) if original else name + suffix
+            known = position is not None
+            frames.append(
+                Frame(name, file, count if position is None else position, original, known)
+            )
+            count += 1
+        shots += [Shot(masks, frames, clip.folder)] if frames else []
+    return sorted(shots, key=lambda shot: shot.frames[0].position)
+
+
+def _images_of(source: Source | None) -> list[Path]:
+    """List the image files of a source: the frames in a folder, or a photo."""
+    with suppress(ValueError, OSError):  # it is gone, or is no longer a clip
+        if source and source.path.is_dir():
+            return frames_of(source.path)
+        if source and is_image(source.path):
+            return [source.path]
+    return []
+
+
+def _file_name(original: Path, suffix: str, written: bool) -> str:
+    if suffix.lower() not in (DEFAULT_SUFFIX, original.suffix.lower()):
+        return original.stem + suffix
+    rare = written and original.suffix.lower() not in COMMON_SUFFIXES
+    return f"{original.stem}.png" if rare else original.name
+
+
+def _videos_of(source: Source | None, shots: list[Shot]) -> list[Video]:
+    """Join shots into a video. Shots that overlap, from separate calls, go to separate videos."""
+    runs: list[list[Shot]] = []
+    for shot in shots:
+        if not runs or runs[-1][-1].frames[-1].position >= shot.frames[0].position:
+            runs.append([])
+        runs[-1].append(shot)
+    videos = []
+    for run in runs:
+        name = run[0].masks.name
+        name = re.sub(r"(?<=.)_\d+$", "", name) if len(run) > 1 else name
+        folder = source and (source.path.name if source.is_folder else source.path.stem)
+        usable = folder and folder != ".." and not re.search(r"[\0-\x1f\ud800-\udfff]", folder)
+        videos.append(Video(name, folder if folder and usable else name, source, run))
+    return videos
+
+
+def _make_distinct(videos: list[Video]) -> None:
+    """Rename videos that share a name or a folder, as clips from two camera cards may."""
+    names, folders = Counter(v.name for v in videos), Counter(v.folder for v in videos)
+    for video in videos:
+        video.name = video.name if names[video.name] == 1 else video.shots[0].masks.name
+    alike = [video for video in videos if folders[video.folder] > 1]
+    paths = {v.name: v.source.path.absolute() for v in alike if v.source and v.source.is_folder}
+    root = os.path.commonpath([path.parent for path in paths.values()]) if paths else ""
+    taken = {folder for folder, count in folders.items() if count == 1}
+    for video in sorted(alike, key=lambda video: video.name not in paths):
+        real = paths[video.name].relative_to(root).as_posix() if video.name in paths else None
+        video.folder = real if real and real not in taken else video.name
+        while video.folder in taken:
+            video.folder += "_"
+        taken.add(video.folder)

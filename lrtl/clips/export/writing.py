@@ -1,0 +1,59 @@
+"""Write an export so that it appears complete or not at all, and replaces nothing."""
+
+import os
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from lrtl.clips.export.coco import write_coco, write_youtube_vis
+from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots, write_yolo
+from lrtl.clips.export.request import Request
+from lrtl.files.whole import PARTIAL
+
+WRITERS: dict[str, Callable[[Request, Path], str]] = {
+    "coco": write_coco,
+    "youtube-vis": write_youtube_vis,
+    "mots": write_mots,
+    "yolo": write_yolo,
+    "cvat": write_cvat,
+    "colmap": write_colmap,
+    "alpha": write_alpha,
+}
+
+
+def write_export(request: Request, to: str) -> None:
+    """Write an export in a format, and print what it holds and how to load it.
+
+    Raises:
+        ValueError: the export needs frames that are not available.
+    """
+    videos, needs_frames = request.videos, request.with_frames or to == "alpha"
+    if needs_frames and (problems := [video.problem for video in videos if video.problem]):
+        raise ValueError("\n".join(problems))
+    for video in videos:
+        if video.source and video.problem:
+            guessed = video.source.is_folder and not video.frames[0].original
+            consequence = "file names and frame numbers may not be the source's: " * guessed
+            print(f"{video.name}: {consequence}{video.problem}")
+    with new_path(request.out) as path:
+        how_to_load = WRITERS[to](request, path)
+    frames = sum(len(video.frames) for video in videos)
+    print(f"{request.out}: {frames} frames of {len(videos)} clip{'s' * (len(videos) > 1)}")
+    print(how_to_load)
+
+
+def check_free(out: Path) -> None:
+    """Raise ValueError if a path exists, even as a broken link."""
+    if os.path.lexists(out):
+        raise ValueError(f"{out} is there already; remove it, or name another with -o")
+
+
+@contextmanager
+def new_path(out: Path) -> Generator[Path]:
+    """Give a temporary path for a file or folder, and move it to `out` when the block succeeds."""
+    out.parent.mkdir(parents=True, exist_ok=True)
+    with TemporaryDirectory(PARTIAL, ".export", out.parent) as folder:
+        yield Path(folder, out.name)
+        check_free(out)
+        Path(folder, out.name).rename(out)
