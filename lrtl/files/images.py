@@ -3,6 +3,7 @@
 import re
 import traceback
 import warnings
+import zlib
 from pathlib import Path
 from typing import BinaryIO
 
@@ -84,7 +85,7 @@ def write_mask(path: Path, ids: np.ndarray) -> None:
     image = Image.fromarray(np.ascontiguousarray(ids, np.uint8), "P")
     image.putpalette(PALETTE)
     with whole_file(path, record=False) as temporary:
-        image.save(temporary, optimize=False, compress_level=6)
+        image.save(temporary, compress_type=zlib.Z_RLE)  # as small as the default, and faster
 
 
 def encode_jpeg(frame: np.ndarray) -> bytes:

@@ -36,10 +36,9 @@ def is_hdr(frame: av.VideoFrame) -> bool:
     return frame.color_trc in (PQ, HLG)
 
 
-def tone_map(frame: av.VideoFrame) -> np.ndarray:
-    """Convert an HDR frame to BT.709 RGB (H, W, 3) uint8."""
-    transfer, matrix = frame.color_trc, TO_BT709.get(frame.color_primaries, FROM_BT2020)
-    signal = np.asarray(frame.to_ndarray(format="rgb48le"), np.uint16)
+def tone_map(signal: np.ndarray, transfer: int, primaries: int) -> np.ndarray:
+    """Convert an HDR signal, RGB (H, W, 3) uint16, to BT.709 RGB (H, W, 3) uint8."""
+    matrix = TO_BT709.get(primaries, FROM_BT2020)
     shown = np.empty(signal.shape, np.uint8)
     for top in range(0, len(signal), STRIP):
         light = _light_table(transfer).take(signal[top : top + STRIP])

@@ -123,18 +123,19 @@ def read_pictures(paths: list[Path], say: Say = print) -> Iterator[np.ndarray]:
         ValueError: a file is missing or damaged, or has values that are no numbers; it is named.
         TooLarge: a ValueError too; a file exceeds a limit. It is not decoded.
     """
-    deep = [_ends(values, path) for path in paths if _is_deep(path) for values in _pages(path)]
+    deep_files = set(filter(_is_deep, paths))  # also checks the size of each file's first page
+    deep = [_ends(values, path) for path in sorted(deep_files) for values in _pages(path, True)]
     clip = paths[0] if len(paths) == 1 else paths[0].parent
     ends = _range(np.array(deep), clip, say) if deep else (0, FULL)
     for path in paths:
-        for pixels in _pages(path):
+        for pixels in _pages(path, path in deep_files):
             yield pixels if pixels.dtype == np.uint8 else _shown(pixels, *ends)
 
 
-def _pages(path: Path) -> Iterator[np.ndarray]:
+def _pages(path: Path, deep: bool) -> Iterator[np.ndarray]:
     """Pages of a file: RGB (H, W, 3) uint8, or deep values (H, W) or (H, W, C) as they are."""
     check_limits(path)
-    deep, pages = _is_deep(path), pages_of(path)
+    pages = pages_of(path)
     try:
         if deep and not _grey_mode(path):
             yield from (_deep_colours(path, page) for page in pages)

@@ -9,6 +9,7 @@ from pathlib import Path
 import av
 import numpy as np
 from av.stream import Disposition
+from av.video.reformatter import VideoReformatter
 
 from lrtl.files.limits import MAX_PIXELS, check_frames, check_pixels
 from lrtl.media.containers import read_crop
@@ -49,7 +50,7 @@ def read_video(path: Path, say: Say = print, cropped: bool = True) -> Iterator[n
     try:
         with _open(path) as container:
             stream, steps = _shown(container, path, say), _Times()
-            decoder = _decoder(stream)
+            decoder, converter = _decoder(stream), VideoReformatter()
             crop = read_crop(path, stream.index) if cropped else None
             for packet in chain(steps.watch(container.demux(), stream), [None]):
                 for frame in decoder.decode(packet):
@@ -58,7 +59,8 @@ def read_video(path: Path, say: Say = print, cropped: bool = True) -> Iterator[n
                     check_pixels(frame.width, frame.height, path)
                     if count == 0 and is_hdr(frame):
                         say(f"{path}: HDR video, converted to standard dynamic range")
-                    picture = crop.apply(_rgb(frame), _chroma_grid(frame)) if crop else _rgb(frame)
+                    picture = _rgb(frame, converter)
+                    picture = crop.apply(picture, _chroma_grid(frame)) if crop else picture
                     yield upright(picture, _matrix(frame), path, say if count == 0 else None)
                     count += 1
             steps.check(container, stream, path)
@@ -241,12 +243,20 @@ def _decoder(stream: av.VideoStream):
     return stream.codec_context
 
 
-def _rgb(frame: av.VideoFrame) -> np.ndarray:
+def _rgb(frame: av.VideoFrame, converter: VideoReformatter) -> np.ndarray:
     """A frame as RGB (H, W, 3) uint8; what is transparent shows grey."""
-    if not any(component.is_alpha for component in frame.format.components):
-        return tone_map(frame) if is_hdr(frame) else frame.to_ndarray(format="rgb24")
-    pixels = frame.to_ndarray(format="rgba")
-    return on_grey(tone_map(frame) if is_hdr(frame) else pixels[..., :3], pixels[..., 3] / 255)
+
+    def pixels(layout: str) -> np.ndarray:
+        return converter.reformat(frame, format=layout, threads=1).to_ndarray()
+
+    opaque = not any(component.is_alpha for component in frame.format.components)
+    if is_hdr(frame):
+        colours = tone_map(pixels("rgb48le"), frame.color_trc, frame.color_primaries)
+        return colours if opaque else on_grey(colours, pixels("rgba")[..., 3] / 255)
+    if opaque:
+        return pixels("rgb24")
+    rgba = pixels("rgba")
+    return on_grey(rgba[..., :3], rgba[..., 3] / 255)
 
 
 def _chroma_grid(frame: av.VideoFrame) -> tuple[int, int]:
