@@ -13,5 +13,5 @@ def blocks(*values: Tensor) -> Iterator[tuple[Tensor, ...]]:
     Temporaries then are of a block's size, not of N's, which saves memory and more time than the
     loop takes.
     """
-    columns = COLUMNS[values[0].device.type]
+    columns = COLUMNS.get(values[0].device.type, COLUMNS["cuda"])  # any other accelerator
     return zip(*(value.split(columns, -1) for value in values), strict=True)

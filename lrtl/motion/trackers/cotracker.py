@@ -18,6 +18,7 @@ from torch import Tensor
 from lrtl.datasets.layout import Sequence
 from lrtl.machine.precision import autocast
 from lrtl.motion.grids import AUXILIARY
+from lrtl.motion.trackers.cotracker_blocks import in_blocks
 from lrtl.motion.trackers.learned import (
     Learned,
     import_code,
@@ -148,7 +149,8 @@ class CoTracker(Learned):
         where = next(self.model.parameters()).device
         video = self.images[frames].to(where)[None]  # (1, T, 3, h, w)
         masked = queried_only(self.model) if self.variant.masked else nullcontext()
-        with torch.inference_mode(), autocast(where, self.config.precision), masked:
+        precision = autocast(where, self.config.precision)
+        with torch.inference_mode(), precision, masked, in_blocks(self.model):
             positions, *seen = self.model(
                 video=video,
                 queries=torch.tensor(queries, dtype=torch.float32, device=where)[None],

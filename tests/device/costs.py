@@ -1,0 +1,218 @@
+"""Traced peak GPU memory and FLOPs of the GPU rules at the paper's size. No GPU is needed.
+
+    python -m tests.device.costs [--rules flow tracks ...] [--shared DAVIS-data.zip SEQUENCE ...]
+
+Prints CSV: rule, case, peak_gib, tflop, and the unit of work that the FLOPs are counted for.
+The rows of `tracks` need CoTracker's code, but no weights. See `tracing` for what is counted.
+"""
+
+import argparse
+import csv
+import sys
+from contextlib import redirect_stdout
+from copy import deepcopy
+from dataclasses import replace
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from unittest.mock import patch
+
+import torch
+
+from lrtl.datasets import davis
+from lrtl.files.images import with_aspect
+from lrtl.masks import probe
+from lrtl.masks.components import BATCH as FRAMES_AT_ONCE
+from lrtl.models import backbones, dino
+from lrtl.motion.estimators import raft
+from lrtl.settings.config import read_config
+from lrtl.settings.methods import NETWORKS
+from lrtl.settings.resolve import resolve
+from lrtl.settings.stages import SECTIONS
+from lrtl.train import loop, synthetic
+from lrtl.train.muon import Muon
+from lrtl.train.objective import loss_terms
+from tests.device import tracker_costs
+from tests.device.tracing import GIB, META, cuda_autocast, traced
+
+ROOT = Path(__file__).parents[2]
+PRECISIONS = ("float32", "bfloat16")  # float16 takes the same memory and FLOPs as bfloat16
+TRAINED = ("flow_only", "tracks_only", "flow_and_tracks", "lrtl")
+
+
+@cache
+def settings(section, experiment=None):
+    """Read a section of the settings of DAVIS at `preset=paper`."""
+    config = read_config(ROOT) | {"preset": "paper"}
+    return SECTIONS[section](**resolve(config, davis.NAME, experiment)[section])
+
+
+def empty(*shape, dtype=torch.float32):
+    return torch.empty(shape, dtype=dtype, device=META)
+
+
+def network(experiment):
+    """Build an experiment's network on the meta device; also return any frozen backbone."""
+    config = settings("network", experiment)
+    with torch.device(META):
+        frozen = [dino.DinoKeys("dino_vitb8")] if config.network == "maskformer_dino" else []
+    with patch.object(backbones, "load_dino", lambda *_: frozen[0]):
+        return NETWORKS[config.network](config).to(META), *frozen
+
+
+def flow():
+    """A batch of pairs, with the encoding of one frame per gap's worth of pairs."""
+    config, model = settings("flow"), raft.Raft(small=False).to(META).eval()
+    for precision in PRECISIONS:
+        with traced(model) as trace, torch.inference_mode(), cuda_autocast(META, precision):
+            frames = raft.BATCH // len(config.gaps)
+            encoded = [model.encode(empty(1, 3, *config.size)) for _ in range(frames)]
+            batches = (zip(*encoded * len(config.gaps), strict=True) for _ in range(2))
+            pairs = [raft.Encoding(*map(torch.cat, batch)) for batch in batches]
+            model.flow(*pairs, config.size, config.updates, budget=2**40)
+        case = f"raft_large, {raft.BATCH} pairs at once, {precision}"
+        yield case, trace.peak, trace.flops / raft.BATCH, "pair"
+
+
+def tracks():
+    config = settings("tracks")
+    flops, unit = tracker_costs.sequence_flops(config, davis.LENGTH), f"{davis.LENGTH} frames"
+    for precision in PRECISIONS:
+        for how, blocks in (("as published", False), ("in blocks", True)):
+            peak = tracker_costs.peak_bytes(replace(config, precision=precision), blocks=blocks)
+            yield f"cotracker2 {how}, {precision}", peak, flops, unit
+    for part, flops in zip(
+        ("encoded frame", "window", "point in a window"),
+        tracker_costs.unit_flops(config),
+        strict=True,
+    ):
+        yield "cotracker2", None, flops, part
+
+
+def tracks_scaling():
+    config = settings("tracks")
+    cases = {f"stride {stride}": {"stride": stride} for stride in (6, 8)}
+    cases |= {f"radius {radius}": {"radius": radius} for radius in (13, 52)}
+    for case, changes in cases.items():
+        changed = replace(config, **changes)
+        flops = tracker_costs.sequence_flops(changed, davis.LENGTH)
+        yield case, tracker_costs.peak_bytes(changed), flops, f"{davis.LENGTH} frames"
+    for precision in PRECISIONS:
+        peak = tracker_costs.peak_bytes(replace(config, queries="shared", precision=precision))
+        yield f"shared queries, {precision}", peak, None, ""
+
+
+def cotracker3():
+    for tracker, fewer in (("cotracker3_online", 12_840), ("cotracker3_offline", 6_420)):
+        config = replace(settings("tracks"), tracker=tracker)
+        yield f"{tracker} as published", tracker_costs.peak_bytes(config, blocks=False), None, ""
+        yield f"{tracker} in blocks", tracker_costs.peak_bytes(config), None, ""
+        peak = tracker_costs.peak_bytes(config, fewer)
+        yield f"{tracker} in blocks, {fewer} points per call", peak, None, ""
+
+
+def shared(archive, *sequences):
+    config = settings("tracks")
+    for name in sequences:
+        with TemporaryDirectory() as work, redirect_stdout(sys.stderr):
+            frames, queries = tracker_costs.shared_queries(config, Path(archive), name, Path(work))
+        unit, points = f"{frames} frames", sum(query[0] for query in queries)
+        yield f"{name}, every frame", None, tracker_costs.sequence_flops(config, frames), unit
+        case = f"{name}, shared: {points} points in {len(queries)} query frames"
+        yield case, None, tracker_costs.sequence_flops(config, frames, queries), unit
+
+
+def trace_step(models, objective, training, precision):
+    """Trace a training step in which the optimiser's state and the last gradients exist."""
+    model = models[0].train()
+    groups = loop.parameter_groups(model, training.weight_decay)
+    optimizer = Muon(groups) if training.optimizer == "muon" else torch.optim.AdamW(groups)
+
+    def forward(*inputs):
+        with cuda_autocast(META, precision):
+            return model(*inputs)
+
+    with traced(*models) as trace:
+        average = deepcopy(model)
+        for _ in range(2):
+            trace.flops = 0
+            loop.take_step(model, optimizer, objective(forward)["loss"], 1e-4, training)
+            loop.update_average(average, model, 0.5)
+    return trace
+
+
+def train():
+    samples, size = settings("samples"), settings("network").input_size
+    images, count, window = 4 * samples.quads, samples.track_count, 2 * samples.context + 1
+    for experiment, precision in [(each, "float32") for each in TRAINED] + [("lrtl", "bfloat16")]:
+
+        def objective(forward, losses=settings("losses", experiment)):  # noqa: B008
+            batch = {
+                "flow": empty(images, 2, *samples.flow_size),
+                "points": empty(images, 2, count),
+                "later_points": empty(images, 2, count),
+                "tracks": empty(images, window, 2, count),
+                "visible": empty(images, count, dtype=torch.bool),
+            }
+            return loss_terms(forward(empty(images, 3, *size)).float().softmax(1), batch, losses)
+
+        trace = trace_step(network(experiment), objective, settings("training"), precision)
+        yield f"{experiment}, {precision}", trace.peak, trace.flops, "step"
+
+
+def components():
+    for experiment in ("lrtl", "proposals"):
+        models, config = network(experiment), settings("network", experiment)
+        inputs = drawn()["seen"].shape[1] if experiment == "proposals" else 3
+        with traced(*models) as trace, torch.inference_mode():
+            models[0].eval()(empty(FRAMES_AT_ONCE, inputs, *config.input_size)).softmax(1)
+        yield config.network, trace.peak, trace.flops / FRAMES_AT_ONCE, "frame"
+
+
+def merge():
+    model = dino.DinoKeys("dinov2_vits14", stride=14).to(META)
+    with traced(model) as trace:
+        model.attended(empty(1, 3, *with_aspect(probe.SIZE, settings("flow").size, model.patch)))
+    yield "DINOv2 probe", trace.peak, trace.flops / probe.EVERY, "frame"
+
+
+@cache
+def drawn():
+    """Render a batch of the proposer's training data."""
+    return synthetic.draw_fields(0, 0, settings("network", "proposals"))
+
+
+def train_synthetic():
+    batch = {name: empty(*array.shape) for name, array in drawn().items()}
+
+    def objective(forward):
+        return synthetic.foreground_objective(forward, batch, 0)
+
+    training = settings("training", "proposals")
+    trace = trace_step(network("proposals"), objective, training, "float32")
+    yield "proposals", trace.peak, trace.flops, "step"
+
+
+RULES = (flow, tracks, train, components, merge, train_synthetic)
+ON_REQUEST = (tracks_scaling, cotracker3)
+
+
+def main():
+    parser = argparse.ArgumentParser(prog="python -m tests.device.costs", description=__doc__)
+    known = {rule.__name__: rule for rule in (*RULES, *ON_REQUEST)}
+    parser.add_argument("--rules", nargs="*", choices=known, default=list(known)[: len(RULES)])
+    parser.add_argument("--shared", nargs="+", help="a DAVIS archive, then sequences in it")
+    arguments = parser.parse_args()
+    parts = {name: known[name]() for name in arguments.rules}
+    parts |= {"shared": shared(*arguments.shared)} if arguments.shared else {}
+    table = csv.writer(sys.stdout, lineterminator="\n")
+    table.writerow(["rule", "case", "peak_gib", "tflop", "per"])
+    for name, rows in parts.items():
+        for case, peak, flops, unit in rows:
+            figures = peak and f"{peak / GIB:.2f}", flops and f"{flops / 1e12:.5g}"
+            table.writerow([name, case, *figures, unit])
+            sys.stdout.flush()
+
+
+if __name__ == "__main__":
+    main()
