@@ -2,7 +2,8 @@
 
 import math
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import closing, contextmanager
 from copy import deepcopy
 from pathlib import Path
 from threading import Event
@@ -13,14 +14,15 @@ import pandas as pd
 import torch
 from torch import Tensor, nn
 from torch.optim import AdamW
-from torch.utils.data import DataLoader, Dataset
 from tqdm import tqdm
 
 from lrtl.files.tables import write_csv
+from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
+from lrtl.train.loader import Batch, Steps, read_ahead
 from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
 
@@ -28,21 +30,11 @@ EMA_CAP = 0.9999
 WARMUP_START = 1e-6  # of the learning rate
 REMEDY = "lower training.learning_rate"
 READ_EVERY = 25  # steps between readings of losses, for which a GPU is waited for
+GRACE_SECONDS = 50  # from SIGTERM to the end of a training whose step or checkpoint is stuck
 
-Batch = dict[str, np.ndarray]
 Forward = Callable[..., Any]  # the model, in the precision of its passes
 # Of the model, a batch and the step: what is minimised, `loss`, and what is in it, by name.
 Objective = Callable[[Forward, dict[str, Tensor], int], dict[str, Tensor]]
-
-
-class Steps(Dataset):
-    """The batch of every step; it depends on the seed and the step alone."""
-
-    def __init__(self, batch: Callable[[int, int], Batch], seed: int) -> None:
-        self.batch, self.seed = batch, seed
-
-    def __getitem__(self, index: int) -> Batch:
-        return self.batch(self.seed, index)
 
 
 def fit(
@@ -75,7 +67,7 @@ def fit(
         seed: of batches and of dropout.
         settings: text of all that the weights depend on, by which a checkpoint is told.
         out: the run's folder.
-        stop: once set, the step that runs is finished, a checkpoint written and the run given up.
+        stop: once it is set, the running step is finished, a checkpoint is saved and the run ends.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
@@ -100,54 +92,113 @@ def fit(
     precisions = list(dict.fromkeys([*precisions, precision]))
     print(f"the network's passes are in {precision}")
 
+    outputs: list[Any] = []  # of the current step
+
     def forward(*inputs: Tensor) -> Any:
         with autocast(where, precision):
-            return model(*inputs)
+            outputs.append(model(*inputs))
+        return outputs[-1]
 
-    steps = range(start, training.steps)
-    batches = read_ahead(Steps(batch, seed), steps, training.workers, on_gpu)
-    bar = tqdm(batches, "train", training.steps, initial=start, unit="step")
-    for step, arrays in zip(steps, bar, strict=True):
-        tensors = {name: array.to(where, non_blocking=on_gpu) for name, array in arrays.items()}
-        # Dropout, too, depends on seed and step alone; of a larger number a CPU takes 32 bits.
-        torch.manual_seed(int(np.random.SeedSequence([seed, step]).generate_state(1)[0]))
-        try:
-            terms = objective(forward, tensors, step)
-        except RuntimeError as error:
-            read_metrics(unread, out)  # the first step that diverged is named
-            if not isinstance(error, torch.linalg.LinAlgError):
+    def save(step: int) -> None:
+        state = {name: part.state_dict() for name, part in parts.items()}
+        about = {"metrics": metrics, "precisions": precisions, "step": step}
+        save_checkpoint(checkpoint, {**state, **about, "settings": settings})
+
+    step, steps = start, range(start, training.steps)  # `step` is the next one to take
+    batches = read_ahead(Steps(batch, seed), steps, training.workers, on_gpu, stop)
+    bar = tqdm(desc="train", total=steps.stop, initial=start, unit="step")
+    with _cancelling_deadline(stop), closing(batches), bar:
+        for arrays in batches:
+            tensors = {name: x.to(where, non_blocking=on_gpu) for name, x in arrays.items()}
+            # Dropout, too, depends on seed and step alone; a CPU takes 32 bits of a seed.
+            torch.manual_seed(int(np.random.SeedSequence([seed, step]).generate_state(1)[0]))
+            try:
+                terms = objective(forward, tensors, step)
+            except (RuntimeError, TypeError) as error:
+                read_metrics(unread, out)  # the first step that diverged is named
+                _explain(error, f"{out}, step {step}", outputs, tensors)
                 raise
-            raise FloatingPointError(f"{out}, step {step}: {error}; {REMEDY}") from error
+            outputs.clear()
 
-        taken = take_step(model, optimizer, terms["loss"], learning_rate(step, training), training)
-        if training.ema_every and step % training.ema_every == 0:
-            update_average(average, model, ema_decay(step, training))
-        terms = {name: term.detach() for name, term in terms.items()}
-        unread.append({"step": step, **terms, **taken})
-        last = step + 1 == training.steps
-        stopping = stop is not None and stop.is_set()
-        saving = (stopping or (step + 1) % training.checkpoint_every == 0) and not last
-        if saving or last or len(unread) == READ_EVERY:
+            rate = learning_rate(step, training)
+            taken = take_step(model, optimizer, terms["loss"], rate, training)
+            if training.ema_every and step % training.ema_every == 0:
+                update_average(average, model, ema_decay(step, training))
+            terms = {name: term.detach() for name, term in terms.items()}
+            unread.append({"step": step, **terms, **taken})
+            step += 1
+            bar.update()
+            saving = step % training.checkpoint_every == 0 and step < steps.stop
+            if saving or step == steps.stop or len(unread) == READ_EVERY:
+                metrics += read_metrics(unread, out)
+                unread = []
+                bar.set_postfix({n: f"{metrics[-1][n]:.3g}" for n in terms}, refresh=False)
+            if stop is not None and stop.is_set():
+                break
+            if saving:
+                save(step)
+        if step < steps.stop:
             metrics += read_metrics(unread, out)
-            unread = []
-            bar.set_postfix({name: f"{metrics[-1][name]:.3g}" for name in terms}, refresh=False)
-        if saving:
-            state = {name: part.state_dict() for name, part in parts.items()}
-            about = {"metrics": metrics, "precisions": precisions, "step": step + 1}
-            save_checkpoint(checkpoint, {**state, **about, "settings": settings})
-            if stopping:
-                raise InterruptedError(f"stopped; run again, it goes on from step {step + 1}")
+            save(step)
+            raise InterruptedError(f"stopped; run again, it goes on from step {step}")
 
     write_csv(pd.DataFrame(metrics), out / "metrics.csv")
     save_run(out, average, settings + settings_text({"computed_in": precisions}))
     checkpoint.unlink(missing_ok=True)
 
 
+def _explain(error: Exception, where: str, outputs: list[Any], batch: dict[str, Tensor]) -> None:
+    """Raise an error with the cause and remedy of an objective's failure, if they are known."""
+    if isinstance(error, TypeError) and "MPS" in str(error):
+        raise ValueError(f"training needs float64, which mps lacks; set {CHOSEN_DEVICE}=cpu")
+    if not isinstance(error, torch.linalg.LinAlgError):
+        return
+    if not _is_finite(list(batch.values())):
+        advice = "the batch is not finite; check the inputs with lrtl verify"
+    elif not _is_finite(outputs):
+        advice = f"the network's output is not finite; {REMEDY}"
+    else:
+        advice = (
+            "the network has not diverged, so the solver failed; run again to resume from the last "
+            "checkpoint. If that fails on a GPU, check its free memory and torch's CUDA build"
+        )
+    raise FloatingPointError(f"{where}: {error}; {advice}") from error
+
+
+def _is_finite(values: Any) -> bool:
+    if isinstance(values, list | tuple):
+        return all(map(_is_finite, values))
+    return not isinstance(values, Tensor) or bool(values.isfinite().all())
+
+
+class _Terminated(Event):
+    """Set by SIGTERM, which also starts a timer that kills the process."""
+
+
 def stop_at_sigterm() -> Event:
-    """What `fit` is told to stop by, and what SIGTERM sets from now on."""
-    stop = Event()
-    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    """Return an event for `fit` that SIGTERM sets from now on.
+
+    If `fit` has not saved a checkpoint `GRACE_SECONDS` later, the process is killed.
+    """
+    stop = _Terminated()
+
+    def terminate(*_: object) -> None:
+        if not stop.is_set():
+            stop.set()
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)  # ends even a call that is stuck in C
+            signal.alarm(GRACE_SECONDS)
+
+    signal.signal(signal.SIGTERM, terminate)
     return stop
+
+
+@contextmanager
+def _cancelling_deadline(stop: Event | None) -> Generator[None]:
+    try:
+        yield
+    finally:
+        if isinstance(stop, _Terminated) and stop.is_set():
+            signal.alarm(0)
 
 
 def take_step(
@@ -165,19 +216,6 @@ def take_step(
     norm = nn.utils.clip_grad_norm_(model.parameters(), training.gradient_clip)
     optimizer.step()
     return {"rate": rate, "gradient_norm": norm}
-
-
-def read_ahead(batches: Steps, steps: range, workers: int, pinned: bool) -> DataLoader:
-    """The batches of some steps as tensors, read by processes of their own if there are workers."""
-    return DataLoader(
-        batches,
-        None,
-        sampler=steps,
-        num_workers=workers,
-        pin_memory=pinned,
-        multiprocessing_context="fork" if workers else None,  # what batches hold cannot be pickled
-        worker_init_fn=_outlive_sigterm,
-    )
 
 
 def read_metrics(rows: list[dict], out: Path) -> list[dict]:
@@ -246,8 +284,3 @@ def update_average(average: nn.Module, model: nn.Module, decay: float) -> None:
             value.lerp_(current[name], 1 - decay)
         else:
             value.copy_(current[name])
-
-
-def _outlive_sigterm(worker: int) -> None:
-    """A scheduler signals every process of a job, but the loop decides when its workers end."""
-    signal.signal(signal.SIGTERM, signal.SIG_IGN)

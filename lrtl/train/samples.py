@@ -30,6 +30,7 @@ from lrtl.train.teaching import augmented, steady_targets
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
 PICTURES = ("frames", "targets", "consistent")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
+MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
 
 
 @dataclass(frozen=True)
@@ -142,13 +143,14 @@ class Quads:
             if (gaps := self._gaps_at(index, frame))
         ]
         cache = CACHE_BYTES // max(workers, 1)
+        track_sets, flows = len(self.frames), 2 * len(self.items)
         if losses.reads_tracks:
             points = max(motion.followed.attributes["points"] for motion in motions)
             frames = (2 * samples.context + samples.track_filter) * (2 * samples.neighbours + 1)
-            self._tracks = _cached(self._read_tracks, cache // (5 * frames * points))
+            self._tracks = _cached(self._read_tracks, cache // (5 * frames * points), track_sets)
         flow_bytes = 8 * samples.flow_size[0] * samples.flow_size[1]
-        self._flow = _cached(self._read_flow, cache // flow_bytes)
-        self._consistent = _cached(read_consistent, cache // flow_bytes)
+        self._flow = _cached(self._read_flow, cache // flow_bytes, flows)
+        self._consistent = _cached(read_consistent, cache // flow_bytes, flows)
 
     def _check(self) -> None:
         """Stop unless every store holds what quads need."""
@@ -297,9 +299,9 @@ def _draw(rng: np.random.Generator, usable: np.ndarray, count: int) -> np.ndarra
     return np.concatenate([usable, rng.choice(usable, count - len(usable))])
 
 
-def _cached(read: Callable, entries: int) -> Callable:
-    """Keep the most recently used results of `read` in memory."""
-    return lru_cache(maxsize=max(entries, 1))(read)
+def _cached(read: Callable, entries: int, total: int) -> Callable:
+    """Keep up to `entries` recent results of `read` in memory, of `total` equally likely ones."""
+    return lru_cache(maxsize=max(entries, 1) if entries >= MIN_HIT_RATE * total else 1)(read)
 
 
 def _flip(image: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
