@@ -11,10 +11,11 @@ from torch import Tensor
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.segments import draw_components, draw_objects
 from lrtl.figures.sheets import SHEET_FRAMES, spaced, swatch, write_sheet
+from lrtl.inference.refiner import correct, read_parts, refine
+from lrtl.inference.runs import load_run
 from lrtl.machine.device import device
-from lrtl.masks.refine import correct, find_good, parts, refine, taught_by_itself
 from lrtl.models.refiner import MISSED, WRONG, Refiner
-from lrtl.train.runs import load_run
+from lrtl.train.adaptation import adapt_to_video
 
 RED, BLUE = (255, 40, 40), (40, 140, 255)
 LEGEND = [("judged wrong", swatch(RED, 6)), ("judged missing", swatch(BLUE, 6))]
@@ -48,9 +49,8 @@ def write_refinement_sheet(
     video, (model, network) = Sequence.open(sequence), load_run(weights, backbone_weights)
     if not isinstance(model, Refiner):
         raise ValueError(f"{weights} is of {network.network}; name a run that refines masks")
-    frames, covered = next(parts(video, masks, network, model.objects))
-    if adapt:
-        model = taught_by_itself(model, find_good(model, frames, covered.round()), adapt)
+    frames, covered = next(read_parts(video, masks, network, model.objects))
+    model = adapt_to_video(model, frames, covered, adapt)
     _, exemplars, scores = correct(model, frames, covered.round())
     best, refined = int(exemplars[0, scores[0].argmax()]), refine(model, frames, covered)
     chosen = sorted({best, *spaced(len(frames), SHEET_FRAMES - 1).tolist()})

@@ -15,9 +15,9 @@ from torch import Tensor
 
 from lrtl.datasets.layout import VOID, Sequence
 from lrtl.files.tables import write_csv
-from lrtl.masks.refine import judged, parts
+from lrtl.inference.refiner import read_parts, score_masks
+from lrtl.inference.runs import load_run
 from lrtl.models.refiner import Refiner
-from lrtl.train.runs import load_run
 
 RANKED = 10  # frames, the best of an object and as many of the worst
 BEFORE, NEAREST, AWAY, SHARPNESS = 3, 5, 0.2, 0.1  # of `propagation_errors`
@@ -61,10 +61,10 @@ def score_selection(
     rows, about = [], {"dataset": dataset, "experiment": experiment, "seed": seed}
     for name in names.split(","):
         sequence, first = Sequence.open(data / name), 0
-        for frames, covered in parts(sequence, objects / name, network, model.objects):
+        for frames, covered in read_parts(sequence, objects / name, network, model.objects):
             masks, times = covered.round(), range(first, first + len(frames))
             first += len(frames)
-            features, scores = judged(model, frames, masks)
+            features, scores = score_masks(model, frames, masks)
             propagated = propagation_errors(features, masks.to(features.device).transpose(0, 1))
             said = {"AP": scores.cpu().numpy(), "AP_propagation": -propagated.cpu().numpy()}
             truth = read_truth(sequence, times, network.input_size)

@@ -10,12 +10,12 @@ import torch
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv, write_text
+from lrtl.inference.components import predict
+from lrtl.inference.runs import load_run
 from lrtl.machine.device import device
-from lrtl.masks.components import predict
-from lrtl.masks.refine import refined
 from lrtl.models.refiner import Refiner
 from lrtl.settings.methods import REFINE, SEE_FLOW
-from lrtl.train.runs import load_run
+from lrtl.train.adaptation import adapt_and_refine
 
 PUBLISHED = {"unet": 6.4, "maskformer_dino": 3.3}  # "during DAVIS evaluation", device not stated
 REFINING, ADAPTING = 0.098, 2.03  # s a frame as published, without and with learning from it
@@ -56,7 +56,7 @@ def measure_speed(
     for _ in range(2):
         start = time.perf_counter()
         if isinstance(model, Refiner) and masks:
-            deque(refined(model, opened, masks, network, adapt), 0)
+            deque(adapt_and_refine(model, opened, masks, network, adapt), 0)
             published = round(1 / (ADAPTING if adapt else REFINING), 2)
         else:
             deque(predict(model, opened, network, frames), 0)

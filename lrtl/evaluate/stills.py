@@ -18,9 +18,9 @@ from lrtl.evaluate.tables import whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.figures.stills import StillsSheet
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.masks.components import soft_masks
+from lrtl.inference.components import soft_masks
+from lrtl.inference.runs import load_run
 from lrtl.masks.shares import read_shares
-from lrtl.train.runs import load_run
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
 BETA2 = 0.3  # weight of recall, squared

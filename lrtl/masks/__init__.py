@@ -1,1 +1,1 @@
-"""Components to foreground and objects."""
+"""Grouping components into a foreground: affinities and graph partitioning."""

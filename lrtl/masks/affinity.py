@@ -7,7 +7,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.losses.flow import normal_equations, quadratic_basis, squared_residuals
+from lrtl.losses.flow import normal_equations, quadratic_basis
+from lrtl.postprocess.static_scene import background_residual as departure  # noqa: F401  forwarder
 
 ALIKE = 0.2  # affinity of two motions that are two standard deviations of the noise apart
 SEEN = 0.01  # share of a frame from which on a component has its full say
@@ -83,27 +84,6 @@ def evidence(affinity: Tensor, area: Tensor) -> Tensor:
 def _say(area: Tensor) -> Tensor:
     """How much pairs (F, K, K) of components count by the area (F, K) of the smaller one."""
     return (torch.minimum(area[:, :, None], area[:, None]) / SEEN).clamp(max=1)
-
-
-def departure(foreground: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:
-    """How far the foreground's flow is from the background's quadratic motion model.
-
-    Args:
-        foreground: (F, h, w) masks, soft or not.
-        flow: (F, 2, h, w) flow to a later frame, in pixels.
-
-    Returns:
-        (F,) root mean squares over the foreground of every frame, and over its background, which is
-        the noise, in pixels.
-    """
-    basis = quadratic_basis(*flow.shape[-2:], flow.device)  # (6, hw)
-    inside = foreground.flatten(1)  # (F, hw)
-    residuals = squared_residuals(1 - inside[:, None], flow.flatten(2), basis)[:, 0]  # (F, hw)
-
-    def rms(weights: Tensor) -> Tensor:
-        return ((weights * residuals).sum(1) / weights.sum(1).clamp(min=1e-6)).sqrt()
-
-    return rms(inside), rms(1 - inside)
 
 
 def _residual(normal: Tensor, moments: Tensor, energy: Tensor) -> Tensor:

@@ -1,108 +1,45 @@
 """Components of a video -> its foreground, without ground truth."""
 
-import json
+import logging
 from collections.abc import Callable, Iterable
-from pathlib import Path
 
 import numpy as np
 import torch
 import torch.nn.functional as F
-from pydantic import PositiveInt
 from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
-from lrtl.files.images import write_mask
-from lrtl.files.whole import whole_folder
-from lrtl.masks.affinity import (
-    appearance_affinity,
-    departure,
-    evidence,
-    heard,
-    motion_affinity,
-)
+from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
 from lrtl.masks.merge import extents, like_proposals, merge_components, overlaps
-from lrtl.masks.moving import ABOUT, describe, motion_of, moves, settle
-from lrtl.masks.parallax import without_parallax
-from lrtl.masks.steady import doubted, steady
 from lrtl.models.components import ComponentStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
-from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES, OUTLINES, REFINEMENTS, SEE_FLOW
+from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.stages import MergeConfig
+
+logger = logging.getLogger(__name__)
 
 BLOCK = 64  # frames whose components and flow are held together
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
 
-def write_foreground(
-    components: Path,
-    sequence: Path,
-    flow: Path,
-    out: Path,
-    config: MergeConfig,
-    gap: PositiveInt = 1,
-) -> None:
-    """Merge the components of a sequence to its foreground, an indexed PNG per frame.
+def select_foreground(
+    components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
+) -> Tensor:
+    """Sum the components that `decide` selects to foreground probabilities (F, h, w).
 
-    Affinities decide which components make up the foreground: see `lrtl.masks.merge`. Frames at the
-    end that have none follow the last decision; all masks are empty where no frame has any. So they
-    are where `still` is given and the foreground does not move on its own, and what does not go on
-    from frames in which it moves is left out; `motion.json` beside them says by how much it moves:
-    see `lrtl.masks.moving`. No ground truth is read.
-
-    Args:
-        components: their store.
-        sequence: the prepared sequence, for names, sizes and the affinity of features.
-        flow: its store.
-        out: the folder, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
-        config: the affinity, and how it makes two groups.
-        gap: frames between those whose flow tells motions apart.
+    Trailing frames without an affinity follow the last decision.
     """
-    store, frames, motion = ComponentStore.open(components), Sequence.open(sequence), None
-    stored = FlowStore.open(flow)
-    if store.attributes["names"] != list(frames.frames):
-        remedy = "delete the store and run its rule again"
-        raise ValueError(f"{store.path} is not of the frames of {frames.name}; {remedy}")
-    count, size = len(frames.frames), tuple(store.attributes["size"])
-    decisions = decide(store, frames, stored, gap, config)  # (1 or F, K)
+    decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
-    print(f"{frames.name}: foreground of {len(decisions)} decisions: {', '.join(shares)}")
-    foreground = torch.cat([_sum_of(store, block, decisions) for block in blocks(count)])
-    by_flow = store.attributes.get("network") in SEE_FLOW
-    foreground = _steadied(foreground, stored, config, by_flow)
-    if config.proposed and config.affinity == "proposals" and not by_flow:
-        own = torch.cat([_proposed(config, block, size) for block in blocks(count)])
-        foreground = torch.lerp(foreground, _steadied(own, stored, config, True), config.proposed)
-    if config.parallax == "background":
-        foreground = without_parallax(foreground, *steps_of(stored, 1, size))
-    if config.still:
-        flows = (read_flows(stored, block, gap, size) for block in blocks(count))
-        away = [
-            departure((f[: len(flow)] > 0.5).float(), flow)
-            for f, flow in zip(foreground.split(BLOCK), flows, strict=True)
-        ]
-        motion, moving = motion_of(*map(torch.cat, zip(*away, strict=True)), config.still)
-        print(f"{frames.name}: {describe(motion)}")
-        kept = settle(foreground > 0.5, moving) if moves(motion) else torch.zeros(count, *size)
-        foreground = foreground * F.max_pool2d(kept.float(), 3, 1, 1)  # and a pixel around
-    refine = REFINEMENTS[config.refinement]
-    foreground = refine(foreground, frames, stored, config.refinement_weights)
-    masks = OUTLINES[config.outlines](foreground, frames, config)
-    with whole_folder(out) as folder:
-        for name, mask in zip(frames.frames, masks, strict=True):
-            write_mask(folder / f"{name}.png", mask)
-        if motion is not None:
-            (folder / ABOUT).write_text(json.dumps(motion) + "\n")
-
-
-def unrefined(foreground: Tensor, *_: object) -> Tensor:
-    """The foreground as it is; see `REFINEMENTS` in lrtl/settings/methods.py."""
-    return foreground
+    chosen = ", ".join(shares)
+    logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
+    count = len(sequence.frames)
+    return torch.cat([_sum_of(components, block, decisions) for block in blocks(count)])
 
 
 def blocks(count: int) -> list[range]:
@@ -129,7 +66,9 @@ def decide(
     said = [torch.cat(values) for values in zip(*parts, strict=True)]
     if not len(said[0]):
         count = len(sequence.frames)
-        print(f"{sequence.name}: {count} frames are too few for flow at the gaps there are")
+        logger.warning(
+            "%s: %d frames are too few for flow at the stored gaps", sequence.name, count
+        )
         return np.zeros((1, said[0].shape[1]), bool)
     if config.affinity == "proposals":
         return like_proposals(*said, config.decision)
@@ -145,7 +84,7 @@ def by_proposals(
 ) -> Compare:
     """Compare components with proposals."""
     size = tuple(components.attributes["size"])
-    return lambda masks, frames: overlaps(masks, _proposed(config, frames, size))
+    return lambda masks, frames: overlaps(masks, read_proposals(config, frames, size))
 
 
 def by_motion(
@@ -227,19 +166,21 @@ def _sum_of(components: ComponentStore, frames: range, decisions: np.ndarray) ->
     return (masks * chosen[:, :, None, None]).sum(1)
 
 
-def _steadied(masks: Tensor, flow: FlowStore, config: MergeConfig, by_flow: bool) -> Tensor:
-    """Masks (F, h, w) that last, see `steady`; those of a network that sees flow are doubted."""
-    if not config.steady:
-        return masks
-    height, width = masks.shape[1:]
-    steps = steps_of(flow, 2 * config.steady, (height, width))
-    masks = doubted(masks, *steps) if by_flow else masks
-    return steady(masks, *steps, config.steady)
-
-
-def _proposed(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
+def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
     """The foreground (n, h, w) that proposals say some frames have."""
     if config.proposals is None:
         raise ValueError("merging by proposals needs their components; give --proposals")
     found = ComponentStore.open(config.proposals).read_frames(frames)[:, 1:].sum(1)
     return F.interpolate(torch.from_numpy(found)[:, None], size, mode="bilinear")[:, 0]
+
+
+def __getattr__(name: str) -> Callable:  # forwarder
+    if name == "unrefined":
+        from lrtl.postprocess.probe import NoRefinement  # forwarder
+
+        return NoRefinement
+    if name == "write_foreground":
+        from lrtl.inference.sequences import write_foreground  # forwarder
+
+        return write_foreground
+    raise AttributeError(name)

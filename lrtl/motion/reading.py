@@ -2,25 +2,20 @@
 
 from collections.abc import Sequence
 from functools import lru_cache
-from itertools import takewhile
 from typing import NamedTuple
 
-import cv2
 import numpy as np
 import torch
 
 from lrtl.motion.following import follow
-from lrtl.motion.grids import query_grid, resized_points
+from lrtl.motion.grids import resized_points
+from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
+from lrtl.motion.neighbours import smaller_flow as smaller_flow  # forwarder
 from lrtl.motion.store import TRACK_SCALE, FlowStore, TrackStore, fixed_positions
 from lrtl.motion.windows import BOUNDARIES, rows_of, shifted_window
 from lrtl.settings.stages import SamplesConfig
 
 REFERENCE = (480, 854)  # H, W of the frame in whose pixels losses are measured
-REPEATED = 5  # frames in a row that may show the same
-STILL = 0.25  # of the largest motion near by: less is none, or the noise of a coder
-SHARED = 0.25  # of a frame's points, that a frame beside it has too where it shows the same scene
-STRIDE = 16  # px between points that are looked for there
-Step = tuple[np.ndarray, np.ndarray]  # flow (2, H, W) from one frame to another, and back
 
 
 class Tracks(NamedTuple):
@@ -108,64 +103,20 @@ def flow_around(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -
         )
     last = store.attributes["frames"] - 1
 
-    def steps(way: int) -> list[Step]:
-        starts = [frame + way * k for k in range(REPEATED)]
-        pairs = [(t, t + way * gap) for t in starts if min(t, t + way * gap) >= 0]
-        return [
-            (_read(store, a, way * gap), _read(store, b, -way * gap))
-            for a, b in pairs
-            if max(a, b) <= last
-        ]
+    def steps(way: int) -> list[FlowStep]:
+        starts = range(frame, frame + way * MAX_REPEATS, way)
+        return [_step(store, t, way * gap, tuple(size)) for t in starts if inside(t, t + way * gap)]
+
+    def inside(*frames: int) -> bool:
+        return min(frames) >= 0 and max(frames) <= last
 
     return flow_either_way(steps(1), steps(-1), size)
 
 
-@lru_cache(maxsize=4 * REPEATED + 2)
-def _read(store: FlowStore, frame: int, gap: int) -> np.ndarray:
-    """A flow (2, H, W) that frames around ask for, too."""
-    return store.read(frame, gap)
-
-
-def flow_either_way(
-    ahead: Sequence[Step], behind: Sequence[Step], size: tuple[int, int]
-) -> np.ndarray:
-    """What moves at a frame, by the steps from it on and by those back: (2, 2, h, w) px of `size`.
-
-    At the ends of a scene there is flow in one direction alone, which then stands for both. Where
-    frames are repeated it is that of the repetition, see `first_moving`.
-    """
-    flows, nearest = [], []
-    for sign, steps in ((1, ahead), (-1, behind)):
-        within = [flow for flow, _ in takewhile(lambda step: leads_back(*step), steps)]
-        flows += [sign * first_moving(within)] if within else []
-        nearest += [sign * flow for flow, _ in steps[:1]]
-    found = [smaller_flow(flow, size) for flow in flows or nearest]
-    return np.stack((found * 2)[:2]) if found else np.zeros((2, 2, *size), np.float32)
-
-
-def leads_back(there: np.ndarray, back: np.ndarray) -> bool:
-    """Whether two frames show one scene, by the flow (2, H, W) between them."""
-    points = torch.from_numpy(query_grid(there.shape[1:], STRIDE, 0))
-    flows = ([torch.from_numpy(flow)[None]] for flow in (there, back))
-    [(_, found)] = follow(points, *flows)
-    return found.float().mean().item() >= SHARED
-
-
-def first_moving(steps: Sequence[np.ndarray]) -> np.ndarray:
-    """Of the flow from some frames in a row the first in which something moves, as in others.
-
-    Where every frame is shown several times, nothing does from one to the next.
-    """
-    sizes = [np.abs(flow) for flow in steps]
-    moved = [float(size.mean() * size.max()) ** 0.5 for size in sizes]  # how much, and how far
-    return steps[next(i for i, one in enumerate(moved) if one >= STILL * max(moved))]
-
-
-def smaller_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """A flow (2, H, W) averaged to (2, h, w), in px of that size."""
-    small = [cv2.resize(axis, size[::-1], interpolation=cv2.INTER_AREA) for axis in flow]
-    scale = np.array([size[1] / flow.shape[2], size[0] / flow.shape[1]], np.float32)
-    return np.stack(small) * scale[:, None, None]
+@lru_cache(maxsize=4 * MAX_REPEATS)
+def _step(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> FlowStep:
+    """Read a step, which neighbouring frames need too."""
+    return summarise_step(store.read(frame, gap), store.read(frame + gap, -gap), size)
 
 
 def read_tracks(

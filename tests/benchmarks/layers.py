@@ -8,8 +8,8 @@ import numpy as np
 import torch
 
 from lrtl.datasets import sprites
+from lrtl.inference.proposer import propose
 from lrtl.losses.layers import compose
-from lrtl.masks.components import proposals
 from lrtl.models.flow_unet import flow_input
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.reading import smaller_flow
@@ -36,7 +36,7 @@ def layered_objects(weights: Path) -> Iterator[tuple]:
             seen = compose(logits.sigmoid(), places)[0].numpy() > 0.5  # (T, K, h, w)
         layers, count = logits[0].numpy() > 0, whole.shape[1]
         found["layered"].append(overlap(seen.any(1), ids > 0))
-        soft = proposals(unet, flows, [*map(scene.frame, range(scene.length))])[:, 1].numpy()
+        soft = propose(unet, flows, [*map(scene.frame, range(scene.length))])[:, 1].numpy()
         found["proposals"].append(overlap(soft > 0.5, ids > 0))
         ways = permutations(range(layers.shape[1]), count)
         way = max(

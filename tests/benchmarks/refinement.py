@@ -10,7 +10,7 @@ import torch
 from torch import Tensor
 
 from lrtl.evaluate.selection import average_precision
-from lrtl.masks.refine import correct, judged, refine
+from lrtl.inference.refiner import correct, refine, score_masks
 from lrtl.models.refiner import Refiner
 from lrtl.models.votes import Exemplars, propagation
 from lrtl.motion.estimators.dis import DisFlow
@@ -61,7 +61,7 @@ def objects_of(model: Refiner, clip: Proposed) -> Iterator[dict]:
     found = {name: way(model, frames, masks).argmax(1).numpy() for name, way in WAYS.items()}
     areas = np.log1p(clip.masks.sum((2, 3)).T)  # (K, T)
     rankings = {
-        "the selector": judged(model, frames, masks)[1].cpu().numpy(),
+        "the selector": score_masks(model, frames, masks)[1].cpu().numpy(),
         "a usual area": -np.abs(areas - np.median(areas, 1, keepdims=True)),
         "the neighbours' masks": like_neighbours(clip),
     }

@@ -4,7 +4,8 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
-from lrtl.masks.affinity import ALIKE, appearance_affinity, departure, evidence
+from lrtl.masks.affinity import ALIKE, appearance_affinity, evidence
+from lrtl.postprocess.static_scene import background_residual
 
 
 def random_masks(frames: int, count: int) -> torch.Tensor:
@@ -62,7 +63,7 @@ def test_departure_is_the_foregrounds_own_motion():
     inside = (x.square() + y.square() < 0.2).float()
     own = torch.tensor([3.0, -4.0])[:, None, None]
     flow = torch.stack([background, background + own * inside, background + 0.1 * own * inside])
-    found, noise = departure(inside.expand(3, -1, -1), flow)
+    found, noise = background_residual(inside.expand(3, -1, -1), flow)
     torch.testing.assert_close(found, torch.tensor([0.0, 5.0, 0.5]), atol=1e-3, rtol=1e-4)
     torch.testing.assert_close(noise, torch.zeros(3), atol=1e-3, rtol=0)
 
@@ -73,7 +74,7 @@ def test_noise_is_what_the_background_departs_by_from_its_own_model():
     inside[:, 20:40, 30:70] = 1
     generator = torch.Generator().manual_seed(0)
     flow = 0.7 * torch.randn(2, 2, 60, 100, generator=generator)
-    for found in departure(inside, flow):
+    for found in background_residual(inside, flow):
         torch.testing.assert_close(found, torch.full((2,), 0.7 * 2**0.5), atol=0.05, rtol=0)
 
 

@@ -4,12 +4,11 @@ import numpy as np
 import pytest
 from sklearn.datasets import load_sample_image
 
-from lrtl.masks.components import proposals
-from lrtl.masks.instant import RUN
+from lrtl.inference.proposer import BUNDLED_RUN, propose
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.models.flow_unet import flow_input, input_size, looks_of, plane_flow, proposer_input
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of
-from lrtl.train.runs import WEIGHTS, load_run
 from tests.small import NETWORK
 
 SIZE = (64, 112)
@@ -96,5 +95,5 @@ def test_the_shipped_network_finds_an_object_however_it_is_filmed(change):
     scene, thing = (load_sample_image(name)[:384, :640] for name in ("china.jpg", "flower.jpg"))
     inside = np.hypot(*(np.mgrid[:384, :640] / [[[6]], [[640 / 112]]] - [[[28.5]], [[45.5]]])) < 14
     frame, flow, mask = CHANGES[change](np.where(inside[..., None], thing, scene), flow, mask)
-    found = proposals(load_run(RUN / WEIGHTS)[0], [flow], [frame])[0, 1].numpy() > 0.5
+    found = propose(load_run(BUNDLED_RUN / WEIGHTS)[0], [flow], [frame])[0, 1].numpy() > 0.5
     assert (found & mask).sum() > 0.8 * (found | mask).sum()

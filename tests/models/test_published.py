@@ -14,10 +14,10 @@ import torch
 
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.download import download
-from lrtl.masks.sam import Sam
 from lrtl.models.backbones import resnet_50
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import Normalise
+from lrtl.postprocess.sam import Sam
 from lrtl.settings.methods import WEIGHTS
 
 pytestmark = pytest.mark.long
@@ -37,7 +37,7 @@ def test_segment_anything_corrects_a_mask_that_is_too_wide(comet, tmp_path):
     name = "sam_vit_base.safetensors"
     frame, truth = comet.frame(10), comet.mask(10) > 0
     wide = cv2.dilate(truth.astype(np.uint8), np.ones((11, 11))) > 0
-    drawn = Sam("sam_base", fetched(WEIGHTS[name].url, tmp_path / name)).draw(frame, wide)
+    drawn = Sam("sam_base", fetched(WEIGHTS[name].url, tmp_path / name)).redraw(frame, wide)
     assert jaccard(wide, truth) < 0.75 < 0.95 < jaccard(drawn, truth)
 
 

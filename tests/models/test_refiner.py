@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 import torch
 
-from lrtl.masks.refine import refine
+from lrtl.inference.refiner import refine
 from lrtl.models.between import SlotAttention, attention
 from lrtl.models.corrector import QueryCorrector
 from lrtl.models.looks import Correspondence

@@ -6,10 +6,9 @@ import numpy as np
 import pytest
 
 from lrtl.datasets import demo
+from lrtl.motion.neighbours import first_moving, flow_either_way, summarise_step
 from lrtl.motion.reading import (
-    first_moving,
     flow_around,
-    flow_either_way,
     moving_average,
     read_consistent,
     read_flow,
@@ -152,12 +151,16 @@ def test_a_context_beyond_the_stored_windows_is_refused(comet, exact_flow, store
 
 def test_flow_of_repeated_frames_is_that_behind_them():
     """A step is none where others near by are four times as long; a coder's noise is no step."""
-    steps = [length * np.ones((2, 4, 6), np.float32) for length in (0.0, 0.5, 3.0, 5.0)]
-    assert first_moving(steps)[0, 0, 0] == 3
-    assert first_moving(steps[:2])[0, 0, 0] == 0.5
-    assert first_moving(steps[:1])[0, 0, 0] == 0
-    steps[0][0, 0, 0] = 2  # in one pixel alone
-    assert first_moving(steps)[0, 1, 1] == 3
+    flows = [length * np.ones((2, 4, 6), np.float32) for length in (0.0, 0.5, 3.0, 5.0)]
+
+    def first(flows):
+        return first_moving([summarise_step(flow, -flow, (4, 6)) for flow in flows]).flow
+
+    assert first(flows)[0, 0, 0] == 3
+    assert first(flows[:2])[0, 0, 0] == 0.5
+    assert first(flows[:1])[0, 0, 0] == 0
+    flows[0][0, 0, 0] = 2  # in one pixel alone
+    assert first(flows)[0, 1, 1] == 3
 
 
 def test_flow_across_a_cut_says_nothing():
@@ -165,6 +168,11 @@ def test_flow_across_a_cut_says_nothing():
     one, cut = np.ones((2, 64, 96), np.float32), 40 * np.ones((2, 64, 96), np.float32)
     cut[:, ::2] *= -1
     scene, between = (one, -one), (cut, cut)
+
+    def either_way(ahead, behind, size):
+        steps = ([summarise_step(*step, size) for step in way] for way in (ahead, behind))
+        return flow_either_way(*steps, size)
+
     for ahead, behind in (
         ([scene] * 2, [(-one, one), between]),
         ([scene, between], [(-one, one)] * 2),
@@ -172,8 +180,8 @@ def test_flow_across_a_cut_says_nothing():
         ([scene], [between] * 3),
         ([], [(-one, one), between]),
     ):
-        assert (flow_either_way(ahead, behind, (32, 48)) == 0.5).all()
-    alone = flow_either_way([between], [between], (64, 96))  # a flash
+        assert (either_way(ahead, behind, (32, 48)) == 0.5).all()
+    alone = either_way([between], [between], (64, 96))  # a flash
     np.testing.assert_array_equal(alone, np.stack([cut, -cut]))
 
 

@@ -6,9 +6,9 @@ import pytest
 import torch
 from safetensors.torch import load_file
 
+from lrtl.commands.components import write_components
 from lrtl.files.whole import sha256_of
 from lrtl.losses import flow_loss
-from lrtl.masks.components import write_components
 from lrtl.models.components import ComponentStore
 from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.samples import Quads

@@ -9,8 +9,8 @@ import torch
 from scipy.ndimage import center_of_mass
 from sklearn.metrics import roc_auc_score
 
+from lrtl.inference.proposer import propose
 from lrtl.losses.sampling import sample_masks
-from lrtl.masks.components import proposals
 from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_things
@@ -62,7 +62,7 @@ def test_a_short_training_tells_what_moves_from_what_does_not(run):
     frames, flows, masks, _ = zip(
         *(draw_field(rng, (32, 64), (96, 192)) for rng in rngs), strict=True
     )
-    found, truth = proposals(model, flows, frames)[:, 1], np.stack(masks) > 0.5
+    found, truth = propose(model, flows, frames)[:, 1], np.stack(masks) > 0.5
     assert roc_auc_score(truth.ravel(), found.ravel()) > 0.78  # 0.5 by chance
     metrics = pd.read_csv(run / "metrics.csv")
     assert metrics["loss"][-20:].mean() < 0.8 * metrics["loss"][:20].mean()

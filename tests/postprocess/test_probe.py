@@ -1,7 +1,5 @@
 """The probe: its parts against scikit-learn and exact flow, the whole on damaged masks."""
 
-import shutil
-
 import numpy as np
 import pytest
 import torch
@@ -9,21 +7,16 @@ import torch.nn.functional as F
 from sklearn.decomposition import PCA
 from sklearn.linear_model import LogisticRegression
 
-import lrtl
-from lrtl.commands.clip_masks import find_clips
-from lrtl.commands.instant import UNREFINED
-from lrtl.commands.segment import segment_clips
 from lrtl.evaluate.metrics import jaccard
-from lrtl.figures.videos import write_video
 from lrtl.files.fetch import fetch_file
-from lrtl.files.images import read_mask
-from lrtl.masks import instant, probe
-from lrtl.masks.probe import EVERY, Patches, carried, probed
-from lrtl.media.bars import Bars
+from lrtl.inference.sequences import read_window
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess import probe
+from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
+from lrtl.postprocess.window import SERIAL
 from lrtl.settings.methods import REFINEMENTS, WEIGHTS
 from tests.conftest import first_frames, merge_config, write_labels
-from tests.masks.test_foreground import merged
+from tests.inference.test_sequences import merged
 
 GROUND, BODY, LEGS, SMOKE, STATUE = range(5)
 ATTENTION = torch.tensor([0.0, 3.0, 3.0, -1.0, 6.0])  # of each, logits
@@ -42,9 +35,9 @@ def refined(kinds: torch.Tensor, masks: torch.Tensor) -> torch.Tensor:
     """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
     noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
     keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
-    patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), EVERY)}
+    patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
     flow = [torch.zeros(1, 2, *kinds.shape[1:])] * (len(kinds) - 1)
-    soft = probed(masks.float(), patches, flow, flow)
+    soft = refine_by_probe(masks.float(), patches, flow, flow)
     assert soft.min() >= 0 and soft.max() <= 1
     return soft > 0.5
 
@@ -83,7 +76,7 @@ def test_what_has_stopped_stays_and_a_lookalike_that_never_moved_is_left_out():
 def test_the_mask_of_a_frame_decides_where_the_probe_is_unsure(monkeypatch):
     kinds = scene()
     unsure = torch.tensor([-6.0, 6.0, -0.5, -6.0, 1.0])  # of legs and statue
-    monkeypatch.setattr(probe, "self_train", lambda *_: unsure[kinds[::EVERY]])
+    monkeypatch.setattr(probe, "self_train", lambda *_: unsure[kinds[::KEY_STRIDE]])
     assert torch.equal(refined(kinds, walker(kinds)), walker(kinds))
 
 
@@ -120,60 +113,33 @@ def test_masks_are_carried_along_the_flow_both_ways():
     square[2:6, 5:10] = 1
     truth = torch.stack([square.roll(int(x), 1) for x in np.cumsum([0, *speeds])])
     there = [torch.tensor([v, 0.0]).view(1, 2, 1, 1).expand(1, 2, 8, 40) for v in speeds]
-    found = carried({2: truth[2], 5: truth[5]}, there, [-flow for flow in there])
+    found = propagate({2: truth[2], 5: truth[5]}, there, [-flow for flow in there])
     torch.testing.assert_close(found, truth)
 
 
 def test_a_key_frame_counts_little_where_flow_does_not_lead_back():
     keys, still = {0: torch.zeros(8, 40), 3: torch.ones(8, 40)}, torch.zeros(1, 2, 8, 40)
-    assert carried(keys, [still] * 3, [still] * 3)[1].max() < 0.5
-    assert carried(keys, [still + 5, still, still], [still] * 3)[1].min() > 0.5
+    assert propagate(keys, [still] * 3, [still] * 3)[1].max() < 0.5
+    assert propagate(keys, [still + 5, still, still], [still] * 3)[1].min() > 0.5
 
 
-@pytest.fixture
-def tiny(tiny_backbones, tmp_path, monkeypatch):
-    """A mirror whose DINOv2 is small and random."""
-    monkeypatch.setitem(WEIGHTS, PUBLISHED, WEIGHTS[PUBLISHED]._replace(sha256=None))
-    (tmp_path / "mirror").mkdir()
-    shutil.copy(tiny_backbones["unet_dino"], tmp_path / "mirror" / PUBLISHED)
-    return tmp_path / "mirror"
-
-
-def test_a_long_sequence_is_refined_in_parts(comet, exact_flow, tiny, monkeypatch):
-    """Each with its own frames and flow."""
-    monkeypatch.setattr(probe, "LONGEST", 5)
-    soft = torch.from_numpy(np.stack([comet.mask(t)[::4, ::4] > 0 for t in range(8)])).float()
-    flow, encode = FlowStore.open(exact_flow), probe.Encoder(tiny / PUBLISHED)
-    there, back = probe.steps_of(flow, 0, tuple(soft.shape[1:]))
-    patches = {0: encode(comet.frame(4)), 3: encode(comet.frame(7))}
-    second = probed(soft[4:], patches, there[4:7], back[4:7])
-    assert second.max() > 0.5 and not torch.equal(second, soft[4:])
-    torch.testing.assert_close(probe.by_probe(soft, comet, flow, tiny / PUBLISHED)[4:], second)
-
-
-def test_a_clip_is_refined_and_keeps_its_masks_without_that(comet, tiny, tmp_path, monkeypatch):
-    """Between black bars, and in blocks that begin between key frames."""
-    for name, value in {"HELD": 0, "FEWEST": 8, "RESTS": 4}.items():
-        monkeypatch.setattr(instant, name, value)
-    clip, out = tmp_path / "clip.mp4", tmp_path / "out"
-    write_video((Bars(0, 0, 60, 50).put_back(comet.frame(t)) for t in range(13)), clip, 25)
-
-    def masks(folder):
-        return np.stack([read_mask(path) for path in sorted(folder.glob("clip/*.png"))])
-
-    segment_clips([clip], out=out)
-    plain = masks(out)
-    segment_clips([clip], out=out, refine=True, mirror=str(tiny))
-    np.testing.assert_array_equal(masks(out / UNREFINED), plain)
-    assert (masks(out) != plain).any() and [one.name for one in find_clips(out)] == ["clip"]
-    found = lrtl.segment(clip, refine=True, mirror=str(tiny))
-    np.testing.assert_array_equal(found.masks, masks(out))
-    assert "refinement" in found.timings
-
-
-def test_qualities_that_train_are_not_refined(tmp_path):
-    with pytest.raises(ValueError, match=r"fast.*instant, raft, sam to refine"):
-        segment_clips([tmp_path], out=tmp_path / "out", quality="fast", refine=True)
+def test_a_long_sequence_is_refined_in_parts(
+    comet, exact_flow, tiny_backbones, tmp_path, monkeypatch
+):
+    """Each part has its own frames and flow, and key frames are counted from the clip's start."""
+    monkeypatch.setattr(probe, "MAX_FRAMES", 8)
+    video = first_frames(comet, 14, tmp_path / "comet")
+    labels = np.stack([video.mask(t)[::4, ::4] > 0 for t in range(14)])
+    store = write_labels(tmp_path / "true.zarr", video.frames, labels)
+    weights = tiny_backbones["unet_dino"]
+    config = merge_config(affinity="proposals", proposals=store.path, refinement_weights=weights)
+    window, step = read_window(store, video, FlowStore.open(exact_flow), 1, config), Probe(config)
+    patches = {t - 7: step.encode(t, video.frame(t)) for t in range(7, 14) if t % KEY_STRIDE == 0}
+    second = refine_by_probe(
+        window.foreground[7:], patches, window.forward[7:], window.backward[7:]
+    )
+    assert second.max() > 0.5 and not torch.equal(second, window.foreground[7:])
+    torch.testing.assert_close(step(window, SERIAL)[7:], second)
 
 
 @pytest.mark.long

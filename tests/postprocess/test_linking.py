@@ -11,10 +11,12 @@ from hypothesis import strategies as st
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, read_mask, write_mask
-from lrtl.masks import objects
-from lrtl.masks.objects import Linking, Tracklet, find_regions, number_objects, write_objects
+from lrtl.inference import sequences
+from lrtl.inference.sequences import write_objects
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
+from lrtl.postprocess.linking import ObjectLinker, Tracklet, number_objects
+from lrtl.postprocess.regions import find_regions
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render
 from tests.conftest import first_frames, tracks_config, write_labels
@@ -65,7 +67,7 @@ def found(places, masks=None, config=CONFIG):
     """Objects (F, H, W) of the squares, or of other masks with the squares' motion, and truth."""
     of, layers = points_of(places, config.gap)
     masks = [image > 0 for image in layers] if masks is None else masks
-    linking = Linking(config)
+    linking = ObjectLinker(config)
     for frame, mask in enumerate(masks):
         linking.add(mask, of(frame))
     objects = np.stack(list(linking.objects()))
@@ -156,7 +158,7 @@ def test_short_clips_and_empty_masks(length):
 
 
 def test_what_is_found_of_an_object_is_counted(tmp_path):
-    linking, (of, _) = Linking(CONFIG), points_of([[(30, 30)]] * 12)
+    linking, (of, _) = ObjectLinker(CONFIG), points_of([[(30, 30)]] * 12)
     for t in range(12):
         linking.add(square(30) & (t not in (0, 5)), of(t))
     about = linking.save(tmp_path, map(str, range(12)))
@@ -211,12 +213,13 @@ def duet(tmp_path_factory) -> tuple[Sequence, Path]:
     return sequence, folder
 
 
-def test_the_objects_of_duet_are_those_of_the_ground_truth(duet, tmp_path, capsys):
+def test_the_objects_of_duet_are_those_of_the_ground_truth(duet, tmp_path, caplog):
+    caplog.set_level("INFO", "lrtl")
     sequence, folder = duet
     config = ObjectsConfig(smallest=0.002, gap=10, overlap=0.1, shortest=8, touching="components")
     inputs = sequence.folder, folder / "masks", folder / "tracks.zarr"
     write_objects(*inputs, tmp_path / "objects", config)
-    assert "duet: number of objects 2, stability 0.9" in capsys.readouterr().out
+    assert "duet: number of objects 2, stability 0.9" in caplog.text
     together = 0
     for t, name in enumerate(sequence.frames):
         objects, truth = read_mask(tmp_path / "objects" / f"{name}.png"), sequence.mask(t)
@@ -246,7 +249,7 @@ def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
     """Here a stand-in, which finds one in either half of the frame."""
     sequence, folder = duet
     halves = np.broadcast_to(np.arange(sequence.size[1]) >= sequence.size[1] // 2, sequence.size)
-    monkeypatch.setattr(objects, "dense_crf", lambda frame, shares: halves)
+    monkeypatch.setattr(sequences, "dense_crf", lambda frame, shares: halves)
     known = np.stack([sequence.mask(t) for t in range(HALF)]).astype(int)
     components = write_labels(tmp_path / "components.zarr", sequence.frames, known).path
     config = ObjectsConfig(smallest=0.002, gap=10, overlap=0.1, shortest=8, touching="crf")
@@ -257,12 +260,12 @@ def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
         np.testing.assert_array_equal(read_mask(tmp_path / "objects" / f"{name}.png"), ids)
 
 
-def test_of_too_many_objects_the_longest_are_kept(capsys):
+def test_of_too_many_objects_the_longest_are_kept(caplog):
     """300 tracklets, of which every sixth is short; a dropped one goes into what it joins."""
     tracklets = {n: Tracklet(9, alone=5 if n % 6 == 0 else 9) for n in range(1, 301)}
     tracklets[300].joins = 1
     ids = number_objects(tracklets, 5)
-    assert "300 objects, of which the 255 that last longest are kept" in capsys.readouterr().out
+    assert [record.args for record in caplog.records] == [(300, 255)]
     assert ids.max() == 255 and len(np.unique(ids[ids > 0])) == 255
     assert all(ids[n] > 0 for n in range(1, 301) if n % 6)
     assert ids[300] == ids[1] and (ids[1:-1] == 0).sum() == 44
@@ -271,8 +274,8 @@ def test_of_too_many_objects_the_longest_are_kept(capsys):
 
 def test_a_clip_may_flicker_for_hours(monkeypatch):
     """More regions come and go than 16 bits number: further ones share the last."""
-    monkeypatch.setattr(objects, "MOST_TRACKLETS", 2)
-    linking, (of, _) = Linking(CONFIG), points_of([[(50, 5)]] * 5)
+    monkeypatch.setattr("lrtl.postprocess.linking.MAX_TRACKLETS", 2)
+    linking, (of, _) = ObjectLinker(CONFIG), points_of([[(50, 5)]] * 5)
     for t in range(5):
         linking.add(square(10 + 20 * t, 40), of(t))
     assert list(linking.tracklets) == [1, 2]

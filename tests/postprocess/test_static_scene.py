@@ -3,9 +3,13 @@
 import pytest
 import torch
 
-from lrtl.masks import moving
-from lrtl.masks.affinity import departure
-from lrtl.masks.moving import describe, moves, settle
+from lrtl.postprocess.static_scene import (
+    background_residual,
+    describe_motion,
+    has_motion,
+    keep_connected,
+    measure_motion,
+)
 
 SHAPE = (48, 80)
 
@@ -25,7 +29,7 @@ def flows(disc, frames: int, moving: int, step: float, noise: float) -> torch.Te
 
 
 def motion_and_frames(masks: torch.Tensor, flow: torch.Tensor, still: float) -> tuple:
-    return moving.motion_of(*departure(masks.float(), flow), still)
+    return measure_motion(*background_residual(masks.float(), flow), still)
 
 
 def motion_of(*arguments) -> dict:
@@ -36,39 +40,40 @@ def motion_of(*arguments) -> dict:
 @pytest.mark.parametrize("moving", [4, 14, 39])
 def test_what_moves_in_some_frames_moves(disc, moving, noise):
     motion = motion_of(disc.expand(39, -1, -1), flows(disc, 39, moving, 15.0, noise), 0.3)
-    assert moves(motion) and motion["frames"] == moving
-    assert describe(motion) == f"its foreground moves on its own in {moving} of 39 frames"
+    assert has_motion(motion) and motion["frames"] == moving
+    assert describe_motion(motion) == f"its foreground moves on its own in {moving} of 39 frames"
 
 
 @pytest.mark.parametrize("noise", [0.0, 0.05, 0.5, 5.0])
 def test_noise_does_not_move(disc, noise):
     motion = motion_of(disc.expand(39, -1, -1), flows(disc, 39, 0, 0.0, noise), 0.3)
-    assert not moves(motion) and motion["frames"] == 0
+    assert not has_motion(motion) and motion["frames"] == 0
 
 
 def test_what_jumps_in_a_frame_or_two_does_not_move(disc):
-    assert not moves(motion_of(disc.expand(39, -1, -1), flows(disc, 39, 3, 15.0, 0.05), 0.3))
+    assert not has_motion(motion_of(disc.expand(39, -1, -1), flows(disc, 39, 3, 15.0, 0.05), 0.3))
 
 
 def test_of_a_short_clip_half_of_the_frames_are_asked(disc):
     for frames, needed in ((1, 1), (2, 1), (3, 2), (7, 4), (8, 4)):
         flow = flows(disc, frames, needed, 3.0, 0.0)
         motion = motion_of(disc.expand(frames, -1, -1), flow, 0.3)
-        assert moves(motion) and motion["needed"] == needed
+        assert has_motion(motion) and motion["needed"] == needed
 
 
 def test_slow_motion_is_told_by_how_much_it_moves(disc):
     motion = motion_of(disc.expand(39, -1, -1), flows(disc, 39, 39, 0.21, 0.0), 0.3)
-    assert not moves(motion)
+    assert not has_motion(motion)
     assert motion["departure"] == pytest.approx(0.21, abs=2e-3)
-    assert "departs from the background's motion by 0.21 px a frame; merge.still" in describe(
-        motion
+    assert (
+        "departs from the background's motion by 0.21 px a frame; merge.still"
+        in describe_motion(motion)
     )
 
 
 def test_an_empty_foreground_does_not_move(disc):
     nothing = torch.zeros(39, *SHAPE, dtype=torch.bool)
-    assert not moves(motion_of(nothing, flows(disc, 39, 39, 9.0, 0.0), 0.3))
+    assert not has_motion(motion_of(nothing, flows(disc, 39, 39, 9.0, 0.0), 0.3))
 
 
 def test_the_frames_that_move_are_named(disc):
@@ -86,7 +91,7 @@ def test_what_stops_stays_and_what_was_never_there_goes(disc):
     frames[22] = False
     moving = torch.zeros(29, dtype=torch.bool)
     moving[10:18] = True
-    kept = settle(frames, moving)
+    kept = keep_connected(frames, moving)
     assert not kept[:9].any()
     for t in range(10, 30):
         expected = torch.roll(disc, min(t, 18) - 10, 1)
@@ -95,4 +100,4 @@ def test_what_stops_stays_and_what_was_never_there_goes(disc):
 
 def test_a_foreground_that_moves_throughout_is_kept(disc):
     frames = torch.stack([torch.roll(disc, t, 1) for t in range(12)])
-    torch.testing.assert_close(settle(frames, torch.ones(11, dtype=torch.bool)), frames)
+    torch.testing.assert_close(keep_connected(frames, torch.ones(11, dtype=torch.bool)), frames)

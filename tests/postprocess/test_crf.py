@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from lrtl.evaluate.metrics import jaccard
-from lrtl.masks.crf import dense_crf
+from lrtl.postprocess.crf import dense_crf
 
 BALL = np.zeros((60, 90), bool)
 BALL[15:45, 30:60] = True

@@ -7,10 +7,11 @@ import pytest
 import torch
 
 from lrtl.files.images import write_mask
-from lrtl.masks import refine as refining
-from lrtl.masks.refine import read_objects, refine
+from lrtl.inference import refiner as refining
+from lrtl.inference.refiner import read_objects, refine
 from lrtl.models.looks import Correspondence
 from lrtl.models.refiner import Refiner
+from lrtl.train import adaptation
 from tests.small import NETWORK
 
 SIZE = (32, 48)
@@ -30,6 +31,10 @@ def video(length: int) -> tuple[torch.Tensor, torch.Tensor]:
     masks = torch.zeros(length, 2, *SIZE)
     masks[:, 0, 8:20, 10:30] = 1
     return 255 * torch.rand(length, 3, *SIZE, generator=generator), masks
+
+
+def adapted(model, frames, masks):
+    return refine(adaptation.adapt_to_video(model, frames, masks, 2), frames, masks)
 
 
 @pytest.mark.parametrize("length", [1, 5, 7, 16])
@@ -63,9 +68,9 @@ def test_what_is_hardly_seen_stays_as_it_is(model):
 def test_learning_from_itself_changes_the_video_s_masks_and_not_the_model(model):
     frames, masks = video(8)
     before = {name: value.clone() for name, value in model.state_dict().items()}
-    first, taught = refine(model, frames, masks), refine(model, frames, masks, adapt=2)
+    first, taught = refine(model, frames, masks), adapted(model, frames, masks)
     assert not torch.equal(first, taught)
-    assert torch.equal(taught, refine(model, frames, masks, adapt=2))
+    assert torch.equal(taught, adapted(model, frames, masks))
     assert all(torch.equal(value, before[name]) for name, value in model.state_dict().items())
 
 
@@ -75,10 +80,10 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
     masks[4:6, 1, :6, :6] = 1
     masks[:, 1, 0, 0] = 1  # a speck in all frames
     model.corrector.up.head.weight.data *= 1000  # so that it changes masks
-    good = refining.find_good(model, frames, masks)
+    good = adaptation.find_exemplars(model, frames, masks)
     assert good.known.tolist() == [True, False]
     assert not np.array_equal(good.truth, good.masks)
-    _, scores = refining.judged(model, frames, masks)
+    _, scores = refining.score_masks(model, frames, masks)
     for best, each in zip(good.exemplars, scores.numpy(), strict=True):
         for stretch in (range(20), range(20, 40)):
             inside = np.intersect1d(stretch, best)
@@ -86,7 +91,7 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
                 len(inside) == 5 and each[inside].min() >= each[np.setdiff1d(stretch, best)].max()
             )
     for seed in range(20):
-        batch = refining.draw_good(np.random.default_rng(seed), good)
+        batch = adaptation.sample_exemplars(np.random.default_rng(seed), good)
         window, counted = batch["window"], batch["counted"]
         assert (np.diff(window) == 1).all() and len(window) == 7
         assert len(batch["frames"]) <= 7 + good.exemplars.size
@@ -102,21 +107,21 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
 
 def test_it_learns_to_say_the_same_without_masks(model):
     frames, masks = video(16)
-    good = refining.find_good(model, frames, masks)
-    drawn = refining.draw_good(np.random.default_rng(0), good)
+    good = adaptation.find_exemplars(model, frames, masks)
+    drawn = adaptation.sample_exemplars(np.random.default_rng(0), good)
     batch = {name: torch.from_numpy(part) for name, part in drawn.items()}
 
     def off(model: Refiner) -> torch.Tensor:
         with torch.no_grad():
-            return refining.exemplar_objective(model, batch, 0)["correction"]
+            return adaptation.exemplar_objective(model, batch, 0)["correction"]
 
-    assert off(refining.taught_by_itself(model, good, 10)) < off(model)
+    assert off(adaptation.adapt_corrector(model, good, 10)) < off(model)
 
 
 def test_nothing_is_learnt_from_nothing(model):
     frames, masks = video(8)
     masks[2:] = 0
-    assert torch.equal(refine(model, frames, masks, adapt=2), refine(model, frames, masks))
+    assert torch.equal(adapted(model, frames, masks), refine(model, frames, masks))
 
 
 def test_the_largest_objects_are_seen_and_the_others_as_one(comet, tmp_path, monkeypatch):
@@ -138,12 +143,12 @@ def test_long_videos_are_refined_in_parts(model, comet, tmp_path, monkeypatch):
         lengths.append(len(frames))
         return refine(model, frames, *arguments)
 
-    monkeypatch.setattr(refining, "LONGEST", 9)
-    monkeypatch.setattr(refining, "refine", counting)
+    monkeypatch.setattr(refining, "MAX_FRAMES", 9)
+    monkeypatch.setattr(adaptation, "refine", counting)
     for name in comet.frames:
         write_mask(tmp_path / f"{name}.png", np.ones((comet.height, comet.width), np.uint8))
     network = type("Network", (), {"input_size": SIZE, "resize": "area"})
-    components = list(refining.refined(model, comet, tmp_path, network, 0))
+    components = list(adaptation.adapt_and_refine(model, comet, tmp_path, network, 0))
     assert len(components) == sum(lengths) == len(comet.frames) and max(lengths) <= 9
 
 

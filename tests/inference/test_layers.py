@@ -5,7 +5,7 @@ import pytest
 import torch
 from torch import nn
 
-from lrtl.masks.layers import CLIP, layers
+from lrtl.inference.layers import CLIP_FRAMES, predict_layers
 
 SIZE, COUNT = (16, 32), 70
 
@@ -32,10 +32,10 @@ class Renaming(nn.Module):
 
 def put_together(ways, count):
     flow = lambda t: np.full((4, *SIZE), t, np.float32)  # noqa: E731
-    return torch.stack(list(layers(Renaming(ways), flow, count)))
+    return torch.stack(list(predict_layers(Renaming(ways), flow, count)))
 
 
-@pytest.mark.parametrize("count", [1, CLIP - 1, CLIP, CLIP + 1, COUNT])
+@pytest.mark.parametrize("count", [1, CLIP_FRAMES - 1, CLIP_FRAMES, CLIP_FRAMES + 1, COUNT])
 def test_names_of_one_clip_go_on_in_the_next(count):
     same = put_together([[0, 1, 2]] * 9, count)
     assert same.shape == (count, 4, *SIZE)

@@ -7,14 +7,14 @@ import torch
 from PIL import Image
 from safetensors.torch import load_file
 
+from lrtl.commands.components import write_components
 from lrtl.evaluate.refinement import write_refinement_sheet
 from lrtl.evaluate.speed import measure_speed
 from lrtl.files.images import write_mask
 from lrtl.files.whole import whole_folder
-from lrtl.masks.adaptation import adapt_network, clips_of
-from lrtl.masks.components import write_components
-from lrtl.masks.layers import CLIP, layers
-from lrtl.masks.refine import read_objects, refined
+from lrtl.inference.layers import CLIP_FRAMES, predict_layers
+from lrtl.inference.refiner import read_objects
+from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
 from lrtl.models.flow_unet import input_size
 from lrtl.models.layered import Layered
@@ -22,7 +22,8 @@ from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig, TrainConfig
-from lrtl.train.runs import load_run, save_run, settings_text
+from lrtl.train.adaptation import adapt_and_refine, adapt_network, clip_sampler
+from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK, TRAINING
 
 CONSTANT = {"warmup_steps": 0, "decay_power": 0.0, "learning_rate": 1e-3, "ema_every": 0}
@@ -93,19 +94,19 @@ def test_clips_begin_anywhere_and_have_an_object(comet, objects, exact_flow, tmp
     network = NetworkConfig(**vars(NETWORK) | {"network": "layered", "width": 8})
     model, flow, masks = Layered(2, 8), [FlowStore.open(exact_flow)], objects(99)
     draw, size = (
-        clips_of(model, [comet], [masks], network, flow, 1),
+        clip_sampler(model, [comet], [masks], network, flow, 1),
         input_size(network, comet.size),
     )
     whole, starts = read_objects(comet, masks, size, 2) > 0.5, set()
     for step in range(5):
         batch = draw(0, step)
-        clips = (whole[t : t + CLIP] for t in range(len(whole) - CLIP + 1))
+        clips = (whole[t : t + CLIP_FRAMES] for t in range(len(whole) - CLIP_FRAMES + 1))
         (first,) = [t for t, clip in enumerate(clips) if np.array_equal(clip, batch["masks"][0])]
         seen = model.see(flow_around(flow[0], first, 1, size))
         np.testing.assert_array_equal(batch["flow"][0, 0], seen)
         starts.add(first)
     assert len(starts) > 1
-    draw = clips_of(model, [comet], [objects(5)], network, flow, 1)
+    draw = clip_sampler(model, [comet], [objects(5)], network, flow, 1)
     assert all(draw(0, step)["masks"].any() for step in range(5))
 
 
@@ -115,12 +116,12 @@ def test_components_are_those_of_refined_masks_and_of_layers(
     weights, masks = run("refiner_correspondence"), objects(99)
     write_components(weights, comet.folder, tmp_path / "refined.zarr", masks=masks, adapt=2)
     model, network = load_run(weights)
-    refining = torch.stack([*refined(model, comet, masks, network, 2)])
+    refining = torch.stack([*adapt_and_refine(model, comet, masks, network, 2)])
     weights, flow = run("layered"), FlowStore.open(exact_flow)
     write_components(weights, comet.folder, tmp_path / "layers.zarr", flow=exact_flow)
     model, network = load_run(weights)
     size = input_size(network, comet.size)
-    found = layers(model, lambda t: flow_around(flow, t, 1, size), len(comet.frames))
+    found = predict_layers(model, lambda t: flow_around(flow, t, 1, size), len(comet.frames))
     for name, expected in (("refined", refining), ("layers", torch.stack([*found]))):
         stored = ComponentStore.open(tmp_path / f"{name}.zarr").read_frames(
             range(len(comet.frames))
@@ -151,9 +152,9 @@ def test_a_refiner_is_timed_on_masks(comet, objects, run, tmp_path):
 
 def test_what_cannot_go_on_learning_is_named(comet, objects, run, untrained, tmp_path):
     given = [comet.folder], [objects(99)], tmp_path / "adapted", 0, training(2)
-    with pytest.raises(ValueError, match="is of unet; to go on learning takes one that refines"):
+    with pytest.raises(ValueError, match=r"weights\.safetensors.*unet"):
         adapt_network(untrained, *given)
-    with pytest.raises(ValueError, match=r"is of layered; .* is given --flow"):
+    with pytest.raises(ValueError, match=r"layered.*--flow"):
         adapt_network(run("layered"), *given)
     objects(0)
     with pytest.raises(ValueError, match="no video has an object in its masks"):

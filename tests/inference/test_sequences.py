@@ -7,24 +7,32 @@ import numpy as np
 import pytest
 import torch
 
+from lrtl.commands.components import write_components
 from lrtl.datasets import demo
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
 from lrtl.files.images import read_mask
-from lrtl.masks import foreground, outlines
+from lrtl.inference.components import soft_masks
+from lrtl.inference.runs import load_run
+from lrtl.inference.sequences import write_foreground
+from lrtl.masks import foreground
 from lrtl.masks.affinity import appearance_affinity, evidence, motion_affinity
-from lrtl.masks.components import soft_masks, write_components
-from lrtl.masks.foreground import choose_alike, compare_motion, read_flows, write_foreground
+from lrtl.masks.foreground import choose_alike, compare_motion, read_flows
 from lrtl.masks.merge import extents, merge_components
 from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess import boundaries, chain, static_scene
 from lrtl.synthetic.render import SIZE
-from lrtl.train.runs import load_run
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
 from tests.masks.test_merge import parts_of_duet
 from tests.small import NETWORK
+
+
+@pytest.fixture(autouse=True)
+def _log_info(caplog):
+    caplog.set_level("INFO", "lrtl")
 
 
 @pytest.fixture(scope="module")
@@ -147,33 +155,31 @@ def test_frames_that_are_read_some_at_a_time_make_the_same_masks(
     assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(whole, truth, strict=True))
     for block in (2, 5):  # the last frame, without flow, is beside another, or alone
         monkeypatch.setattr(foreground, "BLOCK", block)
+        monkeypatch.setattr(static_scene, "BATCH", block)
         again = merged(objects, short, flow_of_short, config, tmp_path / str(block))
         np.testing.assert_array_equal(again, whole)
 
 
-def test_masks_are_empty_where_no_frame_has_flow(components, short, tmp_path, capsys):
+def test_masks_are_empty_where_no_frame_has_flow(components, short, tmp_path, caplog):
     """The gaps of the store are of a data set of longer sequences."""
     flow = tmp_path / "flow.zarr"
     FlowStore.build(flow, 6, (48, 80), {"gaps": [-6, 6]}).finish()
     masks = merged(components, short, flow, merge_config(), tmp_path / "masks", 6)
     assert len(masks) == 6 and not masks.any()
-    assert "comet: 6 frames are too few for flow" in capsys.readouterr().out
+    assert "comet: 6 frames are too few for flow" in caplog.text
 
 
 def test_masks_are_empty_where_the_foreground_does_not_move(
-    components, short, flow_of_short, tmp_path, capsys
+    components, short, flow_of_short, tmp_path, caplog
 ):
     """Random masks depart from the background by a part of the object's motion, far below 50 px."""
     masks = merged(components, short, flow_of_short, merge_config(still=50.0), tmp_path / "still")
     assert not masks.any()
-    assert (
-        "comet: nothing was found that moves on its own: what does most" in capsys.readouterr().out
-    )
+    assert "merge.still" in caplog.text
     motion = json.loads((tmp_path / "still/motion.json").read_text())
     assert motion["frames"] == 0 and motion["needed"] == 3 and motion["still"] == 50
     assert 0 < motion["departure"] < 50
     merged(components, short, flow_of_short, merge_config(), tmp_path / "asked")
-    assert "on its own" not in capsys.readouterr().out
     assert not (tmp_path / "asked/motion.json").exists()
 
 
@@ -238,7 +244,7 @@ def test_frames_in_which_nothing_moves_do_not_hide_those_in_which_something_does
     assert chosen.tolist() == [[False, True, True, False]]
 
 
-def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, capsys):
+def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, caplog):
     """Nothing moves in eight frames, in which a strip of the background is taken for more."""
     scene, frames, rest = demo.scene("comet"), 16, 8
     short = first_frames(comet, frames, tmp_path / "comet")
@@ -261,7 +267,7 @@ def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, 
     store.finish()
     config = merge_config(still=0.3)
     found = merged(store, short, tmp_path / "flow.zarr", config, tmp_path / "masks")
-    assert "comet: its foreground moves on its own in 7 of 15 frames" in capsys.readouterr().out
+    assert "comet: its foreground moves on its own in 7 of 15 frames" in caplog.text
     assert not found[:rest].any()
     assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(found[rest:], truth[rest:], strict=True))
 
@@ -270,7 +276,7 @@ def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, 
 def test_masks_are_doubted_where_flow_alone_made_them(
     short, flow_of_short, tmp_path, monkeypatch, network, kept
 ):
-    monkeypatch.setattr(foreground, "doubted", lambda soft, *_: 0 * soft)
+    monkeypatch.setattr(chain, "downweight_inconsistent", lambda soft, *_: 0 * soft)
     about = {"resize": "area", "network": network}
     store = ComponentStore.build(tmp_path / "parts.zarr", short.frames, 2, short.size, about)
     for t in range(6):
@@ -285,7 +291,7 @@ def test_a_crf_is_told_which_side_is_foreground(
     components, short, flow_of_short, tmp_path, monkeypatch
 ):
     """Here a stand-in, which leaves masks as they are."""
-    monkeypatch.setattr(outlines, "dense_crf", lambda frame, shares: shares.argmax(0))
+    monkeypatch.setattr(boundaries, "dense_crf", lambda frame, shares: shares.argmax(0))
     both = [
         merged(components, short, flow_of_short, merge_config(outlines=way), tmp_path / way)
         for way in ("components", "crf")

@@ -6,11 +6,11 @@ import pytest
 import torch
 
 import lrtl
-from lrtl.masks.parallax import STILL, parallax, sampson, without_parallax
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess.parallax import STATIC, remove_parallax, sampson, vote
 from tests.benchmarks.parallax import FRAMES, still_scenes
 from tests.conftest import merge_config, write_labels
-from tests.masks.test_foreground import merged
+from tests.inference.test_sequences import merged
 
 SIZE, FOCAL = (64, 112), 120
 
@@ -40,7 +40,7 @@ def test_sampson_distances_are_opencv_s():
 @pytest.mark.parametrize("scene", [{}, {"hills": 0, "side": 30}], ids=["hills", "wall"])
 def test_a_still_thing_is_parallax(scene):
     mask, flow = seen(**scene)
-    np.testing.assert_array_equal(parallax(mask, flow) == STILL, mask)
+    np.testing.assert_array_equal(vote(mask, flow) == STATIC, mask)
 
 
 MOVING = {
@@ -55,7 +55,7 @@ MOVING = {
 
 @pytest.mark.parametrize("name", MOVING)
 def test_what_moves_is_not(name):
-    assert STILL not in parallax(*seen(**MOVING[name]))
+    assert STATIC not in vote(*seen(**MOVING[name]))
 
 
 @pytest.mark.parametrize(("rests", "kept"), [(2, [1] * 7), (5, [1] * 7), (6, [0] * 7)])
@@ -63,20 +63,21 @@ def test_a_region_goes_whole_or_stays_whole(rests, kept):
     (mask, still), (_, moving) = seen(), seen(own=(0, 0.03, 0))
     there = [torch.from_numpy(still if t < rests else moving)[None] for t in range(6)]
     soft = torch.from_numpy(mask).float().repeat(7, 1, 1)
-    assert without_parallax(soft, there, [-flow for flow in there]).amax((1, 2)).tolist() == kept
+    assert remove_parallax(soft, there, [-flow for flow in there]).amax((1, 2)).tolist() == kept
 
 
 def test_a_single_frame_stays():
     soft = torch.from_numpy(seen()[0]).float()[None]
-    assert torch.equal(without_parallax(soft, [], []), soft)
+    assert torch.equal(remove_parallax(soft, [], []), soft)
 
 
-def test_clips_lose_it_if_asked_and_are_told(capsys):
+def test_clips_lose_it_if_asked_and_are_told(caplog):
+    caplog.set_level("INFO", "lrtl")
     scene = still_scenes()[20]
     frames = np.stack([scene.frame(t) for t in FRAMES])
     assert np.mean(lrtl.segment(frames).masks) > 0.05
     assert np.mean(lrtl.segment(frames, drop_parallax=True).masks) < 0.02
-    assert capsys.readouterr().out.count("parallax") == 1
+    assert sum("parallax" in message for message in caplog.messages) == 1
 
 
 @pytest.mark.parametrize("setting", ["kept", "background"])

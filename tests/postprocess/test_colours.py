@@ -7,7 +7,8 @@ import torch
 import torch.nn.functional as F
 
 from lrtl.evaluate.metrics import jaccard
-from lrtl.masks.appearance import AREA, RESTS, Appearance, features, guided, most_near, regions_of
+from lrtl.postprocess.colours import WORKING_AREA, ColourModel, colour_features, guided_filter
+from lrtl.postprocess.regions import NEARBY_FRAMES, keep_supported, nearby_motion
 
 
 def rough(mask, size=(36, 64)):
@@ -23,10 +24,10 @@ def refined(comet):
     truth = [comet.mask(t) > 0 for t in range(0, 48, 6)]
     soft = np.stack([rough(mask) for mask in truth])
     soft[3] = 0.1
-    looks = Appearance()
-    looks.learn(frames, soft)
-    found = zip(map(looks.refine, frames, soft), soft, most_near(soft), strict=True)
-    return truth, soft, [looks.keep(*one) > 0.5 for one in found]
+    model = ColourModel()
+    model.fit(frames, soft)
+    found = zip(map(model.refine, frames, soft), soft, nearby_motion(soft), strict=True)
+    return truth, soft, [model.drop_lookalikes(*one) > 0.5 for one in found]
 
 
 def test_outlines_get_better_and_a_missed_frame_is_found(refined):
@@ -47,11 +48,11 @@ def test_a_last_frame_in_which_all_rests_makes_nothing_forgotten():
     frames[truth] += 80
     frames[truth & (np.arange(120) < 60)[:, None]] -= 160
     frames = frames.clip(0, 255).astype(np.uint8)
-    looks = Appearance()
-    looks.learn(frames[:-1], np.stack([rough(mask) for mask in truth[:-1]]))
+    model = ColourModel()
+    model.fit(frames[:-1], np.stack([rough(mask) for mask in truth[:-1]]))
     rests = np.full((1, 36, 64), 0.02, np.float32)
-    looks.learn(frames[-1:], rests)
-    found = looks.keep(looks.refine(frames[-1], rests[0]), rests[0], rough(truth[-1]))
+    model.fit(frames[-1:], rests)
+    found = model.drop_lookalikes(model.refine(frames[-1], rests[0]), rests[0], rough(truth[-1]))
     assert jaccard(found > 0.5, truth[-1]) > 0.9
 
 
@@ -67,11 +68,11 @@ def test_a_part_that_looks_like_something_elsewhere_stays_and_the_ground_beside_
     frames = (frames + noise).clip(0, 255).astype(np.uint8)
     wider = [cv2.dilate(one.astype(np.float32), np.ones((11, 11))) for one in truth]
     soft = np.stack([cv2.blur(one, (11, 11)) for one in wider])
-    looks = Appearance()
-    looks.learn(frames, soft)
+    model = ColourModel()
+    model.fit(frames, soft)
     for frame, mask, wide in zip(frames, truth, soft, strict=True):
         assert jaccard(wide > 0.5, mask) < 0.5
-        assert jaccard(looks.refine(frame, wide) > 0.5, mask) > 0.9
+        assert jaccard(model.refine(frame, wide) > 0.5, mask) > 0.9
 
 
 def test_where_looks_tell_nothing_masks_stay():
@@ -79,26 +80,26 @@ def test_where_looks_tell_nothing_masks_stay():
     truth = np.zeros((120, 200), bool)
     truth[30:90, 60:140] = True
     frames = np.random.default_rng(0).integers(0, 255, (4, 120, 200, 1)).repeat(3, 3)
-    soft, looks = np.where(truth, 0.75, 0.1).astype(np.float32), Appearance()
-    looks.learn(frames.astype(np.uint8), np.stack([soft] * 4))
-    assert jaccard(looks.refine(frames[0].astype(np.uint8), soft) > 0.5, truth) > 0.8
+    soft, model = np.where(truth, 0.75, 0.1).astype(np.float32), ColourModel()
+    model.fit(frames.astype(np.uint8), np.stack([soft] * 4))
+    assert jaccard(model.refine(frames[0].astype(np.uint8), soft) > 0.5, truth) > 0.8
 
 
 def test_without_a_foreground_nothing_is_learnt_and_none_is_found(comet):
-    looks = Appearance()
-    looks.learn([comet.frame(0)], np.zeros((1, 36, 64), np.float32))
+    model = ColourModel()
+    model.fit([comet.frame(0)], np.zeros((1, 36, 64), np.float32))
     nothing = np.zeros((36, 64), np.float32)
-    assert not looks.keep(looks.refine(comet.frame(0), nothing), nothing, nothing).any()
+    assert not model.drop_lookalikes(model.refine(comet.frame(0), nothing), nothing, nothing).any()
 
 
 def test_the_guided_filter_keeps_what_is_even_and_follows_edges():
     frame = np.zeros((80, 160, 3), np.uint8)
     frame[:, 80:] = (200, 120, 40)
     even = np.full((40, 80), 0.3, np.float32)
-    np.testing.assert_allclose(guided(frame, even), 0.3, atol=1e-4)
+    np.testing.assert_allclose(guided_filter(frame, even), 0.3, atol=1e-4)
     wide = np.zeros((40, 80), np.float32)
     wide[:, 37:] = 1  # three px beyond the edge
-    found = guided(frame, wide) > 0.5
+    found = guided_filter(frame, wide) > 0.5
     assert (found[40] != (frame[40, :, 0] > 0)).sum() <= 2
 
 
@@ -106,20 +107,20 @@ def test_specks_are_left_out_beside_something_large():
     soft = np.full((60, 80), 0.2, np.float32)
     soft[10:40, 10:40] = 0.9  # 900 px
     soft[50:54, 60:64] = soft[5:9, 60:65] = 0.8  # 16 and 20
-    found = regions_of(soft, soft)
+    found = keep_supported(soft, soft)
     assert (found[50:54, 60:64] == 0).all()
     found[50:54, 60:64] = 0.8
     np.testing.assert_array_equal(found, soft)
-    np.testing.assert_array_equal(regions_of(soft[:9], soft[:9]), soft[:9])
+    np.testing.assert_array_equal(keep_supported(soft[:9], soft[:9]), soft[:9])
 
 
 def test_pixels_are_told_apart_alike_in_small_frames_and_dark_ones(comet):
     frame = comet.frame(0)
-    usual, dark = features(frame), features(frame // 3)
+    usual, dark = colour_features(frame), colour_features(frame // 3)
     assert (
         np.abs(dark - usual).mean() < 0.03 * np.abs(usual).mean()
     )  # a third of the levels is left
-    assert features(frame[:64, :64]).shape[0] == round(AREA**0.5)
+    assert colour_features(frame[:64, :64]).shape[0] == round(WORKING_AREA**0.5)
 
 
 def balls(length: int, rolls: range) -> list[np.ndarray]:
@@ -139,20 +140,20 @@ def balls(length: int, rolls: range) -> list[np.ndarray]:
             cv2.circle(frames[t], (x, y), 8, (230, 220, 210), -1)
             if moves:
                 cv2.circle(soft[t], (x, y), 8, 1.0, -1)
-    looks, near = Appearance(), most_near(soft)
-    looks.learn(frames, soft)
-    found = zip(map(looks.refine, frames, soft), soft, near, strict=True)
-    return [looks.keep(*one) > 0.5 for one in found]
+    model, near = ColourModel(), nearby_motion(soft)
+    model.fit(frames, soft)
+    found = zip(map(model.refine, frames, soft), soft, near, strict=True)
+    return [model.drop_lookalikes(*one) > 0.5 for one in found]
 
 
 def test_what_only_looks_like_what_moves_is_left_out():
     """But not what rests now and rolls later."""
-    found = balls(2 * RESTS + 4, range(RESTS, 2 * RESTS + 4))
-    for t, at in ((RESTS, (30, 50)), (RESTS + 2, (30, 52))):
+    found = balls(2 * NEARBY_FRAMES + 4, range(NEARBY_FRAMES, 2 * NEARBY_FRAMES + 4))
+    for t, at in ((NEARBY_FRAMES, (30, 50)), (NEARBY_FRAMES + 2, (30, 52))):
         assert [found[t][20 + t, 12], found[t][at], found[t][78, 140]] == [True, True, False]
 
 
 def test_what_has_stopped_stays():
-    found = balls(4 * RESTS, range(10))
-    for t in (RESTS, 4 * RESTS - 1):
+    found = balls(4 * NEARBY_FRAMES, range(10))
+    for t in (NEARBY_FRAMES, 4 * NEARBY_FRAMES - 1):
         assert [found[t][30, 60], found[t][78, 140]] == [True, False]

@@ -2,7 +2,7 @@
 
 import torch
 
-from lrtl.masks.steady import doubted, steady
+from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
 
 SIZE, LENGTH, STEP = (24, 40), 12, 2  # px a frame that a square moves to the right
 
@@ -23,20 +23,19 @@ def test_a_frame_in_which_an_object_is_missed_is_filled_from_those_around():
     seen = masks.clone()
     seen[5] = 0
     seen[7, :4] = 1  # and something is there that is not
-    found = steady(seen, there, back, 4) > 0.5
+    found = smooth_along_flow(seen, there, back, 4) > 0.5
     wrong = (found != (masks > 0.5)).flatten(1).sum(1)
     assert wrong.max() <= 8  # a column of the square: where it comes from and goes to
-    assert (seen[5] != masks[5]).sum() == 64
     seldom = torch.zeros_like(masks)
     seldom[[2, 5, 8]] = masks[[2, 5, 8]]  # a third of the frames is enough
-    assert (steady(seldom, there, back, 4)[5][masks[5] > 0] > 0.5).float().mean() > 0.8
+    assert (smooth_along_flow(seldom, there, back, 4)[5][masks[5] > 0] > 0.5).float().mean() > 0.8
 
 
 def test_without_reach_masks_are_as_they_were():
     masks, there, back = moving_square()
     soft = 0.3 + 0.4 * masks
-    torch.testing.assert_close(steady(soft, there, back, 0), soft)
-    torch.testing.assert_close(steady(soft[:1], [], [], 10), soft[:1])
+    torch.testing.assert_close(smooth_along_flow(soft, there, back, 0), soft)
+    torch.testing.assert_close(smooth_along_flow(soft[:1], [], [], 10), soft[:1])
 
 
 def test_what_flow_does_not_lead_back_from_is_doubted():
@@ -47,7 +46,7 @@ def test_what_flow_does_not_lead_back_from_is_doubted():
     generator = torch.Generator().manual_seed(0)
     for flow in (*there, *back):
         flow[..., water] = 2 * torch.randn(2, int(water.sum()), generator=generator)
-    found = doubted(0.2 + 0.7 * torch.maximum(masks, water.float()), there, back)
+    found = downweight_inconsistent(0.2 + 0.7 * torch.maximum(masks, water.float()), there, back)
     inner = water & (torch.nn.functional.avg_pool2d(water[None].float(), 3, 1, 1)[0] == 1)
     assert all((frame[inner] < 0.5).float().mean() > 0.8 for frame in found)
     # At a video's ends what it is about to cover, or has just left, has no other way back.
@@ -56,8 +55,8 @@ def test_what_flow_does_not_lead_back_from_is_doubted():
 
 def test_masks_are_believed_where_nothing_is_found_or_nothing_follows():
     masks, there, back = moving_square()
-    torch.testing.assert_close(doubted(masks[:1], [], []), masks[:1])
-    torch.testing.assert_close(doubted(0.4 * masks, there, back), 0.4 * masks)
+    torch.testing.assert_close(downweight_inconsistent(masks[:1], [], []), masks[:1])
+    torch.testing.assert_close(downweight_inconsistent(0.4 * masks, there, back), 0.4 * masks)
 
 
 def test_a_frame_like_no_other_says_nothing():
@@ -65,6 +64,6 @@ def test_a_frame_like_no_other_says_nothing():
     masks, there, back = moving_square()
     there[0] = 20 * torch.randn(there[0].shape, generator=torch.Generator().manual_seed(0))
     masks[0] = 1
-    found = steady(masks, there, back, 4)
+    found = smooth_along_flow(masks, there, back, 4)
     assert not found[0].any()
     assert (found[1:] > 0.5).flatten(1).any(1).all()

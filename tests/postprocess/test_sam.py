@@ -8,9 +8,18 @@ import torch
 from safetensors.torch import save_file
 
 import lrtl
-from lrtl.masks import sam
-from lrtl.masks.outlines import by_appearance, by_sam
-from lrtl.masks.sam import SIDE, Sam, enlarge, see, seen_size, show, spread_points
+from lrtl.postprocess import sam
+from lrtl.postprocess.boundaries import ColourBoundaries, SamBoundaries
+from lrtl.postprocess.sam import (
+    SIDE,
+    Sam,
+    image_input,
+    mask_prompt,
+    point_prompts,
+    scaled_size,
+    upsample_logits,
+)
+from lrtl.postprocess.window import SERIAL, Window
 from tests.conftest import merge_config
 
 transformers = pytest.importorskip("transformers")
@@ -55,24 +64,26 @@ def frame():
 def test_frames_and_masks_pass_as_through_the_library(frame):
     processor = transformers.models.sam.image_processing_pil_sam.SamImageProcessorPil()
     given = processor(frame[0], return_tensors="pt")
-    assert see(frame[0]).sub(given["pixel_values"]).abs().max() < 0.02  # of one grey value's
-    assert seen_size((90, 160)) == tuple(given["reshaped_input_sizes"][0])
+    assert (
+        image_input(frame[0]).sub(given["pixel_values"]).abs().max() < 0.02
+    )  # of one grey value's
+    assert scaled_size((90, 160)) == tuple(given["reshaped_input_sizes"][0])
     logits = torch.randn(1, 1, 256, 256)
     sizes = given["original_sizes"], given["reshaped_input_sizes"]
     masks = processor.post_process_masks(logits[None], *sizes, binarize=False)[0]
-    np.testing.assert_allclose(enlarge(logits, (90, 160)), masks[0, 0], atol=1e-4)
+    np.testing.assert_allclose(upsample_logits(logits, (90, 160)), masks[0, 0], atol=1e-4)
 
 
 def test_a_region_is_shown_where_it_is(frame):
-    shown = show(frame[1])[0, 0]
+    shown = mask_prompt(frame[1])[0, 0]
     scale = 256 / 160
-    assert shown[int(40 * scale), int(60 * scale)] == sam.SURE
-    assert shown[int(10 * scale), int(60 * scale)] == shown[-1, -1] == -sam.SURE
+    assert shown[int(40 * scale), int(60 * scale)] == sam.MAX_LOGIT
+    assert shown[int(10 * scale), int(60 * scale)] == shown[-1, -1] == -sam.MAX_LOGIT
     assert (shown > 0).sum() == pytest.approx(frame[1].sum() * scale**2, rel=0.05)
 
 
 def test_points_are_spread_over_a_region(frame):
-    column, row = spread_points(frame[1]).round().astype(int).T
+    column, row = point_prompts(frame[1]).round().astype(int).T
     assert 6 <= len(row) <= 14
     assert frame[1][row, column].all()
     assert np.ptp(row) > 15
@@ -82,7 +93,7 @@ def test_points_are_spread_over_a_region(frame):
 def test_a_thin_region_has_a_point():
     line = np.zeros((50, 70), bool)
     line[20, 10:60] = True
-    ((x, y),) = spread_points(line)
+    ((x, y),) = point_prompts(line)
     assert line[int(y), int(x)]
 
 
@@ -99,23 +110,24 @@ def test_every_region_prompts_by_itself(frame, weights, name):
         shown.append(named["input_masks"])
 
     asked.model.register_forward_pre_hook(look, with_kwargs=True)
-    drawn = [asked.draw(colours, one) for one in (first, second, first | second)]
+    drawn = [asked.redraw(colours, one) for one in (first, second, first | second)]
     x, y = (places[0] * (160 / SIDE)).int().T
     assert first[y, x].all() and len(places) == 4
-    assert torch.equal(shown[0].cpu(), show(first))
+    assert torch.equal(shown[0].cpu(), mask_prompt(first))
     assert drawn[0].shape == mask.shape
     assert (drawn[0] != drawn[1]).any()
     np.testing.assert_array_equal(drawn[2], drawn[0] | drawn[1])
-    assert not asked.draw(colours, np.zeros_like(mask)).any()
+    assert not asked.redraw(colours, np.zeros_like(mask)).any()
 
 
 def test_it_draws_what_a_video_looks_like_anew(short, weights):
     config = merge_config(outlines="sam_base", outline_weights=weights("sam_base"))
     soft = torch.stack([torch.from_numpy(short.mask(t) > 0).float() for t in range(2)])
-    drawn = list(by_sam(soft, short, config))
+    window = Window([short.frame(0), short.frame(1)], soft, [], [])
+    drawn = list(SamBoundaries(config)(window, SERIAL))
     asked = Sam("sam_base", config.outline_weights)
-    for t, mask in enumerate(by_appearance(soft, short, config)):
-        np.testing.assert_array_equal(drawn[t], asked.draw(short.frame(t), mask))
+    for t, mask in enumerate(ColourBoundaries(config)(window, SERIAL)):
+        np.testing.assert_array_equal(drawn[t], asked.redraw(short.frame(t), mask > 0.5))
 
 
 def test_a_quality_has_its_masks(comet, weights, tmp_path):
@@ -126,7 +138,7 @@ def test_a_quality_has_its_masks(comet, weights, tmp_path):
     found, shown = lrtl.segment(frames, "sam", mirror=str(mirror)), lrtl.segment(frames).masks
     asked = Sam("sam_base", published)
     for t, mask in enumerate(found.masks):
-        np.testing.assert_array_equal(mask, asked.draw(frames[t], shown[t]))
+        np.testing.assert_array_equal(mask, asked.redraw(frames[t], shown[t]))
     assert "sam" in found.timings
 
 

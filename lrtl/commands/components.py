@@ -1,0 +1,84 @@
+"""`lrtl components`: run a network on a prepared sequence, after optional test-time adaptation."""
+
+from pathlib import Path
+
+from pydantic import NonNegativeInt, PositiveInt
+
+import lrtl
+from lrtl.datasets import layout
+from lrtl.files.whole import sha256_of, sha256_of_folder
+from lrtl.inference.components import FlipAveraged, predict, predict_from_flow
+from lrtl.inference.runs import load_run
+from lrtl.models.components import ComponentStore
+from lrtl.models.flow_unet import input_size
+from lrtl.models.refiner import Refiner
+from lrtl.motion.store import FlowStore
+from lrtl.settings.methods import SEE_FLOW
+
+
+def write_components(
+    weights: Path,
+    sequence: Path,
+    out: Path,
+    backbone_weights: Path | None = None,
+    flow: Path | None = None,
+    gap: PositiveInt = 1,
+    adapt: NonNegativeInt = 0,
+    masks: Path | None = None,
+    mirrored: bool = False,
+) -> None:
+    """Predict the components of a sequence, once for all ways of merging them.
+
+    Args:
+        weights: of a run, in its folder.
+        sequence: the prepared sequence.
+        out: the store, `results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr`.
+        backbone_weights: the pretrained backbone, if the network has one.
+        flow: the store of the sequence's flow, if the network takes flow or adapts to it.
+        gap: frames between the two ends of that flow.
+        adapt: steps of test-time adaptation, to the masks for a refiner and to the flow otherwise.
+        masks: the folder of the sequence's objects, if the network refines them.
+        mirrored: average the predictions for each frame and its mirror image; RGB networks only.
+
+    Raises:
+        ValueError: the network needs flow or masks that are not given, or flow of another gap.
+    """
+    frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
+    takes_flow = network.network in SEE_FLOW
+    size = input_size(network, frames.size) if takes_flow else network.input_size
+    adapts_to_flow = adapt and not isinstance(model, Refiner)
+    if (takes_flow or adapts_to_flow) and flow is None:
+        raise ValueError(f"{weights} is of a network that sees flow, or learns by it; give --flow")
+    if isinstance(model, Refiner) and masks is None:
+        raise ValueError(f"{weights} is of a network that refines masks; give --masks")
+    if mirrored and (takes_flow or masks):
+        raise ValueError(f"{weights} is of a network that sees flow or masks; leave out `mirrored`")
+    about = {
+        "network": network.network,
+        "weights_sha256": sha256_of(weights),
+        "resize": network.resize,
+        "content": frames.content,
+        "flow": [gap, FlowStore.open(flow).attributes] if flow else None,
+        "adapted": adapt,
+        "mirrored": mirrored,
+        "masks": sha256_of_folder(masks) if masks else None,
+        "version": lrtl.__version__,
+    }
+    if adapts_to_flow and flow:
+        from lrtl.train.segmenter import adapted  # a slow import
+
+        model = adapted(weights, network, sequence, flow, adapt)
+    store = ComponentStore.build(out, frames.frames, network.components, size, about)
+    todo = [frame for frame in range(len(frames.frames)) if not store.is_done(frame)]
+    if isinstance(model, Refiner) and masks:
+        from lrtl.train.adaptation import adapt_and_refine  # a slow import
+
+        found = enumerate(adapt_and_refine(model, frames, masks, network, adapt))
+        predicted = (components for t, components in found if t in todo)
+    elif flow and takes_flow:
+        predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)
+    else:
+        predicted = predict(FlipAveraged(model) if mirrored else model, frames, network, todo)
+    for frame, components in zip(todo, predicted, strict=True):
+        store.write(frame, components.numpy())
+    store.finish()

@@ -1,0 +1,1 @@
+"""Loading runs, running networks, and the two drivers of post-processing."""

@@ -1,0 +1,67 @@
+"""Predict the soft components of frames with a trained network, from RGB or from flow."""
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from tqdm import tqdm
+
+from lrtl.datasets import layout
+from lrtl.inference.layers import predict_layers
+from lrtl.inference.proposer import propose
+from lrtl.machine.device import device
+from lrtl.models.inputs import network_input
+from lrtl.models.layered import Layered
+from lrtl.motion.reading import flow_around
+from lrtl.motion.store import FlowStore
+from lrtl.settings.stages import NetworkConfig
+
+BATCH = 8
+
+
+class FlipAveraged(nn.Sequential):
+    """A segmenter that averages the components of a frame and of its mirror image."""
+
+    def forward(self, input: Tensor) -> Tensor:
+        """Map frames (B, 3, H, W) to logits (B, K, H, W)."""
+        logits = torch.stack([self[0](input), self[0](input.flip(3)).flip(3)])
+        return logits.log_softmax(2).logsumexp(0)
+
+
+def predict(
+    model: nn.Module, sequence: layout.Sequence, network: NetworkConfig, frames: Sequence[int]
+) -> Iterator[Tensor]:
+    """Yield the components (K, h, w) of some frames of a sequence, at the network's input size."""
+    for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
+        batch = [sequence.frame(frame) for frame in frames[start : start + BATCH]]
+        yield from soft_masks(model, batch, network)
+
+
+@torch.inference_mode()
+def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfig) -> Tensor:
+    """Predict components (B, K, h, w) of RGB frames (H, W, 3) uint8, at the network's size."""
+    images = network_input(frames, network.input_size, network.resize)
+    where = device()
+    return model.to(where)(images.to(where)).softmax(1).cpu()
+
+
+def predict_from_flow(
+    model: nn.Module,
+    sequence: layout.Sequence,
+    flow: FlowStore,
+    gap: int,
+    size: tuple[int, int],
+    frames: Sequence[int],
+) -> Iterator[Tensor]:
+    """Yield the components (K, h, w) of some frames, with a network that takes flow."""
+    if isinstance(model, Layered):  # it takes many frames together
+        read = partial(flow_around, flow, gap=gap, size=size)
+        found = predict_layers(model, read, flow.attributes["frames"])
+        yield from (components for t, components in enumerate(found) if t in frames)
+        return
+    for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
+        batch = frames[start : start + BATCH]
+        flows = [flow_around(flow, t, gap, size) for t in batch]
+        yield from propose(model, flows, [sequence.frame(t) for t in batch])

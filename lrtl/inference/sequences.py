@@ -1,0 +1,176 @@
+"""The workflow's driver: post-process and link a whole prepared sequence, from stored inputs."""
+
+import json
+import logging
+from collections.abc import Callable, Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import torch
+from pydantic import PositiveInt
+from torch import Tensor
+from tqdm import tqdm
+
+from lrtl.datasets import layout
+from lrtl.files.images import read_mask, write_mask
+from lrtl.files.whole import whole_folder
+from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
+from lrtl.models.components import ComponentStore
+from lrtl.motion.steps import steps_of
+from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.motion.windows import rows_of
+from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.crf import dense_crf
+from lrtl.postprocess.linking import ObjectLinker
+from lrtl.postprocess.points import Points, as_pixels
+from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
+from lrtl.postprocess.window import Window
+from lrtl.settings.methods import SEE_FLOW
+from lrtl.settings.stages import MergeConfig, ObjectsConfig
+
+logger = logging.getLogger(__name__)
+
+
+def write_foreground(
+    components: Path,
+    sequence: Path,
+    flow: Path,
+    out: Path,
+    config: MergeConfig,
+    gap: PositiveInt = 1,
+) -> None:
+    """Select a sequence's foreground components, post-process them, and write a PNG per frame.
+
+    All masks are empty if no frame has an affinity. With `still`, the result of the static-scene
+    check is written to `motion.json` beside the masks. No ground truth is read.
+
+    Args:
+        components: their store.
+        sequence: the prepared sequence.
+        flow: its store.
+        out: the folder, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
+        config: how components are grouped, and the post-processing steps.
+        gap: frames between the two ends of the flow that separates motions.
+    """
+    store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
+    window = read_window(store, video, FlowStore.open(flow), gap, config)
+    masks = Chain(config).postprocess(window)
+    with whole_folder(out) as folder:
+        names = tqdm(video.frames, f"masks {video.name}")
+        for name, soft in zip(names, masks.soft, strict=True):
+            write_mask(folder / f"{name}.png", soft > 0.5)
+        if masks.motion is not None:
+            (folder / MOTION_FILE).write_text(json.dumps(masks.motion) + "\n")
+            logger.info("%s: %s", video.name, describe_motion(masks.motion))
+
+
+def read_window(
+    store: ComponentStore, video: layout.Sequence, flow: FlowStore, gap: int, config: MergeConfig
+) -> Window:
+    """Build the one window of a sequence. Frames and flow are read only when a step needs them.
+
+    Raises:
+        ValueError: the components belong to other frames.
+    """
+    if store.attributes["names"] != list(video.frames):
+        remedy = "delete the store and run its rule again"
+        raise ValueError(f"{store.path} is not of the frames of {video.name}; {remedy}")
+    count, size = len(video.frames), tuple(store.attributes["size"])
+    foreground = select_foreground(store, video, flow, gap, config)
+    from_flow, proposals = store.attributes.get("network") in SEE_FLOW, None
+    if config.proposed and config.affinity == "proposals" and not from_flow:
+        proposals = torch.cat([read_proposals(config, block, size) for block in blocks(count)])
+    steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
+
+    def reference_flow(t: int) -> Tensor:
+        return read_flows(flow, range(t, t + 1), gap, size)[0]
+
+    return Window(
+        frames=OnDemand(video.frame, range(count)),
+        foreground=foreground,
+        forward=OnDemand(lambda t: steps()[0].read(t), range(count - 1)),
+        backward=OnDemand(lambda t: steps()[1].read(t), range(count - 1)),
+        from_flow=from_flow,
+        proposals=proposals,
+        reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),
+    )
+
+
+class OnDemand(Sequence):
+    """A sequence whose items are read at each access. Slicing reads nothing.
+
+    >>> list(OnDemand(str, range(5))[1:4][::-1])
+    ['3', '2', '1']
+    """
+
+    def __init__(self, read: Callable[[int], Any], indices: range) -> None:
+        self.read, self.indices = read, indices
+
+    def __len__(self) -> int:
+        return len(self.indices)
+
+    def __getitem__(self, index: int | slice) -> Any:
+        if isinstance(index, slice):
+            return OnDemand(self.read, self.indices[index])
+        return self.read(self.indices[index])
+
+
+def write_objects(
+    sequence: Path,
+    masks: Path,
+    tracks: Path,
+    out: Path,
+    config: ObjectsConfig,
+    components: Path | None = None,
+) -> None:
+    """Split a sequence's foreground into objects with stable ids, and write a PNG per frame.
+
+    The background is 0 and ids start at 1. `objects.json` beside the PNGs has the number of
+    `objects` and the temporal `stability` of the foreground.
+
+    Args:
+        sequence: the prepared sequence, for names and size; its ground truth is not read.
+        masks: the folder of its foreground masks.
+        tracks: the store of its point tracks.
+        out: the folder, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
+        config: what counts as an object.
+        components: their store, if the network predicts one for each object after the background.
+
+    Raises:
+        ValueError: a mask is missing, superfluous or of another size, or the tracks belong to
+            another sequence or do not reach `gap` frames back.
+    """
+    video, store = layout.Sequence.open(sequence), TrackStore.open(tracks)
+    count, size = len(video.frames), video.size
+    if store.attributes["frames"] != count:
+        raise ValueError(
+            f"{store.path} has {store.attributes['frames']} frames, {video.name} has {count}; "
+            "delete the store and run its rule again"
+        )
+    folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
+    predicted = ComponentStore.open(components) if components else None
+    for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):
+        foreground, identities = read_mask(folder / f"{name}.png", size) > 0, None
+        if predicted:
+            soft = predicted.enlarged(name, size)[1:]
+            labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
+            identities = labels.astype(np.uint8) + 1
+        linker.add(foreground, read_points(store, t, config.gap, size), identities)
+    with whole_folder(out) as written:
+        summary = linker.save(written, video.frames)
+    objects, stability = summary["objects"], summary["stability"]
+    logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
+
+
+def read_points(tracks: TrackStore, frame: int, gap: int, size: tuple[int, int]) -> Points:
+    """Read where the points of a frame of `size` were in up to `gap` earlier frames."""
+    positions, visible, window, _ = tracks.read(frame)
+    try:
+        rows = rows_of(window, np.arange(frame, max(frame - gap, 0) - 1, -1))
+    except ValueError as error:
+        remedy = "lower objects.gap or raise tracks.radius"
+        raise ValueError(f"{tracks.path}, frame {frame}: {error}; {remedy}") from error
+    stored = tracks.attributes["height"], tracks.attributes["width"]
+    return as_pixels(positions[rows], visible[rows], stored, size)

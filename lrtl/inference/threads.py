@@ -1,0 +1,87 @@
+"""The thread pool of the streaming driver.
+
+Each thread works on a frame of its own, which is faster than splitting small operations over cores.
+Libraries are therefore limited to one thread each while a pool is open.
+"""
+
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
+from threading import Lock
+
+import cv2
+import torch
+from threadpoolctl import threadpool_limits
+
+from lrtl.machine.clock import Clock
+from lrtl.postprocess.window import Runner
+
+
+class PoolRunner(Runner):
+    """Execute the work of steps on a thread pool, and count its CPU time."""
+
+    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
+        self.pool, self.cores, self.clock = pool, cores, clock
+
+    def timed(self, stage: str, function: Callable) -> Callable:
+        """Wrap a function so that its CPU time counts towards a stage."""
+        return self.clock.timed(stage, function)
+
+    def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
+        """Apply a function to items on the pool, and yield the results in order."""
+        return in_order(self.pool, 2 * self.cores, self.timed(stage, function), items)
+
+    @contextmanager
+    def all_cores(self) -> Generator[None]:
+        """Let torch use every core inside a `with` block."""
+        torch.set_num_threads(self.cores)
+        try:
+            yield
+        finally:
+            torch.set_num_threads(1)
+
+
+@contextmanager
+def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
+    """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
+    # OpenMP's limit applies only to the thread that sets it.
+    with ONE_THREAD, ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1)) as pool:
+        yield PoolRunner(pool, cores, clock)
+
+
+def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:
+    """Yield a function's results in the order of its items, submitting `ahead` items in advance."""
+    running: deque[Future] = deque()
+    for item in items:
+        running.append(pool.submit(function, item))
+        if len(running) > ahead:
+            yield running.popleft().result()
+    while running:
+        yield running.popleft().result()
+
+
+class OneThread:
+    """Limit libraries to one thread until the last of any concurrent `with` blocks has ended."""
+
+    def __init__(self) -> None:
+        self.lock, self.users = Lock(), 0
+
+    def __enter__(self) -> None:
+        with self.lock:
+            if not self.users:
+                self.before = torch.get_num_threads(), cv2.getNumThreads(), threadpool_limits(1)
+                torch.set_num_threads(1)
+                cv2.setNumThreads(1)
+            self.users += 1
+
+    def __exit__(self, *_: object) -> None:
+        with self.lock:
+            self.users -= 1
+            if not self.users:
+                torch.set_num_threads(self.before[0])
+                cv2.setNumThreads(self.before[1])
+                self.before[2].restore_original_limits()
+
+
+ONE_THREAD = OneThread()

@@ -1,0 +1,1 @@
+"""Post-processing of foreground probabilities into masks and objects; see `chain.py`."""

@@ -1,0 +1,201 @@
+"""A colour model of a clip's foreground, fitted to the clip's own soft masks.
+
+Motion locates an object roughly and only in some frames. Colour shows it in every frame, with its
+boundary. The model is a pair of histograms over a pixel's Lab colour and its height in the frame.
+Their log ratio is added to the mask's logits, and a guided filter (He, Sun and Tang 2010) aligns
+the result with colour edges. Neighbouring pixels are not features: with them the model would learn
+to keep the ground beside an object.
+
+Outside the masks, foreground and background get equal priors, so a small object is recovered while
+it rests. Inside the masks, colours are compared with the band around the masks only. That removes
+ground from a mask that is too wide, but keeps dark clothes that resemble a distant dark wall.
+"""
+
+from collections.abc import Iterable
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.regions import keep_supported
+
+WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio
+SAMPLES = 40_000  # pixels that the model is fitted to, over all frames
+MIN_SAMPLES = 20  # pixels needed both inside and around the masks
+BINS = 16  # quantile bins of each feature
+PRIOR_PIXELS = 100.0  # pseudo-counts of each class, distributed like all pixels together
+MIN_DENSITY = 1e-7  # of a histogram cell
+MASK_EPS = 0.05  # masks are clipped this far from 0 and 1, so that colours can overrule them
+ELSEWHERE, AROUND, INSIDE = range(3)  # zones of a frame, relative to its mask
+AROUND_RADIUS = 10  # pixels
+FULL_CONTRAST = 1.2  # logits; a lower median contrast of the foreground scales the model down
+INSIDE_MARGIN = 1.5  # logits by which a colour must be more frequent inside masks than around them
+MAX_COLOUR_LOGIT = 2.2  # just enough, after weighting, for colour alone to detect an object
+COLOUR_WEIGHT = 1.5
+BRIGHTNESS = 0.3  # frames are scaled to this mean, because clips fade in and out
+MIN_BRIGHTNESS = 0.05  # darker frames are scaled as if they had this mean
+FILTER_RADIUS, FILTER_EPS = 6, 1e-4  # of the guided filter, in pixels and squared brightness
+
+
+class ColourModel:
+    """Log likelihood ratios of foreground and background for the colours of one clip."""
+
+    def __init__(self) -> None:
+        self.rng = np.random.default_rng(0)
+        self.edges = np.empty((BINS - 1, 4))  # between the bins of each feature
+        self.logits: np.ndarray | None = None  # (2, BINS ** 4), outside and inside the masks
+        self.per_frame = SAMPLES  # maximum number of samples from a frame
+        self.samples: list[np.ndarray] = []  # features (n, 4), zones (n,) and weights (n,)
+        self.previous = np.zeros((1, 1), np.float32)  # the last frame's regions that have moved
+
+    def fit(self, frames: Iterable[np.ndarray], soft: np.ndarray) -> None:
+        """Update the model with frames (H, W, 3) uint8 and their probabilities (F, h, w).
+
+        Earlier frames keep as many samples as the new ones get. A new frame never gets more samples
+        than an earlier frame did, so a short last window cannot erase the model.
+        """
+        per_frame = self.per_frame = min(self.per_frame, -(-SAMPLES // len(soft)))
+        samples = [self._choose(self.samples, SAMPLES)]
+        for frame, mask in zip(frames, soft, strict=True):
+            pixels = colour_features(frame)
+            mask = cv2.resize(mask, pixels.shape[1::-1])
+            zones = zones_of(mask > 0.5).ravel()
+            columns = [pixels.reshape(mask.size, -1), zones, np.abs(2 * mask - 1).ravel()]
+            for zone in (ELSEWHERE, AROUND, INSIDE):  # stratified, since objects may be small
+                within = zones == zone
+                chosen = self._choose([values[within] for values in columns], -(-per_frame // 3))
+                chosen[2] = chosen[2] * within.mean() * per_frame / max(len(chosen[2]), 1)
+                samples.append(chosen)
+        self.samples = [np.concatenate(parts) for parts in zip(*filter(None, samples), strict=True)]
+        self._count(*self.samples)
+
+    def _count(self, pixels: np.ndarray, zones: np.ndarray, weights: np.ndarray) -> None:
+        """Compute `logits` from weighted samples (n, 4), if there are enough of them."""
+        if min((zones == zone).sum() for zone in (AROUND, INSIDE)) < MIN_SAMPLES:
+            self.logits = None
+            return
+        self.edges = np.quantile(pixels, np.linspace(0, 1, BINS + 1)[1:-1], axis=0)
+        cells = self._cells(pixels)
+        elsewhere, around, inside = (
+            _blur_histogram(np.bincount(cells, weights * (zones == zone), BINS**4))
+            for zone in (ELSEWHERE, AROUND, INSIDE)
+        )
+        outside = elsewhere + around
+        prior = (inside + outside) / weights.sum() + MIN_DENSITY
+        inside, outside, around = (
+            np.log((counts + PRIOR_PIXELS * prior) / (counts.sum() + PRIOR_PIXELS))
+            for counts in (inside, outside, around)
+        )
+        chosen = zones == INSIDE
+        contrasts, votes = (inside - around)[cells[chosen]], weights[chosen] ** 2
+        contrast = np.quantile(contrasts, 0.5, weights=votes, method="inverted_cdf")
+        scale = float(np.clip(contrast / FULL_CONTRAST, 0, 1))  # near 0 in greyscale film
+        self.logits = scale * np.stack([inside - outside, inside - around - scale * INSIDE_MARGIN])
+
+    def _cells(self, pixels: np.ndarray) -> np.ndarray:
+        """Find the histogram cell (n,) of features (n, 4)."""
+        bins = [np.searchsorted(*pair) for pair in zip(self.edges.T, pixels.T, strict=True)]
+        return np.ravel_multi_index(bins, (BINS,) * 4)
+
+    def _choose(self, columns: list[np.ndarray], count: int) -> list[np.ndarray]:
+        """Choose up to `count` rows at random."""
+        if not columns:
+            return []
+        rows = self.rng.choice(len(columns[0]), min(count, len(columns[0])), replace=False)
+        return [values[rows] for values in columns]
+
+    def refine(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
+        """Combine the probabilities (h, w) of a frame (H, W, 3) uint8 with its colours.
+
+        Returns:
+            A soft mask (H, W) float32, above 0.5 on the foreground.
+        """
+        if self.logits is None:
+            return cv2.resize(soft, frame.shape[1::-1])
+        pixels = colour_features(frame)
+        soft = cv2.resize(soft, pixels.shape[1::-1])
+        cells = self._cells(pixels.reshape(soft.size, -1)).reshape(soft.shape)
+        outside, inside = self.logits[:, cells]
+        colour = (1 - soft) * outside + soft * inside
+        total = _logit(soft) + COLOUR_WEIGHT * colour.clip(-MAX_COLOUR_LOGIT, MAX_COLOUR_LOGIT)
+        return guided_filter(frame, (1 / (1 + np.exp(-total))).astype(np.float32))
+
+    def drop_lookalikes(self, mask: np.ndarray, soft: np.ndarray, nearby: np.ndarray) -> np.ndarray:
+        """Keep only the regions that are near motion, or that moved earlier and have stopped.
+
+        Call this for the frames of a clip in order.
+
+        Args:
+            mask: (H, W), the result of `refine`.
+            soft: (h, w), the frame's probabilities.
+            nearby: (h, w), the frame's `nearby_motion`.
+        """
+        if self.logits is None:
+            return mask
+        previous = cv2.resize(self.previous, nearby.shape[::-1])
+        kept = keep_supported(mask, np.maximum(nearby, previous))
+        binary = (kept > 0.5).astype(np.float32)
+        small = cv2.resize(binary, nearby.shape[::-1], interpolation=cv2.INTER_AREA)
+        self.previous = keep_supported(small, np.maximum(soft, previous))
+        return kept
+
+
+def zones_of(mask: np.ndarray) -> np.ndarray:
+    """Label each pixel of a mask (h, w) bool as `ELSEWHERE`, `AROUND` or `INSIDE`."""
+    inside = mask.astype(np.uint8)
+    return inside + cv2.dilate(inside, np.ones((2 * AROUND_RADIUS + 1,) * 2, np.uint8))
+
+
+def colour_features(frame: np.ndarray) -> np.ndarray:
+    """Compute Lab colour and height (h, w, 4) float32 of a frame (H, W, 3) uint8."""
+    scale = (WORKING_AREA / (frame.shape[0] * frame.shape[1])) ** 0.5
+    size = round(frame.shape[1] * scale), round(frame.shape[0] * scale)
+    method = cv2.INTER_AREA if scale < 1 else cv2.INTER_CUBIC
+    small = cv2.resize(frame, size, interpolation=method) / np.float32(255)
+    small = small * np.float32(BRIGHTNESS / max(small.mean(), MIN_BRIGHTNESS))
+    height = np.linspace(0, 1, len(small), dtype=np.float32)[:, None]
+    return np.dstack(
+        [cv2.cvtColor(small, cv2.COLOR_RGB2LAB), np.broadcast_to(height, small.shape[:2])]
+    )
+
+
+def guided_filter(frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
+    """Upsample a soft mask (h, w) to (H, W) as a locally linear function of the frame's colours.
+
+    The coefficients are fitted at the mask's size and then upsampled (He and Sun 2015).
+    """
+
+    def mean(values: np.ndarray) -> np.ndarray:
+        return cv2.blur(values, (2 * FILTER_RADIUS + 1,) * 2)
+
+    height, width = soft.shape
+    small = cv2.resize(frame, (width, height), interpolation=cv2.INTER_AREA) / np.float32(255)
+    pairs = np.einsum("hwi,hwj->hwij", small, small).reshape(height, width, 9)
+    means, mask = mean(small), mean(soft)
+    covariance = mean(pairs).reshape(height, width, 3, 3) - means[..., None] * means[..., None, :]
+    covariance += FILTER_EPS * np.eye(3, dtype=np.float32)
+    shared = mean(small * soft[..., None]) - means * mask[..., None]
+    slope = np.linalg.solve(covariance, shared[..., None])[..., 0]
+    offset = mask - (slope * means).sum(-1)
+
+    def upsample(part: np.ndarray) -> np.ndarray:
+        return cv2.resize(mean(np.ascontiguousarray(part)), frame.shape[1::-1])
+
+    total = upsample(offset)
+    for colour in range(3):  # one at a time, since frames may be large
+        total += upsample(slope[..., colour]) * frame[..., colour] / np.float32(255)
+    return total
+
+
+def _blur_histogram(counts: np.ndarray) -> np.ndarray:
+    """Blur a histogram (BINS ** 4,) with a Gaussian of one bin along each feature."""
+    distance = np.subtract.outer(np.arange(BINS), np.arange(BINS))
+    blur = np.exp(-(distance**2) / 2)
+    blur /= blur.sum(0)  # preserves the total count
+    for _ in range(4):  # each round moves the last feature to the front
+        counts = (counts.reshape(-1, BINS) @ blur.T).T.ravel()
+    return counts
+
+
+def _logit(probability: np.ndarray) -> np.ndarray:
+    probability = probability.clip(MASK_EPS, 1 - MASK_EPS)
+    return np.log(probability / (1 - probability))

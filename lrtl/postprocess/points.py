@@ -1,0 +1,44 @@
+"""Tracked points, which link the masks of a frame to those of earlier frames."""
+
+import numpy as np
+
+from lrtl.motion.grids import resized_points
+
+# Pixels (n, 2, N) int as (x, y), and visibility (n, N) bool, in a frame and the n - 1 before it.
+Points = tuple[np.ndarray, np.ndarray]
+NEIGHBOURS = 5  # nearest points that vote on a pixel where objects touch
+CELLS = 480  # along the frame's longer side; the pixels of a cell share one vote
+
+
+def as_pixels(
+    positions: np.ndarray, visible: np.ndarray, tracked_size: tuple[int, int], size: tuple[int, int]
+) -> Points:
+    """Scale tracks from frames of `tracked_size` to frames of `size`, and round them.
+
+    Points outside the frame are invisible. Points that are invisible in the first row, or in all
+    other rows, are dropped.
+
+    Args:
+        positions: (n, 2, N) in a frame, and then back in time.
+        visible: (n, N) bool.
+        tracked_size, size: heights and widths.
+    """
+    pixels = np.rint(resized_points(positions, tracked_size, size)).astype(np.int32)  # (n, 2, N)
+    inside = (pixels >= 0) & (pixels < np.array(size[::-1])[:, None])
+    visible = visible & inside.all(1)  # (n, N)
+    chosen = visible[0] & visible[1:].any(0)
+    return pixels[:, :, chosen], visible[:, chosen]
+
+
+def nearest_owners(inside: np.ndarray, points: np.ndarray, owners: np.ndarray) -> np.ndarray:
+    """Assign each pixel of a mask (H, W) to the commonest owner of its nearest points (2, N)."""
+    from scipy.spatial import KDTree  # a slow import, needed only where objects touch
+
+    side = max(1, round(max(inside.shape) / CELLS))  # of a cell, in pixels
+    cells = np.argwhere(inside) // side
+    unique, inverse = np.unique(cells, axis=0, return_inverse=True)
+    centres = unique[:, ::-1] * side + (side - 1) / 2  # (n, 2), (x, y)
+    near = KDTree(points.T).query(centres, range(1, min(NEIGHBOURS, len(owners)) + 1))[1]
+    numbers = np.unique(owners)
+    votes = [(owners[near] == number).sum(1) for number in numbers]  # (numbers, n)
+    return numbers[np.argmax(votes, 0)][inverse]

@@ -1,0 +1,231 @@
+"""Refine a video's masks with a linear probe on DINOv2's keys, fitted to those masks.
+
+Motion misses the parts of an object that rest, and includes the reflections and wakes that move
+with it. A logistic regression on a few principal components of DINOv2's keys is too simple to copy
+most such errors. It is self-trained: the labels of a round combine the masks, the attention of
+DINOv2's class token, and the previous round's probe. Frames are weighted by how well their masks
+agree with the probe, so good frames correct bad ones, as in "Appearance-based refinement".
+
+Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
+"""
+
+from collections.abc import Mapping, Sequence
+from itertools import count
+from typing import NamedTuple
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from lrtl.files.images import with_aspect
+from lrtl.machine.device import device
+from lrtl.models.dino import load_dino
+from lrtl.models.inputs import network_input
+from lrtl.motion.following import follow, sample
+from lrtl.motion.grids import query_grid
+from lrtl.postprocess.regions import keep_supported, nearby_motion
+from lrtl.postprocess.window import Runner, Window
+from lrtl.settings.stages import MergeConfig
+
+KEY_STRIDE = 3  # frames from one key frame to the next
+MAX_FRAMES = 300  # that share a probe, which bounds memory
+INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
+DIMENSIONS = 32  # principal components of the keys
+ROUNDS = 10  # of self-training
+NEWTON_STEPS = 12  # in each round
+RIDGE = 1.5e-3  # L2 penalty of the regression, per unit of foreground
+FOREGROUND_WEIGHT = 2.0  # of a patch: motion has more false negatives than false positives
+FEEDBACK = 2.0  # weight of the probe's logits in the next labels
+MASK_EPS = 0.05  # masks are clipped this far from 0 and 1, which is a logit of 2.9
+ATTENTION_SLOPE = 2.0  # logits per e-fold of attention
+TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's foreground
+MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
+PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's foreground
+MAX_MASK_LOGIT = 1.0  # that a frame's own mask adds to the probe's
+LOST_WEIGHT = 0.1  # of a key frame to which the flow cannot track a pixel
+
+
+class Patches(NamedTuple):
+    """The features of a frame in DINOv2's last block."""
+
+    keys: Tensor  # (h, w, C) float16, of unit length
+    attention: Tensor  # (h, w) log attention of the class token, averaged over heads
+
+
+class NoRefinement:
+    """The refinement step that changes nothing. `REFINEMENTS` in settings/methods.py names it."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        pass
+
+    def encode(self, index: int, frame: np.ndarray) -> None:
+        """Compute no features."""
+
+    def __call__(self, window: Window, runner: Runner) -> Tensor:
+        """Return the window's probabilities (F, h, w)."""
+        return window.foreground
+
+
+class Probe:
+    """The refinement step that fits a probe to the features of DINOv2's ViT-S/14."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
+
+    def encode(self, index: int, frame: np.ndarray) -> Patches | None:
+        """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
+        if index % KEY_STRIDE:
+            return None
+        size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
+        keys, attention = self.dino.attended(network_input([frame], size, "area").to(device()))
+        keys = F.normalize(keys, dim=1)[0].permute(1, 2, 0)  # (h, w, C)
+        return Patches(keys.half().cpu(), attention[0].log().cpu())
+
+    def __call__(self, window: Window, runner: Runner) -> Tensor:
+        """Refine the window's probabilities (F, h, w), in parts of at most `MAX_FRAMES`."""
+        parts = np.array_split(np.arange(len(window)), -(-len(window) // MAX_FRAMES))
+        refine = runner.timed("refinement", self._refine)
+        return torch.cat([refine(window.crop(int(p[0]), int(p[-1]) + 1)) for p in parts])
+
+    def _refine(self, part: Window) -> Tensor:
+        """Fit one probe, after encoding the key frames unless the driver has done so."""
+        features = part.features or map(self.encode, count(part.start), part.frames)
+        patches = {t: one for t, one in enumerate(features) if one}
+        return refine_by_probe(part.foreground, patches, [*part.forward], [*part.backward])
+
+
+@torch.inference_mode()
+def refine_by_probe(
+    soft: Tensor,
+    patches: Mapping[int, Patches],
+    forward: Sequence[Tensor],
+    backward: Sequence[Tensor],
+) -> Tensor:
+    """Refine the probabilities of consecutive frames.
+
+    Args:
+        soft: (F, h, w) foreground probabilities.
+        patches: of the key frames, by their index in `soft`.
+        forward: F - 1 flows (1, 2, h, w) in pixels, from each frame to the next.
+        backward: F - 1 flows from the next frame to each frame.
+
+    Returns:
+        Probabilities (F, h, w). They are unchanged if no patch, or every patch, is foreground.
+    """
+    keys, attention = map(torch.stack, zip(*patches.values(), strict=True))
+    masks = _resized(soft[[*patches]], attention, "bilinear")
+    if not masks.min() < 0.5 < masks.max():
+        return soft
+    predicted = _resized(self_train(keys, attention, masks), soft, "bicubic").sigmoid()
+    predicted = propagate(dict(zip(patches, predicted, strict=True)), forward, backward)
+    # Where the probe is uncertain, a frame with a good mask decides.
+    own = agreement(predicted, soft) * soft.logit(MASK_EPS).clamp(max=MAX_MASK_LOGIT)
+    return keep_near_motion((predicted.logit() + own).sigmoid(), soft)
+
+
+def self_train(keys: Tensor, attention: Tensor, masks: Tensor) -> Tensor:
+    """Fit the probe to noisy masks, and return its logits (n, h, w).
+
+    Args:
+        keys: (n, h, w, C) of n frames, see `Patches`.
+        attention: (n, h, w), likewise.
+        masks: (n, h, w) foreground, 0 to 1.
+    """
+    features = principal_components(keys.flatten(0, 2).float())  # (nhw, D)
+    labels, logits, quality = masks, torch.zeros_like(masks), torch.ones(())
+    for _ in range(ROUNDS):
+        labels = (masks.logit(MASK_EPS) + salience(attention, labels) + FEEDBACK * logits).sigmoid()
+        logits = regress(features, labels, quality * (1 + (FOREGROUND_WEIGHT - 1) * labels))
+        quality = agreement(logits.sigmoid(), masks)
+    return logits
+
+
+def salience(attention: Tensor, foreground: Tensor) -> Tensor:
+    """Convert log attention (n, h, w) to logits, relative to the attention of the foreground.
+
+    Attention sums to one in a frame, so each patch of a large object gets little of it.
+    """
+    total, area = _per_frame(attention * foreground), _per_frame(foreground)
+    typical = (total + PRIOR_PATCHES * total.sum() / area.sum()) / (area + PRIOR_PATCHES)
+    return (TYPICAL_LOGIT + ATTENTION_SLOPE * (attention - typical)).clamp(max=MAX_ATTENTION_LOGIT)
+
+
+def agreement(predicted: Tensor, masks: Tensor) -> Tensor:
+    """Compute the squared soft IoU (n, 1, 1) of masks (n, h, w), relative to the best frame's."""
+    both = _per_frame(predicted * masks)
+    overlap = both / (_per_frame(predicted + masks) - both).clamp(min=1)
+    return (overlap / overlap.max()).square()
+
+
+def propagate(
+    predicted: Mapping[int, Tensor], forward: Sequence[Tensor], backward: Sequence[Tensor]
+) -> Tensor:
+    """Interpolate the masks of key frames along the flow to all frames (F, h, w).
+
+    Args:
+        predicted: masks (h, w) of the key frames, by index.
+        forward, backward: as for `refine_by_probe`.
+    """
+    height, width = next(iter(predicted.values())).shape
+    pixels = torch.from_numpy(query_grid((height, width), 1, 0))  # (2, hw)
+
+    def between(t: int) -> Tensor:
+        total, weights = torch.zeros(2, height * width)
+        for key in (key for key in predicted if abs(key - t) < KEY_STRIDE):
+            if key > t:
+                points, visible = follow(pixels, forward[t:key], backward[t:key])[-1]
+            else:
+                points, visible = follow(pixels, backward[key:t][::-1], forward[key:t][::-1])[-1]
+            weight = torch.where(visible, 1, LOST_WEIGHT) / abs(key - t)
+            total += weight * sample(predicted[key][None, None], points)[0]
+            weights += weight
+        return (total / weights).clamp(0, 1).unflatten(0, (height, width))
+
+    return torch.stack(
+        [predicted[t] if t in predicted else between(t) for t in range(len(forward) + 1)]
+    )
+
+
+def keep_near_motion(predicted: Tensor, soft: Tensor) -> Tensor:
+    """Keep the regions of masks (F, h, w) that are near motion in `soft`, or moved earlier.
+
+    This removes a parked car that resembles the passing ones.
+    """
+    moves = soft.numpy()
+    kept, moved = [], np.zeros_like(moves[0])
+    for mask, own, near in zip(predicted.numpy(), moves, nearby_motion(moves), strict=True):
+        kept.append(keep_supported(mask, np.maximum(near, moved)))
+        moved = keep_supported(kept[-1], np.maximum(own, moved))
+    return torch.from_numpy(np.stack(kept))
+
+
+def principal_components(keys: Tensor) -> Tensor:
+    """Project keys (N, C) to `DIMENSIONS` components, scaled by the total variance."""
+    keys = keys - keys.mean(0)
+    variances, axes = torch.linalg.eigh(keys.T @ keys / len(keys))
+    return keys @ axes[:, -DIMENSIONS:] / variances.sum().sqrt()
+
+
+def regress(features: Tensor, labels: Tensor, weights: Tensor) -> Tensor:
+    """Fit a weighted logistic regression from features (N, D) to N soft labels; return logits.
+
+    scikit-learn gives the same result, but takes a second to import.
+    """
+    x = F.pad(features, (0, 1), value=1)  # (N, D + 1), with an intercept that has no penalty
+    ridge = F.pad(RIDGE * labels.mean().expand(features.shape[1]), (0, 1))
+    weights, fit = weights.flatten() / weights.sum(), torch.zeros(len(ridge))
+    for _ in range(NEWTON_STEPS):
+        p = (x @ fit).sigmoid()
+        gradient = x.T @ (weights * (p - labels.flatten())) + ridge * fit
+        hessian = (x.T * (weights * p * (1 - p))) @ x + ridge.diag()
+        fit -= torch.linalg.solve(hessian, gradient)
+    return (x @ fit).view_as(labels)
+
+
+def _resized(maps: Tensor, like: Tensor, mode: str) -> Tensor:
+    return F.interpolate(maps[:, None], like.shape[1:], mode=mode, antialias=True)[:, 0]
+
+
+def _per_frame(maps: Tensor) -> Tensor:
+    return maps.sum((1, 2), keepdim=True)

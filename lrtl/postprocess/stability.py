@@ -1,0 +1,40 @@
+"""Temporal stability of a foreground, which flags doubtful masks without ground truth.
+
+Points on an object stay on it. If a foreground flickers or jumps between regions, few of its points
+were in it some frames earlier.
+"""
+
+from collections import deque
+
+import numpy as np
+
+from lrtl.postprocess.points import Points
+
+MIN_STABILITY = 0.4  # runs below this had a mean J of 13 on DAVIS, and the others 61
+
+
+class Stability:
+    """IoU of a foreground with itself `gap` frames earlier, counted over tracked points.
+
+    The first `gap` frames of a clip are compared with its first frame.
+    """
+
+    def __init__(self, gap: int) -> None:
+        self.earlier: deque[np.ndarray] = deque(maxlen=gap)
+        self.intersection = self.union = 0
+
+    def add(self, foreground: np.ndarray, points: Points) -> None:
+        """Add the next mask (H, W) bool, with its frame's points for the same `gap`."""
+        if self.earlier:
+            pixels, visible = points
+            pair = [0, len(self.earlier)]
+            (x, y), (x0, y0) = pixels[pair][:, :, visible[pair].all(0)]
+            now, then = foreground[y, x], self.earlier[0][y0, x0]
+            self.intersection += int(np.count_nonzero(now & then))
+            self.union += int(np.count_nonzero(now | then))
+        self.earlier.append(foreground)
+
+    @property
+    def value(self) -> float | None:
+        """The IoU over all frames, from 0 to 1, or None if no point was ever foreground."""
+        return round(self.intersection / self.union, 3) if self.union else None

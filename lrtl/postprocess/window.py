@@ -1,0 +1,80 @@
+"""The input of a post-processing step: a window of frames, and a runner that executes its work."""
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, replace
+from typing import Any, Self
+
+import numpy as np
+from torch import Tensor
+
+
+@dataclass(frozen=True)
+class Window:
+    """F consecutive frames of a clip, with their flow and foreground probabilities.
+
+    A driver passes either a whole clip or overlapping windows in order. The sequences may read
+    their items on demand.
+    """
+
+    frames: Sequence[np.ndarray]
+    """F RGB frames (H, W, 3) uint8."""
+    foreground: Tensor
+    """(F, h, w) probabilities."""
+    forward: Sequence[Tensor]
+    """F - 1 flows (1, 2, h, w) in pixels, from each frame to the next."""
+    backward: Sequence[Tensor]
+    """F - 1 flows from the next frame to each frame."""
+    from_flow: bool = True
+    """Whether the network that predicted `foreground` takes flow as input."""
+    start: int = 0
+    """Index of the first frame in its clip."""
+    context: int = 0
+    """Number of leading frames whose masks came from the previous window."""
+    lookahead: int = 0
+    """Number of trailing frames whose masks will come from the next window."""
+    proposals: Tensor | None = None
+    """(F, h, w) probabilities of the flow network that selected another network's foreground."""
+    reference_flow: Sequence[Tensor] | None = None
+    """Flow (2, h, w) in pixels at 854 x 480 of the frames that have it; whole clips only."""
+    features: Sequence[Any] | None = None
+    """The refinement step's `encode` of each frame, if the driver has computed it in advance."""
+
+    def __len__(self) -> int:
+        return len(self.foreground)
+
+    def crop(self, first: int, end: int) -> Self:
+        """Return the window of frames `first` to `end - 1`."""
+        frames, steps = slice(first, end), slice(first, end - 1)
+        return replace(
+            self,
+            frames=self.frames[frames],
+            foreground=self.foreground[frames],
+            forward=self.forward[steps],
+            backward=self.backward[steps],
+            start=self.start + first,
+            context=max(self.context - first, 0),
+            lookahead=max(self.lookahead - (len(self) - end), 0),
+            proposals=None if self.proposals is None else self.proposals[frames],
+            reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
+            features=None if self.features is None else self.features[frames],
+        )
+
+
+class Runner:
+    """Execute the work of steps in the calling thread. Streaming uses a thread pool instead."""
+
+    def timed(self, stage: str, function: Callable) -> Callable:
+        """Wrap a function so that its CPU time counts towards a stage."""
+        return function
+
+    def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
+        """Apply a thread-safe function to items lazily, and yield the results in order."""
+        return map(self.timed(stage, function), items)
+
+    def all_cores(self) -> AbstractContextManager:
+        """Let torch use every core inside a `with` block, for one large network."""
+        return nullcontext()
+
+
+SERIAL = Runner()

@@ -1,0 +1,151 @@
+"""The streaming driver: its windows, the settings it refuses, and agreement with the workflow."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+
+from lrtl.commands.components import write_components
+from lrtl.evaluate.metrics import jaccard
+from lrtl.inference import streaming
+from lrtl.inference.proposer import BUNDLED_RUN
+from lrtl.inference.runs import WEIGHTS
+from lrtl.inference.streaming import LOOKAHEAD, Proposal, StreamingSegmenter, windows
+from lrtl.machine.clock import Clock
+from lrtl.media.bars import NO_BARS, Bars
+from lrtl.models.components import ComponentStore
+from lrtl.motion.flow import estimate_flow
+from lrtl.postprocess import chain
+from lrtl.settings.stages import FlowConfig
+from tests.conftest import first_frames, merge_config
+from tests.inference.test_sequences import merged
+
+FLOW = FlowConfig("dis_fast", (120, 216), (-1, 1), 1, "float32")
+MERGE = merge_config(affinity="proposals", steady=5, outlines="appearance")
+
+
+@pytest.fixture(scope="module")
+def frames(comet):
+    return np.stack([comet.frame(t) for t in range(24)])
+
+
+@pytest.fixture(scope="module")
+def stored(comet, tmp_path_factory):
+    """Eight frames with the workflow's flow and proposals."""
+    folder = tmp_path_factory.mktemp("stored")
+    video, flow = first_frames(comet, 8, folder / "comet"), folder / "flow.zarr"
+    estimate_flow(video.folder, flow, FLOW)
+    write_components(BUNDLED_RUN / WEIGHTS, video.folder, folder / "parts.zarr", flow=flow)
+    return ComponentStore.open(folder / "parts.zarr"), video, flow
+
+
+def stream(frames, merge=MERGE, bars=NO_BARS):
+    return StreamingSegmenter(FLOW, merge, 10).segment(frames, 2, Clock(), bars)
+
+
+def masks_of(results):
+    return np.stack([result.soft > 0.5 for result in results])
+
+
+@pytest.fixture
+def short_windows(monkeypatch):
+    monkeypatch.setattr(streaming, "WINDOW_BYTES", 0)
+    monkeypatch.setattr(streaming, "LOOKAHEAD", 5)
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {},
+        {"steady": 0, "outlines": "components"},
+        {"parallax": "background", "refinement": "probe"},
+    ],
+)
+def test_both_drivers_agree_on_a_clip_that_fits_one_window(stored, changes, request, tmp_path):
+    """The workflow's stores round flow and probabilities, which moves a few boundary pixels."""
+    components, video, flow = stored
+    if "refinement" in changes:
+        weights = request.getfixturevalue("tiny_backbones")["unet_dino"]
+        changes = changes | {"refinement_weights": weights}
+    merge = replace(MERGE, proposals=components.path, **changes)
+    expected = merged(components, video, flow, merge, tmp_path / "masks") > 0
+    found = masks_of(stream(map(video.frame, range(8)), merge))
+    assert expected.any((1, 2)).all()
+    assert min(map(jaccard, found, expected)) > 0.99
+
+
+@pytest.mark.parametrize("changes", [{"still": 0.3}, {"steady": LOOKAHEAD + 1}])
+def test_a_setting_that_needs_more_than_a_window_is_refused(changes):
+    with pytest.raises(ValueError, match=f"merge.{next(iter(changes))}"):
+        StreamingSegmenter(FLOW, replace(MERGE, **changes), 10)
+
+
+@pytest.mark.parametrize(("steady", "found"), [(5, False), (0, True)])
+def test_consistency_weighting_belongs_to_smoothing(frames, monkeypatch, steady, found):
+    monkeypatch.setattr(chain, "downweight_inconsistent", lambda soft, *_: 0 * soft)
+    assert masks_of(stream(frames[:4], replace(MERGE, steady=steady))).any() == found
+
+
+def test_flow_has_the_aspect_ratio_of_the_frames(frames, monkeypatch):
+    sizes, estimator = [], streaming.Estimator
+    monkeypatch.setattr(
+        streaming,
+        "Estimator",
+        lambda flow, *rest: sizes.append(flow.size) or estimator(flow, *rest),
+    )
+    for clip in (frames[:2], frames[:2].swapaxes(1, 2)):
+        masks_of(stream(clip))
+    assert sizes == [(120, 216), (216, 120)]
+
+
+def test_one_frame_is_refused(frames):
+    with pytest.raises(ValueError, match="two frames"):
+        next(stream(frames[:1]))
+
+
+def test_frames_are_read_as_they_are_needed(frames, request):
+    whole, taken = masks_of(stream(frames)), []
+    request.getfixturevalue("short_windows")
+    clip = (taken.append(t) or frames[t] for t in range(len(frames)))
+    results = StreamingSegmenter(FLOW, MERGE, 10).segment(clip, 1, Clock())
+    parts = [next(results)]
+    assert len(taken) < len(frames)
+    parts += results
+    np.testing.assert_array_equal([result.frame for result in parts], frames)
+    assert min(map(jaccard, masks_of(parts), whole)) > 0.9
+
+
+def test_a_shot_does_not_depend_on_the_one_before(frames):
+    segmenter = StreamingSegmenter(FLOW, MERGE, 10)
+    shots = (frames[:4], 255 - frames[4:8], frames[:4])
+    first, _, again = (masks_of(segmenter.segment(shot, 2, Clock())) for shot in shots)
+    assert first.any()
+    np.testing.assert_array_equal(again, first)
+
+
+@pytest.mark.usefixtures("short_windows")
+def test_refinement_keeps_the_unrefined_masks(frames, tiny_backbones):
+    """With a letterbox, and with windows that begin between key frames."""
+    bars = Bars(0, 0, 60, 50)
+    clip = [bars.put_back(frame) for frame in frames[:13]]
+    merge = replace(MERGE, refinement="probe", refinement_weights=tiny_backbones["unet_dino"])
+    plain, refined = masks_of(stream(clip, bars=bars)), [*stream(clip, merge, bars)]
+    np.testing.assert_array_equal([result.unrefined for result in refined], plain)
+    assert (masks_of(refined) != plain).any()
+
+
+@pytest.mark.parametrize("context", [0, 5, LOOKAHEAD])
+@pytest.mark.parametrize("count", [2, LOOKAHEAD, 2 * LOOKAHEAD, 6 * LOOKAHEAD + 1])
+def test_windows_cover_each_frame_once_with_its_neighbours(monkeypatch, count, context):
+    monkeypatch.setattr(streaming, "WINDOW_BYTES", 0)
+    blank, done = np.zeros((4, 4), np.uint8), []
+    flows = np.zeros((2, 2, 4, 4), np.float32)
+    given = [Proposal(blank + t, flows, blank + t, (blank, blank), None) for t in range(count)]
+    for held, window in windows(given, context):
+        numbers = window.foreground[:, 0, 0].tolist()
+        assert numbers == [*range(window.start, window.start + len(window))]
+        assert len(held) <= 2 * LOOKAHEAD and held[0].frame[0, 0] == numbers[window.context]
+        assert window.context == (context if done else 0)
+        assert window.lookahead == (0 if numbers[-1] == count - 1 else LOOKAHEAD)
+        done += numbers[window.context : len(window) - window.lookahead]
+    assert done == [*range(count)]
