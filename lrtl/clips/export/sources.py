@@ -8,12 +8,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.clips.clip_masks import WORK, Clip, read_sources
-from lrtl.compat.shot_sources import first_release_source
+from lrtl.compat.shot_sources import first_release_source, is_first_release
+from lrtl.files.formats import check_format
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of
 from lrtl.media.paths import name_of
 
+FORMAT_FILE = f"{WORK}/format.json"
 PREDICTED = "predicted.json"  # what `lrtl predict` records beside its masks
 
 
@@ -46,6 +48,8 @@ class SourceFinder:
             check_there(path)
         self.given, self.verify = [Path(os.path.abspath(path)) for path in given], verify
         self.root = Path(os.path.abspath(clips[0].masks[0].parent)).parent
+        if (self.root / FORMAT_FILE).exists():
+            _read_record(self.root / FORMAT_FILE)
         self._shots = read_sources(self.root)
         self._contents: dict[Path, str | None] = {}
         self.recorded = {clip.name: self._recorded(clip) for clip in clips}
@@ -69,9 +73,9 @@ class SourceFinder:
     def _recorded(self, clip: Clip) -> Source | None:
         if clip.name in self._shots:
             path, content, *_ = self._shots[clip.name]
-            return Source(Path(path), content)
+            return Source(Path(path), content or None, is_first_release(clip.masks[0].parent))
         if (record := clip.masks[0].with_name(PREDICTED)).exists():
-            about = json.loads(record.read_text())
+            about = _read_record(record)
             return Source(Path(about["clip"]), about.get("input")) if "clip" in about else None
         path = first_release_source(self.root / WORK, clip.name)
         return Source(path, by_index=True) if path else None
@@ -103,6 +107,16 @@ class SourceFinder:
             except (ValueError, OSError):  # it is gone, or is not a clip
                 self._contents[path] = None
         return self._contents[path]
+
+
+def _read_record(path: Path) -> dict:
+    """Read a JSON record; ValueError if it is damaged or a later release wrote it."""
+    try:
+        record = dict(json.loads(path.read_text()))
+    except (ValueError, TypeError) as error:
+        raise ValueError(f"{path} is damaged ({error}); restore or delete it") from error
+    check_format(record, path)
+    return record
 
 
 def _is_shot_of(shot: str, clip: str) -> bool:

@@ -121,10 +121,14 @@ def test_a_moved_source_is_named_and_found_by_its_content(out, tmp_path, capsys)
     assert sorted(map(number_of, named("cvat", tmp_path / "cvat"))) == [0, 1, *USED]
 
 
-def test_the_first_release_named_masks_by_index(tmp_path):
+@pytest.mark.parametrize("indexed", [False, True])  # a later call adds shots.json
+def test_the_first_release_named_masks_by_index(tmp_path, indexed):
     source = frames(tmp_path / "a", ["00001.png", "00002.png"])
     out = add_shot(tmp_path / "out", "a", source, [0, 1])
-    (out / MADE_OF).unlink()
+    for sums in out.glob("*/SHA256SUMS"):
+        sums.write_text(f"{sums.read_text()}{64 * '0'}  SHA256SUMS\n")
+    if not indexed:
+        (out / MADE_OF).unlink()
     record = out / "pipeline/together/resources/clips/a.json"
     record.parent.mkdir(parents=True)
     record.write_text(json.dumps({"clip": str(source), "changed": 0}))
@@ -159,6 +163,12 @@ def test_predictions_know_their_photo(tmp_path):
     (tmp_path / "out/a/predicted.json").write_text(json.dumps({"clip": str(photo)}))
     export(tmp_path / "out", to="yolo", out=tmp_path / "yolo")
     assert (tmp_path / "yolo/images/a/a.JPG").read_bytes() == photo.read_bytes()
+
+
+def test_a_folder_of_a_later_release_is_refused(out, tmp_path):
+    (out / "pipeline/format.json").write_text('{"format": 99}')
+    with pytest.raises(ValueError, match=r"format\.json"):
+        export(out, to="coco", out=tmp_path / "a.json")
 
 
 def test_no_file_of_the_user_is_replaced(out, tmp_path):
