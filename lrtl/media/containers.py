@@ -25,6 +25,9 @@ class Part(NamedTuple):
     end: int | None  # as stated, possibly past the end of the file; None if stated as unknown
 
 
+Walk = Callable[[BinaryIO, int, int], Iterator[Part]]  # `boxes` or `elements`
+
+
 class Crop(NamedTuple):
     """The rectangle of a stored frame that a player shows."""
 
@@ -91,10 +94,23 @@ def read_crop(path: Path, track: int) -> Crop | None:
         return _pixel_crop(file, whole, track) if head[:4] == EBML else None
 
 
+def stated_frames(path: Path) -> int:
+    """Read the most frames that a video track of an MP4 file states; 0 for any other file."""
+    most = 0
+    with open(path, "rb") as file:
+        head, whole = file.read(8), Part(b"", 0, file.seek(0, 2))
+        movie = _find(boxes, file, whole, b"moov") if head[4:] in MP4_STARTS else None
+        for track in _children(boxes, file, movie, b"trak"):
+            handler = _descend(file, track, b"mdia", b"hdlr")
+            sizes = _descend(file, track, b"mdia", b"minf", b"stbl", b"stsz")
+            if handler and sizes and _read(file, handler.start + 8, 4) == b"vide":
+                most = max(most, int.from_bytes(_read(file, sizes.start + 8, 4)))
+    return most
+
+
 def _clean_aperture(file: BinaryIO, whole: Part, track: int) -> Crop | None:
     found = _find(boxes, file, _find(boxes, file, whole, b"moov"), b"trak", track)
-    for name in (b"mdia", b"minf", b"stbl", b"stsd"):
-        found = _find(boxes, file, found, name)
+    found = _descend(file, found, b"mdia", b"minf", b"stbl", b"stsd")
     if found is None:
         return None
     entry = _find(boxes, file, found._replace(start=found.start + 8))  # after version and count
@@ -127,19 +143,26 @@ def _crop(width: int, height: int, left: int, top: int, right: int, bottom: int)
     return Crop((height, width), left, top, right - left, bottom - top)
 
 
+def _children(
+    walk: Walk, file: BinaryIO, parent: Part | None, name: bytes | None
+) -> Iterator[Part]:
+    """Yield the children of a part that have a name, or all, each cut to fit into the part."""
+    if parent is not None and parent.end is not None:
+        for part in walk(file, parent.start, parent.end):
+            if name in (None, part.name):
+                yield part._replace(end=min(part.end or parent.end, parent.end))
+
+
 def _find(
-    walk: Callable[[BinaryIO, int, int], Iterator[Part]],
-    file: BinaryIO,
-    parent: Part | None,
-    name: bytes | None = None,
-    index: int = 0,
+    walk: Walk, file: BinaryIO, parent: Part | None, name: bytes | None = None, index: int = 0
 ) -> Part | None:
-    """Find a child of a part, by its name if one is given; it is cut to fit into its parent."""
-    if parent is None or parent.end is None:
-        return None
-    named = (part for part in walk(file, parent.start, parent.end) if name in (None, part.name))
-    found = next(islice(named, index, None), None)
-    return found and found._replace(end=min(found.end or parent.end, parent.end))
+    return next(islice(_children(walk, file, parent, name), index, None), None)
+
+
+def _descend(file: BinaryIO, box: Part | None, *names: bytes) -> Part | None:
+    for name in names:
+        box = _find(boxes, file, box, name)
+    return box
 
 
 def _integer(file: BinaryIO, part: Part | None) -> int:

@@ -12,7 +12,7 @@ from av.stream import Disposition
 from av.video.reformatter import VideoReformatter
 
 from lrtl.files.limits import MAX_PIXELS, check_frames, check_pixels
-from lrtl.media.containers import read_crop
+from lrtl.media.containers import read_crop, stated_frames
 from lrtl.media.contents import check_there, ends_whole, lacks_index, remedy_of
 from lrtl.media.hdr import is_hdr, tone_map
 
@@ -92,6 +92,8 @@ def video_facts(path: Path) -> tuple[float | None, float]:
 
 def _open(path: Path, options: dict[str, str] = BOUNDED) -> av.container.InputContainer:
     """Open a video; its absolute path keeps a colon in its name from being read as a protocol."""
+    check_there(path)
+    check_frames(stated_frames(path), path)  # FFmpeg would first allocate an index of all frames
     return av.open(path.absolute(), options=options, metadata_errors="replace")
 
 

@@ -7,7 +7,7 @@ import av
 import numpy as np
 import pytest
 
-from lrtl.media.containers import read_crop
+from lrtl.media.containers import read_crop, stated_frames
 from lrtl.media.contents import ends_whole, lacks_index
 from lrtl.media.decoding import decode
 from tests.media.test_videos import FRAMES, set_matrix, write
@@ -76,5 +76,6 @@ def test_probing_survives_damage(tmp_path):
                 data[rng.randrange(len(data))] = rng.choice([0, 1, 128, 255])
             path.write_bytes(data)
             assert ends_whole(path) in (True, False, None) and lacks_index(path) in (True, False)
+            assert 0 <= stated_frames(path) < 2**32
             crop = read_crop(path, 0)
             assert crop is None or 0 <= crop.left < crop.left + crop.width <= crop.stored[1]

@@ -95,6 +95,15 @@ def test_a_stated_number_of_frames_is_refused(tmp_path):
             next(decode(tmp_path / name))
 
 
+def test_ffmpeg_does_not_get_to_index_too_many_frames(tmp_path, monkeypatch):
+    data = bytearray(write(tmp_path / "a.mp4").read_bytes())
+    struct.pack_into(">I", data, data.rindex(b"stsz") + 12, 80_000_000)  # an index of 3 GB
+    (tmp_path / "a.mp4").write_bytes(data)
+    monkeypatch.setattr(av, "open", None)
+    with pytest.raises(TooLarge, match=r"a\.mp4: 80,000,000 frames"):
+        next(decode(tmp_path / "a.mp4"))
+
+
 def test_frames_are_counted_where_no_header_states_them(tmp_path, monkeypatch):
     write(tmp_path / "a.ts")
     (tmp_path / "frames").mkdir()
