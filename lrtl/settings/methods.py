@@ -138,7 +138,11 @@ _TAPNET = "https://storage.googleapis.com/dm-tapnet"
 _DINO = "https://dl.fbaipublicfiles.com/dino"
 _SWIN = "https://github.com/SwinTransformer/storage/releases/download"
 _HUB, _MODEL = "https://huggingface.co", "resolve/main/model.safetensors"
+_DINOV2 = f"{_HUB}/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056"
+_MAE = f"{_HUB}/facebook/vit-mae-base/resolve/25b184bea5538bf5c4c852c79d221195fdd2778d"
+_SAM_BASE = f"{_HUB}/facebook/sam-vit-base/resolve/70c1a07f894ebb5b307fd9eaaee97b9dfc16068f"
 _FACEBOOK = f"{_HUB}/facebook/cotracker"  # CC BY-NC 4.0, as CoTracker's code
+_COTRACKER3 = f"{_FACEBOOK}3/resolve/bf55ea50d4390e1820a267f131cd6587240fb2c5"
 _PIPS = "https://www.dropbox.com/scl/fi/czdlt2zc2ji2b7zd0pvoe"
 _PIPS_KEY = "rlkey=56ebq4g5dk01kyq8kuismev14"  # part of the published link
 _LRTL = "https://thor.robots.ox.ac.uk/lrtl/pytorch_checkpoints"
@@ -155,8 +159,8 @@ WEIGHTS = {
     "arflow_sintel_pwclite_ar.tar": Source(f"{_ARFLOW}/checkpoints/Sintel/pwclite_ar.tar"),
     "pwc_net.pth.tar": Source(f"{_PWC_NET}/PyTorch/pwc_net.pth.tar"),  # CC BY-NC-SA 4.0
     "cotracker2.pth": Source(f"{_FACEBOOK}/resolve/main/cotracker2.pth"),
-    "scaled_offline.pth": Source(f"{_FACEBOOK}3/resolve/main/scaled_offline.pth"),
-    "scaled_online.pth": Source(f"{_FACEBOOK}3/resolve/main/scaled_online.pth"),
+    "scaled_offline.pth": Source(f"{_COTRACKER3}/scaled_offline.pth"),
+    "scaled_online.pth": Source(f"{_COTRACKER3}/scaled_online.pth"),
     "tapir_checkpoint_panning.pt": Source(f"{_TAPNET}/tapir_checkpoint_panning.pt"),
     "bootstapir_checkpoint_v2.pt": Source(f"{_TAPNET}/bootstap/bootstapir_checkpoint_v2.pt"),
     "reference_model.tar.gz": Source(f"{_PIPS}/reference_model.tar.gz?{_PIPS_KEY}&dl=1"),
@@ -181,15 +185,15 @@ WEIGHTS = {
     ),
     # Apache 2.0
     "dinov2_small.safetensors": Source(
-        f"{_HUB}/facebook/dinov2-small/{_MODEL}",
+        f"{_DINOV2}/model.safetensors",
         "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1",
     ),
     "mae_base.safetensors": Source(
-        f"{_HUB}/facebook/vit-mae-base/{_MODEL}",
+        f"{_MAE}/model.safetensors",
         "479dcef4bd5df06259399027b789f21e9d9a1b79f37155a64176d55bc26fdae8",
     ),
     "sam_vit_huge.safetensors": Source(f"{_HUB}/facebook/sam-vit-huge/{_MODEL}"),
-    "sam_vit_base.safetensors": Source(f"{_HUB}/facebook/sam-vit-base/{_MODEL}"),
+    "sam_vit_base.safetensors": Source(f"{_SAM_BASE}/model.safetensors"),
     "sam_hq_vit_huge.safetensors": Source(f"{_HUB}/syscv-community/sam-hq-vit-huge/{_MODEL}"),
     # Trained by the papers' authors; `lrtl convert` reads them.
     "davis_best_ckpt.pth": Source(f"{_LRTL}/davis_best_ckpt.pth"),

@@ -8,6 +8,7 @@ The rows of `tracks` need CoTracker's code, but no weights. See `tracing` for wh
 
 import argparse
 import csv
+import json
 import sys
 from contextlib import redirect_stdout
 from copy import deepcopy
@@ -111,8 +112,8 @@ def cotracker3():
         yield f"{tracker} in blocks, {fewer} points per call", peak, None, ""
 
 
-def shared(archive, *sequences):
-    config = settings("tracks")
+def shared(changes, archive, *sequences):
+    config = replace(settings("tracks"), **changes)
     for name in sequences:
         with TemporaryDirectory() as work, redirect_stdout(sys.stderr):
             frames, queries = tracker_costs.shared_queries(config, Path(archive), name, Path(work))
@@ -202,9 +203,10 @@ def main():
     known = {rule.__name__: rule for rule in (*RULES, *ON_REQUEST)}
     parser.add_argument("--rules", nargs="*", choices=known, default=list(known)[: len(RULES)])
     parser.add_argument("--shared", nargs="+", help="a DAVIS archive, then sequences in it")
+    parser.add_argument("--tracks", type=json.loads, default={}, help='for --shared: {"stride": 8}')
     arguments = parser.parse_args()
     parts = {name: known[name]() for name in arguments.rules}
-    parts |= {"shared": shared(*arguments.shared)} if arguments.shared else {}
+    parts |= {"shared": shared(arguments.tracks, *arguments.shared)} if arguments.shared else {}
     table = csv.writer(sys.stdout, lineterminator="\n")
     table.writerow(["rule", "case", "peak_gib", "tflop", "per"])
     for name, rows in parts.items():

@@ -21,7 +21,7 @@ META, GIB = torch.device("meta"), 2**30
 # The operations of these networks that CUDA's autocast runs in half precision, and in float32.
 IN_HALF = {
     *("linear", "conv2d", "conv_transpose2d", "matmul", "__matmul__", "bmm", "baddbmm", "einsum"),
-    "scaled_dot_product_attention",
+    *("scaled_dot_product_attention", "multi_head_attention_forward"),
 }
 IN_FLOAT = {"layer_norm", "group_norm", "softmax", "log_softmax", "sum", "exp", "grid_sample"}
 

@@ -5,18 +5,18 @@ from dataclasses import replace
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import numpy as np
 import torch
 
 from lrtl.datasets import davis
+from lrtl.motion import shared
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.grids import AUXILIARY, query_grid
 from lrtl.motion.trackers import cotracker
 from lrtl.motion.trackers.chained import ChainedFlow
 from lrtl.motion.trackers.learned import pixel_scale
-from lrtl.motion.tracks import track_sequence
 from lrtl.motion.windows import reflected_window
 from lrtl.settings.stages import FlowConfig
 from tests.device.tracing import META, cuda_autocast, traced
@@ -119,17 +119,21 @@ def shared_queries(config, archive: Path, sequence: str, work: Path):
 
     Half the frame size with half the stride gives the same grid at a quarter of the flow's cost.
     """
-    size, flow, queries = (240, 428), work / "flow.zarr", []
+    size, flow = (240, 428), work / "flow.zarr"
     davis.prepare(sequence, archive, work / sequence)
     estimate_flow(work / sequence, flow, FlowConfig("dis", size, (-1, 1), 1, "float32"))
-    track = ChainedFlow.track
-
-    def recording(tracker, points, *span):
-        queries.append((points.shape[1], *span))
-        return track(tracker, points, *span)
-
     changes = {"tracker": "chained_flow", "size": size, "stride": config.stride // 2}
-    chained = replace(config, queries="shared", **changes)
-    with patch.object(ChainedFlow, "track", recording):
-        track_sequence(flow, work / "tracks.zarr", chained)
-    return len(list((work / sequence / "frames").glob("*.jpg"))), queries
+    chained = replace(config, **changes)
+    tracker, tracked, queries = ChainedFlow.open(flow, chained), {}, []
+
+    def track(tracker, points, frame, window, *_):
+        span = int(window.min()), int(window.max())
+        queries.append((points.shape[1], frame, *span))
+        tracked[frame] = span[0], *tracker.track(points, frame, *span)
+
+    windows = [reflected_window(t, config.radius, tracker.frames) for t in range(tracker.frames)]
+    plantation = shared.Plantation(tracker, windows, chained, Mock(is_done=lambda _: False))
+    plantation.tracks = tracked.pop  # nothing is stored
+    with patch.object(shared, "track_queries", track):
+        plantation.plant()
+    return tracker.frames, queries

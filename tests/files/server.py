@@ -22,6 +22,16 @@ class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
         server = self.server
         server.requests.append((self.path, self.headers.get("Range")))
+        server.headers.append(self.headers)
+        if server.script:
+            status, headers, body = server.script.pop(0)
+            self.send_response(status)
+            length = {} if "Transfer-Encoding" in headers else {"Content-Length": len(body)}
+            for name, value in (length | headers).items():
+                self.send_header(name, str(value))
+            self.end_headers()
+            self.wfile.write(body)
+            return
         if self.path == "/evil.bin":
             self.send_response(302)
             self.send_header("Location", "file:///etc/passwd")
@@ -36,14 +46,14 @@ class Handler(BaseHTTPRequestHandler):
             server.faults -= 1
             self.send_error(503)
             return
-        if self.path == "/missing.bin":
+        if self.path == "/missing.bin" or server.files.get(self.path, b"") is None:
             self.send_error(404)
             return
         content = server.files.get(self.path, CONTENT)
         start = 0
         if self.headers.get("Range") and self.headers.get("If-Range") in (
-            server.etag,
-            server.date,
+            *(server.etag, server.date),
+            None,
         ):
             start = int(self.headers["Range"].removeprefix("bytes=").rstrip("-"))
         if start >= len(content):
@@ -56,6 +66,7 @@ class Handler(BaseHTTPRequestHandler):
             start -= 1
         self.send_response(206 if start else 200)
         self.send_header("ETag", server.etag)
+        self.send_header("X-Repo-Commit", server.commit)  # as the Hugging Face Hub does
         if server.date:
             self.send_header("Last-Modified", server.date)
         if start:
@@ -65,7 +76,7 @@ class Handler(BaseHTTPRequestHandler):
         if self.path != "/endless.bin":
             self.send_header("Content-Length", str(len(content) - start))
         self.end_headers()
-        stop = len(content)
+        stop = len(content) if self.command == "GET" else 0
         fails = self.path in ("/cut.bin", "/stall.bin", "/reset.bin") and server.faults > 0
         if fails:
             server.faults -= 1
@@ -79,16 +90,21 @@ class Handler(BaseHTTPRequestHandler):
             self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, at_once)
         self.close_connection = True
 
+    do_HEAD = do_GET
+
     def log_message(self, *arguments):
         pass
 
 
 @contextlib.contextmanager
 def serve():
-    """The server: `url`, the `requests` it got, `files`, `faults` to come, `etag` and `date`."""
+    """The server: `url`, the `requests` it got, `files`, `faults` to come, `etag` and `date`.
+
+    It keeps the `headers` of requests. Answers in `script`, (status, headers, body), come first.
+    """
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     server.requests, server.files, server.faults, server.etag = [], {}, 0, '"one"'
-    server.date = None
+    server.date, server.commit, server.headers, server.script = None, "c" * 40, [], []
     server.url = f"http://127.0.0.1:{server.server_port}"
     threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
     yield server
