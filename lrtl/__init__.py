@@ -1,13 +1,20 @@
-"""Learn to segment what moves in videos, without labels."""
+"""Segment moving objects in videos, without labels."""
 
 from importlib import import_module
+from typing import TYPE_CHECKING
 
 __version__ = "0.1.0"
+__all__ = ["Segmented", "predict", "segment"]
 
+if TYPE_CHECKING:
+    from lrtl.commands.python_api import Segmented, predict, segment
+else:
 
-def __getattr__(name: str):
-    """Import `lrtl.segment` and `lrtl.predict` when asked for: what they need takes seconds."""
-    rooms = {"segment": "python_api", "predict": "predict"}
-    if name in rooms:
-        return getattr(import_module(f"lrtl.commands.{rooms[name]}"), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    def __getattr__(name: str) -> object:
+        """Import the Python API on first use, because importing torch takes seconds."""
+        if name in __all__:
+            return getattr(import_module("lrtl.commands.python_api"), name)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+    def __dir__() -> list[str]:
+        return [*globals(), *__all__]

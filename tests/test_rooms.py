@@ -44,7 +44,7 @@ def test_every_room_has_its_place():
 
 
 def test_imports_point_down():
-    order = {room: place for place, room in enumerate(ROOMS)}
+    order = {room: place for place, room in enumerate(["__init__", *ROOMS])}
     wrong = [
         f"{name} imports {module}"
         for name, module in imports()

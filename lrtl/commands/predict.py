@@ -1,255 +1,196 @@
-"""`lrtl predict`: a trained segmenter on new images and videos, without their motion.
+"""`lrtl predict`: apply a trained network to new images and videos."""
 
-What is foreground is decided by motion in training alone: a component's share is that of its pixels
-which became foreground, averaged over the training's sequences. On new frames a pixel is foreground
-where its soft masks, weighted by their components' shares, add up to more than a half.
-"""
-
-import hashlib
 import json
-from collections import Counter
-from collections.abc import Iterator, Sequence
-from itertools import chain, islice
+import logging
+import os
+from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
-from tempfile import TemporaryDirectory
+from typing import Annotated
 
 import numpy as np
-import torch
-import torch.nn.functional as F
+from cyclopts import Parameter
 from PIL import Image
 from pydantic import NonNegativeInt
-from torch import nn
-from tqdm import tqdm
 
-from lrtl.commands.instant import Instant
-from lrtl.datasets.clips import NAME, check_apart, find_clips
-from lrtl.datasets.layout import write_sequence
-from lrtl.figures.segments import draw_foreground, overlay_line
-from lrtl.figures.videos import write_video
-from lrtl.files.images import UNREADABLE, encode_jpeg, write_mask
-from lrtl.files.verify import faults_of
+from lrtl.clips.clip_masks import WORK
+from lrtl.clips.failures import Failures
+from lrtl.clips.finding import find_all_clips
+from lrtl.clips.folder import PREDICTED, OutputFolder, is_output_folder
+from lrtl.clips.naming import choose_names, earlier_outputs
+from lrtl.clips.prediction import Predictor, segment_frames
+from lrtl.clips.qualities import Options
+from lrtl.clips.records import Record, edited_file, read_json, why_outdated
+from lrtl.commands.shot_loop import segment_shots, work_groups
+from lrtl.compat.outputs import FIRST_RUN, is_first_release_prediction
+from lrtl.figures.videos import PREVIEW, write_video
+from lrtl.files.formats import FORMAT
+from lrtl.files.images import UNREADABLE, open_image
 from lrtl.files.whole import sha256_of, whole_file, whole_folder
-from lrtl.masks.components import BATCH, soft_masks
-from lrtl.masks.shares import find_shares, read_shares
-from lrtl.media.arrays import as_frames
-from lrtl.media.decoding import aspect_of, content_of, decode, frame_names, frame_rate, is_image
-from lrtl.media.paths import check_length, frames_of, name_of
-from lrtl.motion.flow import estimate_flow
-from lrtl.settings.stages import NetworkConfig
-from lrtl.train.runs import CONFIG, WEIGHTS, folder_of, load_run
-from lrtl.train.segmenter import adapted
+from lrtl.inference.runs import WEIGHTS, folder_of
+from lrtl.machine.cores import usable_cores
+from lrtl.media.decoding import aspect_of, content_of, frame_rate, is_image
+from lrtl.media.paths import check_length, frames_of
 
-ABOUT = "predicted.json"  # beside masks: sha256 of the input, the run and the overlay
-ORIENTATION = 0x0112  # the tag of EXIF; above 4 an image lies on its side
+ORIENTATION = 0x0112  # the EXIF tag; above 4 an image lies on its side
+
+logger = logging.getLogger(__name__)
 
 
 def predict_paths(
     run: Path,
     paths: list[Path],
-    out: Path,
+    out: Annotated[Path, Parameter(name=["--out", "-o"])],
     backbone_weights: Path | None = None,
     adapt: NonNegativeInt = 0,
 ) -> None:
-    """Apply a trained segmenter to images, videos and folders of frames, without their flow.
+    """Apply a trained network to images and videos. It needs no motion.
 
-    Writes to `out` for each: `{name}/`, an indexed PNG per frame, called as the frame, and the
-    overlay, `{name}.png` of an image and `{name}.mp4` of anything else. What an earlier call made
-    of the same input with the same run is kept; of others than that call nothing is replaced.
-    Images of one size in a folder are frames of a clip, of several sizes they are photos, each by
-    itself.
+    Each input gets a folder with one mask per frame, and an overlay. Images of one size in a folder
+    are the frames of a clip; images of several sizes are single photos.
 
     Args:
-        run: the folder of a run, or `weights.safetensors` in it.
-        paths: images, videos, folders of frames, or folders of videos and such folders.
-        out: folder for masks and pictures, also -o; none of the inputs is in it.
-        backbone_weights: the file of weights that the network was built on, if it was.
-        adapt: steps that the network learns from the motion of each clip first; GWM takes 20.
+        run: the output folder of a lrtl segment that trained, the folder of a run, or its weights.
+        paths: images, videos, folders of frames, or folders that hold them at any depth.
+        out: the output folder; it must not hold an input.
+        backbone_weights: the pretrained weights that the network was built on, if it was.
+        adapt: steps of test-time adaptation to the motion of each clip; GWM takes 20.
 
     Raises:
-        ValueError: the run is not whole; or some inputs cannot be read or their outputs are others'
-            files: these are named after the rest is done.
+        ValueError: the run is not finished; or some inputs failed, after the others are done.
     """
-    clips, faults = _find_all(paths)
-    outputs = _outputs(clips, paths, Path(out))
-    run = folder_of(run)
-    (model, network), said = load_run(run / WEIGHTS, backbone_weights), find_shares(run)
-    shares, kept, made = read_shares(said, network.components, run / WEIGHTS), 0, []
-    called = Counter(folder for folder, _ in outputs)
-    run_sum = _sum_of([run / WEIGHTS, run / CONFIG, said]) + (f", adapt {adapt}" if adapt else "")
-    for clip, (folder, overlay) in zip(clips, outputs, strict=True):
-        try:
-            check_length(folder.name, clip)
-            if called[folder] > 1:
-                raise ValueError(f"two inputs are called {folder.name}; rename one of them")
-            told = {"input": content_of(clip), "run": run_sum}
-            if _is_done(folder, overlay, told, clip):
+    failures, out, contents = Failures(), Path(out), {}
+    for clip in chain(*map(_photos_or_clip, find_all_clips(paths, out, failures, min_frames=1))):
+        with failures.caught():
+            contents[clip] = content_of(clip)
+    names = _names(contents, out)
+    predictor, made, kept = Predictor(find_run(run), backbone_weights), 0, 0
+    network = predictor.checksum() + (f", adapt {adapt}" if adapt else "")
+    for clip in contents:
+        masks = out / names[clip]
+        overlay = out / f"{names[clip]}{'.png' if is_image(clip) else '.mp4'}"
+        about = {"format": FORMAT, "input": contents[clip], "run": network}
+        with failures.caught():
+            check_length(masks.name, clip)
+            if not _needs(masks, overlay, about):
                 kept += 1
                 continue
-            moved = adapt and len([*islice(decode(clip), 2)]) > 1
-            used = adapted_to(clip, run / WEIGHTS, network, adapt) if moved else model
-            with whole_file(overlay, record=False) as file, whole_folder(folder) as masks:
-                pictures = segment_frames(used, clip, network, shares, masks)
+            model = predictor.model_for(clip, adapt)
+            with whole_file(overlay, record=False) as file, whole_folder(masks) as folder:
+                pictures = segment_frames(model, clip, predictor.network, predictor.shares, folder)
                 _write_overlay(pictures, clip, file)
-                told |= {"overlay": sha256_of(file), "clip": str(clip.resolve())}
-                (masks / ABOUT).write_text(json.dumps(told) + "\n")
-            made.append(str(overlay))
-        except ValueError as error:
-            faults.append(str(error))
+                about |= {"overlay": sha256_of(file), "clip": os.path.abspath(clip)}
+                (folder / PREDICTED).write_text(json.dumps(about) + "\n")
+                overlay.unlink(missing_ok=True)  # so that a kill leaves no old one beside new masks
+            logger.info(f"{clip}: masks are in {masks}/, the overlay is {overlay}")
+            made += 1
     if kept:
-        print(f"{kept} of {len(clips)} were there from an earlier call")
-    if made:
-        print(f"Done: {', '.join(made)}")
-    if faults:
-        count = len(made) + kept + len(faults)
-        left = f"{len(faults)} of {count} were not done:\n" if count > 1 else ""
-        raise ValueError(left + "\n".join(faults))
+        logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
+    failures.raise_any(made + kept)
 
 
-def predict(
-    run: str | Path,
-    frames: np.ndarray | Sequence[np.ndarray],
-    backbone_weights: str | Path | None = None,
-) -> np.ndarray:
-    """Apply a trained segmenter to frames that are at hand as an array, as `lrtl predict` does.
+def find_run(path: Path) -> Path:
+    """Find the run that a path means, which may be an output folder of `lrtl segment`.
 
-    Args:
-        run: the folder of a run, `results/runs/{dataset}/{experiment}/seed{seed}`, or its weights.
-        frames: (F, H, W, 3) uint8, RGB; or a list of such frames (H, W, 3).
-        backbone_weights: the file of weights that the network was built on, if it was.
-
-    Returns:
-        (F, H, W) bool, the foreground.
+    The first release always trained, into a run called `lrtl`. That path still works: it means the
+    network in its work folder, and if there is none, one is trained on the folder's clips.
 
     Raises:
-        ValueError: frames of another shape or type, or the run is not whole.
+        ValueError: an output folder holds no network or several.
     """
-    frames, run = as_frames(frames), folder_of(Path(run))
-    backbone = Path(backbone_weights) if backbone_weights else None
-    model, network = load_run(run / WEIGHTS, backbone)
-    shares = read_shares(find_shares(run), network.components, run / WEIGHTS)
-    masks = np.zeros(frames.shape[:3], bool)
-    for start in range(0, len(frames), BATCH):
-        batch = slice(start, start + BATCH)
-        masks[batch] = foreground(model, list(frames[batch]), network, shares)
-    return masks
+    path, runs = folder_of(path), f"results/runs/clips/*/seed0/{WEIGHTS}"
+    if (path / WORK).is_dir() and is_output_folder(path):
+        found = sorted(weights.parent for weights in (path / WORK).glob(f"*/{runs}"))
+        if len(found) != 1:
+            remedy = f"name one of {', '.join(map(str, found))}" if found else "use --quality fast"
+            raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
+        return found[0]
+    if path.exists() or not path.match(f"*/{WORK}/*/results/runs/{FIRST_RUN}"):
+        return path
+    work = path.parents[4]
+    if not any(work.glob(runs)) and work.name == "together" and is_output_folder(work.parents[1]):
+        _train(OutputFolder(work.parents[1]))
+    return max(work.glob(runs), key=os.path.getmtime, default=path / WEIGHTS).parent
 
 
-def foreground(
-    model: nn.Module, frames: list[np.ndarray], network: NetworkConfig, shares: np.ndarray
-) -> np.ndarray:
-    """The foreground (B, H, W) bool of frames (H, W, 3) uint8, by components' shares (K,) in it."""
-    soft = soft_masks(model, frames, network) * torch.from_numpy(shares)[:, None, None]
-    large = F.interpolate(soft.sum(1, keepdim=True), frames[0].shape[:2], mode="bilinear")[
-        :, 0
-    ]  # (B, H, W)
-    return (large > 0.5).numpy()
-
-
-def adapted_to(clip: Path, weights: Path, network: NetworkConfig, steps: int) -> nn.Module:
-    """A run's network after some steps on the flow of a clip, see `adapted`."""
-    with TemporaryDirectory() as folder:
-        sequence, flow = Path(folder) / "sequence", Path(folder) / "flow.zarr"
-        frames = ((f"{t:05d}", encode_jpeg(frame)) for t, frame in enumerate(decode(clip)))
-        write_sequence(sequence, NAME, name_of(clip), frames, [], {})
-        estimate_flow(sequence, flow, Instant.read("instant").flow)
-        return adapted(weights, network, sequence, flow, steps)
-
-
-def segment_frames(
-    model: nn.Module, clip: Path, network: NetworkConfig, shares: np.ndarray, masks: Path
-) -> Iterator[np.ndarray]:
-    """Write the mask of every frame of a clip and yield its overlay (H, W, 3) uint8.
-
-    Args:
-        model: the network.
-        clip: an image, a video or a folder of frames.
-        network: its settings.
-        shares: (K,) how much of each component is foreground.
-        masks: a folder.
-    """
-    frames, names = iter(tqdm(decode(clip), clip.name, unit="frame")), frame_names(clip)
-    while batch := list(islice(frames, BATCH)):
-        for frame, mask in zip(batch, foreground(model, batch, network, shares), strict=True):
-            write_mask(masks / f"{next(names)}.png", mask)
-            yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
-
-
-def _find_all(paths: list[Path]) -> tuple[list[Path], list[str]]:
-    """The images and clips at some paths, and what is wrong with the paths that have none."""
-    found: list[Path] = []
-    faults: list[str] = []
-    for path in paths:
-        try:
-            clips = find_clips(path, faults=faults)
-            found += [one for clip in clips for one in _photos_or_clip(clip)]
-        except (ValueError, OSError) as error:
-            faults.append(str(error))
-    return found, faults
+def _train(folder: OutputFolder) -> None:
+    """Train a network on the shots of an output folder, and leave their masks as they are."""
+    options, failures = Options("fast", cores=usable_cores()), Failures()
+    if shots := folder.recorded_shots():
+        logger.warning(
+            f"{folder.path} has no trained network, so one is trained as by --quality fast"
+        )
+        groups = {"together": work_groups(shots, options)["together"]}
+        segment_shots(
+            groups, shots, lambda _: iter(()), lambda *_: None, folder.work, options, failures
+        )
+        failures.raise_any()
 
 
 def _photos_or_clip(clip: Path) -> list[Path]:
-    """The images of a folder whose images have several sizes, else the clip."""
+    """List the images of a folder whose images have several sizes; else the clip itself."""
     images = frames_of(clip) if clip.is_dir() else []
     sizes = set(map(_size_of, images)) - {None}
     if len(sizes) < 2:
         return [clip]
-    print(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is taken by itself")
+    logger.info(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is taken by itself")
     return images
 
 
 def _size_of(image: Path) -> tuple[int, int] | None:
-    """Height and width of an image file, upright; None of one that says nothing."""
+    """Read the upright height and width of an image; None if it cannot be read."""
     try:
-        with Image.open(image) as opened:
+        with open_image(image) as opened:
             turned = opened.getexif().get(ORIENTATION, 1) > 4
             return opened.size if turned else opened.size[::-1]
-    except UNREADABLE:
+    except (*UNREADABLE, ValueError):
         return None
 
 
-def _sum_of(files: list[Path]) -> str:
-    """One sha256 of the names and contents of some files."""
-    lines = [f"{sha256_of(path)}  {path.name}\n" for path in files]
-    return hashlib.sha256("".join(lines).encode(errors="surrogateescape")).hexdigest()
+def _names(contents: dict[Path, str], out: Path) -> dict[Path, str]:
+    """Name the outputs of clips, given their content hashes."""
+    records = {path.parent.name: read_json(path) for path in out.glob(f"*/{PREDICTED}")}
+    sources = {
+        name: [record.get("clip", name), record.get("input", "")]
+        for name, record in records.items()
+        if "." not in name  # as in the folder of an interrupted call
+    }
+    earlier, taken = earlier_outputs(contents, sources), {name: name for name in sources}
+    return choose_names(earlier, sources, taken, lambda _clip, name: {name})
 
 
-def _outputs(clips: list[Path], paths: list[Path], out: Path) -> list[tuple[Path, Path]]:
-    """The folder of masks and the overlay of each clip; no input may be among them."""
-    check_apart([*paths, *clips], out)
-    outputs: list[tuple[Path, Path]] = []
-    for clip in clips:
-        folder = out / name_of(clip)
-        outputs.append((folder, folder.with_suffix(".png" if is_image(clip) else ".mp4")))
-    return outputs
-
-
-def _is_done(folder: Path, overlay: Path, told: dict[str, str], clip: Path) -> bool:
-    """Whether an earlier call made the outputs, of the same input with the same run.
-
-    If it made them of something else their overlay is removed, so that a kill leaves no mixture.
+def _needs(masks: Path, overlay: Path, about: dict) -> bool:
+    """Tell whether outputs have to be made, and warn if that replaces earlier ones.
 
     Raises:
-        ValueError: one is there that no earlier call left like this, or of another clip.
+        ValueError: files that the user made or changed would be replaced.
     """
-    present = [path for path in (folder, overlay) if path.exists()]
-    ours = (folder / ABOUT).is_file() and not any(fault for _, fault in faults_of(folder))
-    about = json.loads((folder / ABOUT).read_text()) if ours else {}
-    if present and (not ours or (overlay.exists() and sha256_of(overlay) != about["overlay"])):
-        raise ValueError(f"{present[0]} is there already; remove it, or name another with -o")
-    other = about.get("clip", str(clip.resolve()))
-    if about and other != str(clip.resolve()) and about["input"] != told["input"]:
-        remedy = "name another folder with -o, or rename one of them"
-        raise ValueError(f"{folder} has the masks of {other}, not of {clip}; {remedy}")
-    done = len(present) == 2 and told.items() <= about.items()
-    if not done:
-        overlay.unlink(missing_ok=True)
-    return done
+
+    def record(of: dict) -> Record:
+        return Record({"content": of.get("input"), "run": of.get("run")}, ["content", "run"])
+
+    if not masks.exists() and not overlay.exists():
+        return True
+    stored = read_json(masks / PREDICTED)
+    if not (reason := why_outdated(record(stored) if stored else None, record(about), [overlay])):
+        return False
+    if not stored and not is_first_release_prediction(masks, overlay):
+        theirs = masks if masks.exists() else overlay
+    elif stored and overlay.exists() and sha256_of(overlay) != stored.get("overlay"):
+        theirs = overlay
+    else:
+        theirs = edited_file([masks])
+    if theirs:
+        remedy = "move it, or use another -o folder"
+        raise ValueError(f"{theirs} is not as lrtl predict wrote it and is kept; {remedy}")
+    logger.warning(f"Replacing {masks} and {overlay.name}, because {reason}")
+    return True
 
 
 def _write_overlay(pictures: Iterator[np.ndarray], clip: Path, file: Path) -> None:
-    """Write the picture of an image, or the video of a clip at its rate."""
-    first = next(pictures)  # says what is wrong with a file better than the question for its rate
+    """Write the picture of an image, or the video of a clip at its frame rate."""
+    first = next(pictures)  # gives a better error for a bad file than asking for its rate does
     if is_image(clip):
         Image.fromarray(first).save(file)
     else:
-        write_video(chain([first], pictures), file, frame_rate(clip), aspect_of(clip))
+        write_video(chain([first], pictures), file, frame_rate(clip), aspect_of(clip), PREVIEW)

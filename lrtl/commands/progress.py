@@ -13,15 +13,14 @@ MOST = 0.95  # of a job's time that counts before it has ended
 
 
 class Progress(tqdm):
-    """A bar over the time of all jobs of a plan, which may take several runs of Snakemake."""
+    """A bar over the time of all jobs of a plan."""
 
     def __init__(self, plan: pd.DataFrame) -> None:
         """Begin with a plan, see `estimate`; of jobs of which nothing is known no time counts."""
         sums = plan.groupby("rule")[["hours", "jobs"]].sum()
         self.seconds = (3600 * sums["hours"] / sums["jobs"]).to_dict()  # of a job of each rule
         self.whole = 3600 * float(sums["hours"].sum())
-        self.earlier = 0.0  # of runs that have ended
-        self.since: dict[str, float] = {}  # when each job of this run was first seen
+        self.since: dict[str, float] = {}  # when each job was first seen
         bar = "{percentage:3.0f}% |{bar}| {elapsed}, {remaining} left{postfix}"
         super().__init__(total=self.whole, bar_format=bar)
 
@@ -29,7 +28,7 @@ class Progress(tqdm):
         """Go to where a run is that has told this so far."""
         now, ended = monotonic(), set(ENDED.findall(told))
         rules = {job: rule for rule, job in BEGUN.findall(told)}
-        done, trained = self.earlier, STEPS.findall(told)
+        done, trained = 0.0, STEPS.findall(told)
         for job, rule in rules.items():
             whole, spent = self.seconds.get(rule, 0.0), now - self.since.setdefault(job, now)
             if rule == "train" and trained:
@@ -38,8 +37,3 @@ class Progress(tqdm):
         self.n = min(done, self.whole)
         at_work = dict.fromkeys(rule for job, rule in rules.items() if job not in ended)
         self.set_postfix_str(", ".join(at_work))
-
-    def end_run(self) -> None:
-        """Have what is told from now on be of another run."""
-        self.earlier = self.n
-        self.since.clear()

@@ -75,8 +75,8 @@ def draw_segmentation(
     picture, line = frame.copy(), overlay_line(frame.shape[1])
     _tint(picture, mask & (ids == 0), WHITE, FOREGROUND_OPACITY)
     boxes = [_draw_object(picture, ids == number, number, line) for number in numbers]
-    for number, (x, y, *_) in zip(numbers, boxes, strict=True):
-        _draw_id(picture, number, x, y)
+    for number, (_, top, *_) in zip(numbers, boxes, strict=True):
+        _draw_id(picture, number, int(np.argmax(ids[top] == number)), top)
     return picture
 
 

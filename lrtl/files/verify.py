@@ -53,8 +53,12 @@ def verify(results: Path) -> Counter:
     return counts
 
 
-def products(folder: Path) -> Iterator[Path]:
-    """Folders with checksums and single files below a folder, files that are gone among them."""
+def products(folder: Path, editable: bool = False) -> Iterator[Path]:
+    """List folders with checksums and single files below a folder, missing files included.
+
+    In the `editable` output of `lrtl segment`, pictures and records have no checksum on purpose.
+    """
+    editable = editable or any(folder.glob("pipeline/*/.lrtl"))
     if (folder / SUMS).exists():
         yield folder
         return
@@ -62,9 +66,10 @@ def products(folder: Path) -> Iterator[Path]:
         if path.name.endswith(UNFINISHED) or path.name.startswith("."):  # as Snakemake's own
             continue
         if path.is_dir():
-            yield from products(path)
+            yield from products(path, editable and path.name != "results")
         elif path.suffix != ".sha256":
-            yield path
+            if not editable or sum_of(path).exists():
+                yield path
         elif not path.with_suffix("").exists():
             yield path.with_suffix("")
 
@@ -77,6 +82,8 @@ def faults_of(product: Path) -> Iterator[tuple[Path, str | None]]:
     else:
         record, files = sum_of(product), {product}
     found = dict(check_record(record)) if record.exists() else {}
+    if len(found) > 1:  # the first release listed the record in itself
+        found.pop(record, None)
     yield from found.items()
     if record not in found:  # it could be read
         for path in sorted(files - found.keys() - {record}):

@@ -4,6 +4,7 @@ import os
 import re
 import unicodedata
 from collections import Counter
+from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
 
@@ -26,12 +27,17 @@ class Held(NamedTuple):
     others: list[Path]
 
 
+def is_hidden(path: Path) -> bool:
+    """Tell whether a file is hidden or an editor's backup."""
+    return path.name.startswith(".") or path.name.endswith("~")
+
+
 def held_in(folder: Path) -> Held:
     """Sort what a folder holds by what it may be; a link that is broken is what its name says."""
     held = Held([], [], [], [])
     for path in sorted(folder.iterdir(), key=lambda path: (natural(path.stem), path.name)):
         suffix = path.suffix.lower()
-        if path.name.startswith(".") or path.name.endswith("~"):
+        if is_hidden(path):
             held.others.append(path)
         elif path.is_dir():
             held.folders.append(path)
@@ -61,10 +67,24 @@ def frames_of(folder: Path) -> list[Path]:
 
 
 def name_of(clip: Path) -> str:
-    """What outputs of a clip are called: its name, with _ for all but letters and digits."""
-    clip = Path(os.path.abspath(clip))  # not of what it links to
-    name = unicodedata.normalize("NFC", clip.name if clip.is_dir() else clip.stem)
-    return re.sub(r"[^\w-]+", "_", name)
+    """Return the usual name of a clip's outputs: its own name without the suffix, made safe."""
+    clip = Path(os.path.abspath(clip))  # not the target of a link
+    return safe_name(clip.name if os.path.isdir(clip) else clip.stem)
+
+
+def safe_name(name: str) -> str:
+    """Replace spaces and punctuation by `_`, and keep the words of any script and emoji.
+
+    >>> safe_name("बिल्ली (2) 🐈")
+    'बिल्ली_2_🐈'
+    """
+
+    def is_kept(c: str) -> bool:
+        kind = unicodedata.category(c)
+        return kind[0] in "LMN" or c in "-_\u200c\u200d" or (kind in ("So", "Sk") and c >= "\u2600")
+
+    runs = groupby(unicodedata.normalize("NFC", name), is_kept)
+    return "".join("".join(run) if kept else "_" for kept, run in runs)
 
 
 def gaps(names: list[str]) -> list[str]:

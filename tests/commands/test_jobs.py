@@ -162,6 +162,4 @@ def test_a_bar_goes_on_by_the_time_of_jobs():
         assert progress.n == pytest.approx(36, abs=1) and progress.postfix == "train"
         progress.follow(told + "Finished jobid: 3 (Rule: flow)\ntrain:  20%|##   | 2/10\r")
         assert progress.n == pytest.approx(36 + 0.2 * 288)
-        progress.end_run()
-        progress.follow(begun.format("flow", 1) + "Finished jobid: 1 (Rule: flow)\n")
-        assert progress.n == pytest.approx(72 + 0.2 * 288) and progress.total == pytest.approx(360)
+        assert progress.total == pytest.approx(360)

@@ -1,5 +1,6 @@
 """A run of random weights on new images and videos; shares of components counted by hand."""
 
+import logging
 import os
 import shutil
 from dataclasses import replace
@@ -13,7 +14,9 @@ from PIL import Image
 from safetensors.torch import load_file, save_file
 
 import lrtl
-from lrtl.commands.predict import ABOUT, predict_paths, segment_frames
+from lrtl.clips.folder import PREDICTED as ABOUT
+from lrtl.clips.prediction import segment_frames
+from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
 from lrtl.masks.components import BATCH, predict
@@ -21,14 +24,16 @@ from lrtl.masks.shares import SHARES, read_shares
 from lrtl.media.decoding import decode
 from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.segmenter import adapted, train
+from tests.compat.test_outputs import unpack_outputs
 from tests.datasets.test_clips import scene, write_video
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 from tests.test_main import lrtl as command
 
 
 @pytest.fixture
-def trained(untrained, tmp_path) -> Path:
+def trained(untrained, tmp_path, caplog) -> Path:
     """The run with larger weights, that its masks vary, and with shares of its components."""
+    caplog.set_level(logging.INFO, "lrtl")
     folder = shutil.copytree(untrained.parent, tmp_path / "run")
     weights = load_file(folder / "weights.safetensors")
     weights["head.weight"] *= 3000
@@ -124,11 +129,11 @@ def test_what_is_there_is_not_replaced(trained, tmp_path):
             predict_paths(trained, [photo], out)
     with pytest.raises(ValueError, match=r"a/new and the clip .*/a overlap"):
         predict_paths(trained, [tmp_path / "a"], tmp_path / "a/new")
-    with pytest.raises(ValueError, match=r"b/photo.png is there already; remove it, or name"):
+    with pytest.raises(ValueError, match=r"b/photo.png .*-o"):
         predict_paths(trained, [photo], tmp_path / "b")
-    with pytest.raises(ValueError, match="two inputs are called photo; rename one of them"):
-        predict_paths(trained, [photo, tmp_path / "b/photo.png"], tmp_path / "out")
-    assert not (tmp_path / "out").exists() and len(list((tmp_path / "b").iterdir())) == 1
+    assert len(list((tmp_path / "b").iterdir())) == 1
+    predict_paths(trained, [photo, tmp_path / "b/photo.png"], tmp_path / "out")
+    assert {path.name for path in tmp_path.glob("out/*.png")} == {"a_photo.png", "b_photo.png"}
 
 
 def test_what_cannot_be_read_is_named_by_the_command(trained, tmp_path):
@@ -168,38 +173,26 @@ def content(folder):
 def test_a_bad_file_among_many_is_named_when_the_others_are_done(trained, tmp_path):
     photos = photos_in(tmp_path / "photos", 5)
     photos[1].write_bytes(photos[1].read_bytes()[:99])
-    (tmp_path / "other").mkdir()
-    shutil.copy(photos[4], tmp_path / "other/4.png")
     (tmp_path / "out/3").mkdir(parents=True)
     (tmp_path / "out/3/mine.txt").write_text("work")
-    call = ["predict", trained, *photos, tmp_path / "typo.png", tmp_path / "other/4.png"]
-    ended = command(*call, "-o", tmp_path / "out")
-    assert ended.returncode == 1 and "Traceback" not in ended.stderr
-    first, *faults = ended.stderr[ended.stderr.index("lrtl predict: ") :].splitlines()
-    assert first == "lrtl predict: 5 of 7 were not done:"
-    for fault, expected in zip(
-        faults,
-        [
-            *("there is no ", "1.png is not a readable image"),
-            *("out/3 is there already; remove it", "two inputs are called 4; rename", "called 4"),
-        ],
-        strict=True,
-    ):
-        assert expected in fault
+    with pytest.raises(ValueError, match=r"^3 of 6 .*\n.*typo.png\n.*/1.png .*\n.*out/3 .*$"):
+        predict_paths(trained, [*photos, tmp_path / "typo.png"], tmp_path / "out")
     made = {path.relative_to(tmp_path / "out").as_posix() for path in content(tmp_path / "out")}
-    of = [f"{k}{name}" for k in (0, 2) for name in (".png", f"/{k}.png", f"/{ABOUT}", f"/{SUMS}")]
+    of = [
+        f"{k}{name}" for k in (0, 2, 4) for name in (".png", f"/{k}.png", f"/{ABOUT}", f"/{SUMS}")
+    ]
     assert made == {*of, "3/mine.txt"}
 
 
 def test_what_an_earlier_call_made_is_kept_until_its_input_or_the_run_changes(
-    trained, tmp_path, capsys
+    trained, tmp_path, caplog
 ):
     photos, out = photos_in(tmp_path / "photos"), tmp_path / "out"
     predict_paths(trained, photos[:2], out)
     before = content(out)
     os.utime(photos[0])
     predict_paths(trained, photos, out)
-    assert "2 of 3 were there from an earlier call\nDone: " in capsys.readouterr().out
+    assert "Kept 2 of 3" in caplog.text
     assert before.items() <= content(out).items()
     times = {path: path.stat().st_mtime_ns for path in content(out)}
 
@@ -229,9 +222,9 @@ def test_masks_of_another_clip_of_the_same_name_are_not_replaced(trained, tmp_pa
     out = tmp_path / "out"
     predict_paths(trained, [first], out)
     before = content(out)
-    with pytest.raises(ValueError, match=r"out/0 has the masks of .*monday/0.png, not of .*tues"):
-        predict_paths(trained, [second], out)
-    assert content(out) == before
+    predict_paths(trained, [second], out)
+    assert before.items() < content(out).items() and (out / "tuesday_0/0.png").exists()
+    before = content(out)
     predict_paths(trained, [first.rename(tmp_path / "0.png")], out)
     assert content(out) == before
 
@@ -249,7 +242,7 @@ def test_a_bad_entry_of_a_folder_leaves_the_others_to_be_done(trained, tmp_path)
     with pytest.raises(ValueError) as fault:
         predict_paths(trained, [tmp_path / "wide", folder], tmp_path / "out")
     first, second, third = str(fault.value).splitlines()
-    assert first == "2 of 3 were not done:"
+    assert first.startswith("2 of 3")
     assert "lost.mp4 is a broken link" in second and "no video shows frames of 17000 x 16" in third
     assert (tmp_path / "out/whole.mp4").exists()
 
@@ -262,7 +255,7 @@ def test_what_was_changed_since_is_not_replaced(trained, tmp_path, name):
     (out / name).write_bytes(b"mine")
     before = content(out)
     Image.fromarray(scene(2, 9)).save(photos[0])
-    with pytest.raises(ValueError, match=r"1 of 3 were not done:\n.*out/0 is there already"):
+    with pytest.raises(ValueError, match=rf"1 of 3 .*\n.*out/{name}"):
         predict_paths(trained, photos, out)
     assert content(out) == before
 
@@ -285,11 +278,11 @@ def test_a_call_that_is_killed_between_masks_and_overlay_goes_on(trained, tmp_pa
         assert (out / "0.png").exists()
 
 
-def test_a_folder_of_images_of_several_sizes_holds_photos(trained, tmp_path, capsys):
+def test_a_folder_of_images_of_several_sizes_holds_photos(trained, tmp_path, caplog):
     """One of a single size holds the frames of a clip, on their side or not."""
     photos = photos_in(tmp_path / "photos", 3, [(60, 98), (97, 61)])
     predict_paths(trained, [tmp_path / "photos"], tmp_path / "out")
-    assert "photos: 3 images of 2 sizes, each is taken by itself" in capsys.readouterr().out
+    assert "photos: 3 images of 2 sizes, each is taken by itself" in caplog.text
     assert {path.name for path in (tmp_path / "out").glob("*.png")} == {p.name for p in photos}
     photos = photos_in(tmp_path / "clip", 2, [(60, 98), (98, 60)])
     exif = Image.Exif()
@@ -330,9 +323,32 @@ def test_a_network_learns_from_a_clip_before_it_segments_that(motions, tmp_path,
         model.head.bias.data = torch.tensor([0.0, 99.0, 0.0])  # all is foreground
         return model
 
-    monkeypatch.setattr("lrtl.commands.predict.adapted", adapt)
+    monkeypatch.setattr("lrtl.train.segmenter.adapted", adapt)
     for steps in (2, 2, 3):
         inputs = [tmp_path / name for name in ("clip.mp4", "photo.png", "one.mp4")]
         predict_paths(run, inputs, tmp_path / "out", adapt=steps)
         assert masks_in(tmp_path / "out/clip").mean((1, 2)).tolist() == [1] * 6
     assert learnt == [2, 3]
+
+
+def test_an_output_folder_stands_for_its_network(trained, tmp_path):
+    """So does the path of the run that the first release made there."""
+    work = tmp_path / "out/pipeline/together"
+    run = shutil.copytree(trained, work / "results/runs/clips/taught/seed0")
+    (work / ".lrtl").touch()
+    frames = [scene(0, 0)]
+    for path in (tmp_path / "out", work / "results/runs/clips/lrtl/seed0"):
+        np.testing.assert_array_equal(lrtl.predict(path, frames), lrtl.predict(run, frames))
+    shutil.copytree(work, work.with_name("upright"))
+    with pytest.raises(ValueError, match=r"together/.*upright/"):
+        lrtl.predict(tmp_path / "out", frames)
+
+
+def test_results_of_the_first_release_are_replaced_after_a_warning(trained, tmp_path, caplog):
+    old_outputs = unpack_outputs(tmp_path / "old")
+    out = old_outputs / "v1_predicted"
+    predict_paths(trained, [old_outputs / "ball.mp4"], out)
+    assert (out / "ball" / ABOUT).exists() and f"Replacing {out / 'ball'}" in caplog.text
+    (out / "ball" / ABOUT).write_text('{"format": 99}')
+    with pytest.raises(ValueError, match=rf"{ABOUT} has format version 99"):
+        predict_paths(trained, [old_outputs / "ball.mp4"], out)

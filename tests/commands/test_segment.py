@@ -1,5 +1,7 @@
-"""What `lrtl segment` and `lrtl.segment` take, say and refuse; nothing is computed."""
+"""Arguments of `lrtl segment` and `lrtl.segment`, and trained qualities with a mock workflow."""
 
+import json
+import os
 import shlex
 import tempfile
 from pathlib import Path
@@ -12,18 +14,25 @@ import yaml
 from PIL import Image
 
 import lrtl
-from lrtl.__main__ import parse
-from lrtl.commands import segment as own
+from lrtl.__main__ import app, parse
+from lrtl.clips.qualities import DEFAULT_QUALITY, QUALITIES, Options, choose_quality
+from lrtl.clips.shots import find_shots
 from lrtl.commands import workflow_run
+from lrtl.commands.fetch import MIRROR_VARIABLE
 from lrtl.commands.jobs import LOCK, Failed, Stopped
 from lrtl.commands.plan import COLUMNS, dry_run
-from lrtl.commands.segment import clip_settings, segment_shots
-from lrtl.datasets.clips import find_shots
+from lrtl.commands.predict import find_run
+from lrtl.commands.segment import segment_clips, segment_paths
+from lrtl.datasets.clips import Shot
 from lrtl.files.images import read_mask, write_mask
-from lrtl.files.whole import whole_folder
+from lrtl.files.whole import checked, whole_folder
 from lrtl.media.arrays import as_frames
 from lrtl.media.bars import NO_BARS, Bars
+from lrtl.media.decoding import decode
+from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.datasets.test_clips import scene, write_video
+
+pytestmark = pytest.mark.usefixtures("segmented")
 
 SHORT = {
     "flow": {"size": [60, 98]},
@@ -32,6 +41,7 @@ SHORT = {
     "samples": {"flow_size": [48, 80], "track_count": 64},
     "training": {"steps": 100, "decay_steps": 100},
 }
+OUT, TOGETHER = Path("out"), Path("out/pipeline/together")
 
 
 def pan(hue, length):
@@ -42,174 +52,158 @@ def pan(hue, length):
     return frames
 
 
+def told(work=TOGETHER):
+    return yaml.safe_load((work / "clips.yaml").read_text())
+
+
+def mock_workflow(_arguments, work, *_):
+    """Write full masks of the shots without their letterbox, and a network that names them."""
+    results, run = work / "results", f"clips/{told(work)['tables']['clips'][0]}/seed0"
+    for name in told(work)["clips"]:
+        shot = Shot.open(work / f"resources/clips/{name}.json")
+        mask = shot.bars.cut_off(np.ones((shot.height, shot.width)))
+        write_mask(results / f"pictures/clips/motion/{name}.png", mask)
+        for kind, about in {"masks": "motion.json", "objects": "objects.json"}.items():
+            with whole_folder(results / kind / run / name) as folder:
+                (folder / about).write_text('{"stability": 1.0, "frames": 9, "of": 9}')
+                for frame in shot.names():
+                    write_mask(folder / f"{frame}.png", mask)
+    (results / "runs" / run).mkdir(parents=True, exist_ok=True)
+    (results / "runs" / run / "weights.safetensors").write_text(" ".join(told(work)["clips"]))
+
+
 @pytest.fixture
-def idle(monkeypatch) -> None:
-    """Nothing is planned, made or delivered."""
-    monkeypatch.setattr(workflow_run, "estimate", lambda *_: pd.DataFrame(columns=COLUMNS))
-    for module, name in (
-        *((workflow_run, "run"), (workflow_run, "deliver"), (workflow_run, "_record")),
-        *((own, "remark"), (own, "write_page")),
-    ):
-        monkeypatch.setattr(module, name, lambda *_: None)
+def trainings(monkeypatch):
+    """Replace the workflow, and list the work folders in which it ran."""
+    plan, names = pd.DataFrame([["train", "CPU", 1, 1.0, 0.0, 1.0, ""]], columns=COLUMNS), []
+    monkeypatch.setattr(workflow_run, "estimate", lambda *_: plan)
+    monkeypatch.setattr(
+        workflow_run, "run", lambda *a: names.append(a[1].name) or mock_workflow(*a)
+    )
+    return names
 
 
-def test_clips_may_be_trained_on_one_by_one(tmp_path, idle, monkeypatch):
-    for name in ("a", "b"):
-        write_video(tmp_path / f"{name}.mp4", pan(0, 2))
-    clips, delivered = [tmp_path / "a.mp4", tmp_path / "b.mp4"], []
-    monkeypatch.setattr(workflow_run, "deliver", lambda *shot: delivered.append(shot))
-    out = tmp_path / "out"
-    segment_shots(clips, out, "fast", (0, None), SHORT, 2, each=True)
-    for name in ("a", "b"):
-        told = yaml.safe_load((out / "pipeline" / name / "clips.yaml").read_text())
-        assert told["clips"] == [name]
-    run = Path("clips/taught/seed0")
-    assert [shot.name for shot, *_ in delivered] == ["a", "b"]
-    assert [to for _, *to in delivered] == [
-        [out / "pipeline" / n / "results", out, run] for n in ("a", "b")
-    ]
-    for name in ("a", "b"):  # links are called by their own names, whatever they lead to
-        (tmp_path / name).mkdir()
-        (tmp_path / f"{name}.mp4").rename(tmp_path / name / "video.mp4")
-        (tmp_path / f"{name}.mp4").symlink_to(tmp_path / name / "video.mp4")
-    segment_shots(clips, tmp_path / "linked", "fast", (0, None), SHORT, 2, each=True)
-    assert {path.parent.name for path in tmp_path.glob("linked/*/*/clips.yaml")} == {"a", "b"}
+def train(*clips, **flags):
+    segment_clips([*map(Path, clips)], out=OUT, quality="fast", threads=1, **flags)
+
+
+def test_each_clip_may_have_a_network_of_its_own(trainings):
+    clip_at(Path("film.mp4"), 8, cut=True)
+    for name in ("a", "b"):  # links have their own names, whatever they lead to
+        Path(f"{name}.mp4").symlink_to(clip_at(Path(name, "video.mp4"), 2))
+    Path("bad.mp4").write_bytes(b"no video")
+    with pytest.raises(ValueError, match=r"^1 of 5 .*\n.*bad\.mp4"):
+        train("film.mp4", "bad.mp4", "a.mp4", "b.mp4", each=True)
+    assert trainings == ["film", "a", "b"]
+    about = told(OUT / "pipeline/film")
+    assert about["clips"] == ["film_1", "film_2"]
+    assert about["seeds"] == [0] and about["sequences"] is None  # whatever config.yaml says
+
+
+def test_a_bad_clip_is_named_before_the_others_are_trained_on(trainings, caplog):
+    Path("bad.mp4").write_bytes(b"no video")
+    with pytest.raises(ValueError, match=r"bad\.mp4"):
+        train("bad.mp4", clip_at(Path("a.mp4")))
+    assert told()["clips"] == ["a"] and caplog.text.index("bad.mp4") < caplog.text.index("together")
 
 
 @pytest.mark.parametrize(
     ("failing", "kind", "error", "done"),
     [
-        ("a", Failed, r"^1 of 3 were not done:\nrule train of a failed\nthe same .*/a$", "bc"),
-        ("abc", Failed, r"^rule train of a failed\n.*\nrule train of b(.|\n)*/c$", ""),
-        ("b", Stopped, r"^rule train of b failed\nthe same command goes on from .*/b$", "a"),
+        ("a", Failed, r"^1 of 3 .*\ntrain a\n.*/a$", "bc"),
+        ("abc", Failed, r"^3 of 3 .*\ntrain a\n(.|\n)*/c$", ""),
+        ("b", Stopped, r"^train b\n.*/b$", "a"),
     ],
 )
-def test_a_clip_whose_training_fails_does_not_keep_others_from_theirs(
-    failing, kind, error, done, tmp_path, idle, monkeypatch
-):
-    clips, delivered = [tmp_path / f"{name}.mp4" for name in "abc"], []
-    for clip in clips:
-        write_video(clip, pan(0, 2))
-
-    def run(_arguments, work, *_):
+def test_a_failed_training_stops_no_other(failing, kind, error, done, trainings, monkeypatch):
+    def run(arguments, work, *_):
         if work.name in failing:
-            raise kind(f"rule train of {work.name} failed")
+            raise kind(f"train {work.name}")
+        mock_workflow(arguments, work)
 
     monkeypatch.setattr(workflow_run, "run", run)
-    monkeypatch.setattr(workflow_run, "deliver", lambda shot, *_: delivered.append(shot.name))
     with pytest.raises(ValueError, match=error):
-        segment_shots(clips, tmp_path / "out", "fast", (0, None), SHORT, 2, each=True)
-    assert delivered == list(done)
+        train(*(clip_at(Path(f"{name}.mp4"), 2) for name in "abc"), each=True, keep_nothing=True)
+    assert sorted(path.stem for path in OUT.glob("*.mp4")) == [*done]
+    assert (OUT / "pipeline" / failing[0] / "clips.yaml").exists()
 
 
-def test_a_failed_training_takes_no_earlier_shots_away(tmp_path, idle, monkeypatch):
-    write_video(tmp_path / "film.mp4", [*pan(0, 12), *pan(2, 12), *pan(0, 12)])
-    clips, out = [tmp_path / "film.mp4"], tmp_path / "out"
-    segment_shots(clips, out, "instant", (0, None), {}, 2)
-
-    def run(*_):
-        raise Failed("rule train failed")
-
-    monkeypatch.setattr(workflow_run, "run", run)
-    with pytest.raises(ValueError, match="rule train failed"):
-        segment_shots(clips, out, "fast", (0, 24), SHORT, 2, each=True)
-    assert (out / "film_3").exists()
+def test_a_failed_training_takes_no_earlier_shots_away(trainings, monkeypatch):
+    segment_clips([clip := clip_at(Path("film.mp4"), 8, cut=True)], out=OUT)
+    monkeypatch.setattr(workflow_run, "run", fail)
+    with pytest.raises(Failed):
+        train(clip, frames="0:8")
+    assert (OUT / "film_2").exists()
 
 
-def test_a_clip_with_cuts_has_one_network_of_its_own(tmp_path, idle):
-    write_video(tmp_path / "film.mp4", [*pan(0, 12), *pan(2, 12)])
-    write_video(tmp_path / "short.mp4", pan(0, 2))
-    (tmp_path / "bad.mp4").write_bytes(b"no video")
-    clips = [tmp_path / f"{name}.mp4" for name in ("film", "bad", "short")]
-    with pytest.raises(ValueError, match=r"1 of 3 were not done:\n.*bad.mp4"):
-        segment_shots(clips, tmp_path / "out", "fast", (0, None), SHORT, 2, each=True)
-    told = {path.parent.name: path.read_text() for path in tmp_path.glob("out/*/*/clips.yaml")}
-    assert told.keys() == {"film", "short"}
-    about = yaml.safe_load(told["film"])
-    assert about["clips"] == ["film_1", "film_2"]
-    assert about["seeds"] == [0] and about["sequences"] is None  # whatever config.yaml says
-    (tmp_path / "other").mkdir()
-    (tmp_path / "film.mp4").rename(tmp_path / "other/short.mp4")
-    with pytest.raises(ValueError, match=r"are called short, of .*other/short.mp4 and .*; rename"):
-        alike = [tmp_path / "other/short.mp4", tmp_path / "short.mp4"]
-        segment_shots(alike, tmp_path / "new", "fast", (0, None), SHORT, 2, each=True)
+def fail(*_):
+    raise Failed("rule train failed")
 
 
-def test_what_was_trained_on_is_not_trained_on_again(tmp_path, monkeypatch):
-    """Nor is a change by hand a fault then; it is one where masks are to be made otherwise."""
-    write_video(tmp_path / "clip.mp4", pan(0, 3))
-    clip, out, runs = tmp_path / "clip.mp4", tmp_path / "out", []
-    monkeypatch.setattr(workflow_run, "estimate", lambda *_: pd.DataFrame(columns=COLUMNS))
-    monkeypatch.setattr(workflow_run, "run", lambda *_: runs.append(1))
-
-    def deliver(shot, _results, out, _run):
-        name = shot.name
-        for file in (f"{name}.mp4", f"{name}.png", f"{name}_motion.png"):
-            (out / file).touch()
-        for folder in (name, f"{name}_objects"):
-            with whole_folder(out / folder) as masks:
-                (masks / "objects.json").write_text('{"stability": 1.0, "found": {}}')
-                write_mask(masks / "00000.png", np.ones((4, 4)))
-
-    monkeypatch.setattr(workflow_run, "deliver", deliver)
-    work = out / "pipeline/together"
-    for kept, settings, count in (
-        *((False, SHORT, 1), (True, SHORT, 1), (True, {}, 2), (True, {}, 2), (False, {}, 2)),
+def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings, caplog):
+    a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
+    for clips, flags, count in (
+        ([a], {"components": 6, "keep_nothing": True}, 1),
+        ([a], {"components": 6}, 1),
+        ([a], {}, 2),
+        ([a], {"components": 4}, 2),  # the default
+        ([a, b], {}, 3),
+        ([b, a], {}, 3),
     ):
-        segment_shots([clip], out, "fast", (0, None), settings, 2, kept=kept)
-        assert len(runs) == count
-        assert (work / "clips.yaml").exists() == (kept and count == 2)
-    write_mask(out / "clip/00000.png", np.zeros((4, 4)))
-    segment_shots([clip], out, "fast", (0, None), {}, 2)
-    (out / "clip/SHA256SUMS").rename(tmp_path / "sums")  # as who changed them is told to
-    segment_shots([clip], out, "fast", (0, None), {}, 2)
-    assert len(runs) == 2
-    (tmp_path / "sums").rename(out / "clip/SHA256SUMS")
-    with pytest.raises(ValueError, match="was changed since it was made; move the folder"):
-        segment_shots([clip], out, "fast", (0, None), SHORT, 2)
+        train(*clips, **flags)
+        assert len(trainings) == count and (TOGETHER / "clips.yaml").exists() == (count > 1)
+    assert (TOGETHER / "earlier_runs/1/weights.safetensors").read_text() == "a"
+    assert "earlier_runs/1" in caplog.text
+    write_mask(OUT / "a/00000.png", np.zeros((32, 48)))
+    train(a, b, keep_nothing=True)
+    assert [path.name for path in TOGETHER.iterdir()] == [LOCK]
+    with pytest.raises(ValueError, match=r"a/00000\.png"):
+        train(a, components=6)
+    assert len(trainings) == 3
 
 
-def test_a_changed_mask_leaves_other_clips_to_be_trained_on(tmp_path, idle):
-    for name in ("a", "b"):
-        write_video(tmp_path / f"{name}.mp4", pan(0, 3))
-    clips, out = [tmp_path / "a.mp4", tmp_path / "b.mp4"], tmp_path / "out"
-    segment_shots(clips[:1], out, "instant", (0, None), {}, 2)
-    write_mask(out / "a/00000.png", np.ones(read_mask(out / "a/00000.png").shape))
-    with pytest.raises(ValueError, match=r"1 of 2 were not done:\n.*a/00000.png was changed"):
-        segment_shots(clips, out, "fast", (0, None), SHORT, 2, each=True)
-    assert [path.parent.name for path in out.glob("pipeline/*/clips.yaml")] == ["b"]
-    with pytest.raises(ValueError, match=r"a/00000.png was changed"):
-        segment_shots(clips[:1], out, "fast", (0, None), SHORT, 2, each=True)
+def test_qualities_replace_each_other(trainings):
+    clip = clip_at(Path("a.mp4"))
+    for quality in ("instant", "fast", "instant", "fast"):
+        segment_clips([clip], out=OUT, quality=quality)
+        assert read_mask(OUT / "a/00000.png").all() == (quality == "fast")
 
 
-def test_masks_that_are_changed_while_a_network_learns_stay(tmp_path, idle, monkeypatch):
-    write_video(tmp_path / "clip.mp4", pan(0, 3))
-    clip, out = tmp_path / "clip.mp4", tmp_path / "out"
-    segment_shots([clip], out, "instant", (0, None), {}, 2)
-    changed = np.ones(read_mask(out / "clip/00000.png").shape)
-    monkeypatch.setattr(workflow_run, "run", lambda *_: write_mask(out / "clip/00000.png", changed))
-    monkeypatch.setattr(workflow_run, "deliver", lambda *_: pytest.fail("it was made anew"))
-    with pytest.raises(ValueError, match="was changed since it was made; move the folder"):
-        segment_shots([clip], out, "fast", (0, None), SHORT, 2)
+def test_masks_that_are_changed_during_training_stay(trainings, monkeypatch):
+    segment_clips([clip := clip_at(Path("a.mp4"))], out=OUT)
+    mask = OUT / "a/00000.png"
+    monkeypatch.setattr(
+        workflow_run, "run", lambda *a: mask.write_text("mine") and mock_workflow(*a)
+    )
+    with pytest.raises(ValueError, match=r"a/00000\.png"):
+        train(clip)
+    assert mask.read_text() == "mine"
 
 
-def test_what_masks_are_made_from_is_kept_or_not(tmp_path, idle):
-    write_video(tmp_path / "clip.mp4", pan(0, 2))
-    work = tmp_path / "out/pipeline/together"
-    for kept in (True, False):
-        segment_shots(
-            [tmp_path / "clip.mp4"], tmp_path / "out", "fast", (0, None), {}, 1, kept=kept
-        )
-        assert (work / "clips.yaml").exists() == kept
-    assert [path.name for path in work.iterdir()] == [LOCK]  # by which `out` is known as ours
+def test_the_run_of_the_first_release_is_trained_when_it_is_asked_for(trainings):
+    segment_clips([clip_at(Path("a.mp4"), 4)], out=OUT, frames="1:4")
+    before = contents(OUT / "a")
+    with pytest.raises(ValueError, match="--quality fast"):
+        find_run(OUT)
+    runs = TOGETHER / "results/runs/clips"
+    assert [find_run(runs / "lrtl/seed0") for _ in range(2)] == [runs / "taught/seed0"] * 2
+    assert trainings == ["together"] and contents(OUT / "a") == before
+    assert json.loads((TOGETHER / "resources/clips/a.json").read_text())["first"] == 1
 
 
-def test_frames_that_are_used_are_said(tmp_path, idle, capsys):
-    write_video(tmp_path / "clip.mp4", pan(0, 9))
-    clips, out = [tmp_path / "clip.mp4"], tmp_path / "out"
-    (shot,) = segment_shots(clips, out, "fast", (1, None), SHORT, 1, every=3)
-    assert list(shot.numbers) == [1, 4, 7]
-    assert "clip: one frame in 3 is used, 3 in all" in capsys.readouterr().out
+@pytest.mark.parametrize("in_config", [False, True])
+def test_the_password_of_a_mirror_is_in_no_file(trainings, monkeypatch, caplog, in_config):
+    mirror, seen = "https://me:secret@mirror.invalid/weights", []
+    Path("config.yaml").write_text("objects: {gap: 5}\n" + f"mirror: {mirror}" * in_config)
+    monkeypatch.setattr(
+        workflow_run,
+        "run",
+        lambda *a: seen.append(os.environ[MIRROR_VARIABLE]) or mock_workflow(*a),
+    )
+    train(clip_at(Path("a.mp4")), mirror=None if in_config else mirror)
+    assert seen == [mirror] and MIRROR_VARIABLE not in os.environ
+    assert b"secret" not in b"".join(contents(OUT).values()) and "secret" not in caplog.text
+    assert yaml.safe_load((TOGETHER / "config.yaml").read_text()) == {"objects": {"gap": 5}}
 
 
 def test_arrays_of_other_shapes_are_named(tmp_path, monkeypatch):
@@ -237,129 +231,120 @@ def test_arrays_of_other_shapes_are_named(tmp_path, monkeypatch):
         assert np.array_equal(as_frames(given), expected)
 
 
-def test_what_failed_of_an_array_is_kept_and_said(idle, monkeypatch, tmp_path):
+def test_a_failed_training_on_an_array_can_be_continued(trainings, monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-
-    def failed(*_):
-        raise Stopped("rule train failed")
-
-    monkeypatch.setattr(workflow_run, "run", failed)
-    with pytest.raises(ValueError, match=r"^rule train failed\n") as stopped:
-        lrtl.segment(pan(0, 2), "fast", cores=1)
+    assert lrtl.segment(pan(0, 2), components=6).all() and not [*tmp_path.iterdir()]
+    monkeypatch.setattr(workflow_run, "run", fail)
+    with pytest.raises(Stopped, match=r"^rule train failed\n") as stopped:
+        lrtl.segment(
+            pan(0, 2), components=6, refine=True, mirror="https://me:secret@mirror.invalid"
+        )
     (folder,) = tmp_path.iterdir()
-    kept, command = str(stopped.value).split("; to go on, ")
-    assert str(folder) in kept and (folder / "out/pipeline/together/clips.yaml").exists()
-    given = parse(shlex.split(command)[1:])[1].arguments
-    assert len(list(given["clips"][0].iterdir())) == 2 and given["out"] == folder / "out"
+    settings = told(folder / TOGETHER)
+    assert "secret" not in str(stopped.value)
+    monkeypatch.setattr(workflow_run, "run", mock_workflow)
+    function, given = parse(shlex.split(str(stopped.value).rpartition(": lrtl ")[2]))
+    function(*given.args, **given.kwargs)
+    assert told(folder / TOGETHER) == settings and len([*folder.glob("out/clip/*.png")]) == 2
 
 
-def test_what_cannot_be_segmented_is_named(tmp_path):
-    write_video(tmp_path / "clip.mp4", pan(0, 4))
-    (tmp_path / "other").mkdir()
-    write_video(tmp_path / "other/clip.mp4", pan(0, 4))
-    both = [tmp_path / "clip.mp4", tmp_path / "other/clip.mp4"]
-    with pytest.raises(ValueError, match=r"are called clip, of .*clip.mp4 and .*other/clip.mp4"):
-        segment_shots(both, tmp_path / "out", "fast", (0, None), {}, 1)
+def test_what_cannot_be_segmented_is_named():
+    clips = [clip_at(Path("clip.mp4"))]
     if not torch.cuda.is_available():
-        with pytest.raises(ValueError, match="without a GPU; use fast or cpu"):
-            segment_shots(both[:1], tmp_path / "out", "paper", (0, None), {}, 1)
-    with pytest.raises(ValueError, match="unknown preset 'none' in the config; one of"):
-        segment_shots(both[:1], tmp_path / "out", "none", (0, None), {}, 1)
+        with pytest.raises(ValueError, match="GPU"):
+            segment_paths(clips, OUT, Options("paper"))
+    with pytest.raises(ValueError, match="preset 'none'"):
+        segment_paths(clips, OUT, Options("none"))
+    with pytest.raises(ValueError, match="--frames"):
+        segment_clips(clips, out=OUT, frames="5")
 
 
 def test_nothing_of_the_users_own_is_replaced(tmp_path):
     """The output may hold no clip and no files of something else, not even beside the clip."""
-    write_video(tmp_path / "clip.mp4", pan(0, 4))
-    frames = tmp_path / "frames"
-    frames.mkdir()
-    for t in range(3):
-        Image.fromarray(pan(0, 4)[t]).save(frames / f"{t}.png")
-    (tmp_path / "other").mkdir()
-    (tmp_path / "other" / "thesis.txt").write_text("years of work")
-    before = {path: path.read_bytes() for path in tmp_path.rglob("*") if path.is_file()}
+    clip_at(Path("videos/clip.mp4"))
+    Path("other").mkdir()
+    Path("other/thesis.txt").write_text("years of work")
+    before = contents(tmp_path)
     for clip, out, error in (
-        ("clip.mp4", ".", "overlap; name a folder elsewhere"),
-        ("frames", "frames/out", "overlap"),
-        ("frames", "frames", "overlap"),
-        ("clip.mp4", "clip.mp4", "overlap"),
-        ("clip.mp4", "other", "holds other files; name a new or empty folder"),
+        ("videos/clip.mp4", ".", "overlap"),
+        ("videos", "videos/out", "overlap"),
+        ("videos", "videos", "overlap"),
+        ("videos/clip.mp4", "videos/clip.mp4", "overlap"),
+        ("videos", "other", "^other .*-o"),
+        ("videos", "other/thesis.txt", "^other/thesis.txt .*-o"),
     ):
         with pytest.raises(ValueError, match=error):
-            segment_shots([tmp_path / clip], tmp_path / out, "fast", (0, None), SHORT, 1)
-    write_video(tmp_path / "pipeline.mp4", pan(0, 4))
-    with pytest.raises(ValueError, match="cannot be called pipeline here; rename"):
-        segment_shots([tmp_path / "pipeline.mp4"], tmp_path / "new", "fast", (0, None), SHORT, 1)
-    assert all(path.read_bytes() == content for path, content in before.items())
+            segment_clips([Path(clip)], out=Path(out))
+    assert contents(tmp_path) == before
 
 
 @pytest.mark.parametrize("bars", [NO_BARS, Bars(0, 0, 60, 60)])
-def test_clips_held_upright_are_trained_on_upright(tmp_path, idle, bars):
-    """Also where they are shown lying, between bars."""
-    frames = [bars.put_back(frame.swapaxes(0, 1)) for frame in pan(0, 2)]
-    write_video(tmp_path / "clip.mp4", frames)
-    segment_shots([tmp_path / "clip.mp4"], tmp_path / "out", "fast", (0, None), {}, 2)
-    told = yaml.safe_load((tmp_path / "out/pipeline/together/clips.yaml").read_text())
-    about = told["datasets"]["clips"]
+def test_portrait_clips_are_trained_on_upright(trainings, bars):
+    """Also between bars, which the outputs get back."""
+    write_video(Path("clip.mp4"), [bars.put_back(frame.swapaxes(0, 1)) for frame in pan(0, 2)])
+    train("clip.mp4", size=(96, 160), components=3)
+    about = told()["datasets"]["clips"]
     assert about["flow"] == about["tracks"] == {"size": [480, 270]}
-    assert (about["network"], about["samples"]) == (
-        {"input_size": [128, 64]},
-        {"flow_size": [128, 64]},
-    )
+    assert about["network"] == {"input_size": [160, 96], "components": 3}
+    assert about["samples"] == {"flow_size": [160, 96]}
+    expected = bars.put_back(np.ones((98, 60)))
+    for folder in ("clip", "clip_objects"):
+        np.testing.assert_array_equal(read_mask(checked(OUT / folder) / "00000.png"), expected)
+    assert next(decode(OUT / "clip.mp4")).shape[:2] == expected.shape
+    assert (OUT / "clip/motion.json").exists() and (OUT / "clip_motion.png").exists()
 
 
-def test_clips_of_two_shapes_have_a_network_each(tmp_path, idle):
-    write_video(tmp_path / "wide.mp4", pan(0, 2))
-    write_video(tmp_path / "tall.mp4", [frame.swapaxes(0, 1) for frame in pan(0, 2)])
-    both = [tmp_path / "wide.mp4", tmp_path / "tall.mp4"]
-    segment_shots(both, tmp_path / "out", "fast", (0, None), {}, 2)
+def test_clips_of_two_shapes_have_a_network_each(trainings):
+    write_video(Path("tall.mp4"), [frame.swapaxes(0, 1) for frame in pan(0, 2)])
+    train(clip_at(Path("wide.mp4")), "tall.mp4")
     for name, clip, size in (("together", "wide", None), ("upright", "tall", [128, 64])):
-        told = yaml.safe_load((tmp_path / f"out/pipeline/{name}/clips.yaml").read_text())
-        assert told["clips"] == [clip]
-        assert told["datasets"]["clips"].get("network", {}).get("input_size") == size
+        about = told(OUT / "pipeline" / name)
+        assert about["clips"] == [clip]
+        assert about["datasets"]["clips"]["network"].get("input_size") == size
 
 
-def test_a_size_that_is_given_is_turned_for_clips_held_upright():
-    given = {"network": {"input_size": [96, 160], "components": 3}, "samples": {}}
-    turned = workflow_run._upright(given, "fast")
-    assert turned["network"] == {"input_size": [160, 96], "components": 3}
-    assert turned["flow"] == {"size": [480, 270]}
+def test_the_workflow_plans_what_the_arguments_ask_for(tmp_path):
+    """Also beside a folder that could be taken for a profile of Snakemake."""
+    Path("default").mkdir()
+    shots, work = find_shots(clip_at(Path("clip.mp4"))), tmp_path / "work"
+    options = Options(*choose_quality("dino", 20, None, True, False), {"objects": {"gap": 5}})
+    jobs = dry_run(workflow_run.snakemake_arguments(shots, work, options), work)
+    own = {job.rule: job for job in jobs if job.wildcards.get("experiment") == "flow_only"}
+    assert (
+        own["train"].flags["network"] == ["unet_dino"] and own["train"].number("components") == 20
+    )
+    assert Path(own["train"].flags["backbone-weights"][0]).name == "dinov2_small.safetensors"
+    assert own["merge"].flags["refinement"] == ["probe"] and own["objects"].number("gap") == 5
 
 
-def test_masks_of_a_trained_network_are_not_taken_for_those_made_at_once(tmp_path, idle):
-    write_video(tmp_path / "clip.mp4", pan(0, 3))
-    clip, out = tmp_path / "clip.mp4", tmp_path / "out"
-    segment_shots([clip], out, "instant", (0, None), {}, 2)
-    made = (out / "clip/00000.png").stat().st_mtime_ns
-    for quality, again in (("instant", False), ("fast", False), ("instant", True)):
-        segment_shots([clip], out, quality, (0, None), {}, 2)
-        assert ((out / "clip/00000.png").stat().st_mtime_ns != made) == again, quality
+def test_arguments_that_concern_training():
+    def chosen(quality, components=None, size=None, each=False):
+        quality, overrides = choose_quality(quality, components, size, False, False, each)
+        return quality, {name: section for name, section in overrides.items() if section}
+
+    assert chosen(DEFAULT_QUALITY) == ("instant", {})
+    assert chosen(DEFAULT_QUALITY, each=True) == ("fast", {})
+    sized = {"network": {"input_size": [96, 160]}, "samples": {"flow_size": [96, 160]}}
+    assert chosen(DEFAULT_QUALITY, size=(96, 160)) == ("fast", sized)
+    assert chosen("dino", size=(320, 512))[1] == {"network": {"input_size": [320, 512]}}
+    assert chosen("cpu", 20)[1] == {"network": {"components": 20}}
+    assert chosen("paper", 20)[1]["merge"] == {"grouping": "normalised_cut"}
+    for arguments, named in (
+        (("instant", 6), "--components"),
+        (("raft", None, None, True), "--each"),
+        (("fast", 1), "components is 1"),
+        (("fast", None, (100, 160)), "32 px"),
+        (("dino", None, (96, 160)), "64 px"),
+    ):
+        with pytest.raises(ValueError, match=named):
+            chosen(*arguments)
+    segment_clips([clip_at(Path("a.mp4"))], out=OUT, mirror="not/needed")
 
 
-def test_dino_trains_on_tokens_of_the_frames(tmp_path, monkeypatch):
-    """Also where a folder lies that could be taken for a profile of Snakemake."""
-    monkeypatch.chdir(tmp_path)
-    (tmp_path / "default").mkdir()
-    write_video(tmp_path / "clip.mp4", pan(0, 3))
-    shots = find_shots(tmp_path / "clip.mp4")
-    arguments = workflow_run._arguments(shots, tmp_path / "work", "dino", {}, None)
-    jobs = dry_run(arguments, tmp_path / "work")
-    (training,) = (job for job in jobs if job.rule == "train")
-    assert training.wildcards["experiment"] == "flow_only"
-    assert training.flags["network"] == ["unet_dino"]
-    assert Path(training.flags["backbone-weights"][0]).name == "dinov2_small.safetensors"
-
-
-def test_settings_of_clips():
-    assert clip_settings(None, None) == {"network": {}, "samples": {}}
-    expected = {"network": {"components": 6, "input_size": [96, 160]}}
-    expected["samples"] = {"flow_size": [96, 160]}
-    assert clip_settings(6, (96, 160)) == expected
-    with pytest.raises(ValueError, match=r"size is \(100, 160\), expected multiples of 32 px"):
-        clip_settings(None, (100, 160))
-    larger = {"network": {"input_size": [320, 512]}, "samples": {}}
-    assert clip_settings(None, (320, 512), "dino") == larger
-    with pytest.raises(ValueError, match=r"size is \(96, 160\), expected multiples of 64 px"):
-        clip_settings(None, (96, 160), "dino")
-    for components, quality, expected in ((1, "fast", "2 to 255"), (17, "cpu", "2 to 16")):
-        with pytest.raises(ValueError, match=f"components is {components}, expected {expected}"):
-            clip_settings(components, None, quality)
+def test_the_help_leads_with_common_choices_and_prices_every_quality(capsys):
+    app.help_print(["segment"])
+    text = capsys.readouterr().out
+    assert text.index("--refine") < text.index("--quality") < text.index("--components")
+    for name, quality in QUALITIES.items():
+        assert f"{name}: " in text and "download" in quality.description
+    assert "slower" in QUALITIES["fast"].description.lower()

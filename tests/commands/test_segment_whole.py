@@ -12,14 +12,16 @@ from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 
 import lrtl
-from lrtl.commands import python_api
+from lrtl.clips.qualities import Options
+from lrtl.commands import workflow_run
 from lrtl.commands.jobs import ROOT, Stopped
-from lrtl.commands.segment import segment_shots
+from lrtl.commands.plan import COLUMNS
+from lrtl.commands.segment import segment_paths
 from lrtl.commands.show import show
-from lrtl.datasets.clips import find_shots
 from lrtl.datasets.layout import write_sequence
 from lrtl.evaluate.score import score
 from lrtl.files.images import encode_jpeg, read_mask
@@ -34,8 +36,11 @@ BARE = {"PATH": "/usr/bin:/bin", "PYTHONPATH": str(ROOT), "OMP_NUM_THREADS": "1"
 HOMELESS = BARE | {"HOME": "/proc/home", "TMPDIR": "/proc/tmp"}
 CALL = """
 from pathlib import Path
-from tests.commands.test_segment import SHORT, segment_shots
-segment_shots([Path("-a [b]; $c & d.mp4")], Path("out"), "fast", (0, None), SHORT, 2)
+import logging, sys
+from tests.commands.test_segment import SHORT, Options, segment_paths
+logging.getLogger("lrtl").setLevel(logging.INFO)
+logging.getLogger("lrtl").addHandler(logging.StreamHandler(sys.stdout))
+segment_paths([Path("-a [b]; $c & d.mp4")], Path("out"), Options("fast", SHORT, cores=2))
 """
 WEIGHTS = "runs/clips/taught/seed0/weights.safetensors"
 
@@ -83,7 +88,7 @@ def end_in_training(folder: Path, end: signal.Signals) -> None:
         os.killpg(process.pid, signal.SIGSTOP)  # or its training may end before it is ended
         clip, out = folder / "-a [b]; $c & d.mp4", folder / "out"
         with pytest.raises(ValueError, match="another call is at work in"):
-            segment_shots([clip], out, "fast", (0, None), {}, 1)
+            segment_paths([clip], out, Options("fast"))
         os.killpg(process.pid, end)
         with suppress(ProcessLookupError):  # it was killed
             os.killpg(process.pid, signal.SIGCONT)
@@ -131,13 +136,14 @@ def test_what_is_delivered_is_scored(delivered, tmp_path):
 def test_an_array_becomes_masks(delivered, monkeypatch, tmp_path):
     """Those that are made of the same frames as a clip."""
 
-    def made(clips, out, *_):
-        for kind in ("", "_objects"):
-            shutil.copytree(delivered / f"{SHOT}{kind}", out / f"clip{kind}")
-        shutil.copytree(delivered / "pipeline", out / "pipeline")
-        return find_shots(*clips)
+    def made(_arguments, work, *_):
+        trained, run = delivered / "pipeline/together", "clips/taught/seed0"
+        for kind in (f"results/masks/{run}", f"results/objects/{run}"):
+            shutil.copytree(trained / kind / SHOT, work / kind / "clip")
+        shutil.copytree(trained / "benchmarks", work / "benchmarks")
 
-    monkeypatch.setattr(python_api, "segment_shots", made)
+    monkeypatch.setattr(workflow_run, "estimate", lambda *_: pd.DataFrame(columns=COLUMNS))
+    monkeypatch.setattr(workflow_run, "run", made)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     found = lrtl.segment(pan(0, 10), "fast", cores=2)  # a list
     for images, kind, folder in (
@@ -160,8 +166,8 @@ def test_weights_come_from_a_mirror(tmp_path):
     mirror = os.path.relpath(tmp_path / "my & mirror")
     log = f"{out}/pipeline/together/logs/fetch/weights/raft-small.pth.log"
     with pytest.raises(Stopped) as stopped:
-        segment_shots(clips, out, "cpu", (0, None), SHORT, 1, mirror)
+        segment_paths(clips, out, Options("cpu", SHORT, mirror=mirror))
     first, end, again = str(stopped.value).splitlines()
     assert first == f"rule fetch failed, the end of {log}:"
     assert f"{tmp_path / 'my & mirror' / 'raft-small.pth'}" in end and "removed: fetch it" in end
-    assert again == f"the same command goes on from {out}/pipeline/together"
+    assert again.endswith(f"{out}/pipeline/together")

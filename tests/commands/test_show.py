@@ -166,7 +166,9 @@ def test_several_ids_have_their_colours_and_none_is_left_as_it_is(results):
     sheet = read("objects.png")
     for column, index in enumerate((0, 1, 2, 4, 5, 6)):
         left, right = cell(sheet, 0, column)[60, [60, 250]]
-        expected = 0.35 * np.array([60, 120, 60]) + 0.65 * np.array([[128, 0, 0], [0, 128, 0]][index % 2])
+        expected = 0.35 * np.array([60, 120, 60]) + 0.65 * np.array(
+            [[128, 0, 0], [0, 128, 0]][index % 2]
+        )
         assert np.abs(left - expected).max() < 5
         assert np.abs(right - [60, 120, 60]).max() < 5
 

@@ -12,8 +12,10 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.datasets import clips
-from lrtl.datasets.clips import Shot, find_clips, find_cuts, find_shots, prepare, read_shots
+from lrtl.clips.failures import Failures
+from lrtl.clips.finding import find_clips
+from lrtl.clips.shots import ShotReader, find_cuts, find_shots
+from lrtl.datasets.clips import Shot, prepare
 from lrtl.datasets.layout import Sequence
 from lrtl.media.bars import Bars
 from lrtl.media.decoding import aspect_of, decode, frame_rate
@@ -68,7 +70,7 @@ def test_one_frame_in_so_many_is_used(tmp_path):
     shots = find_shots(tmp_path / "clip.mp4", 1, 58, every=3)
     assert [(s.first, s.last, s.length) for s in shots] == [(1, 28, 10), (31, 55, 9)]
     assert shots[0].rate == pytest.approx(25 / 3)
-    assert [len([*seen]) for _, seen in read_shots(shots)] == [10, 9]
+    assert [len([*ShotReader().frames(shot)]) for shot in shots] == [10, 9]
     shots[1].save(tmp_path)
     prepare(shots[1].name, tmp_path / f"{shots[1].name}.json", tmp_path / "out")
     sequence = Sequence.open(tmp_path / "out")
@@ -177,10 +179,14 @@ def test_shots_are_read_in_one_go_and_links_to_a_clip_each_anew(tmp_path, monkey
     shots = [shot for name in ("clip", "link") for shot in find_shots(tmp_path / f"{name}.mp4")]
     read = []
     monkeypatch.setattr(
-        clips, "decode", lambda clip, say: read.append(clip.name) or decode(clip, say)
+        "lrtl.clips.shots.decode", lambda clip, say: read.append(clip.name) or decode(clip, say)
     )
-    assert [len([*frames]) for _, frames in read_shots(shots)] == [20, 15, 20, 15]
+    reader = ShotReader()
+    assert [len([*reader.frames(shot)]) for shot in shots] == [20, 15, 20, 15]
     assert read == ["clip.mp4", "link.mp4"]
+    assert len([*reader.frames(shots[2])]) == 20 and len(read) == 3
+    with pytest.raises(ValueError, match=r"link\.mp4"):
+        [*reader.frames(replace(shots[3], last=99))]
 
 
 def test_letters_of_any_alphabet_stay_in_names():
@@ -188,6 +194,8 @@ def test_letters_of_any_alphabet_stay_in_names():
     assert [name_of(Path(f"{name}.mp4")) for name in names] == [
         *("Grüße_1_", "Grüße_1_", "散歩_final", "b_c")
     ]
+    for name in ("बिल्ली", "แมวน้ำ", "می\u200cخواهم", "חָתוּל", "🐈\u200d⬛", "👋🏽"):
+        assert name_of(Path(f"{name}.mp4")) == name
 
 
 def test_a_fast_pan_is_no_cut(tmp_path):
@@ -267,10 +275,10 @@ def test_a_folder_that_may_not_be_read_leaves_the_others(tmp_path, monkeypatch):
             raise PermissionError(13, "Permission denied", str(folder))
         return held_in(folder)
 
-    monkeypatch.setattr(clips, "held_in", held)
-    faults = []
-    assert find_clips(tmp_path, faults=faults) == [tmp_path / "b.mp4"]
-    assert len(faults) == 1 and "Permission denied" in faults[0]
+    monkeypatch.setattr("lrtl.clips.finding.held_in", held)
+    faults = Failures()
+    assert find_clips(tmp_path, faults) == [tmp_path / "b.mp4"]
+    assert len(faults) == 1 and "Permission denied" in str(faults[0])
 
 
 def test_one_frame_is_too_few(tmp_path):

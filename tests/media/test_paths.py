@@ -1,14 +1,23 @@
 """What folders of people hold: what is read of them, and what is named as left out or refused."""
 
+import logging
+
 import pytest
 from PIL import Image
 
-from lrtl.datasets.clips import find_clips, find_shots, prepare
+from lrtl.clips.finding import find_clips
+from lrtl.clips.shots import find_shots
+from lrtl.datasets.clips import prepare
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import natural
 from lrtl.media.decoding import decode, frame_names
 from lrtl.media.paths import check_length, frames_of, gaps, name_of
 from tests.datasets.test_clips import scene, write_video
+
+
+@pytest.fixture(autouse=True)
+def _log_info(caplog):
+    caplog.set_level(logging.INFO, "lrtl")
 
 
 def frames(folder, names):
@@ -20,13 +29,13 @@ def frames(folder, names):
 
 
 @pytest.mark.parametrize("thumbnails", [["a.jpg"], ["a.jpg", "b.jpg"], ["a.jpg", "b.png"]])
-def test_where_there_are_videos_images_are_left_out(tmp_path, thumbnails, capsys):
+def test_where_there_are_videos_images_are_left_out(tmp_path, thumbnails, caplog):
     frames(tmp_path, thumbnails)
     for name in ("a.mp4", "B.MKV"):
         write_video(tmp_path / name, [scene(0, t) for t in range(2)])
     assert find_clips(tmp_path) == [tmp_path / "B.MKV", tmp_path / "a.mp4"]
-    printed = capsys.readouterr().out
-    assert f"clips: 2; left out: {', '.join(thumbnails)}" in printed
+    printed = caplog.text
+    assert f"(images beside videos): {', '.join(thumbnails)}" in printed
 
 
 @pytest.mark.parametrize(
@@ -62,7 +71,7 @@ def test_images_of_one_kind_are_frames_in_this_order(tmp_path, names):
     assert [path.name for path in frames_of(tmp_path)] == names
 
 
-def test_hidden_and_other_files_are_left_out_and_named(tmp_path, capsys):
+def test_hidden_and_other_files_are_left_out_and_named(tmp_path, caplog):
     frames(tmp_path, ["0.png", "1.png"])
     others = ["._0.png", "._1.png", ".DS_Store", "0.png~", "Thumbs.db", "notes.txt"]
     for name in others:
@@ -70,8 +79,8 @@ def test_hidden_and_other_files_are_left_out_and_named(tmp_path, capsys):
     (tmp_path / "masks").mkdir()
     assert find_clips(tmp_path) == [tmp_path]
     assert len(list(decode(tmp_path))) == 2
-    printed = capsys.readouterr().out
-    assert "frames: 2; left out: masks/" in printed and "and 1 more" in printed
+    printed = caplog.text
+    assert all(name in printed for name in (*others, "masks/"))
 
 
 def test_hidden_videos_are_left_out(tmp_path):
@@ -80,14 +89,14 @@ def test_hidden_videos_are_left_out(tmp_path):
     assert find_clips(tmp_path) == [tmp_path / "a.mp4"]
 
 
-def test_folders_in_a_folder_are_clips_or_named(tmp_path, capsys):
+def test_folders_in_a_folder_are_clips_or_named(tmp_path, caplog):
     frames(tmp_path / "one", ["0.png", "1.png"])
     (tmp_path / "two").mkdir()
     write_video(tmp_path / "two/b.mp4", [scene(0, 0)] * 2)
     (tmp_path / "empty").mkdir()
     assert find_clips(tmp_path) == [tmp_path / "one", tmp_path / "two/b.mp4"]
-    assert "left out: empty/" in capsys.readouterr().out
-    with pytest.raises(ValueError, match="empty holds no video and no frames; known are"):
+    assert "empty/" in caplog.text
+    with pytest.raises(ValueError, match="/empty"):
         find_clips(tmp_path / "empty")
 
 
@@ -143,13 +152,13 @@ def test_what_is_called_as_it_is_not_is_told(tmp_path, content, name):
         list(decode(tmp_path / name))
 
 
-def test_masks_are_called_as_their_frames(tmp_path, capsys):
+def test_masks_are_called_as_their_frames(tmp_path, caplog):
     names = [f"birdfall2_{n:05d}" for n in (18, 19, 20, 24, 25, 26, 40, 41)]
     odd = tmp_path / "it's [odd] $HOME"
     for index, name in enumerate(names):
         Image.fromarray(scene(0, index)).save(frames(odd, []) / f"{name}.png")
     (shot,) = find_shots(odd)
-    printed = capsys.readouterr().out
+    printed = caplog.text
     assert "gaps in the numbers of its frames: 2, the first behind birdfall2_00020" in printed
     shot.save(tmp_path)
     prepare(shot.name, tmp_path / f"{shot.name}.json", tmp_path / "out")

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.datasets.clips import find_clips
+from lrtl.clips.finding import find_clips
 from lrtl.media.decoding import decode, frame_names, frame_rate, is_image
 from lrtl.media.videos import UNSEEN
 from tests.datasets.test_clips import scene

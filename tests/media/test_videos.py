@@ -10,7 +10,7 @@ import pytest
 from av.stream import Disposition
 from PIL import Image
 
-from lrtl.datasets.clips import find_shots
+from lrtl.clips.shots import find_shots
 from lrtl.figures.videos import write_video
 from lrtl.media.decoding import aspect_of, decode, frame_rate
 from lrtl.media.videos import UNSEEN

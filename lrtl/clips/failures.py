@@ -1,0 +1,30 @@
+"""Collect the errors of single clips, so that one bad clip does not stop the others."""
+
+import errno
+from collections.abc import Generator
+from contextlib import contextmanager
+
+DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EROFS)  # would hit every further clip too
+
+
+class Failures(list[Exception]):
+    """The errors of a call so far."""
+
+    @contextmanager
+    def caught(self, name: str | None = None) -> Generator[None]:
+        """Keep the error of a `with` block and continue; `name` is put before its message."""
+        try:
+            yield
+        except (ValueError, OSError) as error:
+            if getattr(error, "errno", None) in DISK_ERRORS:
+                raise
+            # The traceback would keep the clip's frames in memory.
+            self.append(ValueError(f"{name}: {error}") if name else error.with_traceback(None))
+
+    def raise_any(self, succeeded: int = 0) -> None:
+        """Raise a ValueError that lists all errors, if there are any."""
+        if len(self) == 1 and not succeeded and isinstance(self[0], ValueError):
+            raise self[0]
+        if self:
+            heading = f"{len(self)} of {len(self) + succeeded} failed:"
+            raise ValueError("\n".join([heading, *map(str, self)]))

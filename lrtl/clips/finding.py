@@ -1,0 +1,132 @@
+"""Find the clips in a folder tree, and report what is left out."""
+
+import logging
+import os
+from collections import defaultdict
+from pathlib import Path
+
+from lrtl.clips.failures import Failures
+from lrtl.clips.folder import is_output_folder
+from lrtl.media import videos
+from lrtl.media.contents import check_there
+from lrtl.media.paths import frames_of, held_in, is_hidden
+
+MAX_LISTED = 20  # files that are listed by name for each reason
+
+logger = logging.getLogger(__name__)
+
+
+def find_clips(path: Path, failures: Failures | None = None, min_frames: int = 1) -> list[Path]:
+    """Find the videos, images and folders of frames at a path or at any depth below it.
+
+    Images beside videos are left out, and so are images below a folder of frames, which are usually
+    masks or thumbnails. Everything that is left out is logged with the reason.
+
+    Args:
+        path: a file or a folder.
+        failures: receives the errors of single clips in a folder; without it they are raised.
+        min_frames: images that make a folder a clip.
+
+    Raises:
+        ValueError: there is no clip, or it is not clear which files are the frames.
+    """
+    path = Path(path)
+    check_there(path)
+    if not path.is_dir():
+        return [path]
+    search = _Search(min_frames)
+    clips = search.clips_in(path, frozenset())
+    left_out = [_listing(path, reason, paths) for reason, paths in search.left_out.items() if paths]
+    if not clips and not search.failures:
+        raise ValueError("\n".join([f"{path} holds no video and no folder of frames", *left_out]))
+    for line in left_out:
+        logger.info(line)
+    if failures is None:
+        search.failures.raise_any(len(clips))
+    else:
+        failures += search.failures
+    return clips
+
+
+def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames: int) -> list[Path]:
+    """Find the clips at several paths, each clip once.
+
+    Raises:
+        ValueError: the output folder holds an input or lies in one.
+    """
+    _check_apart(paths, out)
+    clips: dict[str, Path] = {}
+    for path in paths:
+        with failures.caught():
+            clips |= {os.path.abspath(c): c for c in find_clips(path, failures, min_frames)}
+    _check_apart([*clips.values()], out)  # links may lead anywhere
+    return [*clips.values()]
+
+
+def _check_apart(inputs: list[Path], out: Path) -> None:
+    for path in inputs:
+        real, real_out = Path(os.path.realpath(path)), Path(os.path.realpath(out))
+        if real.is_relative_to(real_out) or (path.is_dir() and real_out.is_relative_to(real)):
+            raise ValueError(f"{out} and the clip {path} overlap; name a folder elsewhere with -o")
+
+
+class _Search:
+    """A walk through a folder tree, with the files that it left out and its errors."""
+
+    def __init__(self, min_frames: int) -> None:
+        self.min_frames, self.failures = min_frames, Failures()
+        self.left_out: dict[str, list[Path]] = defaultdict(list)
+
+    def clips_in(self, folder: Path, above: frozenset[Path], in_frames: bool = False) -> list[Path]:
+        """List the clips of a folder that lies below the folders `above`, or in one of frames."""
+        held, clips = held_in(folder), []
+        has_frames = len(held.images) >= self.min_frames and not held.movies and not in_frames
+        if len(held.images) == 1 and any(map(_has_videos, held.folders)):  # a cover picture
+            has_frames = False
+        for video in held.movies:
+            with self.failures.caught():
+                check_there(video)
+                clips.append(video)
+        above |= {folder.resolve()}
+        for inner in held.folders:
+            with self.failures.caught():
+                if inner.resolve() in above:
+                    self.left_out["links to an enclosing folder"].append(inner)
+                elif is_output_folder(inner):
+                    self.left_out["outputs of lrtl"].append(inner)
+                else:
+                    clips += self.clips_in(inner, above, in_frames or has_frames)
+        if has_frames:
+            with self.failures.caught():
+                frames_of(folder)
+                clips.insert(0, folder)
+        elif in_frames and held.images and not held.movies:
+            self.left_out["images below a folder of frames"].append(folder)
+        else:
+            self.left_out["images beside videos" if held.movies else "single images"] += held.images
+        for other in held.others:
+            self.left_out["hidden or backup" if is_hidden(other) else "unknown type"].append(other)
+        if not any(held) and len(above) > 1:
+            self.left_out["empty folders"].append(folder)
+        return clips
+
+
+def _has_videos(folder: Path) -> bool:
+    names = (Path(name) for _, _, files in os.walk(folder) for name in files)
+    return any(name.suffix.lower() in videos.SUFFIXES for name in names)
+
+
+def _listing(root: Path, reason: str, paths: list[Path]) -> str:
+    """List what was left out for one reason; of a long list, the rest is named by its folders."""
+
+    def shown(path: Path) -> str:
+        name = "".join(
+            c if c.isprintable() else ascii(c)[1:-1] for c in str(path.relative_to(root))
+        )
+        return name + "/" * os.path.isdir(path)
+
+    names, rest = ", ".join(map(shown, paths[:MAX_LISTED])), paths[MAX_LISTED:]
+    if rest:
+        folders = dict.fromkeys(path.parent for path in rest)
+        names += f" and {len(rest)} more in {', '.join(map(shown, folders))}"
+    return f"{root}: left out ({reason}): {names}"

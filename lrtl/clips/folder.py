@@ -1,0 +1,215 @@
+"""The output folder of `lrtl segment`: which clips it holds, and which shots are done."""
+
+import hashlib
+import json
+import logging
+import shutil
+from contextlib import suppress
+from dataclasses import asdict, replace
+from pathlib import Path
+
+import lrtl
+from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, read_sources
+from lrtl.clips.naming import choose_names, earlier_outputs
+from lrtl.clips.qualities import Options
+from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
+from lrtl.compat import outputs as earlier_releases
+from lrtl.datasets.clips import Shot
+from lrtl.files.formats import FORMAT
+from lrtl.media.decoding import content_of
+from lrtl.media.paths import check_length
+
+STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
+UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
+FORMAT_FILE = f"{WORK}/format.json"
+RECORDS, TIMELINES = f"{WORK}/shots.records", f"{WORK}/shots.timelines"  # no clip has such a name
+PREDICTED = "predicted.json"  # the record in a mask folder of `lrtl predict`
+MOTION_SHEET = "_motion.png"
+ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
+
+logger = logging.getLogger(__name__)
+
+
+def is_output_folder(folder: Path) -> bool:
+    """Tell whether `lrtl segment` or `lrtl predict` wrote a folder."""
+    return _is_ours(folder) or any(folder.glob(f"*/{PREDICTED}"))
+
+
+def check_folder_format(folder: Path) -> None:
+    """Raise ValueError if a later release wrote an output folder."""
+    read_json(folder / FORMAT_FILE)
+
+
+def _is_ours(folder: Path) -> bool:
+    return (folder / MADE_OF).exists() or any(folder.glob(f"{WORK}/*/.lrtl"))
+
+
+def records_for(group: list[Shot], options: Options) -> dict[Shot, Record]:
+    """Describe the outputs that a call wants of shots which are processed together."""
+    inputs = {shot: _input_settings(asdict(shot)) for shot in group}
+    shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
+    settings, chosen = options.flat_settings, options.chosen
+    return {s: Record(i | shared | settings, [*i, *chosen, *shared]) for s, i in inputs.items()}
+
+
+def _input_settings(shot: dict) -> dict:
+    frames = f"{shot['first']}:{shot['last'] + 1}"
+    size = f"{shot['width']} x {shot['height']}"
+    return {"content": shot["content"], "frames": frames, "every": shot["every"], "size": size}
+
+
+def _hash(inputs: list[dict]) -> str:
+    return hashlib.sha256("".join(sorted(map(json.dumps, inputs))).encode()).hexdigest()
+
+
+class OutputFolder:
+    """A folder that is new, empty, or the output of earlier calls.
+
+    Raises:
+        ValueError: it holds other files, or a later release wrote it.
+    """
+
+    def __init__(self, path: Path) -> None:
+        if path.exists() and not (_is_ours(path) or (path.is_dir() and not any(path.iterdir()))):
+            raise ValueError(f"{path} holds other files; name a new or empty folder with -o")
+        check_folder_format(path)
+        self.path, self.work = path, path / WORK
+        self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
+
+    def files(self, name: str) -> list[Path]:
+        """List the outputs of a shot: masks, objects, overlay, contact sheet and motion sheet."""
+        return [self.path / f"{name}{ending}" for ending in ENDINGS]
+
+    def sources(self) -> dict[str, list[str]]:
+        """Map each shot to the path and content hash of its clip; the hash may be empty."""
+        if (self.path / MADE_OF).exists():
+            return read_sources(self.path)
+        sources = {}
+        for name, clip in earlier_releases.first_release_clips(self.work).items():
+            sources[name] = [clip, ""]
+            with suppress(ValueError, OSError):
+                sources[name][1] = content_of(Path(clip))
+        return sources
+
+    def name_shots(self, clips: dict[Path, list[Shot]]) -> dict[Path, list[Shot]]:
+        """Rename the shots of clips, so that they replace nothing of other clips."""
+
+        def renamed(clip: Path, name: str) -> list[Shot]:
+            shots = clips[clip]
+            names = [name] if len(shots) == 1 else [f"{name}_{n + 1}" for n in range(len(shots))]
+            return [replace(shot, name=name) for shot, name in zip(shots, names, strict=True)]
+
+        def files_of(clip: Path, name: str) -> set[str]:
+            return {shot.name + ending for shot in renamed(clip, name) for ending in ENDINGS}
+
+        sources = self.sources()
+        present = [name for name in sources if any(path.exists() for path in self.files(name))]
+        taken = {name + ending: name for name in present for ending in ENDINGS} | {WORK: ""}
+        earlier = earlier_outputs({clip: clips[clip][0].content for clip in clips}, sources)
+        names = choose_names(earlier, sources, taken, files_of)
+        named = {clip: renamed(clip, names[clip]) for clip in clips}
+        current = {shot.name for shots in named.values() for shot in shots}
+        for clip, shots in named.items():
+            self.former[shots[0].clip] = [name for name in earlier[clip] if name not in current]
+        return named
+
+    def claim(self, shots: list[Shot]) -> None:
+        """Enter new shots into the folder's index, and update the paths of moved clips."""
+        sources = self.sources()
+        for shot in shots:
+            made = shot.name in sources and (self.path / shot.name).exists()
+            sources[shot.name] = [shot.clip, sources[shot.name][1] if made else shot.content]
+            sources[shot.name][1] = sources[shot.name][1] or shot.content
+        write_json(self.path / MADE_OF, sources)
+        write_json(self.path / FORMAT_FILE, {"format": FORMAT})
+
+    def check_free(self, shots: list[Shot], sources: dict[str, list[str]]) -> None:
+        """Raise ValueError if a shot's name is too long, or is that of a file of the user."""
+        for shot in shots:
+            check_length(shot.name, Path(shot.clip))
+            is_ours = shot.name in sources or (self.path / f"{shot.name}{OBJECTS}").is_dir()
+            for path in () if is_ours else self.files(shot.name):
+                if path.exists():
+                    raise ValueError(f"{path} would be replaced; move it, or use another -o folder")
+
+    def needs(self, shot: Shot, wanted: Record) -> bool:
+        """Tell whether a shot has to be segmented, and warn if that replaces earlier outputs.
+
+        Raises:
+            ValueError: masks that the user changed would be replaced.
+        """
+        # The first release drew no motion sheet.
+        reason = why_outdated(self._record(shot, wanted), wanted, self.files(shot.name)[:-1])
+        if reason and (self.path / shot.name).exists():
+            self.check_unedited(shot.name)
+            logger.warning(
+                f"Replacing {self.path / shot.name} and its pictures, because {reason}. "
+                "To keep them, stop now and use another -o folder."
+            )
+        return reason is not None
+
+    def check_unedited(self, name: str) -> None:
+        """Raise ValueError if the user changed a mask of a shot."""
+        if path := edited_file(self.files(name)[:2]):
+            remedy = "move its folder elsewhere to have it made again, or use another -o folder"
+            raise ValueError(f"{path} was changed after lrtl wrote it and is kept; {remedy}")
+
+    def record(self, shot: Shot, record: Record | None) -> None:
+        """Mark a shot as done, or with None as being written."""
+        done = (
+            {"version": lrtl.__version__, "shot": asdict(shot), **record._asdict()}
+            if record
+            else {}
+        )
+        write_json(self.path / RECORDS / f"{shot.name}.json", {"format": FORMAT} | done)
+        if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
+            write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
+
+    def recorded_shots(self) -> list[Shot]:
+        """List the shots that this release finished in the folder."""
+        records = (read_json(self.path / RECORDS / f"{name}.json") for name in self.sources())
+        return [Shot.from_json(record["shot"]) for record in records if "shot" in record]
+
+    def announce_former(self) -> None:
+        """Warn of the outputs that `remove_former` is going to remove."""
+        for clip, names in self.former.items():
+            for name in (name for name in names if (self.path / name).exists()):
+                edited = edited_file(self.files(name)[:2])
+                action = f"is kept, because {edited} was changed" if edited else "will be removed"
+                logger.warning(f"{clip} has other shots now; {self.path / name} {action}")
+
+    def remove_former(self, failed: list[Shot]) -> None:
+        """Remove unedited outputs of shots that their clip no longer has, unless it has failed."""
+        finished = self.former.keys() - {shot.clip for shot in failed}
+        former = (name for clip in finished for name in self.former[clip])
+        gone = {name for name in former if not edited_file(self.files(name)[:2])}
+        for name in gone:
+            records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
+            for path in (*self.files(name), self.path / UNREFINED / name, *records):
+                remove(path)
+        if gone:
+            left = {name: source for name, source in self.sources().items() if name not in gone}
+            write_json(self.path / MADE_OF, left)
+
+    def _record(self, shot: Shot, wanted: Record) -> Record | None:
+        """Read the record of a shot in the form of any release."""
+        if (path := self.path / RECORDS / f"{shot.name}.json").exists():
+            stored = read_json(path)
+            complete = stored.keys() >= {*Record._fields}
+            return Record(stored["settings"], stored["chosen"]) if complete else None
+        if not (old := earlier_releases.find_record(self.path, self.work, shot)):
+            return None
+        inputs = _input_settings(old.shot)
+        if old.training_shots is None:  # unknown, or not trained
+            shared = {"training clips": wanted.settings.get("training clips")}
+        else:
+            shared = {"training clips": _hash([*map(_input_settings, old.training_shots)])}
+        return Record(inputs | shared | old.settings, [*inputs, *old.chosen])
+
+
+def remove(path: Path) -> None:
+    """Remove a file or a folder, if it exists."""
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        path.unlink(missing_ok=True)

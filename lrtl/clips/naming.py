@@ -1,0 +1,113 @@
+"""Give every clip an output name of its own, which stays the same in later calls."""
+
+import logging
+import os
+import re
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from itertools import count, takewhile
+from pathlib import Path
+
+from lrtl.media.paths import name_of, safe_name
+
+Sources = Mapping[str, Sequence[str]]  # an output's name to the path and content hash of its clip
+MAX_PREFIX = 3  # folder names before the name of a clip
+
+logger = logging.getLogger(__name__)
+
+
+def clip_name(shots: Iterable[str]) -> str:
+    """Return the name that the shots of one clip share.
+
+    >>> clip_name(["cam_1"]), clip_name(["cam_1", "cam_10"]), clip_name(["cam", "cam_2"])
+    ('cam_1', 'cam', 'cam')
+    """
+    columns = zip(*(shot.split("_") for shot in shots), strict=False)
+    return "_".join(words[0] for words in takewhile(lambda words: len({*words}) == 1, columns))
+
+
+def earlier_outputs(contents: Mapping[Path, str], sources: Sources) -> dict[Path, list[str]]:
+    """Find the outputs that earlier calls made of each clip, whatever they called them.
+
+    A clip is recognised by its path. A moved or copied clip is recognised by its name and content.
+
+    Args:
+        contents: the content hash of each clip.
+        sources: the outputs in a folder. An empty hash stands for any content.
+    """
+    by_path: dict[str, list[str]] = defaultdict(list)
+    for name, (path, *_) in sources.items():
+        by_path[path].append(name)
+    found = {clip: by_path.pop(os.path.abspath(clip), []) for clip in contents}
+    moved: dict[tuple[str, str], list[str]] = {}
+    for path, names in by_path.items():
+        for name in (name_of(Path(path)), clip_name(names)):
+            moved.setdefault((name, sources[names[0]][1]), []).append(path)
+    for clip in (clip for clip in contents if not found[clip]):
+        paths = moved.get((name_of(clip), contents[clip])) or moved.get((name_of(clip), ""), [])
+        found[clip] = next((by_path.pop(path) for path in paths if path in by_path), [])
+    return found
+
+
+def choose_names(
+    earlier: Mapping[Path, list[str]],
+    sources: Sources,
+    taken: Mapping[str, str],
+    files_of: Callable[[Path, str], set[str]],
+) -> dict[Path, str]:
+    """Name the outputs of clips, so that no clip gets the files of another.
+
+    A clip keeps its name from an earlier call. Like names get the folders that tell them apart in
+    front (`camA_IMAG0001`), or else their suffix (`a_mov`) or a number (`a-2`).
+
+    Args:
+        earlier: the result of `earlier_outputs`.
+        sources: the outputs in the folder.
+        taken: the files in the folder, each with the name of the output that it belongs to.
+        files_of: lists the files that a clip would get under a name.
+    """
+    new = [clip for clip, names in earlier.items() if not names]
+    prefixes = _prefixes(new, [Path(sources[name][0]) for name in {*taken.values()} & {*sources}])
+    names: dict[Path, str] = {}
+    chosen: set[str] = set()
+    for clip in sorted(earlier, key=lambda clip: not earlier[clip]):
+        own = earlier[clip]
+        for name in _candidates(clip, own, prefixes.get(_parent(clip), "")):
+            files = files_of(clip, name)
+            if not files & chosen and all(taken[file] in own for file in files & taken.keys()):
+                names[clip] = name
+                chosen |= files
+                break
+        if names[clip] != name_of(clip):
+            logger.info(f"{clip}: its outputs are called {names[clip]}")
+    return names
+
+
+def _candidates(clip: Path, earlier: list[str], prefix: str) -> Iterator[str]:
+    plain = name_of(clip)
+    if earlier:
+        is_plain = all(re.fullmatch(rf"{re.escape(plain)}(_\d+)?", name) for name in earlier)
+        yield plain if is_plain else clip_name(earlier) or plain
+    yield prefix + plain
+    if clip.suffix and not clip.is_dir():
+        yield prefix + plain + safe_name(clip.suffix)
+    yield from (f"{prefix}{plain}-{number}" for number in count(2))
+
+
+def _prefixes(new: list[Path], known: list[Path]) -> dict[Path, str]:
+    """Make a prefix for each folder in which a new clip has the name of a clip elsewhere."""
+    folders_of: dict[str, set[Path]] = defaultdict(set)
+    for clip in (*new, *known):
+        folders_of[name_of(clip)].add(_parent(clip))
+    alike = (folders_of[name] for name in {*map(name_of, new)})
+    folders = {folder for some in alike if len(some) > 1 for folder in some}
+    common = set.intersection(*({*folder.parts} for folder in folders)) if folders else set()
+    own = {folder: [part for part in folder.parts if part not in common] for folder in folders}
+    return {
+        folder: "".join(f"{safe_name(part)}_" for part in parts[-MAX_PREFIX:])
+        for folder, parts in own.items()
+    }
+
+
+def _parent(clip: Path) -> Path:
+    return Path(os.path.abspath(clip)).parent

@@ -1,0 +1,204 @@
+"""The qualities of `lrtl segment`, and the settings that the arguments of a call come to."""
+
+import logging
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from functools import cache, cached_property
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from lrtl.settings.layers import layered, overlay, read_yaml
+from lrtl.settings.loading import ROOT, load_config, user_config
+from lrtl.settings.resolve import resolve
+from lrtl.settings.stages import CLUSTERED, MULTIPLES, PACE
+from lrtl.settings.types import require
+
+Config = dict[str, Any]
+
+logger = logging.getLogger(__name__)
+
+
+class Quality(NamedTuple):
+    """A preset of the config that `lrtl segment` offers."""
+
+    experiment: str | None  # trained on the clips; None for a training-free quality
+    description: str  # for the help text, with cost and downloads
+
+
+QUALITIES = {
+    "instant": Quality(None, "DIS optical flow. About real time on two cores; no download."),
+    "raft": Quality(
+        None, "RAFT flow, for when instant misses parts. About 5 times slower; downloads 4 MB."
+    ),
+    "sam": Quality(
+        None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."
+    ),
+    "fast": Quality(
+        "taught",
+        "trains a network for lrtl predict, so it is much SLOWER than instant: "
+        "10 minutes or more; no download.",
+    ),
+    "dino": Quality("flow_only", "trains on DINOv2 features. 20 minutes or more; downloads 88 MB."),
+    "cpu": Quality("lrtl", "trains on flow and tracks. 30 minutes or more; downloads 4 MB."),
+    "paper": Quality(
+        "lrtl", "trains as in the paper. Hours on a GPU; needs CoTracker; downloads about 600 MB."
+    ),
+}
+STREAMING_SECTIONS = ("flow", "merge", "objects")
+TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
+
+
+class _Unstated(str):
+    """A default value that can be told from the same value given as an argument."""
+
+
+DEFAULT_QUALITY = _Unstated("instant")
+
+
+@dataclass(frozen=True)
+class Options:
+    """How to segment the clips of a call."""
+
+    quality: str = DEFAULT_QUALITY  # a key of QUALITIES, or another preset of the config
+    overrides: Config = field(default_factory=dict)  # sections of the config, from arguments
+    user_config: Config = field(default_factory=dict)  # see `read_user_config`
+    cores: int = 1
+    mirror: str | None = None
+    each: bool = False  # train one network per clip
+    keep_work: bool = True  # keep flow, tracks and networks
+
+    @property
+    def experiment(self) -> str | None:
+        """The experiment that is trained on the clips, if any."""
+        return QUALITIES[self.quality].experiment if self.quality in QUALITIES else "lrtl"
+
+    @cached_property
+    def settings(self) -> dict[str, Config]:
+        """The sections of the config that decide the masks."""
+        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
+        return self._resolve(overlay(shipped_config(), own))
+
+    @cached_property
+    def chosen(self) -> list[str]:
+        """The keys of `flat_settings` that the user set to something other than their default."""
+        defaults = flatten(self._resolve(shipped_config()))
+        keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
+        return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
+
+    @property
+    def flat_settings(self) -> Config:
+        """The quality and the settings, by keys such as `flow.size`."""
+        return {"quality": str(self.quality)} | flatten(self.settings)
+
+    def _resolve(self, config: Config) -> dict[str, Config]:
+        sections = resolve(config | {"preset": self.quality}, "clips", self.experiment)
+        sections["training"] = {k: v for k, v in sections["training"].items() if k not in PACE}
+        used = TRAINED_SECTIONS if self.experiment else STREAMING_SECTIONS
+        return {name: sections[name] for name in used}
+
+
+@cache
+def shipped_config() -> Config:
+    """Load the shipped defaults; the result must not be changed."""
+    return layered(ROOT)
+
+
+def flatten(sections: Mapping[str, Config]) -> Config:
+    """Turn sections into one mapping with dotted keys, with lists for tuples as in JSON."""
+    return {
+        f"{name}.{key}": [*value] if isinstance(value, tuple) else value
+        for name, section in sections.items()
+        for key, value in section.items()
+    }
+
+
+def choose_quality(
+    quality: str,
+    components: int | None,
+    size: tuple[int, int] | None,
+    refine: bool,
+    drop_parallax: bool,
+    each: bool = False,
+) -> tuple[str, Config]:
+    """Turn the arguments of `lrtl segment` or `lrtl.segment` into a quality and its overrides.
+
+    An argument that concerns training selects `fast` unless a quality is given.
+
+    Raises:
+        ValueError: an argument is out of range, or does not apply to the quality.
+    """
+    training = {"components": components is not None, "size": size is not None, "each": each}
+    given = next((name for name in training if training[name]), None)
+    if given and quality is DEFAULT_QUALITY:
+        logger.info(f"--{given} applies to a trained network, so the quality is fast")
+        quality = "fast"
+    if given and Options(quality).experiment is None:
+        trained = ", ".join(name for name, one in QUALITIES.items() if one.experiment)
+        raise ValueError(
+            f"--{given} applies only when a network is trained; use --quality {trained}"
+        )
+    overrides: Config = {"network": {}, "samples": {}, "merge": {}}
+    if components is not None:
+        require(2 <= components <= 255, "components", components, "2 to 255")
+        overrides["network"]["components"] = components
+        if components > CLUSTERED and Options(quality).settings["merge"]["affinity"] != "proposals":
+            overrides["merge"]["grouping"] = "normalised_cut"  # the other compares 2^K groupings
+    if size is not None:
+        multiple = MULTIPLES["unet_dino"] if quality == "dino" else 32
+        fits = all(side > 0 and side % multiple == 0 for side in size)
+        require(fits, "size", size, f"multiples of {multiple} px")
+        overrides["network"]["input_size"] = list(size)
+        if quality != "dino":  # its masks have a quarter of the input size
+            overrides["samples"]["flow_size"] = list(size)
+    overrides["merge"] |= {"refinement": "probe"} if refine else {}
+    overrides["merge"] |= {"parallax": "background"} if drop_parallax else {}
+    return quality, overrides
+
+
+def read_user_config(folder: Path) -> Config:
+    """Read the settings in which a folder's `config.yaml` differs from the defaults.
+
+    Many programs call their config file so. An invalid file is therefore ignored with a warning,
+    unless it is evidently meant for lrtl.
+
+    Raises:
+        ValueError: the file is meant for lrtl and is not valid.
+    """
+    if not (path := user_config(folder)):
+        return {}
+    try:
+        config = load_config(folder)
+    except (ValueError, OSError) as error:
+        if _is_for_lrtl(path):
+            raise
+        logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
+        return {}
+    logger.info(f"Read settings from {path}")
+    return _changes(config, load_config())
+
+
+def _is_for_lrtl(path: Path) -> bool:
+    """Tell whether a config file lies in a project of lrtl, or has mostly lrtl's settings."""
+    try:
+        snakefile = path.with_name("Snakefile")
+        if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
+            return True
+        stated, shipped = read_yaml(path), shipped_config()
+    except (ValueError, OSError):
+        return False
+    known = [
+        isinstance(shipped.get(name), dict) and key in shipped[name]
+        for name, section in stated.items()
+        for key in (section if isinstance(section, dict) else ())
+    ]
+    return stated.keys() <= shipped.keys() and sum(known) > len(known) / 2
+
+
+def _changes(config: Config, defaults: Config) -> Config:
+    return {
+        key: _changes(value, default)
+        if isinstance(value, dict) and isinstance(default, dict)
+        else value
+        for key, value in config.items()
+        if value != (default := defaults.get(key))
+    }

@@ -1,0 +1,21 @@
+"""The result of segmenting one shot, whichever quality made it."""
+
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+
+from lrtl.files.packed import Packed
+
+
+class Segmentation(NamedTuple):
+    """Masks of the F frames of a shot, at the size (H, W) of the frames with their letterbox."""
+
+    masks: Sequence[np.ndarray]  # (H, W) bool
+    objects: Sequence[np.ndarray]  # (H, W) uint8 ids from 1 on; 0 for none
+    stability: float | None  # see `lrtl.postprocess.stability`
+    write_motion_sheet: Callable[[Path], object]
+    soft: Packed | None = None  # (H, W) uint8 probabilities, where they were asked for
+    unrefined: Sequence[np.ndarray] = ()  # the masks before refinement, if there was one
+    notes: Mapping[str, bytes] = {}  # files that go beside the masks

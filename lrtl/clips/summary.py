@@ -1,0 +1,91 @@
+"""Tell what was found in the shots of an output folder: in words, and as a page to look at."""
+
+import json
+import os
+from importlib.resources import files
+from pathlib import Path
+from typing import Any
+
+from lrtl.clips.folder import TIMELINES, OutputFolder
+from lrtl.clips.records import read_json, write_json
+from lrtl.clips.timeline import Timeline
+from lrtl.figures.overlays import object_areas, object_colour
+from lrtl.files.images import natural, read_mask
+from lrtl.files.whole import whole_file
+from lrtl.postprocess.linking import OBJECTS_FILE
+from lrtl.postprocess.stability import MIN_STABILITY
+
+Summary = dict[str, Any]
+
+VIEWER = "index.html"
+HINTS = (
+    "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
+    "frame. An object that fills most of the frame is taken for the background."
+)
+
+
+def summarise(out: OutputFolder, name: str) -> Summary:
+    """Describe a shot: its timeline, stability, and a remark if the masks deserve one.
+
+    Raises:
+        ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
+    """
+    masks, objects, _, sheet, motion_sheet = out.files(name)
+    if not (summary := read_json(stored := out.path / TIMELINES / f"{name}.json")):
+        write_json(stored, summary := _read_timeline(masks, objects))
+    summary |= {"name": name, "stability": read_json(objects / OBJECTS_FILE).get("stability")}
+    summary |= {"sheet": sheet.exists(), "motion_sheet": motion_sheet.exists()}
+    status, remark = _remark(summary, read_json(masks / "motion.json"))
+    return summary | {"status": status, "remark": remark}
+
+
+def describe(out: OutputFolder, summary: Summary) -> str:
+    """Say how many objects a shot has and where its masks are."""
+    count, (masks, objects, *_) = len(summary["objects"]), out.files(summary["name"])
+    found = f"{count} object{'s' * (count != 1)} in {len(summary['frames'])} frames"
+    line = f"{summary['name']}: {found}. Masks are in {masks}/, object ids in {objects}/"
+    return f"{line}\n  {summary['remark']}" if summary["remark"] else line
+
+
+def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
+    """Write the page that plays the shots of a folder. It needs only the files beside it."""
+    sources = {name: Path(source[0]) for name, source in out.sources().items()}
+    root = os.path.commonpath([os.path.abspath(path.parent) for path in sources.values()] or ["/"])
+    shots = [
+        summary | {"source": os.path.relpath(sources[summary["name"]], root)}
+        for summary in sorted(summaries, key=lambda summary: natural(summary["name"]))
+    ]
+    colours = {one["id"]: object_colour(one["id"]) for s in summaries for one in s["objects"]}
+    data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY}
+    text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
+    page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
+    with whole_file(out.path / VIEWER, record=False) as path:
+        path.write_text(page.replace("{{data}}", text), "utf-8", "backslashreplace")
+
+
+def _read_timeline(masks: Path, objects: Path) -> Summary:
+    names = sorted((path.stem for path in objects.glob("[!.]*.png")), key=natural)
+    if not names:
+        raise ValueError(f"{objects} has no masks; remove it to have it made again")
+    timeline = Timeline()
+    for file in (f"{name}.png" for name in names):
+        ids = read_mask(objects / file)
+        timeline.add(read_mask(masks / file) if (masks / file).exists() else ids, object_areas(ids))
+    return timeline.summary(names)
+
+
+def _remark(summary: Summary, motion: dict[str, Any]) -> tuple[str, str]:
+    """Return a status of "empty", "doubtful" or "", and what the user should know about it."""
+    frames, stability = len(summary["frames"]), summary["stability"]
+    if not summary["foreground_frames"]:
+        return "empty", f"The masks are empty: nothing was found that moves independently. {HINTS}"
+    if not summary["objects"]:
+        some = f"{summary['foreground_frames']} of {frames} frames have some foreground"
+        return "empty", f"{some}, but it is too brief or too small to be an object. {HINTS}"
+    if stability is not None and stability < MIN_STABILITY:
+        measured = f"stability {stability:.2f}, below {MIN_STABILITY}"
+        return "doubtful", f"The masks are doubtful: the foreground comes and goes ({measured})."
+    if motion and 2 * motion["frames"] < motion["of"]:
+        moves = f"The foreground moves in only {motion['frames']} of {motion['of']} frames"
+        return "", f"{moves}; in the others, regions that stay in place are kept."
+    return "", ""

@@ -1,0 +1,1 @@
+from tests.clips.fakes import segmented  # noqa: F401

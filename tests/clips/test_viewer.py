@@ -1,0 +1,177 @@
+"""What is said about segmented shots, and their page in a browser without a network."""
+
+import json
+import shlex
+from pathlib import Path
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from lrtl.__main__ import parse
+from lrtl.clips.folder import OutputFolder
+from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.summary import describe, summarise, write_viewer
+from lrtl.clips.writer import write_shot
+from lrtl.datasets.clips import Shot
+from lrtl.files.images import write_mask
+
+NAME, SOURCE = "बिल्ली_猫", "</script><img src=x onerror=alert(1)> {{data}}"
+FRAMES, SIZE = 20, (72, 96)
+
+
+def two_objects():
+    """The second object is there in frames 5 to 14; the first is missed in frame 17."""
+    ids = np.zeros((FRAMES, *SIZE), np.uint8)
+    ids[:, 15:45, 10:50], ids[5:15, 55:70, 60:80], ids[17] = 1, 2, 0
+    return ids
+
+
+def deliver(out, name, ids, stability=0.9, masks=None, motion=None):
+    """Write a shot whose frames have names that need escaping, and summarise it."""
+    clip = out.path.parent / SOURCE.replace("/", "") / name
+    clip.mkdir(parents=True)
+    for t in range(len(ids)):
+        Image.new("RGB", (1, 1)).save(clip / f"#a?%20<!--{t}.png")
+    shot = Shot(name, str(clip), "12ab", 0, len(ids) - 1, *SIZE, 1.0, 5.0)
+    notes = {"motion.json": json.dumps(motion).encode()} if motion else {}
+    masks = ids > 0 if masks is None else masks
+    result = Segmentation(masks, ids, stability, lambda p: write_mask(p, ids[0]), notes=notes)
+    out.claim([shot])
+    write_shot(shot, result, np.full((len(ids), *SIZE, 3), 100, np.uint8), out, 2)
+    return summarise(out, name)
+
+
+@pytest.fixture(scope="module")
+def pages(tmp_path_factory):
+    """A folder with one shot, and one with three."""
+    one, many = (OutputFolder(tmp_path_factory.mktemp("viewer") / "it's out") for _ in range(2))
+    write_viewer(one, [deliver(one, NAME, two_objects(), 0.2) | {"remark": SOURCE}])
+    shots = {"cam_10": two_objects()[:6], "cam_2": two_objects()[:2], NAME: 0 * two_objects()[:2]}
+    write_viewer(many, [deliver(many, name, ids) for name, ids in shots.items()])
+    return one.path, many.path
+
+
+@pytest.fixture
+def visit(browser):
+    contexts, errors = [], []
+
+    def visit(folder, width=1280, height=800, **options):
+        viewport = {"width": width, "height": height}
+        contexts.append(browser.new_context(offline=True, viewport=viewport, **options))
+        page = contexts[-1].new_page()
+        page.on("pageerror", lambda error: errors.append(error))
+        page.on("console", lambda message: errors.append(message.text))
+        page.on("request", lambda r: r.url.startswith(("file:", "data:")) or errors.append(r.url))
+        page.goto((folder / "index.html").as_uri())
+        return page
+
+    yield visit
+    for context in contexts:
+        context.close()
+    assert not errors
+
+
+@pytest.mark.parametrize("size", [(1280, 800), (375, 667)])
+def test_it_opens_on_the_playing_overlay_with_its_controls_in_view(visit, pages, size):
+    page = visit(pages[0], *size)
+    page.wait_for_function("document.querySelector('#frame').value > 0")
+    assert page.get_by_role("heading", name=NAME).is_visible()
+    assert page.locator("video").is_visible() and not page.locator("#stage img").is_visible()
+    for control in ("#play", "#frame", "#views", "#rows"):
+        box = page.locator(control).bounding_box()
+        assert box["y"] + box["height"] <= size[1] and box["x"] + box["width"] <= size[0], control
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    page.get_by_role("button", name="Pause").click()
+    assert page.evaluate("document.querySelector('video').paused")
+
+
+def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
+    page = visit(pages[0], reduced_motion="reduce")
+    page.wait_for_function("document.querySelector('video').readyState > 1")
+    second = page.locator("#object-rows .track").nth(1)
+    whole, present = second.bounding_box(), second.locator("path").bounding_box()
+    assert present["width"] / whole["width"] == pytest.approx(0.5, abs=0.02)
+    page.mouse.click(present["x"] + 10, whole["y"] + 5)
+    assert page.inner_text("output") == "#a?%20<!--5"
+    for _ in range(3):
+        page.keyboard.press("ArrowRight")
+    assert page.evaluate("document.querySelector('video').currentTime") == pytest.approx(8.5 / 5)
+    page.get_by_role("button", name="Next doubtful").click()
+    assert page.inner_text("output") == "#a?%20<!--17"
+    page.get_by_role("button", name="Object ids").click()
+    for details in page.locator("summary").all():
+        details.click()
+    widths = "images => Promise.all(images.map(one => one.decode().then(() => one.naturalWidth)))"
+    assert [width >= SIZE[1] for width in page.locator("img").evaluate_all(widths)] == [True] * 3
+
+
+def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
+    page = visit(pages[0], reduced_motion="reduce")
+    page.locator("tbody tr").nth(1).get_by_role("button").first.click()
+    page.wait_for_function("(v => v.readyState > 1 && !v.seeking)(document.querySelector('video'))")
+    page.locator("video").screenshot(path=tmp_path / "shown.png")
+    shown = np.array(Image.open(tmp_path / "shown.png").convert("RGB"))
+    in_file = np.array(Image.open(pages[0] / f"{NAME}_objects/#a?%20<!--5.png").convert("RGB"))
+    scale = shown.shape[0] / SIZE[0]
+    for number, (y, x) in enumerate([(30, 30), (63, 70)]):
+        colour = f"rgb{tuple(in_file[y, x].tolist())}"
+        for place in ("tbody", "#object-rows"):
+            swatch = page.locator(f"{place} .swatch").nth(number)
+            assert swatch.evaluate("one => getComputedStyle(one).backgroundColor") == colour
+        pixel = shown[round(y * scale), round(shown.shape[1] / 2 + (x - SIZE[1] / 2) * scale)]
+        np.testing.assert_allclose(pixel, 35 + 0.65 * in_file[y, x], atol=12)
+    assert page.locator("tbody td").all_inner_texts()[3:6] == ["19", "1", "17.4%"]
+    assert page.inner_text("#remark") == SOURCE and f"{NAME}_objects/" in page.inner_text("aside")
+    for option in page.locator("#format option").all():
+        page.select_option("#format", option.get_attribute("value"))
+        _, given = parse(shlex.split(page.inner_text("#export"))[1:])
+        assert given.args[0] == pages[0]
+
+
+def test_many_clips_start_with_an_overview(visit, pages):
+    page = visit(pages[1])
+    assert page.locator(".card h2").all_inner_texts() == ["cam_2", "cam_10", NAME]
+    page.wait_for_function("document.querySelectorAll('canvas[data-drawn]').length === 3")
+    page.get_by_label("Only with objects").check()
+    assert page.locator(".card:visible").count() == 2
+    page.get_by_label("Only with objects").uncheck()
+    page.get_by_label("Filter by name").fill("猫")
+    page.locator(".card:visible").click()
+    page.get_by_role("heading", name=NAME, level=1).wait_for()
+    assert "empty" in page.inner_text("#remark")
+    page.get_by_label("Next clip").click()
+    page.get_by_role("heading", name="cam_2", level=1).wait_for()
+    page.get_by_role("link", name="All clips").click()
+    page.locator("#overview").wait_for()
+
+
+@pytest.mark.parametrize(
+    ("masks", "objects", "stability", "motion", "status", "said"),
+    [
+        (0, 0, None, {"frames": 0, "of": 39}, "empty", "--every"),
+        (1, 0, None, None, "empty", "2 of 2 frames"),
+        (1, 0, 0.0, None, "empty", "2 of 2 frames"),
+        (1, 1, 0.1, None, "doubtful", "0.10"),
+        (1, 1, 0.9, {"frames": 19, "of": 39}, "", "19 of 39"),
+        (1, 1, 0.9, {"frames": 20, "of": 39}, "", None),
+        (1, 1, None, None, "", None),
+    ],
+)
+def test_empty_and_doubtful_masks_get_a_remark(
+    tmp_path, masks, objects, stability, motion, status, said
+):
+    out, ids = OutputFolder(tmp_path / "out"), two_objects()[:2]
+    summary = deliver(out, "a", objects * ids, stability, masks * ids > 0, motion)
+    first, *remark = describe(out, summary).splitlines()
+    assert first.startswith(f"a: {objects} object") and summary["status"] == status
+    assert said in remark[0] and "None" not in remark[0] if said else not remark
+
+
+def test_a_timeline_is_read_from_masks_where_none_is_stored(tmp_path):
+    out = OutputFolder(tmp_path / "out")
+    summary = deliver(out, "a", two_objects())
+    assert [one["spans"] for one in summary["objects"]] == [[[0, 16], [18, 19]], [[5, 14]]]
+    assert summary["doubtful"] == [[17, 17]]
+    next(Path(out.work).glob("*.timelines/a.json")).unlink()
+    assert summarise(out, "a") == summary

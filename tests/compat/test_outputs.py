@@ -1,0 +1,115 @@
+"""Output folders of both releases are adopted, and the first release's result type is imitated.
+
+The releases wrote `data/outputs.tar.xz` from a synthetic clip. Its pictures are emptied, and its
+work folders hold only the files that describe the run.
+"""
+
+import json
+import pickle
+import shutil
+import tarfile
+from pathlib import Path
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from lrtl.clips.qualities import Options
+from lrtl.commands import workflow_run
+from lrtl.commands.python_api import Segmented
+from lrtl.commands.segment import segment_clips, segment_paths
+from lrtl.files.packed import Packed
+from lrtl.files.verify import verify
+from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
+
+pytestmark = pytest.mark.usefixtures("segmented")
+
+CLIP = [Path("ball.mp4")]
+TRAINED_WITH = {
+    "network": {"components": 6, "width": 4},
+    "training": {"steps": 4, "decay_steps": 4},
+    "flow": {"size": [48, 64]},
+    "tracks": {"size": [48, 64], "stride": 2},
+}
+SAME_CALL = {
+    "v1": Options("fast", {"network": TRAINED_WITH["network"]}),
+    "v2_trained": Options("fast", TRAINED_WITH),
+    "v2_instant": Options(),
+}
+
+
+def unpack_outputs(folder):
+    with tarfile.open(Path(__file__).parent / "data/outputs.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    return folder
+
+
+@pytest.fixture(autouse=True)
+def _old_folders(tmp_path, monkeypatch):
+    unpack_outputs(tmp_path)
+    monkeypatch.setattr(workflow_run, "train_on", lambda *_: pytest.fail("it trains again"))
+
+
+def outputs(out):
+    return {path: data for path, data in contents(out).items() if "ball" in path.parts[1]}
+
+
+@pytest.mark.parametrize("name", SAME_CALL)
+def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
+    out = Path(name)
+    before = outputs(out)
+    for _ in range(2):
+        segment_paths(CLIP, out, SAME_CALL[name])
+    assert outputs(out) == before and "Replacing" not in caplog.text
+    assert (
+        set(verify(out / "ball")) == {None} and '"name":"ball"' in (out / "index.html").read_text()
+    )
+    assert json.loads((out / "pipeline/format.json").read_text()) == {"format": 2}
+    segment_clips(CLIP, out=out, refine=True)
+    assert outputs(out) != before and f"Replacing {out / 'ball'}" in caplog.text
+
+
+def test_the_default_quality_of_the_first_release_was_fast():
+    out = Path("v1")
+    (out / "pipeline/together/clips.yaml").write_text("datasets: {clips: {network: {}}}")
+    before = outputs(out)
+    segment_clips(CLIP, out=out)
+    assert outputs(out) == before
+    segment_clips(CLIP, out=out, quality="instant")
+    assert outputs(out) != before
+
+
+def test_another_clip_is_not_taken_for_that_of_the_first_release(caplog):
+    frames = Path("v1/pipeline/together/results/datasets/clips/ball/frames")
+    Image.new("RGB", (128, 96)).save(frames / "00011.jpg")
+    Path("v1/pipeline/together/clips.yaml").write_text("datasets: {clips: {network: {}}}")
+    segment_clips(CLIP, out=Path("v1"))
+    assert "Replacing" in caplog.text
+
+
+def test_a_clip_keeps_the_name_that_an_earlier_release_gave_it():
+    out, old = Path("v2_instant"), "ब_ल_ल_"  # vowel signs were dropped
+    for path in [*out.glob("ball*"), out / "pipeline/instant/ball.json"]:
+        path.rename(path.with_name(path.name.replace("ball", old)))
+    index = out / "pipeline/shots.json"
+    index.write_text(index.read_text().replace('"ball"', json.dumps(old)).replace("ball", "बिल्ली"))
+    before = contents(out / old)
+    segment_clips([Path(shutil.copy("ball.mp4", "बिल्ली.mp4"))], out=out)
+    assert contents(out / old) == before and not (out / "बिल्ली").exists()
+
+
+def test_the_result_works_as_an_array_where_a_tuple_does_not():
+    masks = np.random.default_rng(0).integers(0, 2, (3, 4, 6), np.uint8)
+    packed = Packed(masks).through(np.bool_)
+    result, masks = Segmented(packed, packed, None, 0.5, {}), masks > 0
+    for use in (
+        *(np.asarray, np.sum, np.count_nonzero, np.invert),
+        *(lambda m: m.shape, lambda m: m.dtype, lambda m: m.mean((1, 2)), lambda m: m.astype(int)),
+        *(lambda m: ~m, lambda m: m & masks, lambda m: m | m, lambda m: m > 0, lambda m: m == 0),
+        *(lambda m: m[1, :2], lambda m: m[..., None], lambda m: np.where(m, 2, 3)),
+    ):
+        np.testing.assert_equal(use(result), use(masks))
+    first, *_, timings = result
+    assert (len(result), first, result[3], result[:1], timings) == (5, packed, 0.5, (packed,), {})
+    assert result == tuple(result) and result._replace(stability=1).stability == 1
+    assert pickle.loads(pickle.dumps(result)).stability == 0.5 and not hasattr(result, "mask")
