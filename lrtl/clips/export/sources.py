@@ -1,6 +1,5 @@
 """Find the video or folder of frames that a shot was made from, also after it has moved."""
 
-import json
 import os
 import re
 from functools import cached_property
@@ -8,15 +7,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.clips.clip_masks import WORK, Clip, read_sources
-from lrtl.compat.shot_sources import first_release_source, is_first_release
-from lrtl.files.formats import check_format
+from lrtl.clips.folder import PREDICTED, check_folder_format
+from lrtl.clips.records import read_json
+from lrtl.compat.mask_names import is_first_release
+from lrtl.compat.outputs import first_release_clips
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of
 from lrtl.media.paths import name_of
-
-FORMAT_FILE = f"{WORK}/format.json"
-PREDICTED = "predicted.json"  # what `lrtl predict` records beside its masks
 
 
 class Source(NamedTuple):
@@ -48,9 +46,9 @@ class SourceFinder:
             check_there(path)
         self.given, self.verify = [Path(os.path.abspath(path)) for path in given], verify
         self.root = Path(os.path.abspath(clips[0].masks[0].parent)).parent
-        if (self.root / FORMAT_FILE).exists():
-            _read_record(self.root / FORMAT_FILE)
+        check_folder_format(self.root)
         self._shots = read_sources(self.root)
+        self._first_release = first_release_clips(self.root / WORK)
         self._contents: dict[Path, str | None] = {}
         self.recorded = {clip.name: self._recorded(clip) for clip in clips}
 
@@ -71,14 +69,14 @@ class SourceFinder:
         return source._replace(problem=changed if source.path.exists() else "is no longer there")
 
     def _recorded(self, clip: Clip) -> Source | None:
+        by_index = is_first_release(clip.masks[0].parent)
         if clip.name in self._shots:
             path, content, *_ = self._shots[clip.name]
-            return Source(Path(path), content or None, is_first_release(clip.masks[0].parent))
-        if (record := clip.masks[0].with_name(PREDICTED)).exists():
-            about = _read_record(record)
+            return Source(Path(path), content or None, by_index)
+        if about := read_json(clip.masks[0].with_name(PREDICTED)):
             return Source(Path(about["clip"]), about.get("input")) if "clip" in about else None
-        path = first_release_source(self.root / WORK, clip.name)
-        return Source(path, by_index=True) if path else None
+        path = self._first_release.get(clip.name)
+        return Source(Path(path), None, by_index) if path else None
 
     @cached_property
     def _candidates(self) -> list[Path]:
@@ -107,16 +105,6 @@ class SourceFinder:
             except (ValueError, OSError):  # it is gone, or is not a clip
                 self._contents[path] = None
         return self._contents[path]
-
-
-def _read_record(path: Path) -> dict:
-    """Read a JSON record; ValueError if it is damaged or a later release wrote it."""
-    try:
-        record = dict(json.loads(path.read_text()))
-    except (ValueError, TypeError) as error:
-        raise ValueError(f"{path} is damaged ({error}); restore or delete it") from error
-    check_format(record, path)
-    return record
 
 
 def _is_shot_of(shot: str, clip: str) -> bool:
