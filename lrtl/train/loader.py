@@ -11,7 +11,9 @@ import signal
 import socket
 import sys
 from collections.abc import Callable, Generator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from functools import partial
 from threading import Event
 
 import numpy as np
@@ -49,17 +51,23 @@ def read_ahead(
         stop: if it is set while a worker's batch is overdue, the generator ends early.
     """
     pool: dict[int, _Worker] = {}
+    # Threads receive batches while a step runs. They pin memory through the GPU that is in use.
+    start_thread = partial(torch.cuda.set_device, torch.cuda.current_device()) if pinned else None
+    receivers = ThreadPoolExecutor(max(workers, 1), initializer=start_thread)
     try:
         for index in range(min(workers, len(steps))):
             try:
                 pool[index] = _Worker(batches, steps[index::workers], list(pool.values()))
             except OSError as error:
                 _report(f"could not start ({error})")
+        pending = {i: receivers.submit(worker.receive, pinned, stop) for i, worker in pool.items()}
         for position, step in enumerate(steps):
             index, batch, failure = position % max(workers, 1), None, None
             if index in pool:
                 try:
-                    batch = pool[index].receive(pinned, stop)
+                    batch = pending.pop(index).result()
+                    if position + workers < len(steps):
+                        pending[index] = receivers.submit(pool[index].receive, pinned, stop)
                 except InterruptedError:
                     return
                 except (EOFError, ConnectionError, TimeoutError) as error:
@@ -72,6 +80,7 @@ def read_ahead(
     finally:
         for worker in pool.values():
             worker.end()
+        receivers.shutdown(cancel_futures=True)
 
 
 def _read_here(batches: Steps, step: int, pinned: bool, as_worker: bool) -> dict[str, Tensor]:
@@ -155,7 +164,9 @@ class _Worker:
         return "failed"
 
     def end(self) -> None:
-        """Kill the process."""
+        """Kill the process, and wake a thread that waits for it."""
+        with suppress(OSError):
+            self.socket.shutdown(socket.SHUT_RDWR)
         self.socket.close()
         self.process.kill()
         self.process.join(1)

@@ -75,6 +75,8 @@ def fit(
     """
     where = device()
     on_gpu, precision = where.type == "cuda", resolve_precision(training.precision, where)
+    if on_gpu:
+        torch.cuda.set_device(where)  # else pinned memory opens a context on the first GPU
     model.train().to(where)
     if not any(isinstance(part, nn.InstanceNorm2d) for part in model.modules()):  # it would copy
         model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]

@@ -6,7 +6,7 @@ import signal
 import time
 from copy import deepcopy
 from dataclasses import replace
-from threading import Event
+from threading import Event, Timer
 
 import numpy as np
 import pytest
@@ -77,13 +77,13 @@ def test_a_worker_killed_within_a_batch_loses_nothing(capsys):
     def batch(_seed, step):
         return {"x": np.full(2**21, step, np.float32)}  # more than a socket holds
 
-    batches = read_ahead(Steps(batch, 0), range(3), 1, False)
+    batches = read_ahead(Steps(batch, 0), range(4), 1, False)
     before = set(multiprocessing.active_children())
     next(batches)
     (worker,) = set(multiprocessing.active_children()) - before
     time.sleep(0.1)
     worker.kill()
-    assert [each["x"].unique().tolist() for each in batches] == [[1], [2]]
+    assert [each["x"].unique().tolist() for each in batches] == [[1], [2], [3]]
     assert "signal 9" in capsys.readouterr().err
 
 
@@ -102,7 +102,7 @@ def test_a_stop_while_a_worker_is_stuck_saves_every_step(tmp_path):
 
     def objective(forward, batch, step):
         if step == 6:
-            stop.is_set = iter([False, *[True] * 9]).__next__  # set after the loop's own check
+            Timer(0.5, stop.set).start()  # while the loop waits for the next batch
         return squares(forward, batch, step)
 
     with pytest.raises(InterruptedError, match="step 7"):
