@@ -89,25 +89,34 @@ BENCHMARKS = {
 def read_stills(name: str, archives: list[Path]) -> Iterator[Still]:
     """Read the images of a benchmark with their masks.
 
+    An image whose mask has another size is skipped and counted. Some copies of DUTS-TE have two.
+
     Args:
         name: a key of `BENCHMARKS`.
         archives: the files of its `archives`, in their order.
 
     Raises:
-        ValueError: an archive is not the official one, an image has no mask or one of another size.
+        ValueError: an archive is not the official one, or no image has a mask of its size.
     """
     pairs = _read_cub(*archives) if name == "cub" else _read_zip(BENCHMARKS[name], archives)
+    count, misfits = 0, []
     for stem, image, mask in pairs:
         what, remedy = f"{archives[0]}: {stem}", "use the official archives"
         pixels, truth = (
             read_pixels(io.BytesIO(data), "RGB", None, what, remedy) for data in (image, mask)
         )
         if pixels.shape != truth.shape:
-            sizes = f"{pixels.shape[:2]} and its mask {truth.shape[:2]}"
-            raise ValueError(f"{what} is {sizes}; {remedy}")
+            misfits.append(f"{stem} is {pixels.shape[:2]} and its mask {truth.shape[:2]}")
+            continue
+        count += 1
         if name == "cub":
             pixels, truth = _square(pixels), _square(truth)
         yield Still(stem, pixels, truth[..., 0] >= FOREGROUND)
+    if misfits and not count:
+        raise ValueError(f"{archives[0]}: {misfits[0]}; use the official archives")
+    if misfits:
+        skipped = f"skipped {len(misfits)} of {count + len(misfits)} images"
+        print(f"{archives[0]}: {skipped} with a mask of another size: {'; '.join(misfits[:5])}")
 
 
 def _read_zip(benchmark: Benchmark, archives: list[Path]) -> Iterator[tuple[str, bytes, bytes]]:

@@ -56,6 +56,15 @@ def test_images_and_masks_are_paired_by_name(name, tmp_path, capsys):
         np.testing.assert_array_equal(still.truth, truths[still.name] > 0)
 
 
+def test_a_mask_of_another_size_is_skipped_and_counted(tmp_path, capsys):
+    members = {f"images/{stem}.jpg": encoded(GREY, "jpeg") for stem in "ab"}
+    members["ground_truth_mask/a.png"] = encoded(half(9, 9))
+    members["ground_truth_mask/b.png"] = encoded(half(20, 31))
+    archive = write_archive(tmp_path / "all.zip", members)
+    assert [still.name for still in read_stills("ecssd", [archive, archive])] == ["b"]
+    assert "skipped 1 of 2" in capsys.readouterr().out
+
+
 def cub(folder, masks):
     """CUB's two archives with images 12, 13 and 19, of which 12 and 19 are tested on."""
     listed = "".join(f"{i} 001.Albatross/A_{i}.jpg\n" for i in (12, 13, 19)).encode()
