@@ -20,9 +20,9 @@ def zipped(member):
 
 
 @pytest.mark.parametrize("kind", ["folder", "official"])
-def test_a_member_is_taken_out_of_its_archive(server, monkeypatch, tmp_path, kind):
+def test_a_member_is_taken_out_of_its_archive(server, nowhere, monkeypatch, tmp_path, kind):
     server.files["/models.zip"] = zipped("models/data.bin")
-    official = f"{server.url}/models.zip" if kind == "official" else "http://127.0.0.1:9/models.zip"
+    official = f"{server.url}/models.zip" if kind == "official" else f"{nowhere}/models.zip"
     publish(monkeypatch, official, SHA256, "models/data.bin")
     mirror = tmp_path / "mirror"
     mirror.mkdir()
@@ -66,8 +66,8 @@ def test_wrong_content_never_gets_the_final_name(server, monkeypatch, tmp_path):
     assert os.listdir(tmp_path) == []
 
 
-def test_without_network_the_error_names_file_and_remedy(server, monkeypatch, tmp_path):
-    publish(monkeypatch, "http://127.0.0.1:9/data.bin")
+def test_without_network_the_error_names_file_and_remedy(server, nowhere, monkeypatch, tmp_path):
+    publish(monkeypatch, f"{nowhere}/data.bin")
     with pytest.raises(OSError, match=r"cannot download data\.bin .*mirror=FOLDER"):
         fetch("data.bin", tmp_path / "data.bin")
     publish(monkeypatch, f"{server.url}/missing.bin")
@@ -75,8 +75,8 @@ def test_without_network_the_error_names_file_and_remedy(server, monkeypatch, tm
         fetch("data.bin", tmp_path / "data.bin")
 
 
-def test_mirrors_come_first_folder_or_url(server, monkeypatch, tmp_path):
-    publish(monkeypatch, "http://127.0.0.1:9/data.bin", SHA256)
+def test_mirrors_come_first_folder_or_url(server, nowhere, monkeypatch, tmp_path):
+    publish(monkeypatch, f"{nowhere}/data.bin", SHA256)
     folder = tmp_path / "mirror"
     folder.mkdir()
     (folder / "data.bin").write_bytes(CONTENT)
@@ -92,7 +92,7 @@ def test_mirrors_come_first_folder_or_url(server, monkeypatch, tmp_path):
     with pytest.raises(ValueError, match="neither a folder nor"):
         fetch("data.bin", out, str(tmp_path / "nowhere"))
     with pytest.raises(OSError, match=r"cannot read data\.bin from the mirror http.*correct"):
-        fetch("data.bin", out, "http://127.0.0.1:9/")
+        fetch("data.bin", out, f"{nowhere}/")
 
 
 def test_a_mirror_without_the_file_is_passed_over(server, monkeypatch, tmp_path):
