@@ -3,7 +3,7 @@ PYTHON ?= python3
 BIN := .venv/bin
 export PATH := $(CURDIR)/$(BIN):$(PATH)
 
-.PHONY: demo report test test-long lint bench site gallery clean
+.PHONY: demo paper report test test-long lint bench site gallery clean
 
 demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.csv and pictures
 	snakemake --cores 2 demo --config preset=cpu
@@ -11,6 +11,15 @@ demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.c
 
 report: demo  ## the demo's tables, pictures and videos in one file, report.html
 	snakemake demo --report report.html --config preset=cpu
+
+# CUDA=cu126 or CUDA=cu130 chooses the build of torch, for a login node that has no GPU to ask.
+paper:  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
+	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
+	$(PYTHON) -m lrtl.machine.gpu $(CUDA) > .venv/install-torch.sh && sh -x .venv/install-torch.sh
+	$(MAKE) .venv/installed
+	@echo "CoTracker's code and weights are under CC BY-NC 4.0. They are not for commercial use."
+	pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)'
+	lrtl plan results/davis_table.csv
 
 PYTEST = pytest --dist loadfile --no-loadscope-reorder
 test: .venv/installed  ## tests of a moment each; those that need what is not here say so and are skipped

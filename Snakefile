@@ -30,9 +30,9 @@ report: "workflow/report/workflow.rst"
 configure(workflow, config)
 
 
+# Every table of every dataset in the config.
 rule all:
     default_target: True
-    """Every table of every data set in the config."""
     input:
         expand(
             "results/{dataset}_table.csv", dataset=config["tables"].keys() - {"clips"}
@@ -54,6 +54,7 @@ include: "workflow/rules/papers.smk"
 include: "workflow/rules/pictures.smk"
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exact.smk"
+include: "workflow/rules/compat.smk"
 
 
 for name in (*DATASETS, *RIGID):

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
-# Run by Snakemake in the new environment, from the folder of the checkout.
+# Snakemake runs this in the new environment. The Snakefile sets LRTL_PYTHON.
 set -euo pipefail
-pip install --constraint "$PWD/envs/constraints.txt" --editable "$PWD"
+"$LRTL_PYTHON" -m lrtl.workflow.conda "$CONDA_PREFIX"

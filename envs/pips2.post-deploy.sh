@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Run by Snakemake in the new environment, from the folder of the checkout.
+# Snakemake runs this in the new environment. The Snakefile sets LRTL_PYTHON.
 set -euo pipefail
-pip install --constraint "$PWD/envs/constraints.txt" --editable "$PWD"
+"$LRTL_PYTHON" -m lrtl.workflow.conda "$CONDA_PREFIX"
 code="$CONDA_PREFIX/share/pips2"
 git clone https://github.com/aharley/pips2 "$code"
 git -C "$code" checkout 8b5bd9ecb27274f76f75fcaeff0dbdf13de0b977

@@ -3,8 +3,12 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-__version__ = "0.1.0"
+from lrtl.compat import modules as _moved_modules
+
+__version__ = "0.2.0"
 __all__ = ["Segmented", "predict", "segment"]
+
+_moved_modules.install()
 
 if TYPE_CHECKING:
     from lrtl.commands.python_api import Segmented, predict, segment

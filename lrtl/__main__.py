@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from inspect import BoundArguments, signature
 from io import TextIOWrapper
 from os.path import exists
+from pkgutil import resolve_name
 from traceback import clear_frames
 from typing import Annotated
 
@@ -21,7 +22,10 @@ from cyclopts import App, CycloptsError, Parameter
 from pydantic import ValidationError
 
 import lrtl
-from lrtl.machine.cores import CHOSEN_DEVICE, usable_cores
+from lrtl.commands.messages import show_messages
+from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
+from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
+from lrtl.machine.timings import timed_job
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.types import explain
 
@@ -71,7 +75,8 @@ RULES = {
 WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name what a verb makes
 LESS = {  # what takes the most memory of a verb
     "flow": "lower flow.size",
-    "tracks": "lower tracks.points_per_call",
+    "tracks": "use a larger GPU, which keeps the finished frames, or lower tracks.points_per_call, "
+    "which changes the tracks",
     "train": "lower samples.quads or network.input_size",
     "components": "lower network.input_size",
 }
@@ -90,6 +95,8 @@ for name, (function, text) in PEOPLE.items():
     app.command(function, name=name, help=text, group="For people")
 for name, function in RULES.items():
     app.command(function, name=name, group="Rules of the workflow")
+for name, function in HIDDEN_SUBCOMMANDS.items():
+    app.command(function, name=name, show=False)
 
 
 def main() -> int:
@@ -105,6 +112,7 @@ def main() -> int:
     os.environ.update(dict.fromkeys(THREADS, str(cores)))  # before what reads them is imported
     if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
         sys.stdout.reconfigure(errors="backslashreplace")
+    show_messages()
     status = app.meta(sys.argv[1:], result_action="return_value") or 0
     gc.freeze()
     return status
@@ -122,9 +130,17 @@ def _run(
         threads: cores to use; by default all that this process may use.
         device: where tensors are computed, as cpu or cuda:1; by default a GPU if there is one.
     """
-    name = f"lrtl {words[0]}" if words else "lrtl"
     if device:
         os.environ[CHOSEN_DEVICE] = device
+    for call in upgrade_command(words):
+        if status := _call(call, threads):
+            return status
+    return 0
+
+
+def _call(words: Sequence[str], threads: int | None) -> int:
+    """Run one subcommand and return its exit status."""
+    name = f"lrtl {words[0]}" if words else "lrtl"
     try:
         function, given = parse(words)
     except CycloptsError as error:
@@ -138,7 +154,10 @@ def _run(
     if "threads" in signature(function).parameters:
         given.arguments["threads"] = threads or usable_cores()
     try:
-        function(*given.args, **given.kwargs)
+        with timed_job(words, given.arguments.get("out")):
+            if os.environ.get(GPU_REQUIRED):
+                resolve_name("lrtl.machine.device:device")()  # stops at once if there is none
+            function(*given.args, **given.kwargs)
     except (ValueError, OSError, FloatingPointError) as error:
         clear_frames(error.__traceback__)  # progress bars in them end their lines
         print(f"{name}: {error}{_remedy(error, given)}", file=sys.stderr)

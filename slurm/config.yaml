@@ -1,53 +1,71 @@
-# What `snakemake --profile slurm` uses from a clone; edit accounts and partitions for your site.
+# The profile of `snakemake --profile slurm`. Edit it for your site; docs/cluster.md explains it.
 executor: slurm
-jobs: 100                     # jobs in the queue at once
-cores: 4                      # of one job, at most
-default-resources:            # for rules that do not say
+# At most this many jobs are queued at once, each with at most this many cores.
+jobs: 100
+cores: 4
+default-resources:
   - mem_mb=2000
-  - runtime=60                # minutes
+  - runtime=60
   # - slurm_account=ACCOUNT
   # - slurm_partition=PARTITION
-set-resources:
-  train:
-    # Two minutes before its time is up it saves a checkpoint and fails; the retry goes on from there.
-    slurm_extra: "'--signal=TERM@120'"
-  train_synthetic:
-    slurm_extra: "'--signal=TERM@120'"
-  adapt:
-    slurm_extra: "'--signal=TERM@120'"
-  # A partition of GPUs, `slurm_partition: NAME` here, is for these three; for flow, tracks (with split
-  # flow_part, tracks_part), speed, stills, score_selection, refinement_sheet and exact_segment;
-  # and for all of the group `look` below.
 
-# Small jobs share submissions. Jobs of a group that depend on each other are one job of Slurm, and
-# so are as many independent ones as group-components says; they use `cores` at once, and one GPU.
+set-resources:
+  # These are the rules of the papers' tables that use a GPU. Remove the # of what your site needs.
+  # Leave out `flow` or `tracks` if your settings compute them on a CPU (dis, chained_flow).
+  flow: &gpu {
+    # gpu_model: a100,
+    # slurm_partition: gpu,
+  }
+  components: *gpu
+  # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
+  # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.
+  tracks: &long {
+    <<: *gpu,
+    # runtime: 240,
+  }
+  flow_part: *gpu
+  tracks_part: *long
+  # Two minutes before its time is up, training saves a checkpoint and fails.
+  train: &training {<<: *long, slurm_extra: "'--signal=TERM@120'"}
+  train_synthetic: *training
+  adapt: *training
+
+# Small jobs share a submission. A group has the jobs of one experiment and one stage, so either all
+# of them use a GPU or none does. group-components says how many share it; their times add up.
 groups:
   prepare: prepare
-  components: look
-  merge: look
-  objects: look
-  pictures: look
-  motion_sheet: look
+  components: components_{experiment}
+  merge: merge_{experiment}
+  objects: pictures_{experiment}
+  pictures: pictures_{experiment}
+  motion_sheet: sheets
   score: tables
   table: tables
   landscape: tables
   landscape_table: tables
   foreground: tables
   curves: tables
-group-components: {prepare: 10, look: 3}  # their times add up
+group-components:
+  prepare: 10
+  components_{experiment}: 10
+  merge_{experiment}: 10
+  pictures_{experiment}: 10
+  sheets: 10
 resources: {gpu: 1}
 set-resource-scopes: {gpu: local}
 
-# What ends early. After a failed node, or preemption of a job that does not end itself, Slurm starts
-# the same job again; after anything else Snakemake submits a new one, with twice, then three times
-# the memory, whatever ended the one before.
+# Slurm starts a job again after a failed node or a preemption that requeues. After any other failure
+# Snakemake submits it again, with twice and then three times the memory. A job that needs more than
+# three time limits needs more retries, or the same command once more.
 slurm-requeue: true
 retries: 2
 rerun-incomplete: true
 keep-going: true
 
-slurm-status-command: squeue  # works with and without accounting; sacct hangs without it
-latency-wait: 60              # seconds a network file system may take to show a file
+# squeue works with and without accounting. sacct hangs without it.
+slurm-status-command: squeue
+# A network file system may take this many seconds to show a file.
+latency-wait: 60
 slurm-logdir: logs/slurm
 printshellcmds: true
 show-failed-logs: true

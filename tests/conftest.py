@@ -1,11 +1,13 @@
 """Fixtures: real data where there is some, a rendered sequence, and the workflow with a run."""
 
+import atexit
 import math
 import os
 import random
 import shutil
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import numpy as np
@@ -44,6 +46,9 @@ SMALLER = {  # settings of the demo that cost time
 # start.
 os.environ["OMP_NUM_THREADS"] = "1"
 torch.set_num_threads(1)
+# No test reads or fills the user's cache of weights.
+os.environ["LRTL_CACHE"] = tempfile.mkdtemp(prefix="lrtl-cache-")
+atexit.register(shutil.rmtree, os.environ["LRTL_CACHE"], ignore_errors=True)
 
 # Files that take longest come first, so that all processes end together.
 LONGEST = ("test_slurm.py", "test_workflow.py", "test_segment_whole.py", "test_extending.py")

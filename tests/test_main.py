@@ -114,6 +114,14 @@ def test_versions_and_lists_of_verbs_import_nothing_heavy():
     assert not {"torch", "cv2", "pandas", "matplotlib", "zarr"} & set(modules)
 
 
+def test_a_gpu_job_of_a_cluster_stops_at_once_without_a_gpu(monkeypatch, capsys):
+    monkeypatch.setenv("LRTL_GPU_REQUIRED", "1")
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    assert command_line._run("flow", "--sequence", "none", "--out", "flow.zarr", *FLOW) == 1
+    error = capsys.readouterr().err
+    assert torch.__version__ in error and "LRTL_DEVICE=cpu" in error
+
+
 def test_a_device_is_chosen_for_all_that_computes(comet, untrained, tmp_path):
     given = ("--weights", untrained, "--sequence", comet.folder, "--out", tmp_path / "store.zarr")
     run = lrtl("components", *given, "--device", "cuda:7")

@@ -48,7 +48,8 @@ def test_imports_point_down():
     wrong = [
         f"{name} imports {module}"
         for name, module in imports()
-        if order[room_of(name)] > order[room_of(module)]
+        # Old names lead to code of any package.
+        if order[room_of(name)] > order[room_of(module)] and room_of(name) != "compat"
     ]
     assert not wrong
 

@@ -72,7 +72,7 @@ def test_folders_of_any_name_are_searched(checkout, monkeypatch):
     assert (checkout / "resources/archives/DAVIS-data.zip").read_text() == "an archive"
     monkeypatch.chdir(checkout)
     (dry,) = dry_run(["results/movi/movi/0.npz", "--config", *config], checkout)
-    assert dry.flags["source"] == [HOSTILE]
+    assert dry.command.flags["source"] == [HOSTILE]
 
 
 def test_another_folder_has_the_settings_of_the_checkout(checkout, tmp_path_factory):

@@ -14,6 +14,8 @@ split: 1
 sequences: null
 # Each experiment is trained once per seed. null uses the seeds of the dataset or of the preset.
 seeds: null
+# With false, a failed preflight check is a warning and the run goes on.
+preflight: true
 # `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
 clips: []
 
@@ -255,6 +257,16 @@ presets:
   # The papers' setting. With `gpu: true`, jobs that run a network ask for a GPU.
   paper: {seeds: [0, 1, 2], gpu: true}
 
+  # The same networks for one GPU in a day: one seed, sparser shared tracks, and half precision.
+  # Neighbouring frames hold the same shared tracks, so `neighbours` would only repeat them.
+  gpu:
+    seeds: [0]
+    gpu: true
+    like: paper
+    tracks: {queries: shared, stride: 8, coverage: 0.8, radius: 25, precision: bfloat16}
+    samples: {track_count: 5000, neighbours: 0}
+    training: {precision: auto}
+
   # A small U-Net for two CPU cores.
   cpu:
     seeds: [0]
@@ -348,9 +360,16 @@ datasets:
   demo:
     <<: *fast
     flow: {<<: *quick, size: [180, 320]}
-    tracks: {tracker: chained_flow, size: [180, 320], radius: 20, stride: 6}
+    tracks: &dense
+      tracker: chained_flow
+      size: [180, 320]
+      radius: 20
+      stride: 6
+      queries: every_frame
+      coverage: 0.95
+      precision: float32
     training: {<<: *brief, steps: 60, decay_steps: 60}
-  sprites: *fast
+  sprites: {<<: *fast, tracks: {<<: *dense, size: [270, 480]}}
   # These are a user's own videos.
   clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.

@@ -5,6 +5,7 @@ from pathlib import Path
 from torch import nn
 
 import lrtl
+from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_folder
 from lrtl.models.released import load_refiner, load_released, released_network
 from lrtl.settings.methods import NETWORKS
@@ -36,6 +37,7 @@ def convert(
         "network": network_settings(config),
         "checkpoints": [{"name": path.name, "sha256": sha256_of(path)} for path in checkpoints],
         "version": lrtl.__version__,
+        "format": FORMAT,
     }
     with whole_folder(out, record=False) as folder:
         save_run(folder, model, settings_text(settings))

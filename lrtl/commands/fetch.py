@@ -6,9 +6,8 @@ from pathlib import Path
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.files.cache import fetch_weights
 from lrtl.files.fetch import fetch_file
+from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.methods import WEIGHTS
-
-MIRROR_VARIABLE = "LRTL_FETCH_MIRROR"
 
 
 def fetch(name: str, out: Path, mirror: str | None = None) -> None:
@@ -23,7 +22,7 @@ def fetch(name: str, out: Path, mirror: str | None = None) -> None:
     Raises:
         ValueError: unknown name.
     """
-    mirror = mirror or os.environ.get(MIRROR_VARIABLE) or None
+    mirror = mirror or os.environ.get(FETCH_MIRROR) or None
     if name in WEIGHTS:
         fetch_weights(name, WEIGHTS[name], out, mirror)
     elif name in ARCHIVES:

@@ -14,10 +14,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-PACKAGE = Path(__file__).parents[1]
-FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
-# With Snakefile and config.yaml: the checkout, or what a wheel has of it.
-ROOT = PACKAGE.parent if FROM_CHECKOUT else PACKAGE / "checkout"
+from lrtl.settings.layers import FROM_CHECKOUT, PACKAGE, ROOT
+
 SNAKEMAKE = [sys.executable, "-m", "snakemake"]
 LOCK = ".lrtl"  # in a folder of the workflow: who is at work
 SPARE = ".snakemake/lrtl"  # in it: for what other folders do not take
@@ -35,7 +33,15 @@ class Failed(Stopped):
 
 
 def own_paths() -> dict[str, str]:
-    """By which variables a command finds the `lrtl` of this Python, and a checkout."""
+    """By which variables a command finds the `lrtl` of this Python, and a checkout.
+
+    The rules that `lrtl init` 0.1 copied into a project call this but not `configure`, so it also
+    attaches the checks to a workflow that calls it.
+    """
+    if workflow := sys._getframe(1).f_globals.get("workflow"):
+        from lrtl.workflow.setup import attach  # it imports Snakemake
+
+        attach(workflow)
     paths = {"PATH": f"{Path(sys.executable).parent}:{os.environ.get('PATH') or os.defpath}"}
     paths["PYTHONSAFEPATH"] = "1"  # the folder of a call may hold modules of any name
     if FROM_CHECKOUT:

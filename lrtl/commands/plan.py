@@ -1,93 +1,108 @@
-"""What targets will take, before anything runs: time, disk and memory of each rule.
+"""`lrtl plan`: the time, disk space and memory of each rule, before anything runs.
 
-Snakemake says in a dry run which jobs there are and with which commands; the commands' flags say
-how much each job has to do. `costs.csv` has the cost of a unit of work and where it was measured.
-Earlier jobs of the same rule and data set count more: their mean time replaces the estimate.
+A dry run of Snakemake lists the jobs and their commands, and `lrtl.workflow.costs` estimates them.
 """
 
-import json
-import math
+import logging
 import re
-import shlex
 import subprocess
-from importlib.resources import files
 from pathlib import Path
-from typing import NamedTuple
 
 import pandas as pd
 
 from lrtl.commands.jobs import SNAKEMAKE, environment
-from lrtl.datasets import clips
-from lrtl.datasets.clips import Shot
-from lrtl.datasets.registry import DATASETS
+from lrtl.machine.gpu import list_cards
+from lrtl.machine.timings import Timing, processor, read_timings
+from lrtl.workflow.costs import estimate_job, measured, read_costs
+from lrtl.workflow.jobs import Command, Job
 
-COLUMNS = ["rule", "device", "jobs", "hours", "disk_gb", "memory_gb", "known_from"]
+SUMMED = ["jobs", "hours", "disk_gb"]
+LARGEST = ["memory_gb", "gpu_memory_gb"]
+COLUMNS = ["rule", "device", *SUMMED, *LARGEST, "known_from"]
+NOTICE = re.compile(
+    r"^(?:The preflight check|This call would replace).*?(?=\n\n)|^[^\n]* earlier release [^\n]*",
+    re.MULTILINE | re.DOTALL,
+)
 
-
-class Job(NamedTuple):
-    """A job of a dry run."""
-
-    rule: str
-    wildcards: dict[str, str]
-    benchmark: str | None
-    resources: dict[str, str]
-    verb: str | None  # of its command; None for a rule without one
-    flags: dict[str, list[str]]  # of its command, and their values
-
-    def number(self, flag: str) -> int:
-        """The value of a flag that has one."""
-        return int(self.flags[flag][0])
+logger = logging.getLogger(__name__)
 
 
-def plan(targets: list[str], *, config: tuple[str, ...] = ()) -> None:
-    """Say what targets will take, before anything runs: hours, disk and memory of each rule.
+def plan(targets: list[str], *, config: tuple[str, ...] = (), profile: str | None = None) -> None:
+    """Estimate the hours, disk space and memory of each rule, and run the preflight check.
 
     Args:
         targets: files or rules, as for snakemake.
         config: settings, as for snakemake.
+        profile: a profile such as slurm, for jobs that run on other machines.
     """
-    print(as_text(estimate([*targets, *(["--config", *config] if config else [])])))
+    options = [
+        *(["--profile", profile] if profile else []),
+        *(["--config", *config] if config else []),
+    ]
+    jobs, notices = read_dry_run([*targets, *options], Path())
+    print(as_text(tabulate(jobs, Path())))
+    if not any(notice.startswith("The preflight") for notice in notices):
+        notices.append("The preflight check found nothing missing.")
+    print("", *notices, sep="\n")
 
 
 def estimate(arguments: list[str], folder: Path = Path()) -> pd.DataFrame:
-    """Price the jobs that Snakemake would run, a row per rule, device and source.
-
-    Columns: `jobs`; `hours`, the sum of the jobs' times, on their own GPU or core; `disk_gb` that
-    their products take; `memory_gb`, the largest of earlier jobs, else what the rule asks for;
-    `known_from`, what the hours are known from: `measured here` or a source in `costs.csv`. Hours
-    and disk space are empty where nothing is known.
+    """Estimate the jobs that Snakemake would run in a folder, and log the warnings of its dry run.
 
     Args:
         arguments: of Snakemake: files or rules, then for instance `--config preset=cpu`.
         folder: where Snakemake works.
 
+    Returns:
+        See `tabulate`.
+
     Raises:
         ValueError: there is no Snakefile, or Snakemake does not take the arguments.
     """
-    if "--snakefile" not in arguments and not Path("Snakefile").exists():
-        raise ValueError(
-            "there is no Snakefile here; run it in a checkout of the project, or "
-            "in a folder made by `lrtl init`"
-        )
-    costs = pd.read_csv(str(files("lrtl.commands") / "costs.csv")).set_index(
-        ["verb", "method", "device"]
-    )
-    places = {verb: place for place, verb in enumerate(costs.index.unique("verb"))}
+    jobs, notices = read_dry_run(arguments, folder)
+    for notice in notices:
+        logger.warning(notice)
+    return tabulate(jobs, folder)
+
+
+def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
+    """Estimate jobs, with one row per rule, device and source.
+
+    `hours` and `disk_gb` are sums over the jobs, each on its own GPU or core. `memory_gb` (of the
+    host) and `gpu_memory_gb` are those of the largest job. `known_from` is `measured here` or a
+    source in `costs.csv`. A cell is empty where nothing is known.
+    """
+    verbs = list(dict.fromkeys(verb for verb, _, _ in read_costs()))
+    places = {verb: place for place, verb in enumerate(verbs)}
     # Snakemake's own order differs from call to call.
     jobs = sorted(
-        dry_run(arguments, folder),
-        key=lambda job: (places.get(job.verb, -1), job.rule, *job.wildcards.values()),
+        jobs, key=lambda j: (places.get(j.command.verb, -1), j.rule, *j.wildcards.values())
     )
     split = {job.rule.removesuffix("_part") for job in jobs if job.rule.endswith("_part")}
-    rows = [price(job, costs, folder) for job in jobs if job.verb and job.rule not in split]
-    table = pd.DataFrame(rows, columns=COLUMNS)
+    timings = timings_of_this_machine(folder)
+    rows = [
+        {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
+        | estimate_job(job, folder)._asdict()
+        | measured(job, timings, folder)
+        for job in jobs
+        if job.rule not in split
+    ]
+    table = pd.DataFrame(rows, columns=COLUMNS).astype(
+        dict.fromkeys([*SUMMED[1:], *LARGEST], float)
+    )
     groups = table.groupby(["rule", "device", "known_from"], sort=False)
-    sums = groups[["jobs", "hours", "disk_gb"]].sum(min_count=1)
-    return sums.assign(memory_gb=groups["memory_gb"].max()).reset_index()[COLUMNS]
+    return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
+
+
+def timings_of_this_machine(folder: Path) -> list[Timing]:
+    """Read the timings of this machine's CPU and GPUs. Without a GPU, those of any GPU count."""
+    models = {"CPU": {processor()}, "GPU": {card.name for card in list_cards()}}
+    timings = read_timings(folder)
+    return [one for one in timings if one.model in (models[one.device] or {one.model})]
 
 
 def as_text(table: pd.DataFrame) -> str:
-    """A plan to print, with the sums; a question mark where nothing is known."""
+    """Format a plan with its sums. A question mark stands where nothing is known."""
     if table.empty:
         return "nothing to be done"
     text = table.to_string(index=False, float_format="%.2f", na_rep="?")
@@ -98,12 +113,22 @@ def as_text(table: pd.DataFrame) -> str:
     ]
     total.append(f"{table['disk_gb'].sum():.1f} GB on disk")
     unknown = table.loc[table["hours"].isna(), "rule"].unique()
-    without = f", without {', '.join(unknown)}" if len(unknown) else ""
+    without = f", without the time of {', '.join(unknown)}" if len(unknown) else ""
     return f"{text}\ntogether {', '.join(total)}{without}"
 
 
 def dry_run(arguments: list[str], folder: Path) -> list[Job]:
-    """The jobs that Snakemake would run in a folder."""
+    """List the `lrtl` jobs that Snakemake would run in a folder."""
+    return read_dry_run(arguments, folder)[0]
+
+
+def read_dry_run(arguments: list[str], folder: Path) -> tuple[list[Job], list[str]]:
+    """List the jobs of a dry run, and the warnings that lrtl gives in it."""
+    if "--snakefile" not in arguments and not Path("Snakefile").exists():
+        raise ValueError(
+            "there is no Snakefile here; run it in a checkout of the project, or "
+            "in a folder made by `lrtl init`"
+        )
     command = [*SNAKEMAKE, "--dry-run", "--printshellcmds", "--nocolor", *arguments]
     run = subprocess.run(command, capture_output=True, text=True, env=environment(folder))
     if run.returncode:
@@ -112,108 +137,20 @@ def dry_run(arguments: list[str], folder: Path) -> list[Job]:
         start = next((i for i, line in enumerate(said) if line.startswith("Error:")), -5)
         text = "\n".join(said[start:])
         raise ValueError(f"snakemake cannot plan {' '.join(arguments)}:\n{text}")
-    blocks = re.split(r"^(?:local)?rule (\w+):\n", run.stdout, flags=re.MULTILINE)[1:]
-    return [_job(*block) for block in zip(blocks[::2], blocks[1::2], strict=True)]
+    blocks = re.split(r"^ *(?:local)?rule (\w+):\n", run.stdout, flags=re.MULTILINE)[1:]
+    jobs = [read_job(*block) for block in zip(blocks[::2], blocks[1::2], strict=True)]
+    return [job for job in jobs if job], NOTICE.findall(run.stderr)
 
 
-def _job(rule: str, block: str) -> Job:
-    lines = dict(re.findall(r"^    (\w+): (.*)$", block, re.MULTILINE))
-    command = re.search(r"^ +lrtl (.*?)2>&1 \| tee ", block, re.MULTILINE | re.DOTALL)
-    verb, flags = None, {}
-    for word in shlex.split(command[1].replace("\\\n", "")) if command else ():
-        if verb is None:
-            verb = word
-        elif word.startswith("--"):
-            name, _, value = word.partition("=")
-            values = flags[name.removeprefix("--")] = [value] if "=" in word else []
-        elif flags:
-            values.append(word)
+def read_job(rule: str, block: str) -> Job | None:
+    """Read what a dry run prints about a job, if the job calls `lrtl`."""
+    lines = dict(re.findall(r"^ +(wildcards|resources): (.*)$", block, re.MULTILINE))
+    shell = re.search(r"^ +lrtl .*?2>&1 \| tee ", block, re.MULTILINE | re.DOTALL)
+    command = Command.from_shell(shell and shell[0])
     wildcards, resources = (_pairs(lines.get(name, "")) for name in ("wildcards", "resources"))
-    return Job(rule, wildcards, lines.get("benchmark"), resources, verb, flags)
+    return command and Job(rule, wildcards, resources, command)
 
 
 def _pairs(text: str) -> dict[str, str]:
     """Read `name=value, name=value`."""
     return dict(part.split("=", 1) for part in text.split(", ") if "=" in part)
-
-
-def price(job: Job, costs: pd.DataFrame, folder: Path = Path()) -> dict:
-    """A row of the plan for one job."""
-    device = "GPU" if int(job.resources.get("gpu", 0)) else "CPU"
-    row = {"rule": job.rule, "device": device, "jobs": 1, "known_from": "unknown"}
-    row["memory_gb"] = int(job.resources["mem_mb"]) / 1000
-    work = amount(job, folder)
-    for method in (_method(job), "any"):
-        if (job.verb, method, device) in costs.index:
-            cost = costs.xs((job.verb, method, device))
-            row["hours"], row["disk_gb"] = work * cost.seconds / 3600, work * cost.megabytes / 1000
-            row["known_from"] = cost.source
-            break
-    if "adapt" in job.flags and "hours" in row:  # it learns from the sequence first
-        step = costs.xs(("adapt", "any", device)).seconds
-        row["hours"] += step * job.number("adapt") / 3600
-    if "refinement-weights" in job.flags and "hours" in row:
-        row["hours"] += work * costs.xs(("merge", "probe", device)).seconds / 3600
-    return row | _measured(job, folder)
-
-
-def amount(job: Job, folder: Path = Path()) -> float:
-    """How much a job has to do, in the units of `costs.csv`."""
-    match job.verb:
-        case "flow":  # megapixels of pairs
-            pairs = _frames(job, folder) * len(job.flags["gaps"])
-            return _share(job) * pairs * _pixels(job) / 1e6
-        case "tracks":  # millions of points times frames
-            points, window = _pixels(job) / job.number("stride") ** 2, 2 * job.number("radius") + 1
-            return _share(job) * _frames(job, folder) * points * window / 1e6
-        case "train" | "train-synthetic" | "adapt":
-            return job.number("steps")
-        case "components" | "merge" | "objects" | "landscape" | "pictures" | "prepare":
-            return _frames(job, folder)
-        case "score" | "score-selection":
-            return sum(_frames(job, folder, name) for name in job.flags["names"][0].split(","))
-        case _:
-            return 1
-
-
-def _pixels(job: Job) -> int:
-    return math.prod(map(int, job.flags["size"]))
-
-
-def _share(job: Job) -> float:
-    return 1 / int(job.flags["part"][0].partition("/")[2]) if "part" in job.flags else 1
-
-
-def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
-    """Frames of a sequence, counted if it is prepared or a shot of somebody's clip."""
-    names = job.wildcards["dataset"], sequence or job.wildcards["sequence"]
-    about = folder / Path("results/datasets", *names, "sequence.json")
-    if about.exists():
-        return len(json.loads(about.read_text())["frames"])
-    if names[0] == clips.NAME:
-        return Shot.open(folder / clips.archive_of(names[1])).length
-    return DATASETS[names[0]].LENGTH
-
-
-def _method(job: Job) -> str:
-    """What does the work: a flow estimator, a tracker, a network or what compares components."""
-    stage = {"flow": "estimator", "tracks": "tracker", "train": "network", "merge": "affinity"}
-    return job.flags.get(stage.get(job.verb, ""), ["any"])[0]
-
-
-def _measured(job: Job, root: Path) -> dict:
-    """Time and memory of earlier jobs of the same rule and data set, by their benchmarks."""
-    if not job.benchmark:
-        return {}
-    depth = 3 if "dataset" in job.wildcards else 2
-    # Others learn nothing first: its own experiment alone counts.
-    depth += "adapt" in job.flags or "refinement-weights" in job.flags
-    folder = root / Path(*Path(job.benchmark).parts[:depth])
-    files = (path for path in sorted(folder.glob("**/*.tsv")) if path.stat().st_size)
-    rows = [pd.read_csv(path, sep="\t") for path in files]  # a full disk leaves empty ones
-    if not rows:
-        return {}
-    seen = pd.concat(rows)
-    measured = {"hours": seen["s"].mean() / 3600, "known_from": "measured here"}
-    memory = pd.to_numeric(seen["max_rss"], errors="coerce").max() / 1000  # none of short jobs
-    return measured | ({"memory_gb": memory} if pd.notna(memory) else {})

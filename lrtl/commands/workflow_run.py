@@ -18,7 +18,6 @@ import yaml
 
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
-from lrtl.commands.fetch import MIRROR_VARIABLE
 from lrtl.commands.jobs import ROOT, Stopped, run
 from lrtl.commands.plan import as_text, estimate
 from lrtl.commands.progress import Progress
@@ -27,6 +26,7 @@ from lrtl.files.images import read_mask
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
 from lrtl.machine.clock import Clock
+from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.masks.shares import SHARES
 from lrtl.postprocess.linking import OBJECTS_FILE
 from lrtl.settings.layers import CONFIG, overlay
@@ -127,16 +127,16 @@ def _save_earlier_network(work: Path, run: str) -> None:
 
 @contextmanager
 def _mirror_in_environment(mirror: str | None) -> Generator[None]:
-    before = os.environ.get(MIRROR_VARIABLE)
+    before = os.environ.get(FETCH_MIRROR)
     if mirror:  # jobs run in the work folder
-        os.environ[MIRROR_VARIABLE] = (
+        os.environ[FETCH_MIRROR] = (
             mirror if "://" in mirror else str(Path(mirror).expanduser().resolve())
         )
     try:
         yield
     finally:
-        os.environ.pop(MIRROR_VARIABLE, None)
-        os.environ.update({MIRROR_VARIABLE: before} if before else {})
+        os.environ.pop(FETCH_MIRROR, None)
+        os.environ.update({FETCH_MIRROR: before} if before else {})
 
 
 def _write_yaml(path: Path, config: Config) -> None:

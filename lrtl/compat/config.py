@@ -71,7 +71,7 @@ def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
     is_version_1 = is_complete(config) and "samples" not in config and "quads" in config["training"]
     old_keys = []
     for layer in _layers(config):
-        old_keys += _move_keys(layer)
+        old_keys += move_keys(layer)
         if layer is not config and "evaluation" in layer:
             config["evaluation"] = layer.pop("evaluation")
             old_keys.append("evaluation")
@@ -83,20 +83,6 @@ def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
     if is_version_1:
         _keep_version_1_behaviour(config, str(preset or config.get("preset")))
     return config, list(dict.fromkeys(old_keys))
-
-
-def migrate_run(settings: Layer) -> Layer:
-    """Rewrite the settings stored in a run or checkpoint of format version 1 in today's keys."""
-    settings = deepcopy(settings)
-    if "losses" in settings and "samples" not in settings:
-        trained = {name: settings[name] for name in ("network", "losses", "training")}
-        _move_keys(trained)
-        _add_implied(trained)
-        trained["samples"]["boundary"] = (settings.get("tracks") or {}).get("boundary", "paper")
-        trained["samples"]["track_floor"] = trained["samples"]["track_visibility"]
-        settings |= trained
-    settings["network"] = IMPLIED_BY_VERSION_1["network"] | settings["network"]
-    return settings
 
 
 def expand_merges(config: Layer) -> Layer:
@@ -146,7 +132,7 @@ def _layers(config: Layer) -> Iterator[Layer]:
         yield from _group(config, group)
 
 
-def _move_keys(layer: Layer) -> list[str]:
+def move_keys(layer: Layer) -> list[str]:
     """Move the keys of one layer to `samples`, and list them."""
     moved = []
     for section, keys in MOVED_TO_SAMPLES.items():
@@ -164,14 +150,15 @@ def _move_keys(layer: Layer) -> list[str]:
     return moved
 
 
-def _add_implied(layer: Layer) -> None:
+def add_implied(layer: Layer) -> None:
+    """Add the settings that format version 1 did not have to a layer that states all others."""
     for section, values in IMPLIED_BY_VERSION_1.items():
         layer[section] = values | layer[section]
 
 
 def _keep_version_1_behaviour(config: Layer, preset: str) -> None:
     """State what version 1 derived: the context, the radius of tracks, and the use of a GPU."""
-    _add_implied(config)
+    add_implied(config)
     if isinstance(config["presets"].get("paper"), dict):
         config["presets"]["paper"] = {"gpu": True} | config["presets"]["paper"]
     chosen = config["presets"].get(preset) or {}

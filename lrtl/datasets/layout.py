@@ -11,6 +11,8 @@ from typing import Any, Self
 import numpy as np
 
 import lrtl
+from lrtl.compat.records import migrate_sequence
+from lrtl.files.formats import FORMAT, LaterFormatError, check_format
 from lrtl.files.images import read_image, read_mask, read_pixels, write_mask
 from lrtl.files.whole import SUMS, check_folder, checked, whole_folder
 
@@ -41,6 +43,8 @@ class Sequence:
         folder = Path(folder)
         try:
             about = json.loads((folder / "sequence.json").read_text())
+            check_format(about, folder)
+            about = migrate_sequence(about)
             sequence = cls(
                 folder,
                 about["dataset"],
@@ -54,6 +58,8 @@ class Sequence:
             )
             sequence._check()
             check_folder(folder)
+        except LaterFormatError:
+            raise
         except (OSError, ValueError, KeyError, TypeError) as error:
             remedy = "delete it and run `prepare` again"
             raise ValueError(f"{folder} is not a prepared sequence ({error}); {remedy}") from error
@@ -87,14 +93,19 @@ class Sequence:
     @property
     def content(self) -> str:
         """The sha256 of what is recorded of all frames; another clip has another one."""
-        lines = (self.folder / SUMS).read_text().splitlines()
-        frames = [line for line in lines if "  frames/" in line]
-        return hashlib.sha256("\n".join(frames).encode()).hexdigest()
+        return frames_sha256(self.folder)
 
     @property
     def size(self) -> tuple[int, int]:
         """Height and width in px."""
         return self.height, self.width
+
+
+def frames_sha256(folder: Path) -> str:
+    """Hash the recorded checksums of the frames of a prepared sequence."""
+    lines = (folder / SUMS).read_text().splitlines()
+    frames = [line for line in lines if "  frames/" in line]
+    return hashlib.sha256("\n".join(frames).encode()).hexdigest()
 
 
 def any_object(truth: np.ndarray) -> np.ndarray:
@@ -161,6 +172,7 @@ def write_sequence(
             "aspect": aspect,
             "source": source,
             "version": lrtl.__version__,
+            "format": FORMAT,
         }
         (folder / "sequence.json").write_text(json.dumps(about, indent=1) + "\n")
 

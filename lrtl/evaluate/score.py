@@ -2,13 +2,16 @@
 
 from collections.abc import Collection
 from pathlib import Path
+from typing import Annotated, Literal
 
 import numpy as np
 import pandas as pd
+from cyclopts import Parameter
 from PIL import Image
 
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
 from lrtl.datasets.registry import DATASETS
+from lrtl.evaluate.crf import scores_after_crf
 from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard
 from lrtl.evaluate.tables import summary
 from lrtl.files.images import read_mask
@@ -27,6 +30,7 @@ def score_masks(
     experiment: str | None = None,
     seed: int = 0,
     network: str | None = None,
+    crf: Annotated[Literal["none", "gwm"], Parameter(show=False)] = "none",
 ) -> None:
     """Score a folder of masks in DAVIS's layout: J and F, their recall and decay.
 
@@ -40,6 +44,7 @@ def score_masks(
         experiment: which the masks are of, for tables.
         seed: of its run.
         network: of its run.
+        crf: gwm adds the column J_crf, the score after a dense CRF.
     """
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
@@ -48,14 +53,19 @@ def score_masks(
     if not data.is_dir():
         remedy = f"make it with `snakemake {data}/SEQUENCE ...`, or name another with --data"
         raise ValueError(f"there is no folder {data} of prepared sequences; {remedy}")
-    suffixes = {data: "", masks: ""} | ({components: ".zarr"} if components else {})
+    suffixes = {data: "", masks: ""}
+    if components:  # format version 1 has folders of PNGs
+        is_old = not any(components.glob("*.zarr")) and any(components.glob("*/*.png"))
+        suffixes[components] = "" if is_old else ".zarr"
     check_sequences(chosen, known, suffixes)
     about = {"dataset": dataset, "experiment": experiment, "seed": seed, "network": network}
     rows = score(
         [data / name for name in chosen],
         [masks / name for name in chosen],
-        [components / f"{name}.zarr" for name in chosen] if components else None,
+        [components / f"{name}{suffixes[components]}" for name in chosen] if components else None,
     )
+    if crf != "none":
+        rows["J_crf"] = scores_after_crf(rows, data, masks)
     print(summary(rows))
     if out:
         write_csv(rows.assign(**about)[[*about, *rows]], out)

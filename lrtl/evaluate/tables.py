@@ -6,11 +6,12 @@ from pathlib import Path
 
 import pandas as pd
 
+from lrtl.compat.scores import migrate_scores
 from lrtl.evaluate.metrics import difference_interval, statistics
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
 
-CHOICES = ("J", "J_gt_choice", "J_oracle", "F")
+CHOICES = ("J", "J_gt_choice", "J_oracle", "F", "J_crf")
 BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
 HARM = 5.0  # points of J that a sequence loses
 RUN = ["dataset", "experiment", "network", "seed"]
@@ -74,11 +75,11 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
     """Figures of every run, a row per sequence, from its scores.
 
     Raises:
-        ValueError: runs cover different sequences, or scores were written by an earlier version.
+        ValueError: runs cover different sequences, or scores lack a column.
     """
     measured, first = [], {}
     for path in scores:
-        rows = read_csv(path, dtype=_NAMES)
+        rows = migrate_scores(read_csv(path, dtype=_NAMES), path)
         if missing := {*RUN, "J_oracle", "F"} - set(rows):
             remedy = f"score its masks again: `snakemake --cores 1 {path} --forcerun score`"
             if missing == {"J_oracle"}:
@@ -187,7 +188,7 @@ def _with_published(measured: pd.DataFrame, name: str, dataset: str, columns) ->
     published = pd.read_csv(str(files("lrtl.published") / name))
     published = published[published["dataset"] == dataset].rename(columns={"J": "J_gt_choice"})
     table = whole_numbers(pd.concat([measured, published], ignore_index=True))
-    return table[columns]
+    return table[[*columns, *table.columns.intersection(["J_crf"])]]
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:

@@ -1,25 +1,60 @@
-"""The format version of stored data: sequences, stores, runs and output folders."""
+"""The format version of stored data, and what identifies its content across releases."""
 
-from collections.abc import Mapping
+import hashlib
+import json
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from lrtl.compat.records import migrate_store, unnumbered_format
+from lrtl.files.whole import sha256_of_folder
+
 FORMAT = 2  # written under the key "format"; docs/upgrading.md lists the versions
+OLDEST_REUSED = 1  # the workflow computes outputs of an earlier format version again
+RELEASE_KEYS = ("version", "format")  # they say what wrote a record, not what it holds
 
 
-def check_format(record: Mapping[str, Any], path: Path) -> None:
-    """Refuse the record of stored data that a later release wrote.
+class LaterFormatError(ValueError):
+    """Stored data is of a later release. It is not damaged, and must not be replaced."""
 
-    A record without a format version is of version 1 or 2, and passes.
+
+def check_format(record: Mapping[str, Any], path: Path) -> int:
+    """Find the format version of a record, which is 1 or 2 if it states none.
 
     Raises:
-        ValueError: the version is not a positive integer, or is later than `FORMAT`.
+        LaterFormatError: the version is later than `FORMAT`.
+        ValueError: the version is not a positive integer.
     """
-    version = record.get("format", FORMAT)
+    version = record["format"] if "format" in record else unnumbered_format(record)
     if type(version) is not int or version < 1:
         raise ValueError(f"{path} has the invalid format version {version!r}; restore the file")
     if version > FORMAT:
-        raise ValueError(
+        raise LaterFormatError(
             f"{path} has format version {version}, and this lrtl reads versions up to {FORMAT}; "
             "upgrade lrtl to open it"
         )
+    return version
+
+
+def without_release(record: Any) -> Any:
+    """Drop the package and format versions from a record and from the records inside it."""
+    if isinstance(record, Mapping):
+        return {k: without_release(v) for k, v in record.items() if k not in RELEASE_KEYS}
+    return [*map(without_release, record)] if isinstance(record, list | tuple) else record
+
+
+def same_store(stored: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
+    """Tell whether a store's attributes are the wanted ones, whichever release wrote them."""
+    return without_release(migrate_store(dict(stored), dict(wanted))) == without_release(wanted)
+
+
+def store_attributes(store: Path) -> dict[str, Any]:
+    """Read the attributes of a Zarr store without importing zarr."""
+    return json.loads((store / "zarr.json").read_text())["attributes"]
+
+
+def fingerprint(stores: Iterable[Path], folders: Iterable[Path] = ()) -> str:
+    """Hash the inputs of a training run: what made its stores, and the files of its masks."""
+    parts = [without_release(store_attributes(store)) for store in stores]
+    parts += [sha256_of_folder(folder) for folder in folders]
+    return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()

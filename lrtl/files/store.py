@@ -26,6 +26,7 @@ import zarr
 from zarr.codecs import BloscCodec, Crc32cCodec
 from zarr.storage import LocalStore
 
+from lrtl.files.formats import FORMAT, LaterFormatError, check_format, same_store
 from lrtl.files.whole import check_folder, write_sums
 
 MISSING = np.iinfo(np.int16).min
@@ -40,6 +41,7 @@ class Store:
     def __init__(self, path: Path, group: zarr.Group, layout: dict | None = None) -> None:
         self.path, self._group, self._layout = path, group, layout or {}
         self.attributes: dict[str, Any] = dict(group.attrs)
+        check_format(self.attributes, path)
         self._arrays: dict[str, zarr.Array] = {}
         self._done = np.asarray(array_of(group, "done")[:])
 
@@ -54,6 +56,8 @@ class Store:
         try:
             check_folder(path, "*zarr.json")
             return cls(path, zarr.open_group(path, mode="r", zarr_format=3))
+        except LaterFormatError:
+            raise
         except (OSError, KeyError, ValueError, RuntimeError) as error:
             remedy = "delete it and run its rule again"
             raise ValueError(f"{path} is not a whole {cls.__name__} ({error}); {remedy}") from error
@@ -66,7 +70,9 @@ class Store:
         partial = Path(f"{path}.partial")
         flags = {"shape": tuple(units.values()), "dtype": "bool", "dimensions": list(units)}
         layout = layout | {"done": flags}
-        attributes = json.loads(json.dumps(attributes))  # as they are read back
+        attributes = json.loads(
+            json.dumps(attributes | {"format": FORMAT})
+        )  # as they are read back
 
         def partial_store() -> Self:
             return cls(Path(path), zarr.open_group(partial, mode="r+", zarr_format=3), layout)
@@ -76,9 +82,11 @@ class Store:
                 store = partial_store()
                 kinds = (array_of(store._group, name).dtype for name in layout)
                 same = [*kinds] == [array["dtype"] for array in layout.values()]
-                if same and store.attributes == attributes:
+                if same and same_store(store.attributes, attributes):
                     return store
                 print(f"{partial} is of other settings: starting anew")
+            except LaterFormatError:
+                raise
             except (FileNotFoundError, KeyError, ValueError, RuntimeError) as error:
                 print(f"{partial} cannot be continued ({error}): starting anew")
             _remove(partial)

@@ -2,11 +2,12 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Self
+from typing import Self, cast
 
 import cv2
 import numpy as np
 
+from lrtl.compat.components import LabelFolder, is_label_folder
 from lrtl.files.store import Store, fixed_point, quantise
 
 SCALE = 1 / 32767
@@ -19,6 +20,12 @@ class ComponentStore(Store):
     writes them: a trained network, or anything else. The attribute `names` says what frames are
     called, `resize` how they were brought to the size of the components.
     """
+
+    @classmethod
+    def open(cls, path: Path) -> Self:
+        """Open a finished store, or a folder of indexed PNGs of format version 1."""
+        path = Path(path)
+        return cast(Self, LabelFolder(path)) if is_label_folder(path) else super().open(path)
 
     @classmethod
     def build(

@@ -15,6 +15,7 @@ from lrtl.motion.parts import Part
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import Tracker, reflected_window, track_queries
+from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.methods import TRACKERS
 from lrtl.settings.stages import TracksConfig
 
@@ -34,7 +35,12 @@ def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
     stated = ("weights", "size")  # by their sha256, and by height and width
-    settings = {key: value for key, value in asdict(config).items() if key not in stated}
+    # Optional settings are recorded only where they differ, so a new one changes no store.
+    settings = {
+        key: value
+        for key, value in asdict(config).items()
+        if key not in stated and value != DEFAULTS.get(key)
+    }
     attributes = {
         **settings,
         "height": size[0],

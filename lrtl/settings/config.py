@@ -82,6 +82,8 @@ class Preset(Sections):
     seeds: Seeds
     gpu: bool = False
     """Whether jobs that use a GPU ask the cluster for one."""
+    like: str | None = None
+    """The preset whose settings an experiment takes if it states none for this one."""
 
 
 class Dataset(Sections):
@@ -158,6 +160,8 @@ class Config(Sections):
     """Jobs that share the flow, and the tracks, of one sequence."""
     sequences: Names | str | None
     """Sequences to restrict a data set to, a list or names joined by commas; null for all."""
+    preflight: bool = True
+    """Whether a failed preflight check stops the run. If not, it is a warning."""
     clips: list[str]
     """Names of somebody's own clips, described in resources/clips/."""
     seeds: (
@@ -229,6 +233,9 @@ def check(config: dict) -> None:
         require(adapts, f"{where}.adapt", None, "a number of steps, as a preset changes it")
         unknown = sorted(stated.get("presets", {}).keys() - config["presets"].keys())
         require(not unknown, f"{where}.presets", unknown, f"some of {', '.join(config['presets'])}")
+    for name, preset in config["presets"].items():
+        like, expected = preset.get("like"), f"one of {', '.join(config['presets'])}"
+        require(like in (None, *config["presets"]), f"config.presets.{name}.like", like, expected)
     config["experiments"] |= aliases
     for key in ("mirror", "movi_source"):
         config[key] = config[key] and os.path.expanduser(config[key])

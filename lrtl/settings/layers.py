@@ -11,7 +11,7 @@ import yaml
 
 from lrtl.compat.config import defaults_under, migrate
 
-PACKAGE = Path(__file__).parents[1]
+PACKAGE = Path(__file__).resolve().parents[1]
 FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
 ROOT = PACKAGE.parent if FROM_CHECKOUT else PACKAGE / "checkout"  # a wheel has a copy of the rules
 CONFIG = "config.yaml"

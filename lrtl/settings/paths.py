@@ -18,6 +18,7 @@ from lrtl.settings.params import PerJob
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import (
     METHODS,
+    at_preset,
     components_of,
     first_seed,
     resolve,
@@ -217,7 +218,7 @@ class Paths:
     def adapt(self, wildcards: Any) -> str:
         """Params: steps that a network learns from a sequence before it segments that, if any."""
         stated = self.config["experiments"][wildcards.experiment]
-        steps = (stated | stated.get("presets", {}).get(self.config["preset"], {})).get("adapt")
+        steps = (stated | at_preset(self.config, stated)).get("adapt")
         return flag("adapt", steps) if steps else ""
 
     def mirrored(self, wildcards: Any) -> str:

@@ -44,8 +44,14 @@ def _layers_of(config: dict, experiment: str) -> list[dict]:
     layers = []
     for stated in _stated(config, experiment):
         stores = {k: store_overlay(config, k, stated[k]) for k in METHODS if stated.get(k)}
-        layers += [stated | stores, stated.get("presets", {}).get(config["preset"], {})]
+        layers += [stated | stores, at_preset(config, stated)]
     return layers
+
+
+def at_preset(config: dict, experiment: dict) -> dict:
+    """Find what an experiment states for the chosen preset, or for the one that it is `like`."""
+    stated, preset = experiment.get("presets", {}), config["preset"]
+    return stated.get(preset, stated.get(config["presets"][preset].get("like"), {}))
 
 
 def run_of(config: dict, dataset: str, experiment: str) -> tuple[str, str]:

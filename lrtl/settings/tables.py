@@ -141,6 +141,7 @@ class Tables:
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"
         products += expand(sheets, sequence=sequences, dataset=dataset)
         if DATASETS[dataset].SCORED:
-            tables = ("{}_table.csv", "pictures/{}_comparison.png")
+            tables = ["{}_table.csv", "pictures/{}_comparison.png"]
+            tables += ["{}_landscape.csv"] if dataset == "demo" else []
             products += [f"results/{name.format(dataset)}" for name in tables]
         return products

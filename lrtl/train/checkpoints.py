@@ -10,8 +10,11 @@ import pickle
 from pathlib import Path
 
 import torch
+import yaml
 
+from lrtl.files.formats import check_format
 from lrtl.files.whole import whole_file
+from lrtl.settings.comparing import same_run
 
 
 def save_checkpoint(path: Path, state: dict) -> None:
@@ -37,8 +40,17 @@ def load_checkpoint(path: Path, settings: str) -> dict | None:
     except (pickle.UnpicklingError, RuntimeError, EOFError) as error:
         print(f"{path} cannot be read ({error}): starting anew")
         return None
-    if state["settings"] != settings:
+    if not _same_settings(state["settings"], settings, path):
         print(f"{path} is of a run with other settings: starting anew")
         return None
     print(f"resuming from step {state['step']} of {path}")
-    return state
+    return {"precisions": []} | state  # format version 1 recorded none
+
+
+def _same_settings(stored: str, wanted: str, path: Path) -> bool:
+    """Compare the settings of a checkpoint by value, so that it survives an upgrade."""
+    records = [yaml.safe_load(text) for text in (stored, wanted)]
+    if stored == wanted or not all(isinstance(record, dict) for record in records):
+        return stored == wanted
+    check_format(records[0], path)
+    return same_run(*records)

@@ -9,6 +9,8 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file, save
 from torch import nn
 
+from lrtl.compat.records import migrate_run
+from lrtl.files.formats import LaterFormatError, check_format
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file, whole_file
 from lrtl.settings.methods import NETWORKS
@@ -21,6 +23,8 @@ UNREADABLE = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError, Safetens
 
 def save_run(run: Path, model: nn.Module, settings: str) -> None:
     """Write a network's weights and its settings, as `settings_text` gives them, to a folder."""
+    for stale in run.glob("foreground.csv*"):  # it describes the weights that are replaced
+        stale.unlink()
     with whole_file(run / CONFIG) as path:
         path.write_text(settings)
     with whole_file(run / WEIGHTS) as path:
@@ -47,10 +51,14 @@ def load_run(
     try:
         check_file(run / CONFIG)
         check_file(weights)
-        settings = yaml.safe_load((run / CONFIG).read_text())["network"]
+        stored = yaml.safe_load((run / CONFIG).read_text())
+        check_format(stored, run)
+        settings = migrate_run(stored)["network"]
         tensors, expected = load_file(weights), settings["backbone_weights"]
         given = expected and backbone_weights  # a run that names none needs none
         network = NetworkConfig(**settings | {"backbone_weights": given})
+    except LaterFormatError:
+        raise
     except UNREADABLE as error:
         reason = explain(error) if isinstance(error, ValidationError) else error
         remedy = f"make it again, in the workflow with --forcerun {weights}"

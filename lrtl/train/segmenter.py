@@ -14,7 +14,9 @@ from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
+from lrtl.compat.records import migrate_run
 from lrtl.datasets.layout import Sequence
+from lrtl.files.formats import FORMAT, fingerprint
 from lrtl.files.whole import checked, sha256_of
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.methods import NETWORKS
@@ -75,7 +77,8 @@ def train_segmenter(
             sequences, flow, followed, masks, own, strict=True
         )
     ]
-    train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start)
+    inputs = fingerprint([*flow, *(tracks or [])], targets)
+    train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start, inputs)
 
 
 def train(
@@ -88,8 +91,12 @@ def train(
     out: Path,
     stop: Event | None = None,
     start: Path | None = None,
+    inputs: str | None = None,
 ) -> None:
-    """Train a segmenter on motion that is open; see `fit` for what it writes and raises."""
+    """Train a segmenter on motion that is open; see `fit` for what it writes and raises.
+
+    `inputs` is the `fingerprint` by which the workflow tells whether the run is up to date.
+    """
     settings = {
         "network": network_settings(network),
         "samples": asdict(samples),
@@ -98,6 +105,8 @@ def train(
         "seed": seed,
         "start": start and sha256_of(start),
         "version": lrtl.__version__,
+        "format": FORMAT,
+        "inputs": inputs,
         "sequences": [motion.name for motion in motions],
         "content": _sha256(_content(motions, losses.reads_tracks)),
         "flow": motions[0].flow.attributes,
@@ -138,7 +147,7 @@ def adapted(
     Raises:
         ValueError: the run was not trained on motion here, and does not say how to go on.
     """
-    settings = yaml.safe_load((weights.parent / CONFIG).read_text())
+    settings = migrate_run(yaml.safe_load((weights.parent / CONFIG).read_text()))
     if "losses" not in settings:
         remedy = "leave `adapt` out, or take a run that was trained on motion here"
         raise ValueError(f"{weights.parent} does not say how it was trained; {remedy}")

@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 
 import lrtl
+from lrtl.files.formats import FORMAT
 from lrtl.losses import foreground_loss, layers_loss
 from lrtl.losses.refinement import (
     BOUNDARY_WEIGHT,
@@ -57,6 +58,7 @@ def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: Trai
         "training": training_settings(training),
         "seed": seed,
         "version": lrtl.__version__,
+        "format": FORMAT,
     }
     torch.manual_seed(seed)
     model, stop = NETWORKS[network.network](network), stop_at_sigterm()

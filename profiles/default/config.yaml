@@ -1,3 +1,5 @@
-# What Snakemake uses by itself here; options of a call come before it.
-rerun-triggers: [mtime, params, input, code]  # not how software is installed, as with --sdm conda
-resources: {gpu: 1}         # jobs at once that use one; where there are more, --resources gpu=N
+# Snakemake reads this profile by itself. Options of the command line override it.
+# How software is installed, as with --sdm conda, reruns nothing.
+rerun-triggers: [mtime, params, input, code]
+# This many jobs that use a GPU run at once. With more GPUs, pass --resources gpu=N.
+resources: {gpu: 1}

@@ -18,7 +18,6 @@ from lrtl.__main__ import app, parse
 from lrtl.clips.qualities import DEFAULT_QUALITY, QUALITIES, Options, choose_quality
 from lrtl.clips.shots import find_shots
 from lrtl.commands import workflow_run
-from lrtl.commands.fetch import MIRROR_VARIABLE
 from lrtl.commands.jobs import LOCK, Failed, Stopped
 from lrtl.commands.plan import COLUMNS, dry_run
 from lrtl.commands.predict import find_run
@@ -26,6 +25,7 @@ from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.whole import checked, whole_folder
+from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.media.arrays import as_frames
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.media.decoding import decode
@@ -75,7 +75,7 @@ def mock_workflow(_arguments, work, *_):
 @pytest.fixture
 def trainings(monkeypatch):
     """Replace the workflow, and list the work folders in which it ran."""
-    plan, names = pd.DataFrame([["train", "CPU", 1, 1.0, 0.0, 1.0, ""]], columns=COLUMNS), []
+    plan, names = pd.DataFrame([["train", "CPU", 1, 1.0, 0.0, 1.0, 0.0, ""]], columns=COLUMNS), []
     monkeypatch.setattr(workflow_run, "estimate", lambda *_: plan)
     monkeypatch.setattr(
         workflow_run, "run", lambda *a: names.append(a[1].name) or mock_workflow(*a)
@@ -198,10 +198,10 @@ def test_the_password_of_a_mirror_is_in_no_file(trainings, monkeypatch, caplog, 
     monkeypatch.setattr(
         workflow_run,
         "run",
-        lambda *a: seen.append(os.environ[MIRROR_VARIABLE]) or mock_workflow(*a),
+        lambda *a: seen.append(os.environ[FETCH_MIRROR]) or mock_workflow(*a),
     )
     train(clip_at(Path("a.mp4")), mirror=None if in_config else mirror)
-    assert seen == [mirror] and MIRROR_VARIABLE not in os.environ
+    assert seen == [mirror] and FETCH_MIRROR not in os.environ
     assert b"secret" not in b"".join(contents(OUT).values()) and "secret" not in caplog.text
     assert yaml.safe_load((TOGETHER / "config.yaml").read_text()) == {"objects": {"gap": 5}}
 
@@ -309,11 +309,11 @@ def test_the_workflow_plans_what_the_arguments_ask_for(tmp_path):
     shots, work = find_shots(clip_at(Path("clip.mp4"))), tmp_path / "work"
     options = Options(*choose_quality("dino", 20, None, True, False), {"objects": {"gap": 5}})
     jobs = dry_run(workflow_run.snakemake_arguments(shots, work, options), work)
-    own = {job.rule: job for job in jobs if job.wildcards.get("experiment") == "flow_only"}
+    own = {job.rule: job.command for job in jobs if job.wildcards.get("experiment") == "flow_only"}
     assert (
         own["train"].flags["network"] == ["unet_dino"] and own["train"].number("components") == 20
     )
-    assert Path(own["train"].flags["backbone-weights"][0]).name == "dinov2_small.safetensors"
+    assert Path(own["train"].flags["backbone_weights"][0]).name == "dinov2_small.safetensors"
     assert own["merge"].flags["refinement"] == ["probe"] and own["objects"].number("gap") == 5
 
 

@@ -4,18 +4,19 @@ import pytest
 
 from lrtl.settings.config import check, check_run
 from lrtl.settings.resolve import merged_as_papers
+from tests.small import read_config
 
 CHAINED = "chained_flow"
 
 
-@pytest.mark.parametrize("preset", ["paper", "cpu", "fast", "short"])
+@pytest.mark.parametrize("preset", list(read_config()["presets"]))
 def test_the_config_is_right_at_every_preset(config, preset):
     check(config | {"preset": preset})
 
 
 def test_every_row_of_a_paper_can_be_run(config):
     config["experiments"] |= merged_as_papers(config)
-    for preset in ("paper", "cpu", "fast", "short"):
+    for preset in ("paper", "gpu", "cpu", "fast", "short"):
         for experiment in config["experiments"]:
             check_run(config | {"preset": preset}, "davis", experiment)
 
@@ -163,7 +164,7 @@ def test_names_and_settings_without_effect_are_refused(config):
         (
             "experiments",
             {"x": {"presets": {"cpuu": {}}}},
-            r"x.presets is \['cpuu'\], .* paper, cpu",
+            r"x.presets is \['cpuu'\], .* paper, gpu, cpu",
         ),
         (
             "experiments",

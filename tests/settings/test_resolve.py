@@ -35,7 +35,7 @@ def test_layers_overlay_each_other(config):
 @pytest.mark.parametrize(
     ("preset", "dataset", "experiment", "message"),
     [
-        ("gpu", "davis", "lrtl", "unknown preset 'gpu'.*one of paper, cpu"),
+        ("tpu", "davis", "lrtl", "unknown preset 'tpu'.*one of paper, gpu, cpu"),
         ("cpu", "davs", "lrtl", "unknown dataset 'davs'.*davis"),
         ("cpu", "davis", "ours", "unknown experiment 'ours'.*lrtl"),
     ],
@@ -185,3 +185,12 @@ def test_refined_masks_keep_the_outlines_of_those_refined(config, preset):
     config["preset"] = preset
     for refining in ("refined", "ar", "ar_sequence", "lrtl_refined"):
         assert resolve(config, "davis", refining)["merge"]["outlines"] == "components"
+
+
+def test_the_gpu_preset_has_the_networks_of_the_papers(config):
+    for experiment in config["experiments"]:
+        paper, gpu = (
+            resolve(config | {"preset": p}, "davis", experiment) for p in ("paper", "gpu")
+        )
+        assert gpu["network"] == paper["network"] and gpu["flow"] == paper["flow"]
+        assert gpu["training"]["steps"] == paper["training"]["steps"]

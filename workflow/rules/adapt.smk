@@ -36,7 +36,7 @@ rule adapt:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(4000 if not ON_GPU else 16000),
-        runtime="6h",
+        runtime=time_limit("adapt", paths.flags("training"), ON_GPU),
     params:
         settings=paths.flags("training"),
         pace=paths.pace,

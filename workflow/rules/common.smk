@@ -11,6 +11,7 @@ from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHT
 from lrtl.settings.params import each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
+from lrtl.workflow.costs import time_limit
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()

@@ -11,6 +11,7 @@ rule fetch:
         "benchmarks/fetch/{kind}/{file}.tsv"
     wildcard_constraints:
         kind="archives|weights",
+    priority: 3
     conda:
         "../../envs/lrtl.yaml"
     resources:
@@ -38,7 +39,7 @@ rule prepare:
         "logs/prepare/{dataset}/{sequence}.log",
     benchmark:
         "benchmarks/prepare/{dataset}/{sequence}.tsv"
-    priority: 1
+    priority: 3
     conda:
         "../../envs/lrtl.yaml"
     resources:

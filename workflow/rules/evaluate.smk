@@ -25,6 +25,7 @@ rule score:
         runtime="30m",
     params:
         network=paths.architecture,
+        crf="--crf=gwm" if config.get("evaluation", {}).get("crf") == "gwm" else "",
         data=lambda wildcards, input: folder_of(input.sequences),
         masks=lambda wildcards, input: folder_of(input.masks),
         components=lambda wildcards, input: folder_of(input.components),
@@ -40,6 +41,7 @@ rule score:
             --names {params.names} \
             --components {params.components:q} \
             --out {output:q} \
+            {params.crf} \
             2>&1 | tee {log:q}
         """
 

@@ -1,5 +1,7 @@
 # A network -> soft components -> the foreground -> objects. Whoever proposes components joins here.
 
+merge_gpu = lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards))
+
 
 rule components:
     """Predict the components of one sequence, once for all ways of merging them."""
@@ -24,7 +26,7 @@ rule components:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="20m",
+        runtime=time_limit("components", paths.adapt, ON_GPU),
     params:
         read=given("backbone_weights", "flow", "masks"),
         gap=paths.gap,
@@ -66,9 +68,9 @@ rule merge:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        gpu=lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards)),
-        mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=paths.merging_time,
+        gpu=merge_gpu,
+        mem_mb=memory(4000 if ON_GPU else 2000),
+        runtime=time_limit("merge", paths.flags("merge"), merge_gpu),
     params:
         settings=paths.flags("merge"),
         gap=paths.gap,

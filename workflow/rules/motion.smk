@@ -2,6 +2,8 @@
 # between workflows with `--cache flow tracks`, which a `benchmark` would forbid.
 
 tracker_of = partial(paths.method, "tracks")
+flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
+tracks_gpu = lambda wildcards: int(ON_GPU and bool(tracker_of(wildcards).weights))
 
 
 rule flow:
@@ -19,9 +21,9 @@ rule flow:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards))),
+        gpu=flow_gpu,
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="2h",
+        runtime=time_limit("flow", paths.flags("flow"), flow_gpu, config["split"]),
     params:
         settings=paths.flags("flow"),
         weights=given("weights"),
@@ -67,13 +69,13 @@ rule tracks:
         directory("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
     log:
         "logs/tracks/{dataset}/{sequence}/{tracks}.log",
-    priority: 1
+    priority: 2  # they need the most of a GPU, so that trouble shows early
     conda:
         lambda wildcards: f"../../envs/{tracker_of(wildcards).environment}.yaml"
     resources:
-        gpu=lambda wildcards: int(ON_GPU and bool(tracker_of(wildcards).weights)),
+        gpu=tracks_gpu,
         mem_mb=memory(lambda job: 16000 if tracker_of(job).weights else 2000),
-        runtime=lambda wildcards: "1d" if tracker_of(wildcards).weights else "1h",
+        runtime=time_limit("tracks", paths.flags("tracks"), tracks_gpu, config["split"]),
     params:
         settings=paths.flags("tracks"),
         weights=given("weights"),

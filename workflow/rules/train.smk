@@ -47,7 +47,9 @@ rule train:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(16000 if ON_GPU else 8000),
-        runtime="12h",
+        runtime=time_limit(
+            "train", paths.flags("samples", "network", "training"), ON_GPU
+        ),
     params:
         settings=paths.flags("samples", "network", "losses", "training"),
         pace=paths.pace,
@@ -97,7 +99,9 @@ rule train_synthetic:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(3000 if not ON_GPU else 8000),
-        runtime="6h" if not ON_GPU else "2d",
+        runtime=time_limit(
+            "train-synthetic", paths.flags("network", "training"), ON_GPU
+        ),
     params:
         settings=paths.flags("network", "training"),
         pace=paths.pace,

@@ -1,0 +1,51 @@
+"""Modules of earlier releases that have moved. Importing one gives its documented names."""
+
+import sys
+from collections.abc import Sequence
+from importlib.abc import Loader, MetaPathFinder
+from importlib.machinery import ModuleSpec
+from pkgutil import resolve_name
+from types import ModuleType
+
+
+def _from(module: str, *names: str) -> dict[str, str]:
+    return {name: f"lrtl.{module}:{name}" for name in names}
+
+
+MOVED = {
+    "lrtl.config": {
+        **_from("settings.stages", "FlowConfig", "TracksConfig", "NetworkConfig", "LossConfig"),
+        **_from("settings.stages", "TrainConfig", "MergeConfig", "ObjectsConfig"),
+        **_from("settings.rigid", "MoviConfig", "FeasibilityConfig"),
+        **_from("settings.types", "require"),
+        **_from("settings.flags", "to_flags"),
+    },
+    "lrtl.methods": _from("settings.methods", "Method", "ESTIMATORS", "TRACKERS", "NETWORKS"),
+    "lrtl.datasets.archive": _from("files.archive", "Archive"),
+    "lrtl.datasets.fetch": {
+        "Published": "lrtl.files.sources:Source",
+        **_from("files.sources", "recorded"),
+        **_from("datasets.registry", "ARCHIVES"),
+        **_from("settings.methods", "WEIGHTS"),
+        **_from("commands.fetch", "fetch"),
+    },
+    "lrtl.motion.learned": _from("motion.trackers.learned", "both_ways", "Learned", "import_code"),
+}
+
+
+class _MovedModules(MetaPathFinder, Loader):
+    """Imports a module of `MOVED` after every other way to find it has failed."""
+
+    def find_spec(
+        self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        return ModuleSpec(fullname, self) if fullname in MOVED else None
+
+    def exec_module(self, module: ModuleType) -> None:
+        for name, place in MOVED[module.__name__].items():
+            setattr(module, name, resolve_name(place))
+
+
+def install() -> None:
+    """Let Python import the moved modules."""
+    sys.meta_path.append(_MovedModules())

@@ -1,0 +1,20 @@
+"""Scores of format version 1, which lack the columns that name their run."""
+
+import re
+from pathlib import Path
+
+import pandas as pd
+import yaml
+
+SCORES_OF_RUN = re.compile(r"(.*)/scores/([^/]+)/([^/]+)/seed(\d+)\.csv")
+
+
+def migrate_scores(rows: pd.DataFrame, path: Path) -> pd.DataFrame:
+    """Add the dataset, experiment, network and seed that the path of old scores stands for."""
+    named = SCORES_OF_RUN.fullmatch(Path(path).absolute().as_posix())
+    if "experiment" in rows or not named:
+        return rows
+    results, dataset, experiment, seed = named.groups()
+    run = Path(results, "runs", dataset, experiment.partition(".")[0], f"seed{seed}/config.yaml")
+    network = yaml.safe_load(run.read_text())["network"]["network"] if run.exists() else None
+    return rows.assign(dataset=dataset, experiment=experiment, network=network, seed=int(seed))

@@ -1,0 +1,72 @@
+"""Compare stored settings with wanted ones by their values, whatever their order or spelling."""
+
+from collections.abc import Collection, Mapping
+from dataclasses import MISSING, fields
+from typing import Any
+
+from lrtl.compat.records import migrate_run
+from lrtl.files.formats import same_store, without_release
+from lrtl.settings.stages import PACE, SECTIONS
+
+Record = Mapping[str, Any]
+TRAINED_BY = ("network", "samples", "losses", "training")
+UNORDERED = ("gaps", "quad_gaps")
+
+# The settings that may be left out, with the value that they then have.
+DEFAULTS = {
+    field.name: field.default
+    for stage in SECTIONS.values()
+    for field in fields(stage)
+    if field.default not in (MISSING, None)
+}
+
+
+def canonical(value: Any) -> tuple[str, ...]:
+    """Spell a value, or the words of a flag, in one way: `20`, `20.0` and `["20"]` are equal."""
+    if isinstance(value, list | tuple):
+        return tuple(word for part in value for word in canonical(part))
+    try:
+        return (f"{float(str(value)):.15g}",)
+    except ValueError:
+        return (str(value),)
+
+
+def changed_settings(
+    section: str, stored: Record, wanted: Record, ignored: Collection[str] = ()
+) -> list[str]:
+    """Describe the settings of a section that differ, as in "flow.updates was 20, is now 12".
+
+    A setting that either side leaves out has its default. Without a default it is not compared.
+    Files, and settings that do not affect a result, are not compared either.
+    """
+    changes = []
+    for field in fields(SECTIONS[section]):
+        name = field.name
+        values = [record.get(name, field.default) for record in (stored, wanted)]
+        if name in (*PACE, *ignored) or field.default is None or MISSING in values:
+            continue
+        was, now = map(canonical, values)
+        if (sorted(was) != sorted(now)) if name in UNORDERED else (was != now):
+            changes.append(f"{section}.{name} was {_shown(was)}, is now {_shown(now)}")
+    return changes
+
+
+def same_run(stored: Record, wanted: Record) -> bool:
+    """Tell whether a checkpoint's settings are the wanted ones, whichever release wrote them."""
+    stored = migrate_run(dict(stored))
+    for key, now in without_release(wanted).items():
+        was = without_release(stored.get(key))
+        if key in TRAINED_BY and was:
+            weights = "backbone_weights"
+            same = not changed_settings(key, was, now) and was.get(weights) == now.get(weights)
+        elif key in ("flow", "tracks") and isinstance(was, dict):
+            same = now is None or same_store(was, now)  # version 1 names tracks that it never read
+        else:
+            same = was == now or (key in ("content", "inputs") and key not in stored)
+        if not same:
+            return False
+    return stored.get("gaps") == wanted.get("gaps")
+
+
+def _shown(words: tuple[str, ...]) -> str:
+    return words[0] if len(words) == 1 else f"[{', '.join(words)}]"

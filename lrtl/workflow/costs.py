@@ -1,0 +1,266 @@
+"""Estimate the time, disk space and memory of a job from the amount of its work.
+
+`costs.csv` has the cost of one unit of work per subcommand, method and device, with its source. Its
+FLOPs and GPU memory are traced on meta tensors by `python -m tests.device.costs`.
+"""
+
+import csv
+import json
+import math
+import re
+import shlex
+from collections.abc import Callable, Sequence
+from functools import cache
+from pathlib import Path
+from statistics import fmean
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from lrtl.datasets import clips
+from lrtl.datasets.registry import DATASETS
+from lrtl.machine.timings import Timing
+from lrtl.settings.params import PerJob
+from lrtl.workflow.jobs import Command, Job
+
+METHOD_FLAGS = {
+    "fetch": "name",
+    "flow": "estimator",
+    "tracks": "tracker",
+    "train": "network",
+    "train-synthetic": "network",
+    "components": "backbone_weights",
+    "merge": "affinity",
+}
+PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare")
+# CoTracker2's work that does not grow with the query points is as large as that of this many.
+FIXED_POINTS, PAPER_POINTS = 1056, 25620
+# With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
+SHARED_WORK = (0.8, 0.95, 1.0), (0.14, 0.28, 1.0)
+# A measured job stands for others of the same dataset that differ only in these flags.
+PER_JOB_FLAGS = (
+    *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
+    *(
+        "components",
+        "masks",
+        "proposals",
+        "targets",
+        "objects",
+        "overlay",
+        "sheet",
+        "start",
+        "gaps",
+    ),
+)
+SEQUENCE_PATH = re.compile(r"results/(?:datasets|flow)/([^/]+)/([^/]+)")
+TIME_MARGIN, START_MINUTES, MAX_MINUTES = 3, 15, 24 * 60
+
+
+class Cost(NamedTuple):
+    """The cost of one unit of work. A field is None where nothing is known."""
+
+    seconds: float | None
+    megabytes: float | None  # on disk
+    gflop: float | None
+    gpu_gb: float | None  # GPU memory that does not depend on the settings
+    gpu_gb_per_load: float | None  # and per unit of `load`
+    source: str
+
+
+class Estimate(NamedTuple):
+    """What a job will take. A field is None where nothing is known."""
+
+    hours: float | None
+    disk_gb: float | None
+    memory_gb: float
+    gpu_memory_gb: float | None
+    known_from: str
+
+
+Costs = dict[tuple[str, str, str], Cost]  # by subcommand, method and device
+
+
+@cache
+def read_costs() -> Costs:
+    """Read `costs.csv`."""
+    with open(Path(__file__).with_name("costs.csv"), newline="") as file:
+        return {
+            (row["verb"], row["method"], row["device"]): Cost(
+                *(float(row[name]) if row[name] else None for name in Cost._fields[:-1]),
+                source=row["source"],
+            )
+            for row in csv.DictReader(file)
+        }
+
+
+def estimate_job(job: Job, folder: Path = Path(), costs: Costs | None = None) -> Estimate:
+    """Estimate a job on the device that it asks for."""
+    memory = int(job.resources.get("mem_mb", 0)) / 1000
+    parts = _parts(job, "GPU" if job.uses_gpu else "CPU", folder, costs or read_costs())
+    if not parts:
+        return Estimate(None, None, memory, None if job.uses_gpu else 0.0, "unknown")
+    seconds = [work * cost.seconds for work, cost in parts if cost.seconds is not None]
+    disk = parts[0][0] * (parts[0][1].megabytes or 0) / 1000
+    on_gpu = [
+        cost.gpu_gb + (cost.gpu_gb_per_load or 0) * load(job.command)
+        for _, cost in parts
+        if cost.gpu_gb is not None
+    ]
+    gpu_memory = max(on_gpu, default=None) if job.uses_gpu else 0.0
+    hours = sum(seconds) / 3600 if seconds else None
+    return Estimate(hours, disk, memory, gpu_memory, parts[0][1].source)
+
+
+def hours_without_gpu(job: Job, gflops_per_core: float, threads: int) -> float:
+    """Estimate how long a GPU job takes on a CPU of a given speed."""
+    costs = read_costs()
+    parts = _parts(job, "GPU", Path(), costs)
+    if any(cost.gflop for _, cost in parts):
+        gflop = sum(work * (cost.gflop or 0) for work, cost in parts)
+        return gflop / (gflops_per_core * threads) / 3600
+    return (
+        sum(work * (cost.seconds or 0) for work, cost in _parts(job, "CPU", Path(), costs)) / 3600
+    )
+
+
+def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[float, Cost]]:
+    """List the amounts of a job's work with their costs, its main work first."""
+    command = job.command
+    method = Path(command.value(METHOD_FLAGS.get(command.verb, "method"))).name
+    main = costs.get((command.verb, method, device)) or costs.get((command.verb, "any", device))
+    if main is None:
+        return []
+    if command.verb == "tracks" and main.seconds and main.gflop:
+        factor = _tracking_factor(command)
+        main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
+    work = amount(job, folder)
+    parts = [(work, main)]
+    if "adapt" in command.flags:  # test-time adaptation comes first
+        parts.append((command.number("adapt"), costs["adapt", "any", device]))
+    for step in (command.value("refinement"), command.value("outlines")):  # on top of merging
+        if cost := costs.get(("merge", step, device)) or costs.get(("merge", step, "CPU")):
+            parts.append((work, cost))
+    return parts
+
+
+def _tracking_factor(command: Command) -> float:
+    """Relate a learned tracker's work per stored point to that of the paper's setting."""
+    factor = (1 + FIXED_POINTS / _points(command)) / (1 + FIXED_POINTS / PAPER_POINTS)
+    if command.value("queries") == "shared":
+        factor *= float(np.interp(float(command.value("coverage")), *SHARED_WORK))
+    return factor
+
+
+def amount(job: Job, folder: Path = Path()) -> float:
+    """Count a job's work in the units of `costs.csv`."""
+    command = job.command
+    share = 1 / int(command.value("part", "1/1").partition("/")[2])
+    match command.verb:
+        case "flow":
+            return share * _frames(job, folder) * len(command.flags["gaps"]) * load(command)
+        case "tracks":
+            window = 2 * command.number("radius") + 1
+            return share * _frames(job, folder) * _points(command) * window / 1e6
+        case "train":
+            is_unet = command.value("network").startswith("unet") and not job.uses_gpu
+            wider = max(command.number("width") / 16, 1) ** 2 if is_unet else 1
+            return command.number("steps") * load(command) * wider
+        case "train-synthetic" | "adapt":
+            return command.number("steps")
+        case "score" | "score-selection":
+            return sum(_frames(job, folder, name) for name in command.value("names").split(","))
+        case verb:
+            return _frames(job, folder) if verb in PER_FRAME else 1
+
+
+def load(command: Command) -> float:
+    """Measure what a job holds at once: megapixels of a frame or batch, or thousands of points."""
+    match command.verb:
+        case "flow":
+            return _pixels(command, "size") / 1e6
+        case "tracks":
+            return min(_points(command), int(command.value("points_per_call", "32768"))) / 1e3
+        case "train":
+            return 4 * command.number("quads") * _pixels(command, "input_size") / 1e6
+        case _:
+            return 0.0
+
+
+def _pixels(command: Command, flag: str) -> int:
+    return math.prod(map(int, command.flags[flag]))
+
+
+def _points(command: Command) -> float:
+    return _pixels(command, "size") / command.number("stride") ** 2
+
+
+def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
+    """Count the frames of a sequence if it is prepared or a user's clip, else take the average."""
+    dataset, name = job.wildcards["dataset"], sequence or job.wildcards["sequence"]
+    about = folder / "results/datasets" / dataset / name / "sequence.json"
+    if about.exists():
+        return len(json.loads(about.read_text())["frames"])
+    if dataset == clips.NAME:
+        return clips.Shot.open(folder / clips.archive_of(name)).length
+    return DATASETS[dataset].LENGTH
+
+
+def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
+    """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
+
+    Their times are scaled to this job's amount of work. Without such jobs the result is empty.
+    """
+    device, kind = "GPU" if job.uses_gpu else "CPU", _kind(job.command)
+    alike, seconds = [], []
+    for timing in timings:
+        if timing.device == device and timing.arguments[0] == job.command.verb:
+            command = Command.from_words(timing.arguments)
+            if _kind(command) == kind:
+                path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
+                wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
+                work = amount(job._replace(wildcards=wildcards, command=command), folder)
+                seconds.append(timing.seconds * (amount(job, folder) / work if work else 1))
+                alike.append(timing)
+    if not alike:
+        return {}
+    return {
+        "hours": fmean(seconds) / 3600,
+        "memory_gb": max(timing.memory_gb for timing in alike),
+        "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
+        "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
+    }
+
+
+def _kind(command: Command) -> dict[str, Any]:
+    """Describe a job by its dataset and its settings, without its sequence and its seed."""
+    kind: dict[str, Any] = command.meaning()
+    dataset = SEQUENCE_PATH.search(" ".join(word for words in kind.values() for word in words))
+    own = {*PER_JOB_FLAGS} - ({"gaps"} if command.verb == "flow" else set())
+    kind = {flag: flag in own or value for flag, value in kind.items() if flag != "part"}
+    if "weights" in kind:  # a run of any seed
+        kind["weights"] = re.sub(r"seed\d+", "", command.value("weights"))
+    return kind | {"dataset": dataset and dataset[1]}
+
+
+def time_limit(verb: str, flags: PerJob, gpu: PerJob | int, parts: int = 1) -> Callable[..., int]:
+    """Resource: minutes for a job, a multiple of its estimate and at most a day.
+
+    A job that needs longer keeps its partial work, and its retry goes on from there.
+
+    Args:
+        verb: the job's subcommand.
+        flags: the flags of its settings.
+        gpu: whether it asks for a GPU.
+        parts: the number of jobs that share its sequence, if it is one of them.
+    """
+
+    def minutes(wildcards: Any) -> int:
+        part = [f"--part=1/{parts}"] if "part" in wildcards.keys() else []  # noqa: SIM118
+        command = Command.from_words([verb, *part, *shlex.split(flags(wildcards))])
+        resources = {"gpu": gpu if isinstance(gpu, int) else gpu(wildcards)}
+        hours = estimate_job(Job(verb, dict(wildcards.items()), resources, command)).hours
+        if hours is None:
+            return MAX_MINUTES
+        return min(START_MINUTES + 5 * math.ceil(TIME_MARGIN * 60 * hours / 5), MAX_MINUTES)
+
+    return minutes

@@ -1,0 +1,88 @@
+"""A job of the workflow, described by the `lrtl` command that it runs."""
+
+import re
+import shlex
+from collections.abc import Iterable, Mapping
+from itertools import takewhile
+from typing import Any, NamedTuple, Self
+
+from lrtl.settings.comparing import DEFAULTS, canonical
+from lrtl.settings.stages import PACE
+
+END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
+WITHOUT_EFFECT = ("threads", "mirror", *PACE)  # flags that leave the output the same
+SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
+
+
+class Command(NamedTuple):
+    """A call of `lrtl`."""
+
+    verb: str  # the subcommand
+    flags: dict[str, list[str]]  # by their names with underscores; "" has the positional arguments
+
+    @classmethod
+    def from_words(cls, words: Iterable[str]) -> Self:
+        """Read the arguments of `lrtl`."""
+        verb, *arguments = words
+        flags: dict[str, list[str]] = {"": []}
+        values = flags[""]
+        for word in arguments:
+            if word.startswith("--"):
+                name, equals, value = word[2:].partition("=")
+                given = flags.setdefault(name.replace("-", "_"), [])
+                given += [value] if equals else []
+                values = flags[""] if equals else given
+            else:
+                values.append(word)
+        return cls(verb, flags)
+
+    @classmethod
+    def from_shell(cls, text: str | None) -> Self | None:
+        """Find the call of `lrtl` in a rule's shell command, if there is exactly one."""
+        calls = []
+        for line in (text or "").replace("\\\n", " ").splitlines():
+            try:
+                words = shlex.split(line) if not line.lstrip().startswith("#") else []
+            except ValueError:  # a quotation spans lines
+                return None
+            if "lrtl" in words[:-1]:
+                arguments = words[words.index("lrtl") + 1 :]
+                calls.append([*takewhile(lambda w: not END_OF_COMMAND.fullmatch(w), arguments)])
+        return cls.from_words(calls[0]) if len(calls) == 1 and calls[0] else None
+
+    def value(self, flag: str, default: str = "") -> str:
+        """Get the value of a flag that has one."""
+        return (self.flags.get(flag) or [default])[0]
+
+    def number(self, flag: str) -> int:
+        """Get the value of a flag that has a whole number."""
+        return int(self.flags[flag][0])
+
+    def meaning(self) -> dict[str, tuple[str, ...]]:
+        """Spell the command in one way, without the flags that change nothing."""
+        stated = {
+            name: canonical([*map(portable, values)])
+            for name, values in self.flags.items()
+            if name not in WITHOUT_EFFECT
+        }
+        usual = {name: canonical(DEFAULTS[name]) for name in stated.keys() & DEFAULTS.keys()}
+        return {"lrtl": (self.verb,)} | {k: v for k, v in stated.items() if v != usual.get(k)}
+
+
+class Job(NamedTuple):
+    """A job that Snakemake plans."""
+
+    rule: str
+    wildcards: Mapping[str, str]
+    resources: Mapping[str, Any]
+    command: Command
+
+    @property
+    def uses_gpu(self) -> bool:
+        """Whether the job asks for a GPU."""
+        return bool(int(self.resources.get("gpu", 0)))
+
+
+def portable(path: str) -> str:
+    """Cut the place of the installation off a path inside the bundled runs."""
+    return SHIPPED_RUN.sub("", path)

@@ -1,0 +1,187 @@
+"""Check, before any job starts, that this machine has what the planned jobs need."""
+
+import math
+import os
+import shutil
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+from threadpoolctl import threadpool_limits
+
+from lrtl.machine import gpu
+from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
+from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
+from lrtl.settings.methods import TRACKERS
+from lrtl.workflow.costs import estimate_job, hours_without_gpu
+from lrtl.workflow.jobs import Command, Job
+
+MAX_CPU_HOURS = 48
+NETWORK_EFFICIENCY = 0.5  # the speed of a network relative to a large matrix product
+CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced tensors
+LOWER = {  # the setting that saves the most GPU memory
+    "flow": "flow.size",
+    "tracks": "tracks.points_per_call",
+    "train": "samples.quads or network.input_size",
+}
+
+
+class Finding(NamedTuple):
+    """Something that the planned jobs lack."""
+
+    problem: str
+    fix: str
+    fatal: bool = True  # else the run goes on with a warning
+
+
+def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False) -> list[Finding]:
+    """Check packages, GPU and disk. No job needs shared memory.
+
+    Args:
+        jobs: those that will run.
+        on_cluster: the jobs run on other machines, whose GPUs cannot be checked here.
+        conda: the jobs run in conda environments, which bring their own packages.
+    """
+    findings = [] if conda else [*_missing_packages(jobs)]
+    if on_gpu := [job for job in jobs if job.uses_gpu]:
+        findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
+    return [*findings, *_check_disk(jobs)]
+
+
+def report(findings: Sequence[Finding]) -> str:
+    """Put all findings into one message."""
+    lines = ["The preflight check found:"]
+    for finding in sorted(findings, key=lambda one: not one.fatal):
+        lines += [f"- {'' if finding.fatal else 'Warning: '}{finding.problem}"]
+        lines += [f"    {line}" for line in f"Fix: {finding.fix}".splitlines()]
+    return "\n".join(lines)
+
+
+def _missing_packages(jobs: Sequence[Job]) -> Iterator[Finding]:
+    needed = {package: user for job in jobs for user, package in _packages(job.command)}
+    for package, user in needed.items():
+        if not package.is_installed():
+            name = package.module.partition(".")[0]
+            problem = f"{user} needs the package {name}. Its licence is {package.licence}."
+            yield Finding(problem, package.install)
+
+
+def _packages(command: Command) -> Iterator[tuple[str, Package]]:
+    """List the optional packages that a command imports, each with the setting that needs it."""
+    tracker = TRACKERS.get(command.value("tracker"))
+    if tracker and tracker.environment in TRACKER_CODE:
+        yield f"The tracker {command.value('tracker')}", TRACKER_CODE[tracker.environment]
+    if command.value("network").startswith(("maskformer_swin", "maskformer_resnet")):
+        yield f"The network {command.value('network')}", TRANSFORMERS
+    if command.value("outlines").startswith("sam"):
+        yield "Segment Anything", TRANSFORMERS
+    if "crf" in (command.value("outlines"), command.value("touching")) or "crf" in command.flags:
+        yield "The dense CRF", DENSE_CRF
+
+
+def _check_cluster_build(conda: bool) -> Iterator[Finding]:
+    version, has_cuda = gpu.torch_build()
+    if not (has_cuda or conda or os.environ.get(CHOSEN_DEVICE)):
+        problem = f"The jobs ask for GPUs, and torch {version} is a build without CUDA."
+        yield Finding(problem, gpu.install_command(gpu.suitable_build([]) or "cu126"))
+
+
+def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
+    chosen = os.environ.get(CHOSEN_DEVICE, "")
+    if chosen and not chosen.startswith("cuda"):
+        return
+    cards = gpu.list_cards()
+    version, has_cuda = gpu.torch_build()
+    memory = [card.memory_gb for card in cards]
+    if conda:
+        error = None if cards and gpu.suitable_build(cards) else "no suitable driver answers"
+    elif has_cuda:
+        error, probed = gpu.probe(chosen or "cuda")
+        memory = probed or memory
+    else:
+        error = "it is a build without CUDA"
+    if error is None:
+        yield from _check_gpu_memory(jobs, memory, cards)
+        return
+    has = f"{cards[0].name} (driver {cards[0].driver})" if cards else "a GPU"
+    hours = _cpu_hours(jobs)
+    problem = (
+        f"{len(jobs)} jobs are meant for a GPU, and torch {version} cannot use {has}: {error}. "
+        f"On this CPU they would take about {_duration(hours)}."
+    )
+    fix = (
+        f"{gpu.gpu_remedy(cards)}\n"
+        "or run the small setting with `--config preset=cpu`,\n"
+        "or submit the jobs to a cluster with `--profile slurm`,\n"
+        f"or set {CHOSEN_DEVICE}=cpu to run them on this CPU anyway."
+    )
+    yield Finding(problem, fix, fatal=bool(chosen) or hours > MAX_CPU_HOURS)
+
+
+def _check_gpu_memory(
+    jobs: Sequence[Job], memory: list[float], cards: list[gpu.Card]
+) -> Iterator[Finding]:
+    needs: dict[str, float] = {}
+    for job in jobs:
+        need = (estimate_job(job).gpu_memory_gb or 0) + CUDA_CONTEXT_GB
+        needs[job.command.verb] = max(needs.get(job.command.verb, 0), need)
+    largest = max(memory, default=0) or math.inf  # a card that shares the host's memory states none
+    for verb, need in needs.items():
+        if need > largest:
+            problem = f"`{verb}` needs {need:.1f} GB of GPU memory, and the GPU has {largest:.1f}."
+            lower = LOWER.get(verb, "network.input_size")
+            yield Finding(problem, f"lower {lower} in config.yaml, or use a larger GPU")
+    free, need = max((card.free_gb for card in cards), default=0), max(needs.values())
+    if 0 < free < need <= largest:
+        problem = f"The jobs need {need:.1f} GB of GPU memory, and only {free:.1f} are free."
+        yield Finding(problem, "end the programs that `nvidia-smi` lists", fatal=False)
+
+
+def _cpu_hours(jobs: Sequence[Job]) -> float:
+    """Estimate the time of GPU jobs on this CPU. They run one after another."""
+    matrix, seconds = np.ones((512, 512), np.float32), []
+    with threadpool_limits(1):
+        for _ in range(5):
+            start = time.perf_counter()
+            matrix @ matrix
+            seconds.append(time.perf_counter() - start)
+    gflops = NETWORK_EFFICIENCY * 2 * 512**3 / min(seconds) / 1e9
+    cores = len(os.sched_getaffinity(0))
+    threads = [min(int(job.command.value("threads", "1")), cores) for job in jobs]
+    return sum(hours_without_gpu(job, gflops, n) for job, n in zip(jobs, threads, strict=True))
+
+
+def _duration(hours: float) -> str:
+    if hours < 2:
+        return f"{max(60 * hours, 2):.0f} minutes"
+    return f"{hours:.0f} hours" if hours < 96 else f"{hours / 24:.0f} days"
+
+
+def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:
+    """Compare the space of new outputs with what is free, per file system."""
+    needed: dict[int, tuple[Path, float]] = {}
+    for job in jobs:
+        folder = Path("resources" if job.command.verb == "fetch" else "results")
+        folder = (folder if folder.exists() else Path()).resolve()
+        named, total = needed.get(folder.stat().st_dev, (folder, 0.0))
+        needed[folder.stat().st_dev] = named, total + _new_gigabytes(job)
+    for folder, size in needed.values():
+        free = shutil.disk_usage(folder).free / 1e9
+        if size > free:
+            problem = f"The jobs write about {size:.1f} GB, and {folder} has {free:.1f} GB free."
+            yield Finding(problem, "free some space, or work elsewhere with `--directory FOLDER`")
+
+
+def _new_gigabytes(job: Job) -> float:
+    command = job.command
+    mirrored = Path(
+        command.value("mirror", os.environ.get(FETCH_MIRROR, "")), command.value("name")
+    )
+    if command.verb == "fetch" and os.path.isfile(mirrored):
+        return mirrored.stat().st_size / 1e9
+    is_begun = Path(f"{command.value('out')}.partial").exists()
+    if is_begun or "part" in command.flags:  # the job that finishes a split store counts for all
+        return 0.0
+    return estimate_job(job).disk_gb or 0.0

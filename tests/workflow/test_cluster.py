@@ -1,0 +1,61 @@
+"""What jobs ask a cluster for, by dry runs with the Slurm profile."""
+
+import re
+import shutil
+import subprocess
+import venv
+
+from lrtl.workflow.conda import link
+from tests.conftest import ROOT
+from tests.dry_runs import dry_run
+
+TABLE = "results/davis_table.csv", "--config", "sequences=dog,goat", "seeds=0,1"
+
+
+def resources(text):
+    """The rule and the resources of each job of a dry run."""
+    jobs = re.findall(r"rule (\w+):\n(?:.+\n)*? +resources: (.*)", text)
+    return [(rule, dict(re.findall(r"(\w+)=([^,]+)", line))) for rule, line in jobs]
+
+
+def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
+    run = dry_run(tmp_path, *TABLE, "--profile", ROOT / "slurm")
+    assert run.jobs["merge"] == 8 * 2 * 2
+    groups = re.findall(r"Group job (\w+).*\n((?:(?:    .*)?\n)*)", run.text)
+    gpus = [{job.get("gpu", "0") for _, job in resources(jobs)} for _, jobs in groups]
+    assert all(len(asked) == 1 for asked in gpus) and {"0"} in gpus and {"1"} in gpus
+    assert [name for name, _ in groups].count("merge_lrtl") == 1  # four jobs share a submission
+    minutes = {rule: int(job["runtime"]) for rule, job in resources(run.text)}
+    assert minutes["train_synthetic"] <= 120 < minutes["train"] and max(minutes.values()) <= 1440
+
+
+def test_training_on_masks_can_be_submitted_with_them(tmp_path):
+    table = "results/tables/teaching.csv", "results/tables/refining.csv"
+    run = dry_run(tmp_path, *table, *TABLE[1:], "--profile", ROOT / "slurm")
+    assert {"train", "merge", "paper_table"} <= run.jobs.keys()
+
+
+def test_the_comments_of_the_profile_pick_a_gpu_and_cap_the_time(tmp_path):
+    profile = shutil.copytree(ROOT / "slurm", tmp_path / "site") / "config.yaml"
+    profile.write_text(re.sub(r"# (\w+: \w+,)\n", r"\1\n", profile.read_text()))
+    jobs = dict(resources(dry_run(tmp_path, *TABLE, "--profile", profile.parent).text))
+    for rule in ("flow", "tracks", "train", "train_synthetic", "components"):
+        assert (jobs[rule]["gpu_model"], jobs[rule]["slurm_partition"]) == ("a100", "gpu")
+    assert jobs["tracks"]["runtime"] == jobs["train"]["runtime"] == "240"
+    assert "gpu_model" not in jobs["score"]
+
+
+def test_a_password_of_the_mirror_is_in_no_command(tmp_path):
+    (tmp_path / "config.yaml").write_text("mirror: http://me:secret@127.0.0.1:9/files\n")
+    run = dry_run(tmp_path, "resources/archives/DAVIS-data.zip", "--printshellcmds")
+    assert run.jobs == {"fetch": 1} and "secret" not in run.text
+
+
+def test_another_environment_gets_this_lrtl(tmp_path):
+    venv.create(tmp_path / "env")
+    link(tmp_path / "env/bin/python")
+    script = "import lrtl, os; print(os.path.realpath(lrtl.__file__))"
+    found = subprocess.check_output([tmp_path / "env/bin/python", "-I", "-c", script], text=True)
+    assert found.strip() == str(ROOT.resolve() / "lrtl/__init__.py")
+    run = subprocess.run([tmp_path / "env/bin/lrtl"], capture_output=True, text=True)
+    assert "cyclopts" in run.stderr  # the command starts lrtl, and has the dependencies of its own

@@ -1,0 +1,221 @@
+"""Plans: jobs read from a dry run, work counted by hand, and what earlier jobs took."""
+
+import json
+
+import pytest
+
+from lrtl.__main__ import PEOPLE, RULES
+from lrtl.commands.plan import as_text, estimate, read_job, tabulate
+from lrtl.datasets import davis
+from lrtl.datasets.registry import ARCHIVES
+from lrtl.machine import timings
+from lrtl.machine.gpu import Card
+from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
+from lrtl.workflow.costs import Cost, amount, estimate_job, measured, read_costs, time_limit
+from lrtl.workflow.jobs import Command, Job
+
+FLOW = """    input: results/datasets/davis/dog, resources/weights/raft-small.pth
+    output: results/flow/davis/dog/raft_small.zarr
+    jobid: 6
+    wildcards: dataset=davis, sequence=dog, flow=raft_small
+    resources: tmpdir=/tmp, gpu={gpu}, runtime=120, mem_mb=8000, mem=8 GB, mem_mib=7630
+Shell command:{space}
+        lrtl flow {part} \\
+            --sequence results/datasets/davis/dog \\
+            --out results/flow/davis/dog/raft_small.zarr \\
+            --estimator=raft_small --size 240 424 --gaps -2 -1 1 2 --updates=12 \\
+            --precision float32 \\
+             \\
+            2>&1 | tee logs/flow/davis/dog/raft_small.log
+
+"""
+TRACKS = "tracks --size 240 424 --radius=20 --stride=4"
+SCORE = "score masks --names dog,goat"
+FRAMES = davis.LENGTH
+COSTS = {
+    ("flow", "raft_small", "CPU"): Cost(2.0, 0.5, None, None, None, "a desk"),
+    ("score", "any", "CPU"): Cost(0.1, 0.0, None, None, None, "guess"),
+    ("adapt", "any", "CPU"): Cost(3.0, 0.0, None, None, None, "guess"),
+    ("merge", "proposals", "CPU"): Cost(1.0, 0.0, None, None, None, "guess"),
+    ("merge", "probe", "CPU"): Cost(3.0, 0.0, None, None, None, "guess"),
+    ("tracks", "any", "GPU"): Cost(1.0, 0.0, None, 2.0, 0.5, "guess"),
+}
+
+
+@pytest.fixture(autouse=True)
+def empty(tmp_path, monkeypatch):
+    """A working folder in which nothing has run."""
+    monkeypatch.chdir(tmp_path)
+
+
+def flow_job(gpu=0, part=""):
+    return read_job("flow", FLOW.format(gpu=gpu, part=part, space=" "))
+
+
+def job_of(text, gpu=0):
+    command = Command.from_words(text.split())
+    names = {"dataset": "davis", "sequence": "dog"}
+    return Job(command.verb, names, {"mem_mb": "4000", "gpu": gpu}, command)
+
+
+def prepare(folder, sequence, frames):
+    path = folder / f"results/datasets/davis/{sequence}/sequence.json"
+    path.parent.mkdir(parents=True)
+    path.write_text(json.dumps({"frames": [*range(frames)]}))
+
+
+def test_a_job_is_read_with_its_flags():
+    job = flow_job()
+    assert job.rule == "flow" and job.command.verb == "flow"
+    assert job.wildcards == {"dataset": "davis", "sequence": "dog", "flow": "raft_small"}
+    assert job.resources["mem_mb"] == "8000" and not job.uses_gpu
+    flags = job.command.flags
+    assert flags["gaps"] == ["-2", "-1", "1", "2"] and flags["size"] == ["240", "424"]
+    assert flags["estimator"] == ["raft_small"] and flags["precision"] == ["float32"]
+
+
+def test_work_by_hand():
+    assert amount(flow_job()) == pytest.approx(FRAMES * 4 * 240 * 424 / 1e6)
+    assert amount(flow_job(part="--part 1/4")) == pytest.approx(amount(flow_job()) / 4)
+    assert amount(job_of(TRACKS)) == pytest.approx(FRAMES * 60 * 106 * 41 / 1e6)
+    assert amount(job_of(SCORE)) == 2 * FRAMES
+    train = job_of("train --steps 10 --quads 2 --input-size 100 200")
+    assert amount(train) == pytest.approx(10 * 8 * 0.02)
+
+
+def test_a_probe_is_priced_on_top_of_merging():
+    job = job_of("merge --affinity=proposals --refinement=probe")
+    assert estimate_job(job, costs=COSTS).hours == pytest.approx(4 * FRAMES / 3600)
+
+
+def test_frames_are_counted_where_there_are_some(tmp_path):
+    prepare(tmp_path, "dog", 2)
+    assert amount(flow_job()) == pytest.approx(2 * 4 * 240 * 424 / 1e6)
+    assert amount(job_of(SCORE)) == 2 + FRAMES
+
+
+def test_a_price_by_hand():
+    work, row = amount(flow_job()), estimate_job(flow_job(), costs=COSTS)
+    assert row.hours == pytest.approx(2 * work / 3600)
+    assert row.disk_gb == pytest.approx(work / 2000)
+    assert (row.memory_gb, row.gpu_memory_gb, row.known_from) == (8, 0, "a desk")
+    assert estimate_job(job_of(SCORE), costs=COSTS).hours == pytest.approx(0.2 * FRAMES / 3600)
+
+
+def test_gpu_memory_follows_the_points_of_a_call():
+    for limit, points in ((32768, 6360), (1000, 1000)):
+        job = job_of(f"{TRACKS} --points-per-call={limit}", gpu=1)
+        assert estimate_job(job, costs=COSTS).gpu_memory_gb == pytest.approx(2 + points / 2000)
+
+
+def test_steps_that_a_network_learns_first_count_too():
+    rows = [estimate_job(job_of(SCORE + more), costs=COSTS) for more in ("", " --adapt=200")]
+    assert rows[1].hours - rows[0].hours == pytest.approx(600 / 3600)
+
+
+def test_what_is_not_known_is_said():
+    row = estimate_job(flow_job(gpu=1), costs=COSTS)
+    assert (row.known_from, row.hours, row.gpu_memory_gb) == ("unknown", None, None)
+
+
+def test_only_jobs_of_the_same_settings_and_device_count_as_measured(tmp_path):
+    def timing(job, old="dog", new="goat", device="CPU"):
+        words = [job.command.verb]
+        words += [w for k, v in job.command.flags.items() if k for w in (f"--{k}", *v)]
+        return timings.Timing([w.replace(old, new) for w in words], device, "Z80", 60.0, 0.1, None)
+
+    prepare(tmp_path, "dog", 30)
+    prepare(tmp_path, "goat", 10)
+    job = flow_job()
+    found = measured(job, [timing(job)])
+    assert found["hours"] == pytest.approx(3 * 60 / 3600) and found["memory_gb"] == 0.1
+    assert found["known_from"] == "measured here, Z80"
+    others = [timing(job, "12", "6"), timing(job, "davis", "demo"), timing(job, "-2", "-3")]
+    assert measured(job, [*others, timing(job, device="GPU")]) == {}
+
+
+def test_a_job_records_its_time_unless_it_resumes_or_ran_elsewhere(tmp_path, monkeypatch):
+    monkeypatch.setenv(timings.TIMINGS, str(timings.FOLDER))
+    monkeypatch.setattr(timings, "_announced", {})
+    (tmp_path / "begun.partial").mkdir()
+    for out in ("begun", "new"):
+        with timings.timed_job([*SCORE.split(), "--out", out], tmp_path / out):
+            pass
+    (tmp_path / timings.FOLDER / "empty.json").touch()  # as a full disk leaves it
+    (record,) = timings.read_timings(tmp_path)
+    assert record.arguments[-1] == "new" and record.device == "CPU"
+    job = job_of(f"{SCORE} --out other")
+    assert tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
+    monkeypatch.setattr("lrtl.commands.plan.processor", lambda: "another one")
+    monkeypatch.setattr("lrtl.commands.plan.list_cards", lambda: [Card("T4", "", 580, 7.5, 15, 15)])
+    assert not tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
+
+
+def test_time_limits_follow_the_work():
+    def minutes(steps):
+        flags = f"--network=flow_unet --steps={steps}"
+        return time_limit("train-synthetic", lambda _: flags, True)({"dataset": "synthetic"})
+
+    assert 15 < minutes(100) < minutes(2500) <= 120 and minutes(10**7) == 24 * 60
+
+
+def test_a_plan_of_a_table(checkout, monkeypatch):
+    monkeypatch.chdir(checkout)
+    targets, config = ["results/tables/lrtl_table4.csv"], ["preset=cpu", "sequences=dog,goat"]
+    table = estimate([*targets, "--config", *config]).set_index("rule")
+    jobs = {
+        "prepare": 2,
+        "flow": 2,
+        "tracks": 2,
+        "train": 4,
+        "components": 10,  # with those of proposals, which choose the foreground
+        "merge": 16,
+        "score": 8,
+    }
+    assert table["jobs"].groupby(level=0).sum()[list(jobs)].to_dict() == jobs
+    assert set(table["device"]) == {"CPU"}
+    assert table["hours"][list(jobs)].notna().all() and table["hours"][["fetch"]].isna().all()
+    assert table["hours"]["train"] == table["hours"].max()
+    hours = float(as_text(table.reset_index()).split("together ")[1].split(" CPU hours")[0])
+    assert hours == pytest.approx(table["hours"].sum(), abs=0.06)
+    (checkout / "my weights").mkdir()
+    mirrored = estimate([*targets, "--config", *config, "mirror=my weights"])
+    assert mirrored.equals(table.reset_index())
+    split = estimate([*targets, "--config", *config, "split=2"]).set_index("rule")
+    assert split["jobs"]["flow_part"] == 4 and "flow" not in split.index
+    assert split["hours"]["flow_part"] == pytest.approx(table["hours"]["flow"])
+
+
+def test_costs_are_of_what_there_is():
+    costs = read_costs()
+    assert {verb for verb, _, _ in costs} <= {*PEOPLE, *RULES}
+    methods = {*ESTIMATORS, *TRACKERS, *NETWORKS, *ARCHIVES, *WEIGHTS, "any"}
+    assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())
+    for (verb, _, device), cost in costs.items():
+        assert verb == "fetch" or cost.seconds > 0
+        assert cost.source.startswith("estimate") == (device == "GPU")  # no GPU was ever measured
+
+
+@pytest.mark.parametrize(("preset", "hours"), [("paper", (150, 300)), ("gpu", (1, 24))])
+def test_the_default_table_has_no_unknown_gpu_row(checkout, monkeypatch, preset, hours):
+    monkeypatch.chdir(checkout)
+    table = estimate(["results/davis_table.csv", "--config", f"preset={preset}"])
+    on_gpu = table[table["device"] == "GPU"]
+    assert {"flow", "tracks", "train", "components", "merge"} <= set(on_gpu["rule"])
+    assert on_gpu[["hours", "gpu_memory_gb"]].notna().all(axis=None)
+    assert hours[0] < on_gpu["hours"].sum() <= hours[1] and on_gpu["gpu_memory_gb"].max() <= 10
+
+
+def test_targets_that_cannot_be_made_are_named(checkout, monkeypatch):
+    monkeypatch.chdir(checkout)
+    with pytest.raises(ValueError, match=r"(?s)cannot plan results/tables/none.csv.*none.csv"):
+        estimate(["results/tables/none.csv"])
+    with pytest.raises(ValueError, match=r"(?s)cannot plan demo.*unknown preset 'tpu'"):
+        estimate(["demo", "--config", "preset=tpu"])
+    with pytest.raises(ValueError, match=r"sequences 'dog' leave none in the config; one of comet"):
+        estimate(["results/demo_table.csv", "--config", "sequences=dog"])
+
+
+def test_a_plan_is_made_in_a_checkout():
+    with pytest.raises(ValueError, match=r"there is no Snakefile here; run it in a checkout"):
+        estimate(["demo"])

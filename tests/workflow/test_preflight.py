@@ -1,0 +1,157 @@
+"""The preflight check, with a mock of nvidia-smi and of torch's build."""
+
+import os
+import subprocess
+from types import SimpleNamespace
+
+import pytest
+
+from lrtl.machine import gpu
+from lrtl.machine.packages import TRACKER_CODE, Package
+from lrtl.workflow import preflight
+from tests.conftest import ROOT
+from tests.dry_runs import dry_run
+
+TABLE = "results/davis_table.csv"
+TRACKS = "results/tracks/davis/dog/cotracker2.zarr"
+FEW = "--config", "sequences=dog,goat,bear", "seeds=0"
+A100 = "0, NVIDIA A100, GPU-a, 580.65.06, 40960, 40000, 8.0"
+
+
+@pytest.fixture
+def machine(tmp_path, monkeypatch):
+    """Describe a machine: what nvidia-smi prints, torch's build, its first kernel, CoTracker."""
+    for name in ("LRTL_DEVICE", "CUDA_VISIBLE_DEVICES"):
+        monkeypatch.delenv(name, raising=False)
+    (tmp_path / "bin").mkdir()
+    monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
+    # A job that starts in spite of a test looks for its downloads nowhere.
+    monkeypatch.setenv("LRTL_FETCH_MIRROR", str(tmp_path / "no mirror"))
+    monkeypatch.setattr(preflight.shutil, "disk_usage", lambda _: SimpleNamespace(free=1e12))
+
+    def describe(cards="", cuda=True, error=None, installed=True):
+        program = tmp_path / "bin/nvidia-smi"
+        program.write_text(f"#!/bin/sh\necho '{cards}'\n")
+        program.chmod(0o755)
+        monkeypatch.setattr(gpu, "torch_build", lambda: (f"2+{'cu130' if cuda else 'cpu'}", cuda))
+        monkeypatch.setattr(gpu, "probe", lambda _: (error, []))
+        monkeypatch.setattr(Package, "is_installed", lambda _: installed)
+
+    return describe
+
+
+@pytest.fixture
+def no_jobs(monkeypatch):
+    """A call that passes the check ends in place of its first job."""
+
+    def stop(_):
+        print("jobs would start")
+        return True
+
+    monkeypatch.setattr("snakemake.scheduling.job_scheduler.JobScheduler.schedule", stop)
+
+
+def test_one_message_lists_all_that_is_missing_before_any_job(
+    machine, no_jobs, tmp_path, monkeypatch
+):
+    machine(cuda=False, installed=False)
+    monkeypatch.setattr(preflight.shutil, "disk_usage", lambda _: SimpleNamespace(free=6.4e7))
+    run = dry_run(tmp_path, TABLE, *FEW, really=True)
+    assert run.status and "jobs would start" not in run.text
+    assert run.text.count("The preflight check") == 1
+    fixes = (TRACKER_CODE["cotracker"].install, "preset=cpu", "--profile slurm", "LRTL_DEVICE=cpu")
+    for text in (*fixes, "not for commercial use", "--directory"):
+        assert text in run.text
+    for flags in ([], ["preflight=false"]):
+        run = dry_run(tmp_path, TABLE, *FEW, *flags, really=bool(flags))
+        assert run.status == 0 and all(text in run.text for text in fixes)
+
+
+def test_a_small_run_goes_on_without_a_gpu(machine, no_jobs, tmp_path):
+    machine(cuda=False)
+    run = dry_run(tmp_path, "results/flow/davis/dog/raft_large.zarr", really=True)
+    assert "Warning: " in run.text and "jobs would start" in run.text
+
+
+def test_nothing_is_said_where_nothing_is_missing(machine, no_jobs, tmp_path, monkeypatch):
+    machine(A100)
+    assert "preflight check" not in dry_run(tmp_path, TRACKS, really=True).text
+    machine(cuda=False, installed=False)
+    assert "preflight check" not in dry_run(tmp_path, TABLE, *FEW, "preset=cpu").text
+    machine(cuda=False)
+    monkeypatch.setenv("LRTL_DEVICE", "cpu")
+    assert "preflight check" not in dry_run(tmp_path, TRACKS).text
+
+
+def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path):
+    machine(A100.replace("580.65.06", "550.54"), error="The NVIDIA driver is too old")
+    text = dry_run(tmp_path, TRACKS).text
+    assert "driver is too old" in text and "torch==2.13.0+cu126" in text
+
+
+def test_a_small_card_is_told_the_setting_to_lower(machine, tmp_path):
+    machine(A100.replace("40960, 40000", "4096, 4000"))
+    assert "tracks.points_per_call" in dry_run(tmp_path, TRACKS).text
+    machine(A100.replace("40960, 40000", "12288, 12000"))
+    assert "preflight check" not in dry_run(tmp_path, TABLE, *FEW).text
+    machine(A100.replace("40000", "1000"))
+    assert "Warning: " in dry_run(tmp_path, TRACKS).text
+
+
+def test_a_login_node_checks_packages_and_the_build_alone(machine, tmp_path):
+    on_cluster = TRACKS, "--profile", ROOT / "slurm"
+    machine(error="no driver")
+    assert "preflight check" not in dry_run(tmp_path, *on_cluster).text
+    machine(cuda=False, installed=False)
+    text = dry_run(tmp_path, *on_cluster).text
+    assert "+cu126" in text and "co-tracker@" in text and "On this CPU" not in text
+
+
+@pytest.mark.parametrize(
+    ("driver", "capability", "build"),
+    [
+        ("580.65", "8.6", "cu130"),
+        ("535.10", "8.6", "cu126"),
+        ("580.65", "7.0", "cu126"),  # V100
+        ("570.86", "12.0", None),  # Blackwell needs CUDA 13
+        ("470.10", "[N/A]", None),
+    ],
+)
+def test_the_build_suits_driver_and_architecture(machine, driver, capability, build):
+    machine(A100.replace("580.65.06", driver).replace("8.0", capability))
+    assert gpu.suitable_build(gpu.list_cards()) == build
+
+
+def test_only_visible_cards_count(machine, monkeypatch):
+    machine(f"{A100}\n{A100.replace('0, NVIDIA A100, GPU-a', '1, T4, GPU-b')}")
+    for visible, names in (("1", ["T4"]), ("GPU-a", ["NVIDIA A100"]), ("", [])):
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+        assert [card.name for card in gpu.list_cards()] == names
+
+
+def test_the_real_probe_tells_a_device_that_works_from_one_that_does_not():
+    assert gpu.probe("cpu")[0] is None and gpu.probe("cuda:99")[0]
+
+
+def test_a_package_is_found_without_importing_it():
+    assert Package("lrtl.machine.gpu", "", "").is_installed()
+    assert not Package("lrtl.machine.tpu", "", "").is_installed()
+    assert not Package("no_such_package.module", "", "").is_installed()
+
+
+def test_make_paper_installs_the_pinned_versions(machine, tmp_path):
+    """With programs in place of pip and lrtl that note their arguments."""
+    machine(A100.replace("580.65.06", "550.54"))
+    for name in ("Makefile", "envs", "lrtl", "pyproject.toml"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    (tmp_path / ".venv/bin").mkdir(parents=True)
+    (tmp_path / ".venv/installed").touch()
+    for name in ("pip", "lrtl"):
+        (tmp_path / ".venv/bin" / name).write_text(f'#!/bin/sh\necho {name} "$@" >> calls\n')
+        (tmp_path / ".venv/bin" / name).chmod(0o755)
+    said = subprocess.check_output(["make", "paper"], cwd=tmp_path, text=True)
+    torch, tracker, check = (tmp_path / "calls").read_text().splitlines()
+    pinned = f"torch=={gpu.TORCH}"
+    assert f"{pinned}+cu126" in torch and pinned in (ROOT / "envs/constraints.txt").read_text()
+    assert tracker == TRACKER_CODE["cotracker"].install.replace("'", "")
+    assert check == f"lrtl plan {TABLE}" and "not for commercial use" in said
