@@ -5,12 +5,18 @@ import os
 from collections import defaultdict
 from pathlib import Path
 
+from tqdm import tqdm
+
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import is_output_folder
+from lrtl.clips.folder import OutputFolder, is_output_folder
+from lrtl.clips.shots import find_shots
+from lrtl.datasets.clips import Shot
+from lrtl.files.images import UNREADABLE, open_image
 from lrtl.media import videos
 from lrtl.media.contents import check_there
 from lrtl.media.paths import frames_of, held_in, is_hidden
 
+ORIENTATION = 0x0112  # the EXIF tag; above 4 an image lies on its side
 MAX_LISTED = 20  # files that are listed by name for each reason
 
 logger = logging.getLogger(__name__)
@@ -61,6 +67,41 @@ def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames:
             clips |= {os.path.abspath(c): c for c in find_clips(path, failures, min_frames)}
     _check_apart([*clips.values()], out)  # links may lead anywhere
     return [*clips.values()]
+
+
+def find_all_shots(
+    clips: list[Path], folder: OutputFolder, span: tuple[int, int | None, int], failures: Failures
+) -> list[Shot]:
+    """Cut clips into shots, and give these their places in the output folder."""
+    found, shots, sources = {}, [], folder.sources()
+    for clip in tqdm(clips, "finding shots", unit=" clips", leave=False, delay=2):
+        with failures.caught():
+            found[clip] = find_shots(clip, *span)
+    for own in folder.name_shots(found).values():
+        with failures.caught():
+            folder.check_free(own, sources)
+            shots += own
+    return shots
+
+
+def photos_or_clip(clip: Path) -> list[Path]:
+    """List the images of a folder whose images have several sizes; else the clip itself."""
+    images = frames_of(clip) if clip.is_dir() else []
+    sizes = set(map(_size_of, images)) - {None}
+    if len(sizes) < 2:
+        return [clip]
+    logger.info(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is taken by itself")
+    return images
+
+
+def _size_of(image: Path) -> tuple[int, int] | None:
+    """Read the upright height and width of an image; None if it cannot be read."""
+    try:
+        with open_image(image) as opened:
+            turned = opened.getexif().get(ORIENTATION, 1) > 4
+            return opened.size if turned else opened.size[::-1]
+    except (*UNREADABLE, ValueError):
+        return None
 
 
 def _check_apart(inputs: list[Path], out: Path) -> None:

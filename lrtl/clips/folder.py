@@ -4,12 +4,14 @@ import hashlib
 import json
 import logging
 import shutil
+from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 
 import lrtl
 from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, read_sources
+from lrtl.clips.failures import Failures
 from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.qualities import Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
@@ -44,12 +46,15 @@ def _is_ours(folder: Path) -> bool:
     return (folder / MADE_OF).exists() or any(folder.glob(f"{WORK}/*/.lrtl"))
 
 
-def records_for(group: list[Shot], options: Options) -> dict[Shot, Record]:
-    """Describe the outputs that a call wants of shots which are processed together."""
-    inputs = {shot: _input_settings(asdict(shot)) for shot in group}
-    shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
-    settings, chosen = options.flat_settings, options.chosen
-    return {s: Record(i | shared | settings, [*i, *chosen, *shared]) for s, i in inputs.items()}
+def records_for(groups: Iterable[list[Shot]], options: Options) -> dict[Shot, Record]:
+    """Describe the outputs that a call wants, given the groups of shots that share a network."""
+    records, settings = {}, options.flat_settings
+    for group in groups:
+        inputs = {shot: _input_settings(asdict(shot)) for shot in group}
+        shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
+        for shot, own in inputs.items():
+            records[shot] = Record(own | shared | settings, [*own, *options.chosen, *shared])
+    return records
 
 
 def _input_settings(shot: dict) -> dict:
@@ -132,21 +137,41 @@ class OutputFolder:
                 if path.exists():
                     raise ValueError(f"{path} would be replaced; move it, or use another -o folder")
 
-    def needs(self, shot: Shot, wanted: Record) -> bool:
-        """Tell whether a shot has to be segmented, and warn if that replaces earlier outputs.
+    def plan(
+        self, wanted: dict[Shot, Record], failures: Failures
+    ) -> tuple[dict[Shot, Record], set[Shot]]:
+        """Split shots into pending and done ones, and warn of every output that will be replaced.
 
-        Raises:
-            ValueError: masks that the user changed would be replaced.
+        A shot fails if masks that the user changed would be replaced.
         """
-        # The first release drew no motion sheet.
-        reason = why_outdated(self._record(shot, wanted), wanted, self.files(shot.name)[:-1])
-        if reason and (self.path / shot.name).exists():
-            self.check_unedited(shot.name)
-            logger.warning(
-                f"Replacing {self.path / shot.name} and its pictures, because {reason}. "
-                "To keep them, stop now and use another -o folder."
-            )
-        return reason is not None
+        # A later format raises here, before anything is written.
+        earlier = {shot: self._record(shot, record) for shot, record in wanted.items()}
+        pending, done = {}, set()
+        for shot, record in wanted.items():
+            files = self.files(shot.name)[:-1]  # the first release drew no motion sheet
+            if not (reason := why_outdated(earlier[shot], record, files)):
+                done.add(shot)
+                continue
+            with failures.caught():
+                self.check_unedited(shot.name)
+                pending[shot] = record
+                if files[0].exists():
+                    logger.warning(
+                        f"Replacing {files[0]} and its pictures, because {reason}. "
+                        "To keep them, stop now and use another -o folder."
+                    )
+        self._announce_former()
+        self.claim([*pending, *done])
+        for (
+            shot,
+            record,
+        ) in earlier.items():  # a training may overwrite an older record
+            is_same = record and record.settings.get("quality") == wanted[shot].settings["quality"]
+            if shot in done and is_same and not self._record_file(shot.name).exists():
+                self.record(shot, record)
+        if done:
+            logger.info(f"Kept {len(done)} of {len(wanted)} shots from an earlier call")
+        return pending, done
 
     def check_unedited(self, name: str) -> None:
         """Raise ValueError if the user changed a mask of a shot."""
@@ -161,16 +186,16 @@ class OutputFolder:
             if record
             else {}
         )
-        write_json(self.path / RECORDS / f"{shot.name}.json", {"format": FORMAT} | done)
+        write_json(self._record_file(shot.name), {"format": FORMAT} | done)
         if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
             write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
 
     def recorded_shots(self) -> list[Shot]:
         """List the shots that this release finished in the folder."""
-        records = (read_json(self.path / RECORDS / f"{name}.json") for name in self.sources())
+        records = (read_json(self._record_file(name)) for name in self.sources())
         return [Shot.from_json(record["shot"]) for record in records if "shot" in record]
 
-    def announce_former(self) -> None:
+    def _announce_former(self) -> None:
         """Warn of the outputs that `remove_former` is going to remove."""
         for clip, names in self.former.items():
             for name in (name for name in names if (self.path / name).exists()):
@@ -191,9 +216,12 @@ class OutputFolder:
             left = {name: source for name, source in self.sources().items() if name not in gone}
             write_json(self.path / MADE_OF, left)
 
+    def _record_file(self, name: str) -> Path:
+        return self.path / RECORDS / f"{name}.json"
+
     def _record(self, shot: Shot, wanted: Record) -> Record | None:
         """Read the record of a shot in the form of any release."""
-        if (path := self.path / RECORDS / f"{shot.name}.json").exists():
+        if (path := self._record_file(shot.name)).exists():
             stored = read_json(path)
             complete = stored.keys() >= {*Record._fields}
             return Record(stored["settings"], stored["chosen"]) if complete else None

@@ -6,9 +6,10 @@ foreground where its soft masks, weighted by these shares, add up to more than a
 """
 
 import hashlib
+import logging
 from collections.abc import Iterator
+from functools import cached_property
 from itertools import islice
-from logging import getLogger
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -33,7 +34,7 @@ from lrtl.media.paths import name_of
 from lrtl.motion.flow import estimate_flow
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 
-logger = getLogger(__name__)
+logger = logging.getLogger(__name__)
 
 
 class Predictor:
@@ -50,8 +51,9 @@ class Predictor:
         self.shares_file = find_shares(self.run)
         self.shares = read_shares(self.shares_file, self.network.components, self.run / WEIGHTS)
 
+    @cached_property
     def checksum(self) -> str:
-        """Hash the files that decide the masks."""
+        """The hash of the files that decide the masks."""
         files = self.run / WEIGHTS, self.run / CONFIG, self.shares_file
         lines = "".join(f"{sha256_of(path)}  {path.name}\n" for path in files)
         return hashlib.sha256(lines.encode(errors="surrogateescape")).hexdigest()

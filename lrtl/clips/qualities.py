@@ -7,7 +7,9 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.settings.layers import layered, overlay, read_yaml
+import yaml
+
+from lrtl.settings.layers import _decode, _parse, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import CLUSTERED, MULTIPLES, PACE
@@ -28,7 +30,7 @@ class Quality(NamedTuple):
 QUALITIES = {
     "instant": Quality(None, "DIS optical flow. About real time on two cores; no download."),
     "raft": Quality(
-        None, "RAFT flow, for when instant misses parts. About 5 times slower; downloads 4 MB."
+        None, "RAFT flow, for when instant misses parts. About 5 times slower; downloads RAFT."
     ),
     "sam": Quality(
         None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."
@@ -39,9 +41,9 @@ QUALITIES = {
         "10 minutes or more; no download.",
     ),
     "dino": Quality("flow_only", "trains on DINOv2 features. 20 minutes or more; downloads 88 MB."),
-    "cpu": Quality("lrtl", "trains on flow and tracks. 30 minutes or more; downloads 4 MB."),
+    "cpu": Quality("lrtl", "trains on flow and tracks. 30 minutes or more; downloads RAFT."),
     "paper": Quality(
-        "lrtl", "trains as in the paper. Hours on a GPU; needs CoTracker; downloads about 600 MB."
+        "lrtl", "trains as in the paper. Hours on a GPU; downloads RAFT, CoTracker2, DINO."
     ),
 }
 STREAMING_SECTIONS = ("flow", "merge", "objects")
@@ -166,6 +168,9 @@ def read_user_config(folder: Path) -> Config:
     """
     if not (path := user_config(folder)):
         return {}
+    if _is_template(path):  # the current folder may hold anybody's files
+        logger.warning(f"Ignoring {path}, because reading a template would run its code")
+        return {}
     try:
         config = load_config(folder)
     except (ValueError, OSError) as error:
@@ -175,6 +180,14 @@ def read_user_config(folder: Path) -> Config:
         return {}
     logger.info(f"Read settings from {path}")
     return _changes(config, load_config())
+
+
+def _is_template(path: Path) -> bool:
+    try:
+        content = _parse(_decode(path.read_bytes()))
+    except (ValueError, OSError, yaml.YAMLError):
+        return False
+    return isinstance(content, dict) and "__use_yte__" in content
 
 
 def _is_for_lrtl(path: Path) -> bool:

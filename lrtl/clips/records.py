@@ -46,7 +46,8 @@ def why_outdated(earlier: Record | None, wanted: Record, files: list[Path]) -> s
 def edited_file(folders: list[Path]) -> Path | None:
     """Find a file in some folders of masks that was changed, added or removed since."""
     faults = (fault for folder in folders if folder.is_dir() for fault in faults_of(folder))
-    return next((path for path, fault in faults if fault), None)
+    edited = (path for path, fault in faults if fault and not path.name.startswith("."))
+    return next((path for path in edited if path.name != "Thumbs.db"), None)  # of file managers
 
 
 def read_json(path: Path) -> dict[str, Any]:

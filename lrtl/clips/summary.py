@@ -1,11 +1,13 @@
 """Tell what was found in the shots of an output folder: in words, and as a page to look at."""
 
 import json
+import logging
 import os
 from importlib.resources import files
 from pathlib import Path
 from typing import Any
 
+from lrtl.clips.failures import Failures
 from lrtl.clips.folder import TIMELINES, OutputFolder
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.timeline import Timeline
@@ -22,6 +24,23 @@ HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
 )
+
+logger = logging.getLogger(__name__)
+
+
+def report(names: list[str], folder: OutputFolder) -> None:
+    """Write the viewer for all shots in the folder, and describe those of this call."""
+    summaries, unreadable = {}, Failures()
+    for name in folder.sources():
+        if all(path.exists() for path in folder.files(name)[:3]):
+            with unreadable.caught(name):
+                summaries[name] = summarise(folder, name)
+    for error in unreadable:
+        logger.warning(f"The viewer leaves out {error}")
+    if summaries:
+        write_viewer(folder, [*summaries.values()])
+    if lines := [describe(folder, summaries[name]) for name in names if name in summaries]:
+        logger.info("\n".join([*lines, f"To view the results, open {folder.path / VIEWER}"]))
 
 
 def summarise(out: OutputFolder, name: str) -> Summary:

@@ -1,5 +1,6 @@
 """Write the outputs of a shot: masks, objects, overlay video and sheets."""
 
+import shutil
 from collections.abc import Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
@@ -41,7 +42,10 @@ def write_shot(
         t, frame = numbered
         mask, ids, file = result.masks[t], result.objects[t], f"{names[t]}.png"
         write_mask(masks / file, mask)
-        write_mask(objects / file, ids)
+        if np.array_equal(mask, ids):  # one object, as is common
+            shutil.copyfile(masks / file, objects / file)
+        else:
+            write_mask(objects / file, ids)
         if unrefined:
             write_mask(unrefined / file, result.unrefined[t])
         areas = object_areas(ids)

@@ -16,7 +16,7 @@ from pydantic import PositiveInt
 from tqdm import tqdm
 
 from lrtl.clips.failures import Failures
-from lrtl.clips.finding import find_all_clips
+from lrtl.clips.finding import find_all_clips, find_all_shots
 from lrtl.clips.folder import OutputFolder, records_for
 from lrtl.clips.qualities import (
     DEFAULT_QUALITY,
@@ -26,8 +26,8 @@ from lrtl.clips.qualities import (
     read_user_config,
 )
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.shots import ShotReader, find_shots
-from lrtl.clips.summary import VIEWER, describe, summarise, write_viewer
+from lrtl.clips.shots import ShotReader
+from lrtl.clips.summary import report
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
 
@@ -109,30 +109,15 @@ def segment_paths(
     clips = find_all_clips(paths, out, failures, min_frames=2)
     folder = OutputFolder(out)
     with _importing("lrtl.commands.shot_loop", options.cores > 1):
-        shots = _find_shots(clips, folder, (first, end, every), failures)
+        shots = find_all_shots(clips, folder, (first, end, every), failures)
     if not shots:
         failures.raise_any()
     for error in failures if options.experiment else ():  # a training takes long
         logger.warning(f"Training without this clip: {error}")
     done = _segment(shots, folder, options, failures)
     folder.remove_former([shot for shot in shots if shot not in done])
-    _report([shot.name for shot in shots if shot in done], folder)
+    report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
-    return shots
-
-
-def _find_shots(
-    clips: list[Path], folder: OutputFolder, span: tuple[int, int | None, int], failures: Failures
-) -> list[Shot]:
-    """Cut clips into shots, and give these their places in the output folder."""
-    found, shots, sources = {}, [], folder.sources()
-    for clip in tqdm(clips, "finding shots", unit=" clips", leave=False, delay=2):
-        with failures.caught():
-            found[clip] = find_shots(clip, *span)
-    for own in folder.name_shots(found).values():
-        with failures.caught():
-            folder.check_free(own, sources)
-            shots += own
     return shots
 
 
@@ -143,54 +128,24 @@ def _segment(
     from lrtl.clips.writer import write_shot  # these import torch, which --help need not wait for
     from lrtl.commands.shot_loop import segment_shots, work_groups
 
-    groups, pending, done = work_groups(shots, options), {}, set()
-    for shot, record in (
-        pair for group in groups.values() for pair in records_for(group, options).items()
-    ):
-        with failures.caught():
-            if folder.needs(shot, record):
-                pending[shot] = record
-            else:
-                done.add(shot)
-    folder.announce_former()
-    folder.claim([*pending, *done])
-    if done:
-        logger.info(f"Kept {len(done)} of {len(shots)} shots from an earlier call")
-    places = {
-        shot: f"[{n}/{len(pending)}] " * (len(pending) > 1) for n, shot in enumerate(pending, 1)
-    }
-    to_segment, to_draw = ShotReader(), ShotReader()
+    groups = work_groups(shots, options)
+    pending, done = folder.plan(records_for(groups.values(), options), failures)
+    numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
+    first_pass, second_pass = ShotReader(), ShotReader()
 
-    def read(
-        shot: Shot, reader: ShotReader = to_segment, task: str = "segmenting"
-    ) -> Iterator[np.ndarray]:
-        title = f"{places[shot]}{task} {shot.name}"
-        yield from tqdm(
-            reader.frames(shot), title, shot.length, reader is to_segment, unit=" frames"
-        )
+    def read(shot: Shot) -> Iterator[np.ndarray]:  # a generator, so that a training shows no bar
+        title = f"{numbers[shot]} segmenting {shot.name}"
+        yield from tqdm(first_pass.frames(shot), title, shot.length, unit=" frames")
 
     def deliver(shot: Shot, result: Segmentation) -> None:
-        write_shot(shot, result, read(shot, to_draw, "writing"), folder, options.cores)
+        title = f"{numbers[shot]} writing {shot.name}"
+        with tqdm(second_pass.frames(shot), title, shot.length, False, unit=" frames") as frames:
+            write_shot(shot, result, frames, folder, options.cores)
         folder.record(shot, pending[shot])
         done.add(shot)
 
     segment_shots(groups, pending, read, deliver, folder.work, options, failures)
     return done
-
-
-def _report(names: list[str], folder: OutputFolder) -> None:
-    """Write the viewer for all shots in the folder, and describe those of this call."""
-    summaries, unreadable = {}, Failures()
-    for name in folder.sources():
-        if all(path.exists() for path in folder.files(name)[:3]):
-            with unreadable.caught(name):
-                summaries[name] = summarise(folder, name)
-    for error in unreadable:
-        logger.warning(f"The viewer leaves out {error}")
-    if summaries:
-        write_viewer(folder, [*summaries.values()])
-    if lines := [describe(folder, summaries[name]) for name in names if name in summaries]:
-        logger.info("\n".join([*lines, f"To view the results, open {folder.path / VIEWER}"]))
 
 
 @contextmanager

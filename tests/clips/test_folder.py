@@ -158,6 +158,7 @@ def test_corrected_masks_are_never_replaced(segmented):
     write_mask(OUT / "a_1/00002.png", np.ones((32, 48)))
     before = contents(OUT / "a_1")
     segment(clip, clip_at(Path("b.mp4")))
+    (OUT / "a_2/.DS_Store").touch()
     with pytest.raises(ValueError, match=r"^1 of 2 .*\n.*a_1/00002\.png"):
         segment(clip, refine=True)
     segment(clip, frames="0:4")
@@ -228,6 +229,7 @@ def test_the_config_of_the_current_folder_counts(segmented, caplog):
         "- a\n- list",
         "a: !!python/object:os.system {}",
         "{{ template }}: [",
+        "__use_yte__: true\nobjects: {gap: '?1 + 1'}",
     ],
 )
 def test_the_config_of_another_program_is_ignored(segmented, caplog, text):

@@ -338,7 +338,14 @@ def test_arguments_that_concern_training():
     ):
         with pytest.raises(ValueError, match=named):
             chosen(*arguments)
-    segment_clips([clip_at(Path("a.mp4"))], out=OUT, mirror="not/needed")
+
+
+def test_commands_of_the_first_release_still_run(trainings):
+    for flags, count in (("--mirror not/needed", 0), ("--frames 0:2 --components 6", 1)):
+        function, given = parse(f"segment {clip_at(Path('a.mp4'))} -o out {flags}".split())
+        function(*given.args, **given.kwargs)
+        assert len(trainings) == count
+    assert told()["preset"] == "fast"
 
 
 def test_the_help_leads_with_common_choices_and_prices_every_quality(capsys):

@@ -169,5 +169,5 @@ def test_weights_come_from_a_mirror(tmp_path):
         segment_paths(clips, out, Options("cpu", SHORT, mirror=mirror))
     first, end, again = str(stopped.value).splitlines()
     assert first == f"rule fetch failed, the end of {log}:"
-    assert f"{tmp_path / 'my & mirror' / 'raft-small.pth'}" in end and "removed: fetch it" in end
+    assert f"{tmp_path / 'my & mirror' / 'raft-small.pth'}" in end and "--mirror" in end
     assert again.endswith(f"{out}/pipeline/together")

@@ -60,6 +60,7 @@ def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     before = outputs(out)
     for _ in range(2):
         segment_paths(CLIP, out, SAME_CALL[name])
+        shutil.rmtree(out / "pipeline/together", ignore_errors=True)
     assert outputs(out) == before and "Replacing" not in caplog.text
     assert (
         set(verify(out / "ball")) == {None} and '"name":"ball"' in (out / "index.html").read_text()

@@ -7,7 +7,7 @@ import pytest
 import torch
 from PIL import Image
 
-from lrtl.commands.predict import segment_frames
+from lrtl.clips.prediction import segment_frames
 from lrtl.models.inputs import network_input, training_frame
 from lrtl.train.samples import Motion
 from tests.small import NETWORK
