@@ -7,7 +7,6 @@ import shutil
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager
 from functools import partial
-from itertools import count
 from pathlib import Path
 from typing import IO
 
@@ -25,11 +24,12 @@ from lrtl.datasets.clips import Shot, archive_of
 from lrtl.files.images import read_mask
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
+from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR
-from lrtl.masks.shares import SHARES
 from lrtl.postprocess.linking import OBJECTS_FILE
 from lrtl.settings.layers import CONFIG, overlay
+from lrtl.workflow.replacing import REPLACED, RESULTS
 
 SETTINGS = "clips.yaml"  # in a work folder: the settings of the call
 SIZES = (("flow", "size"), ("tracks", "size"), ("samples", "flow_size"), ("network", "input_size"))
@@ -54,8 +54,14 @@ def train_on(
     arguments, name = snakemake_arguments(shots, work, options), f"clips/{options.experiment}/seed0"
     plan = estimate(arguments, work)
     logger.info(as_text(plan))
-    if "train" in plan["rule"].to_numpy():
-        _save_earlier_network(work, name)
+    shares, weights = f"foreground/{name}.csv", work / RESULTS / "runs" / name / WEIGHTS
+    if (
+        "train" in plan["rule"].to_numpy()
+        and weights.exists()
+        and (work / RESULTS / shares).exists()
+    ):
+        # The workflow keeps the network that it replaces, and `lrtl predict` needs this with it.
+        _copy(work / RESULTS / shares, work / REPLACED / shares)
     machine = ["--cores", str(options.cores), "--resources", f"gpu={torch.cuda.device_count()}"]
     try:
         with _mirror_in_environment(options.mirror), Progress(plan) as progress:
@@ -66,7 +72,7 @@ def train_on(
         for path in sorted(work.glob("benchmarks/*/**/*.tsv")):
             seconds = pd.read_csv(path, sep="\t")["cpu_time"].sum()  # short jobs have none
             clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
-    return lambda shot, _frames: read_result(shot, work / "results", name)
+    return lambda shot, _frames: read_result(shot, work / RESULTS, name)
 
 
 def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list[str]:
@@ -100,29 +106,13 @@ def read_result(shot: Shot, results: Path, run: str) -> Segmentation:
     def read(folder: Path) -> Packed:
         return Packed(shot.bars.put_back(read_mask(folder / f"{n}.png")) for n in shot.names())
 
-    def copy(source: Path, path: Path) -> None:
-        with whole_file(path, record=False) as temporary:
-            shutil.copyfile(source, temporary)
-
     return Segmentation(
         read(masks).through(lambda mask: mask > 0),
         read(objects),
         json.loads((objects / OBJECTS_FILE).read_text())["stability"],
-        partial(copy, results / f"pictures/clips/motion/{shot.name}.png"),
+        partial(_copy, results / f"pictures/clips/motion/{shot.name}.png"),
         notes={path.name: path.read_bytes() for path in masks.glob("*.json")},
     )
-
-
-def _save_earlier_network(work: Path, run: str) -> None:
-    """Copy a finished network that is about to be replaced to where `lrtl predict` can use it."""
-    folder, shares = work / "results/runs" / run, work / f"results/foreground/{run}.csv"
-    if any(folder.glob("*.safetensors")):
-        copy = next(p for n in count(1) if not (p := work / f"earlier_runs/{n}").exists())
-        shutil.copytree(folder, copy)
-        if shares.exists():
-            with whole_file(copy / SHARES) as temporary:
-                shutil.copyfile(shares, temporary)
-        logger.warning(f"Replacing the network in {folder}; a copy of it is kept in {copy}")
 
 
 @contextmanager
@@ -137,6 +127,11 @@ def _mirror_in_environment(mirror: str | None) -> Generator[None]:
     finally:
         os.environ.pop(FETCH_MIRROR, None)
         os.environ.update({FETCH_MIRROR: before} if before else {})
+
+
+def _copy(source: Path, path: Path) -> None:
+    with whole_file(path, record=False) as temporary:
+        shutil.copyfile(source, temporary)
 
 
 def _write_yaml(path: Path, config: Config) -> None:

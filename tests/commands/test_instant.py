@@ -199,4 +199,4 @@ def test_the_default_imports_no_training_code(frames, tmp_path):
         [sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True
     )
     assert run.returncode == 0, run.stderr
-    assert "2/2" in run.stderr
+    assert "out/clip/" in run.stdout and "2/2" in run.stderr

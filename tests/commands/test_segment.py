@@ -24,8 +24,9 @@ from lrtl.commands.predict import find_run
 from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import read_mask, write_mask
-from lrtl.files.whole import checked, whole_folder
+from lrtl.files.whole import checked, whole_file, whole_folder
 from lrtl.machine.cores import FETCH_MIRROR
+from lrtl.masks.shares import find_shares
 from lrtl.media.arrays import as_frames
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.media.decoding import decode
@@ -68,8 +69,9 @@ def mock_workflow(_arguments, work, *_):
                 (folder / about).write_text('{"stability": 1.0, "frames": 9, "of": 9}')
                 for frame in shot.names():
                     write_mask(folder / f"{frame}.png", mask)
-    (results / "runs" / run).mkdir(parents=True, exist_ok=True)
-    (results / "runs" / run / "weights.safetensors").write_text(" ".join(told(work)["clips"]))
+    for file in (f"runs/{run}/weights.safetensors", f"foreground/{run}.csv"):
+        with whole_file(results / file) as path:
+            path.write_text(" ".join(told(work)["clips"]))
 
 
 @pytest.fixture
@@ -140,7 +142,7 @@ def fail(*_):
     raise Failed("rule train failed")
 
 
-def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings, caplog):
+def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings):
     a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
     for clips, flags, count in (
         ([a], {"components": 6, "keep_nothing": True}, 1),
@@ -152,8 +154,7 @@ def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings, 
     ):
         train(*clips, **flags)
         assert len(trainings) == count and (TOGETHER / "clips.yaml").exists() == (count > 1)
-    assert (TOGETHER / "earlier_runs/1/weights.safetensors").read_text() == "a"
-    assert "earlier_runs/1" in caplog.text
+    assert find_shares(TOGETHER / "results/replaced/runs/clips/taught/seed0").read_text() == "a"
     write_mask(OUT / "a/00000.png", np.zeros((32, 48)))
     train(a, b, keep_nothing=True)
     assert [path.name for path in TOGETHER.iterdir()] == [LOCK]
