@@ -22,10 +22,10 @@ import torch
 
 from lrtl.datasets import davis
 from lrtl.files.images import with_aspect
-from lrtl.masks import probe
-from lrtl.masks.components import BATCH as FRAMES_AT_ONCE
+from lrtl.inference.components import BATCH as FRAMES_AT_ONCE
 from lrtl.models import backbones, dino
 from lrtl.motion.estimators import raft
+from lrtl.postprocess import probe
 from lrtl.settings.config import read_config
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.resolve import resolve
@@ -173,8 +173,10 @@ def components():
 def merge():
     model = dino.DinoKeys("dinov2_vits14", stride=14).to(META)
     with traced(model) as trace:
-        model.attended(empty(1, 3, *with_aspect(probe.SIZE, settings("flow").size, model.patch)))
-    yield "DINOv2 probe", trace.peak, trace.flops / probe.EVERY, "frame"
+        model.attended(
+            empty(1, 3, *with_aspect(probe.INPUT_SIZE, settings("flow").size, model.patch))
+        )
+    yield "DINOv2 probe", trace.peak, trace.flops / probe.KEY_STRIDE, "frame"
 
 
 @cache

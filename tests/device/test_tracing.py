@@ -4,6 +4,7 @@ import pytest
 import torch
 import torch.nn.functional as F
 
+from tests.device import costs
 from tests.device.tracing import META, cuda_autocast, traced
 
 
@@ -24,3 +25,10 @@ def test_attention_stores_no_matrix():
         F.scaled_dot_product_attention(x, x, x)
     assert trace.flops == 2 * 2 * 2 * 1000 * 1000 * 8
     assert trace.peak < 4 * 1000 * 1000
+
+
+def test_the_probe_costs_what_its_transformer_multiplies():
+    ((_, _, flops_per_frame, _),) = costs.merge()
+    tokens, width, blocks = 24 * 43 + 1, 384, 11  # the twelfth block gives its keys only
+    expected = blocks * (24 * tokens * width**2 + 4 * tokens**2 * width) / 3  # every third frame
+    assert flops_per_frame == pytest.approx(expected, rel=0.03)
