@@ -1,13 +1,19 @@
 # make demo and make test set everything up on a bare machine with Python 3.11 or later.
 PYTHON ?= python3
+SHELL := bash
+.SHELLFLAGS := -o pipefail -c
 BIN := .venv/bin
 export PATH := $(CURDIR)/$(BIN):$(PATH)
 
 .PHONY: demo paper report test test-long lint bench site gallery clean
 
 demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.csv and pictures
-	snakemake --cores 2 demo --config preset=cpu
-	@echo "Done: results/demo_table.csv, results/demo_sequences.csv, results/pictures/demo/"
+	@mkdir -p logs && echo "Running the demo. Its full log is logs/demo.log."
+	@snakemake --cores 2 demo --config preset=cpu 2>&1 | tee logs/demo.log | while read -r line; do \
+		case $$line in *" steps ("*") done") printf '\r%s' "$$line";; esac; done || \
+		{ echo; tail -n 30 logs/demo.log; exit 1; }
+	@python -c "import pandas; print('\n' + pandas.read_csv('results/demo_table.csv')[['experiment', 'J', 'F']].to_string(index=False))"
+	@echo "The table is results/demo_table.csv. Overlays and contact sheets are in results/pictures/demo/."
 
 report: demo  ## the demo's tables, pictures and videos in one file, report.html
 	snakemake demo --report report.html --config preset=cpu
@@ -22,10 +28,10 @@ paper:  ## everything that the papers' setting needs: torch for this GPU, CoTrac
 	lrtl plan results/davis_table.csv
 
 PYTEST = pytest --dist loadfile --no-loadscope-reorder
-test: .venv/installed  ## tests of a moment each; those that need what is not here say so and are skipped
+test: .venv/installed  ## unit tests; a test that lacks a program or data says so and is skipped
 	$(PYTEST) --numprocesses 2 -m "not long"
 
-test-long: .venv/installed  ## the others: Slurm, faults, trainings, the tutorials, a wheel
+test-long: .venv/installed  ## integration tests: Slurm, injected faults, training, the tutorials, the wheel
 	$(PYTEST) --numprocesses 3 -m long
 
 lint: .venv/installed  ## style of Python and Snakemake files, types

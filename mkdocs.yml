@@ -20,4 +20,5 @@ nav:
   - How it works: [method.md, probe.md, robust.md, motion.md, movi.md]
   - Results: [tables.md, proposers.md, refinement.md, products.md]
   - At scale: cluster.md
+  - Upgrading: upgrading.md
   - Building on it: [extending.md, CONTRIBUTING.md]

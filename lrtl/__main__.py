@@ -18,10 +18,11 @@ from pkgutil import resolve_name
 from traceback import clear_frames
 from typing import Annotated
 
-from cyclopts import App, CycloptsError, Parameter
+from cyclopts import App, CycloptsError, Group, Parameter
 from pydantic import ValidationError
 
 import lrtl
+from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
@@ -30,15 +31,18 @@ from lrtl.settings.stages import SECTIONS
 from lrtl.settings.types import explain
 
 PEOPLE = {  # what they do is said here too, so that a list of them imports none
-    "segment": ("lrtl.commands.segment:segment_clips", "Masks and pictures of your own clips."),
-    "predict": ("lrtl.commands.predict:predict_paths", "A trained segmenter on new images."),
-    "show": ("lrtl.commands.show:show", "A picture of any product."),
-    "export": ("lrtl.commands.export:export", "Masks in the formats of other tools."),
-    "plan": ("lrtl.commands.plan:plan", "What targets will take, before anything runs."),
-    "init": ("lrtl.commands.init:init", "A folder with a workflow of your own."),
-    "convert": ("lrtl.commands.convert:convert", "Released checkpoints as a run."),
-    "score": ("lrtl.evaluate.score:score_masks", "J and F of anybody's masks."),
-    "verify": ("lrtl.files.verify:verify_products", "Products against their checksums."),
+    "segment": (
+        "lrtl.commands.segment:segment_clips",
+        "Segment the moving objects in your videos.",
+    ),
+    "predict": ("lrtl.commands.predict:predict_paths", "Apply a trained network to new images."),
+    "show": ("lrtl.commands.show:show", "Render any output file as a picture."),
+    "export": ("lrtl.commands.export:export", "Export masks to COCO, YOLO and more."),
+    "plan": ("lrtl.commands.plan:plan", "Estimate the time and memory of a target."),
+    "init": ("lrtl.commands.init:init", "Create a project folder for the workflow."),
+    "convert": ("lrtl.commands.convert:convert", "Import a checkpoint of the papers' authors."),
+    "score": ("lrtl.evaluate.score:score_masks", "Score masks against ground truth (J and F)."),
+    "verify": ("lrtl.files.verify:verify_products", "Check output files against their checksums."),
 }
 RULES = {
     "fetch": "lrtl.commands.fetch:fetch",
@@ -87,14 +91,17 @@ for stage in SECTIONS.values():
     Parameter(name="*")(stage)  # its fields are flags of their own
 app = App(
     "lrtl",
-    help=lrtl.__doc__,
+    help=OVERVIEW,
     version=lrtl.__version__,
     default_parameter=Parameter(consume_multiple=True, negative=()),
 )
-for name, (function, text) in PEOPLE.items():
-    app.command(function, name=name, help=text, group="For people")
-for name, function in RULES.items():
-    app.command(function, name=name, group="Rules of the workflow")
+USERS, STEPS = Group("Subcommands", sort_key=0), Group("Steps that Snakemake calls", sort_key=1)
+OPTIONS = Group("Flags of every subcommand", sort_key=2)
+app["--help"].group = app["--version"].group = OPTIONS
+for place, (name, (function, text)) in enumerate(PEOPLE.items()):
+    app.command(function, name=name, help=text, group=USERS, sort_key=place)
+for place, (name, function) in enumerate(RULES.items()):
+    app.command(function, name=name, help=WORKFLOW_STEPS.get(name), group=STEPS, sort_key=place)
 for name, function in HIDDEN_SUBCOMMANDS.items():
     app.command(function, name=name, show=False)
 
@@ -121,14 +128,14 @@ def main() -> int:
 @app.meta.default
 def _run(
     *words: Annotated[str, Parameter(show=False, allow_leading_hyphen=True)],
-    threads: int | None = None,
-    device: str | None = None,
+    threads: Annotated[int | None, Parameter(group=OPTIONS)] = None,
+    device: Annotated[str | None, Parameter(group=OPTIONS)] = None,
 ) -> int:
     """Run a verb.
 
     Args:
-        threads: cores to use; by default all that this process may use.
-        device: where tensors are computed, as cpu or cuda:1; by default a GPU if there is one.
+        threads: the number of CPU cores to use. The default is all that are available.
+        device: the device to compute on, such as cpu or cuda:1. The default is a GPU if any.
     """
     if device:
         os.environ[CHOSEN_DEVICE] = device

@@ -1,6 +1,7 @@
 """The command line: errors in one line, and a disk that fills up."""
 
 import os
+import re
 import subprocess
 import sys
 from inspect import signature
@@ -82,6 +83,14 @@ def test_every_verb_is_there_and_says_what_it_does(verb):
     assert app[verb].help
     with pytest.raises(CycloptsError):
         parse([verb, "--no-such-flag=1"])
+
+
+def test_the_help_begins_with_an_example_and_describes_every_subcommand():
+    text = lrtl("--help").stdout
+    places = [text.index(words) for words in ("segment clip.mp4", "│ segment", "│ fetch")]
+    assert places == sorted(places) and "component-labels" not in text
+    for verb in (*PEOPLE, *RULES):
+        assert re.search(rf"│ {verb} +[A-Z]\w+ ", text), verb
 
 
 def test_a_wrong_flag_ends_with_status_2_and_a_line():

@@ -14,6 +14,7 @@ import pytest
 
 from tests.conftest import command_line, edit, environment, snakemake
 from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
+from tests.test_miniature import TABLE, assert_whole_table, lay_out_miniature
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
 MARK = "# Of tests/test_slurm.py\n"
@@ -168,8 +169,29 @@ def test_a_job_that_is_killed_is_a_failed_one(checkout, slurm):
     assert_failed(checkout, rules, run_targets(checkout, rules, *THROUGH_SLURM, "--retries=0"))
 
 
-def test_masks_and_scores_through_slurm(checkout, slurm, demo_run):
+def test_the_miniature_of_the_default_preset_through_slurm(checkout, slurm, comet, monkeypatch):
+    lay_out_miniature(checkout, comet)
+    monkeypatch.setenv("LRTL_DEVICE", "cpu")
+    run = snakemake(checkout, *THROUGH_SLURM, TABLE, config=["preset=paper"])
+    assert run.returncode == 0, run.stdout + run.stderr
+    assert_whole_table(checkout)
+
+
+def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkeypatch):
+    for name in ("datasets", "flow"):
+        shutil.copytree(demo_run / "results" / name, checkout / "results" / name)
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "")
+    store = "components/demo/proposals/seed0/comet"
+    config = ["sequences=comet", "preset=paper", "preflight=false"]
+    run = snakemake(checkout, *THROUGH_SLURM, "--retries=0", f"results/{store}.zarr", config=config)
+    log = (checkout / f"logs/{store}.log").read_text()
+    assert run.returncode and "asked for a GPU" in log
+    assert not (checkout / f"results/{store}.zarr").exists()
+
+
+def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):
     """With stand-ins for GPUs, to the bytes of a local run; a training follows below."""
+    monkeypatch.setenv("LRTL_DEVICE", "cpu")
     for rules in (checkout / "workflow/rules").glob("*.smk"):  # bytes depend on threads
         rules.write_text(rules.read_text().replace("1 if not ON_GPU else 4", "1"))
     scores, config = "results/scores/demo/proposals/seed0.csv", ["sequences=comet", "preset=paper"]

@@ -13,6 +13,8 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
       - run: make lint
+      # The miniature of the default preset, and the comparisons with its authors' code, need CoTracker.
+      - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"
       - run: make test
       - run: make test-long
 

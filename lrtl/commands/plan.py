@@ -105,7 +105,10 @@ def as_text(table: pd.DataFrame) -> str:
     """Format a plan with its sums. A question mark stands where nothing is known."""
     if table.empty:
         return "nothing to be done"
-    text = table.to_string(index=False, float_format="%.2f", na_rep="?")
+    sources = {source: f"[{n}]" for n, source in enumerate(table["known_from"].unique(), 1)}
+    short = table.replace({"known_from": sources})
+    text = short.to_string(index=False, float_format="%.2f", na_rep="?")
+    text += "".join(f"\n{number} {source}" for source, number in sources.items())
     sums = table.groupby("device")["hours"].sum()
     total = [
         f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"

@@ -21,6 +21,7 @@ from lrtl.figures.recording import (
 from lrtl.figures.segments import component_sheet, segment_sheet, sequence_sheet
 from lrtl.figures.style import write_chart
 from lrtl.files.images import natural
+from lrtl.files.tables import read_csv
 from lrtl.files.whole import checked
 from lrtl.models.components import ComponentStore
 from lrtl.motion.store import FlowStore, TrackStore
@@ -180,7 +181,7 @@ def _read_table(path: Path) -> pd.DataFrame:
     """Read a CSV file, checked against its checksum if it has one."""
     path, remedy = checked(path), "run its rule again"
     try:
-        table = pd.read_csv(path, dtype={"sequence": str, "frame": str, "video": str})
+        table = read_csv(path, dtype={"sequence": str, "frame": str, "video": str})
     except ValueError as error:
         raise ValueError(f"{path} cannot be read as a table ({error}); {remedy}") from error
     if table.empty:

@@ -29,7 +29,7 @@ MOVED = {
         **_from("settings.methods", "WEIGHTS"),
         **_from("commands.fetch", "fetch"),
     },
-    "lrtl.motion.learned": _from("motion.trackers.learned", "both_ways", "Learned", "import_code"),
+    "lrtl.motion.learned": _from("motion.trackers.learned", "both_ways", "Learned"),
 }
 
 

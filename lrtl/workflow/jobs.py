@@ -41,8 +41,9 @@ class Command(NamedTuple):
         """Find the call of `lrtl` in a rule's shell command, if there is exactly one."""
         calls = []
         for line in (text or "").replace("\\\n", " ").splitlines():
+            split = shlex.split if re.search(r"""['"\\]""", line) else str.split  # much faster
             try:
-                words = shlex.split(line) if not line.lstrip().startswith("#") else []
+                words = split(line) if not line.lstrip().startswith("#") else []
             except ValueError:  # a quotation spans lines
                 return None
             if "lrtl" in words[:-1]:

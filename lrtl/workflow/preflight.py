@@ -156,7 +156,9 @@ def _cpu_hours(jobs: Sequence[Job]) -> float:
 def _duration(hours: float) -> str:
     if hours < 2:
         return f"{max(60 * hours, 2):.0f} minutes"
-    return f"{hours:.0f} hours" if hours < 96 else f"{hours / 24:.0f} days"
+    if hours < 96:
+        return f"{hours:.0f} hours"
+    return f"{hours / 24:.0f} days" if hours < 730 * 24 else f"{hours / 8766:.0f} years"
 
 
 def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:

@@ -18,9 +18,6 @@ from lrtl.machine.precision import autocast
 from lrtl.motion.trackers import learned
 from lrtl.settings.stages import TracksConfig
 
-INSTALL = learned.checkout(
-    "alltracker", "c1ed462b7cfe9b4c6d07d8880ae5ed103b0848e0", "einops torchvision"
-)
 LONGEST = 1024  # px of the longer side of the frames it sees
 WINDOW, UPDATES = 16, 4
 VISIBLE = 0.6  # of visibility times confidence, as in the published evaluation
@@ -32,7 +29,7 @@ def open_alltracker(source: Path, config: TracksConfig) -> "AllTracker":
     Raises:
         ValueError: AllTracker's code is not there, or the weights are not of this model.
     """
-    model = learned.import_code("nets.alltracker", INSTALL, "MIT").Net(WINDOW, init_weights=False)
+    model = learned.import_code("alltracker").Net(WINDOW, init_weights=False)
     return AllTracker(Sequence.open(source), config, learned.with_weights(model, config))
 
 

@@ -26,8 +26,6 @@ from lrtl.motion.trackers.learned import (
 )
 from lrtl.settings.stages import TracksConfig
 
-COMMIT = "82e02e8029753ad4ef13cf06be7f4fc5facdda4d"
-INSTALL = f"pip install 'git+https://github.com/facebookresearch/co-tracker@{COMMIT}'"
 UPDATES = 6
 CLIP = 101  # frames tracked at once in the papers' released schedule
 AUXILIARY_OFFSETS = np.array([-7, 7])  # frames from the query frame to the auxiliary points
@@ -71,7 +69,7 @@ def open_cotracker(source: Path, config: TracksConfig) -> "CoTracker":
         ValueError: CoTracker's code is not installed, or the weights are not of this model.
     """
     variant = VARIANTS[config.tracker]
-    code = import_code("cotracker.models.build_cotracker", INSTALL, "CC BY-NC 4.0 (not commercial)")
+    code = import_code("cotracker")
     model = code.build_cotracker(**variant.build)
     return CoTracker(Sequence.open(source), config, with_weights(model, config))
 

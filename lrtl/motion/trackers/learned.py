@@ -20,6 +20,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.sources import checked_sha256
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
+from lrtl.machine.packages import TRACKER_CODE
 from lrtl.settings.methods import TRACKERS
 from lrtl.settings.stages import TracksConfig
 
@@ -31,31 +32,19 @@ def cuda_or_cpu() -> AbstractContextManager:
     return patch.object(torch.Tensor, "cuda", lambda tensor: tensor)
 
 
-def checkout(name: str, commit: str, packages: str) -> str:
-    """The command that installs one of A. Harley's trackers, which are not packages."""
-    return (
-        f"git clone https://github.com/aharley/{name} && git -C {name} checkout {commit} && "
-        f"pip install {packages} && export PYTHONPATH=$PWD/{name}"
-    )
-
-
-def import_code(module: str, install: str, licence: str) -> ModuleType:
-    """Import a tracker's published code.
-
-    Args:
-        module: its dotted name.
-        install: the command that installs it.
-        licence: named in the error, for whoever installs it.
+def import_code(name: str) -> ModuleType:
+    """Import a tracker's published code, by its name in `TRACKER_CODE`.
 
     Raises:
         ValueError: it is not installed.
     """
+    package = TRACKER_CODE[name]
     try:
-        return importlib.import_module(module)
+        return importlib.import_module(package.module)
     except ModuleNotFoundError as error:
         raise ValueError(
             f"the tracker's code is not installed ({error}); install it under its own licence, "
-            f"{licence}: {install}, or run the workflow with --sdm conda"
+            f"{package.licence}: {package.install}, or run the workflow with --sdm conda"
         ) from error
 
 

@@ -17,9 +17,6 @@ from lrtl.machine.precision import autocast
 from lrtl.motion.trackers import learned
 from lrtl.settings.stages import TracksConfig
 
-INSTALL = learned.checkout(
-    "pips2", "8b5bd9ecb27274f76f75fcaeff0dbdf13de0b977", "einops prettytable"
-)
 RESOLUTION = (512, 896)  # (h, w) in px
 UPDATES = 16
 FEWEST = 8  # frames of a call; the model normalises over time, which over a few leaves noise
@@ -32,7 +29,7 @@ def open_pips(source: Path, config: TracksConfig) -> "Pips":
     Raises:
         ValueError: the code of PIPs++ is not there, or the weights are not of this model.
     """
-    model = learned.import_code("nets.pips2", INSTALL, "MIT").Pips(stride=8)
+    model = learned.import_code("pips2").Pips(stride=8)
     return Pips(Sequence.open(source), config, learned.with_weights(model, config))
 
 

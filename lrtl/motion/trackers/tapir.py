@@ -16,11 +16,6 @@ from lrtl.machine.precision import autocast
 from lrtl.motion.trackers.learned import Learned, import_code, with_weights
 from lrtl.settings.stages import TracksConfig
 
-COMMIT = "c2cbab81cc06092b5f05bfe2da7bfec54e2079c9"
-INSTALL = (
-    "pip install dm-tree einshape && pip install --no-deps "
-    f"'git+https://github.com/google-deepmind/tapnet@{COMMIT}'"
-)
 QUERIES_AT_ONCE = 256  # of a call, whose cost volumes are held together
 
 
@@ -48,7 +43,7 @@ def open_tapir(source: Path, config: TracksConfig) -> "Tapir":
         ValueError: TAPIR's code is not installed, or the weights are not of this model.
     """
     variant = TAPIR_VARIANTS[config.tracker]
-    code = import_code("tapnet.torch.tapir_model", INSTALL, "Apache 2.0")
+    code = import_code("tapnet")
     model = code.TAPIR(**variant.build, initial_resolution=(256, 256))
     return Tapir(Sequence.open(source), config, with_weights(model, config))
 

@@ -1,0 +1,84 @@
+"""The default preset in miniature: the real classes of all networks, with random weights."""
+
+import pandas as pd
+import pytest
+import torch
+import yaml
+
+from lrtl.datasets import davis
+from lrtl.files.images import encode_jpeg
+from lrtl.machine.packages import TRACKER_CODE
+from lrtl.models.dino import DinoKeys
+from lrtl.motion.estimators.raft import Raft
+from lrtl.motion.store import TrackStore
+from tests.conftest import ROOT, snakemake
+from tests.datasets.images import encoded, write_archive
+
+pytestmark = pytest.mark.long
+
+TABLE = "results/davis_table.csv"
+FRAMES, STEPS = 5, 3
+MINIATURE = {
+    "mirror": "mirror",
+    "sequences": "dog",
+    "seeds": [0],
+    "flow": {"size": [128, 224]},
+    "tracks": {"size": [32, 56], "radius": 4},
+    "samples": {
+        **{"quads": 1, "quad_offset": 2, "flow_size": [128, 224], "context": 2},
+        **{"track_count": 100, "track_least": 16, "track_filter": 3},
+    },
+    "network": {"input_size": [32, 64]},
+    "training": {"steps": STEPS, "warmup_steps": 2, "ema_warmup": 1, "checkpoint_every": 2},
+    "objects": {"gap": 4},
+}
+
+
+def lay_out_miniature(folder, comet):
+    """Write the config, and a mirror with a synthetic archive and random checkpoints."""
+    if not TRACKER_CODE["cotracker"].is_installed():
+        pytest.skip(f"needs CoTracker's code: {TRACKER_CODE['cotracker'].install}")
+    from cotracker.models.build_cotracker import build_cotracker
+    from transformers import Dinov2Config, Dinov2Model
+
+    (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
+    (mirror := folder / "mirror").mkdir()
+    files = {}
+    for t in range(FRAMES):
+        files[f"{davis.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(comet.frame(t))
+        files[f"{davis.MASKS}/dog/{t:05d}.png"] = encoded(255 * (comet.mask(t) > 0), "PNG")
+    write_archive(mirror / davis.ARCHIVE, files)
+    torch.manual_seed(0)
+    torch.save(Raft(small=False).state_dict(), mirror / "raft-things.pth")
+    torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
+    torch.save(DinoKeys("dino_vitb8").state_dict(), mirror / "dino_vitbase8_pretrain.pth")
+    # This file has a pinned checksum, so it is put in place and not fetched.
+    weights = folder / "resources/weights"
+    small = Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=518, patch_size=14)
+    Dinov2Model(small).save_pretrained(weights)
+    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+
+
+def assert_whole_table(folder):
+    table = pd.read_csv(folder / TABLE).query("source == 'measured'")
+    rows = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
+    assert table["experiment"].tolist() == rows and table["J"].between(0, 100).all()
+    assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
+    tracks = TrackStore.open(folder / "results/tracks/davis/dog/cotracker2.zarr")
+    assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
+    metrics = pd.read_csv(folder / "results/runs/davis/lrtl/seed0/metrics.csv")
+    assert len(metrics) == STEPS and metrics[["flow", "trajectory"]].gt(0).any().all()
+    logs = [log for log in (folder / "logs").rglob("*.log") if "slurm" not in log.parts]
+    assert logs and all("Device: " in log.read_text() for log in logs)
+
+
+def test_the_default_preset_reaches_its_table(checkout, comet):
+    lay_out_miniature(checkout, comet)
+    run = snakemake(checkout, TABLE, "--resources=gpu=1", config=["preset=paper"])
+    said = run.stdout + run.stderr
+    assert run.returncode == 0, said
+    assert_whole_table(checkout)
+    assert said.index("rule tracks:") < said.index("rule flow:")
+    assert ("preflight check" in said) != torch.cuda.is_available()
+    again = snakemake(checkout, "-n", TABLE, config=["preset=paper", "split=2"])
+    assert "Nothing to be done" in again.stdout + again.stderr
