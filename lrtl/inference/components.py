@@ -61,6 +61,7 @@ def predict_from_flow(
         found = predict_layers(model, read, flow.attributes["frames"])
         yield from (components for t, components in enumerate(found) if t in frames)
         return
+    model = model.to(device())
     for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
         batch = frames[start : start + BATCH]
         flows = [flow_around(flow, t, gap, size) for t in batch]

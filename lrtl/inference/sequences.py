@@ -8,9 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import torch
 from pydantic import PositiveInt
-from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets import layout
@@ -78,20 +76,20 @@ def read_window(
         remedy = "delete the store and run its rule again"
         raise ValueError(f"{store.path} is not of the frames of {video.name}; {remedy}")
     count, size = len(video.frames), tuple(store.attributes["size"])
-    foreground = select_foreground(store, video, flow, gap, config)
+    foreground = select_foreground(store, video, flow, gap, config).numpy()
     from_flow, proposals = store.attributes.get("network") in SEE_FLOW, None
     if config.proposed and config.affinity == "proposals" and not from_flow:
-        proposals = torch.cat([read_proposals(config, block, size) for block in blocks(count)])
+        proposals = np.concatenate([read_proposals(config, some, size) for some in blocks(count)])
     steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
 
-    def reference_flow(t: int) -> Tensor:
-        return read_flows(flow, range(t, t + 1), gap, size)[0]
+    def reference_flow(t: int) -> np.ndarray:
+        return read_flows(flow, range(t, t + 1), gap, size)[0].numpy()
 
     return Window(
         frames=OnDemand(video.frame, range(count)),
         foreground=foreground,
-        forward=OnDemand(lambda t: steps()[0].read(t), range(count - 1)),
-        backward=OnDemand(lambda t: steps()[1].read(t), range(count - 1)),
+        forward=OnDemand(lambda t: steps()[0].read(t)[0].numpy(), range(count - 1)),
+        backward=OnDemand(lambda t: steps()[1].read(t)[0].numpy(), range(count - 1)),
         from_flow=from_flow,
         proposals=proposals,
         reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),

@@ -4,38 +4,36 @@ Frames pass through optical flow and the bundled proposer as they arrive. They a
 overlapping windows of at most `WINDOW_BYTES`, which go through the post-processing chain.
 """
 
+import math
 from collections import deque
 from collections.abc import Iterable, Iterator
+from concurrent.futures import Future
 from dataclasses import replace
 from itertools import chain, islice, pairwise, repeat
 from threading import local
 from typing import Any, NamedTuple, Self
 
 import numpy as np
-import torch
 
 from lrtl.files.images import resize_frame, with_aspect
-from lrtl.inference.proposer import BUNDLED_RUN, propose
-from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.inference.threads import open_pool
+from lrtl.inference.proposer import load_bundled_proposer, propose
+from lrtl.inference.threads import PoolRunner, open_pool
 from lrtl.machine.clock import Clock
-from lrtl.machine.device import device
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.flow_unet import input_size
-from lrtl.motion.following import follow
-from lrtl.motion.grids import query_grid
+from lrtl.motion.chaining import chain_flow, pixel_grid
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.points import Points, as_pixels
 from lrtl.postprocess.regions import NEARBY_FRAMES
-from lrtl.postprocess.window import Runner, Window
+from lrtl.postprocess.window import Window
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, MergeConfig
 
 WINDOW_BYTES = 2**28  # of the frames and points in a window
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
 FLOW_MULTIPLE = 8  # pixels, of the sides of the flow
-POINT_STRIDE = 4  # pixels of the flow between tracked points, as in the workflow's tracks
+POINTS = 6000  # approximate number of points of a frame that are tracked for linking objects
 
 
 class FrameResult(NamedTuple):
@@ -68,7 +66,7 @@ class Proposal(NamedTuple):
     flows: np.ndarray
     soft: np.ndarray  # (h, w) the proposer's foreground probabilities
     points: Points
-    features: Any  # for the refinement step
+    features: Future | None  # for the refinement step
 
 
 class Pair(NamedTuple):
@@ -124,8 +122,7 @@ class StreamingSegmenter:
                 "lower it, or use the workflow"
             )
         self.flow, self.gap, self.chain = flow, gap, Chain(merge, keep_unrefined=True)
-        model, self.network = load_run(BUNDLED_RUN / WEIGHTS)
-        self.model = model.to(device())
+        self.model, self.network = load_bundled_proposer()
 
     def segment(
         self, frames: Iterable[np.ndarray], cores: int, clock: Clock, bars: Bars = NO_BARS
@@ -151,16 +148,17 @@ class StreamingSegmenter:
                     yield result.with_letterbox(bars)
                 del window, masks, unrefined  # frees the frames before the next window is read
 
-    def _propose(self, frames: Iterator[np.ndarray], runner: Runner) -> Iterator[Proposal]:
+    def _propose(self, frames: Iterator[np.ndarray], runner: PoolRunner) -> Iterator[Proposal]:
         """Run the flow estimator, the proposer and the refinement step's encoder on each frame."""
         first = [*islice(frames, 2)]
         if len(first) < 2:
             raise ValueError("motion needs two frames or more")
-        size = first[0].shape[:2]
+        size, frames = first[0].shape[:2], chain(iter(first), frames)
+        del first  # large frames must not outlive their window
         flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
         small = input_size(self.network, size)
         estimator = Estimator(replace(self.flow, size=flow_size), small)
-        encoded = runner.map("flow", estimator.encode, chain(first, frames))
+        encoded = runner.map("flow", estimator.encode, frames)
         pairs = runner.map("flow", estimator.pair, pairwise(encoded))
 
         def analyse(around: tuple[np.ndarray, list[Pair], list[Pair]]) -> Proposal:
@@ -172,14 +170,12 @@ class StreamingSegmenter:
             points = _track_back(earlier[: self.gap], flow_size, size)
             return Proposal(frame, np.stack((nearest * 2)[:2]), soft.numpy(), points, None)
 
-        def encode(numbered: tuple[int, Proposal]) -> Proposal:
-            index, one = numbered
-            return one._replace(features=self.chain.refinement.encode(index, one.frame))
-
-        proposals = runner.map("proposals", analyse, _around(pairs, max(self.gap, MAX_REPEATS)))
-        if self.chain.config.refinement == "none":
-            return proposals
-        return runner.map("refinement", encode, enumerate(proposals))
+        around = _around(pairs, max(self.gap, MAX_REPEATS))
+        for index, one in enumerate(runner.map("proposals", analyse, around)):
+            if self.chain.config.refinement != "none":  # not awaited, so that no core is idle
+                encode = self.chain.refinement.encode
+                one = one._replace(features=runner.submit("refinement", encode, index, one.frame))
+            yield one
 
 
 def windows(proposals: Iterable[Proposal], context: int) -> Iterator[tuple[list[Proposal], Window]]:
@@ -208,13 +204,13 @@ def _window(before: list[Proposal], held: list[Proposal], start: int, lookahead:
     both = [*before, *held]
     return Window(
         frames=[one.frame for one in both],
-        foreground=torch.from_numpy(np.stack([one.soft for one in both])),
-        forward=[torch.from_numpy(one.flows[:1]) for one in both[:-1]],
-        backward=[torch.from_numpy(-one.flows[1:]) for one in both[1:]],
+        foreground=np.stack([one.soft for one in both]),
+        forward=[one.flows[0] for one in both[:-1]],
+        backward=[-one.flows[1] for one in both[1:]],
         start=start - len(before),
         context=len(before),
         lookahead=lookahead,
-        features=[one.features for one in both],
+        features=[one.features and one.features.result() for one in both],
     )
 
 
@@ -234,8 +230,10 @@ def _around(
 
 def _track_back(earlier: list[Pair], flow_size: tuple[int, int], size: tuple[int, int]) -> Points:
     """Track a grid of points from a frame of `size` back through earlier pairs."""
-    points = torch.from_numpy(query_grid(flow_size, POINT_STRIDE, 0))
-    flows = ([torch.from_numpy(pair.flows[way])[None] for pair in earlier] for way in (1, 0))
-    track = [(points, torch.ones(points.shape[1], dtype=torch.bool)), *follow(points, *flows)]
-    positions, visible = (torch.stack(parts).numpy() for parts in zip(*track, strict=True))
-    return as_pixels(positions, visible, flow_size, size)
+    stride = max(1, round(math.sqrt(math.prod(flow_size) / POINTS)))
+    grid = pixel_grid(flow_size, stride)
+    flows = ([pair.flows[way] for pair in earlier] for way in (1, 0))
+    track = [(grid, np.ones(grid.shape[1:], bool)), *chain_flow(grid, *flows)]
+    positions, visible = (np.stack(parts) for parts in zip(*track, strict=True))
+    count = len(track)
+    return as_pixels(positions.reshape(count, 2, -1), visible.reshape(count, -1), flow_size, size)

@@ -30,7 +30,11 @@ class PoolRunner(Runner):
 
     def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
         """Apply a function to items on the pool, and yield the results in order."""
-        return in_order(self.pool, 2 * self.cores, self.timed(stage, function), items)
+        return in_order(self.pool, self.cores + 1, self.timed(stage, function), items)
+
+    def submit(self, stage: str, function: Callable, *arguments: object) -> Future:
+        """Start a call on the pool without waiting for it."""
+        return self.pool.submit(self.timed(stage, function), *arguments)
 
     @contextmanager
     def all_cores(self) -> Generator[None]:
@@ -46,8 +50,12 @@ class PoolRunner(Runner):
 def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
     # OpenMP's limit applies only to the thread that sets it.
-    with ONE_THREAD, ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1)) as pool:
-        yield PoolRunner(pool, cores, clock)
+    pool = ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1))
+    with ONE_THREAD:
+        try:
+            yield PoolRunner(pool, cores, clock)
+        finally:
+            pool.shutdown(cancel_futures=True)
 
 
 def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:

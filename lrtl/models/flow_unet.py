@@ -64,8 +64,9 @@ def proposer_input(flows: np.ndarray, looks: np.ndarray) -> np.ndarray:
 def looks_of(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     """Colours and contrast (4, h, w) float32 of a frame (H, W, 3) uint8, in grey levels."""
     frame = resize_frame(frame, with_aspect(FRAME, frame.shape[:2], 8))
-    slopes = cv2.spatialGradient(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY))
-    looks = np.dstack([frame, np.abs(slopes).sum(0, np.float32) / 8])
+    dx, dy = cv2.spatialGradient(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY))
+    looks = cv2.cvtColor(frame, cv2.COLOR_RGB2RGBA).astype(np.float32)
+    looks[..., 3] = (np.abs(dx) + np.abs(dy)) / np.float32(8)
     return cv2.resize(looks, size[::-1], interpolation=cv2.INTER_AREA).transpose(2, 0, 1)
 
 
@@ -86,25 +87,23 @@ def plane_flow(flow: np.ndarray) -> np.ndarray:
 
     Least absolute residuals, by reweighting: what moves otherwise has little say.
     """
-    basis = _plane_basis(*flow.shape[1:])  # (2, 8, h, w)
-    seen = basis[:, :, ::EVERY, ::EVERY].reshape(2, 8, -1)
-    target = flow[:, ::EVERY, ::EVERY].reshape(2, -1).astype(np.float64)
-    flat = seen.transpose(1, 0, 2).reshape(8, -1)
-    weights, parameters = np.ones(target.shape[1]), np.zeros(8)
+    basis, sparse = _plane_basis(*flow.shape[1:])
+    target = flow[:, ::EVERY, ::EVERY].ravel().astype(np.float64)
+    weights, parameters, ridge = np.ones(len(target) // 2), np.zeros(8), 1e-9 * np.eye(8)
     for _ in range(ROUNDS):
-        weighted = flat * np.tile(weights, 2)
-        normal, moments = weighted @ flat.T, weighted @ target.ravel()
-        parameters = np.linalg.solve(normal + 1e-9 * np.eye(8), moments)
-        away = target - np.einsum("p,cpn->cn", parameters, seen)
-        weights = 1 / (np.hypot(*away) + 1e-4 * flow.shape[2])
-    return np.einsum("p,cphw->chw", parameters, basis)
+        weighted = (sparse.reshape(8, 2, -1) * weights).reshape(8, -1)
+        parameters = np.linalg.solve(weighted @ sparse.T + ridge, weighted @ target)
+        squares = np.square(target - parameters @ sparse).reshape(2, -1)
+        weights = 1 / (np.sqrt(squares[0] + squares[1]) + 1e-4 * flow.shape[2])
+    return (parameters @ basis).reshape(flow.shape)
 
 
 @lru_cache(maxsize=8)
-def _plane_basis(height: int, width: int) -> np.ndarray:
-    """The flow (2, 8, h, w) of each parameter of a plane's motion."""
+def _plane_basis(height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
+    """Return the flow (8, 2hw) of each parameter of a planar motion, and that at sparse pixels."""
     y, x = np.mgrid[:height, :width] / width - 0.5
     one, none = np.ones_like(x), np.zeros_like(x)
     u = [one, x, y, none, none, none, x * x, x * y]
     v = [none, none, none, one, x, y, x * y, y * y]
-    return np.stack([np.stack(u), np.stack(v)])
+    basis = np.stack([np.stack(u), np.stack(v)], 1)  # (8, 2, h, w)
+    return basis.reshape(8, -1), basis[..., ::EVERY, ::EVERY].reshape(8, -1)

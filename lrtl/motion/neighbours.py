@@ -6,10 +6,8 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
-import torch
 
-from lrtl.motion.following import follow
-from lrtl.motion.grids import query_grid
+from lrtl.motion.chaining import chain_flow, pixel_grid
 
 MAX_REPEATS = 5  # consecutive frames that may show the same picture
 MIN_MOTION = 0.25  # of the largest motion nearby; less is a repeated frame with coding noise
@@ -62,9 +60,8 @@ def first_moving(steps: Sequence[FlowStep]) -> FlowStep:
 
 def is_same_scene(flow: np.ndarray, opposite: np.ndarray) -> bool:
     """Tell whether enough of a flow (2, H, W) is forward-backward consistent."""
-    points = torch.from_numpy(query_grid(flow.shape[1:], STRIDE, 0))
-    [(_, visible)] = follow(points, *([torch.from_numpy(one)[None]] for one in (flow, opposite)))
-    return visible.float().mean().item() >= MIN_SHARED
+    [(_, visible)] = chain_flow(pixel_grid(flow.shape[1:], STRIDE), [flow], [opposite])
+    return bool(visible.mean() >= MIN_SHARED)
 
 
 def smaller_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:

@@ -7,6 +7,7 @@ with a window. It returns a soft mask (H, W) float32 for each frame before the w
 from collections.abc import Iterator
 
 import numpy as np
+import torch
 import torch.nn.functional as F
 
 from lrtl.postprocess.colours import ColourModel
@@ -26,8 +27,8 @@ class BilinearBoundaries:
     def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Yield the soft mask of each frame."""
         size = window.frames[0].shape[:2]
-        for soft in window.foreground[: len(window) - window.lookahead, None, None]:
-            yield F.interpolate(soft, size, mode="bilinear")[0, 0].numpy()
+        for soft in torch.from_numpy(window.foreground[: len(window) - window.lookahead]):
+            yield F.interpolate(soft[None, None], size, mode="bilinear")[0, 0].numpy()
 
 
 class CrfBoundaries(BilinearBoundaries):
@@ -52,9 +53,9 @@ class ColourBoundaries:
         """Update the model with the window's new frames, and yield the soft mask of each frame."""
         if window.start == 0:
             self.model, self.fitted, self.earlier = ColourModel(), 0, []
-        model, soft, count = self.model, window.foreground.numpy(), len(window) - window.lookahead
+        model, soft, count = self.model, window.foreground, len(window) - window.lookahead
         new = slice(self.fitted - window.start, None)
-        runner.timed("outlines", model.fit)(window.frames[new], soft[new])
+        model.fit(window.frames[new], soft[new], runner)
         support = nearby_motion(np.stack([*self.earlier, *soft]))[len(self.earlier) :]
         self.fitted = window.start + len(window)
         self.earlier = [*self.earlier, *soft[:count]][-NEARBY_FRAMES:]

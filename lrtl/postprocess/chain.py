@@ -9,8 +9,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 import numpy as np
-import torch
-from torch import Tensor
 
 from lrtl.postprocess.parallax import remove_parallax
 from lrtl.postprocess.static_scene import remove_static
@@ -58,7 +56,7 @@ class Chain:
         soft = self._smooth(window.foreground, window.from_flow, window, runner)
         if config.proposed and window.proposals is not None:
             proposals = self._smooth(window.proposals, True, window, runner)
-            soft = torch.lerp(soft, proposals, config.proposed)
+            soft = (1 - config.proposed) * soft + config.proposed * proposals
         if config.parallax == "background":
             soft = remove_parallax(soft, window.forward, window.backward)
         if config.still:
@@ -69,7 +67,9 @@ class Chain:
         window = replace(window, foreground=self.refinement(window, runner))
         return Masks(self.boundaries(window, runner), unrefined, motion)
 
-    def _smooth(self, soft: Tensor, from_flow: bool, window: Window, runner: Runner) -> Tensor:
+    def _smooth(
+        self, soft: np.ndarray, from_flow: bool, window: Window, runner: Runner
+    ) -> np.ndarray:
         """Apply consistency weighting to a flow network's probabilities, then smooth over time."""
         if not self.config.steady:
             return soft

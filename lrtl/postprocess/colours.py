@@ -11,12 +11,13 @@ it rests. Inside the masks, colours are compared with the band around the masks 
 ground from a mask that is too wide, but keeps dark clothes that resemble a distant dark wall.
 """
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 
 import cv2
 import numpy as np
 
 from lrtl.postprocess.regions import keep_supported
+from lrtl.postprocess.window import SERIAL, Runner
 
 WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio
 SAMPLES = 40_000  # pixels that the model is fitted to, over all frames
@@ -47,26 +48,27 @@ class ColourModel:
         self.samples: list[np.ndarray] = []  # features (n, 4), zones (n,) and weights (n,)
         self.previous = np.zeros((1, 1), np.float32)  # the last frame's regions that have moved
 
-    def fit(self, frames: Iterable[np.ndarray], soft: np.ndarray) -> None:
+    def fit(self, frames: Sequence[np.ndarray], soft: np.ndarray, runner: Runner = SERIAL) -> None:
         """Update the model with frames (H, W, 3) uint8 and their probabilities (F, h, w).
 
         Earlier frames keep as many samples as the new ones get. A new frame never gets more samples
         than an earlier frame did, so a short last window cannot erase the model.
         """
         per_frame = self.per_frame = min(self.per_frame, -(-SAMPLES // len(soft)))
-        samples = [self._choose(self.samples, SAMPLES)]
-        for frame, mask in zip(frames, soft, strict=True):
-            pixels = colour_features(frame)
-            mask = cv2.resize(mask, pixels.shape[1::-1])
-            zones = zones_of(mask > 0.5).ravel()
-            columns = [pixels.reshape(mask.size, -1), zones, np.abs(2 * mask - 1).ravel()]
-            for zone in (ELSEWHERE, AROUND, INSIDE):  # stratified, since objects may be small
-                within = zones == zone
-                chosen = self._choose([values[within] for values in columns], -(-per_frame // 3))
-                chosen[2] = chosen[2] * within.mean() * per_frame / max(len(chosen[2]), 1)
-                samples.append(chosen)
-        self.samples = [np.concatenate(parts) for parts in zip(*filter(None, samples), strict=True)]
-        self._count(*self.samples)
+        samples = []
+        if self.samples:
+            rows = self._choose(len(self.samples[0]), SAMPLES)
+            samples.append([values[rows] for values in self.samples])
+        described = runner.map(
+            "outlines", lambda t: _describe(frames[t], soft[t]), range(len(soft))
+        )
+        for pixels, confidence, by_zone in described:
+            for zone, within in enumerate(by_zone):  # stratified, since objects may be small
+                rows = within[self._choose(len(within), -(-per_frame // 3))]
+                weight = np.float64(len(within) / len(pixels) * per_frame / max(len(rows), 1))
+                samples.append([pixels[rows], np.full(len(rows), zone), confidence[rows] * weight])
+        self.samples = [np.concatenate(parts) for parts in zip(*samples, strict=True)]
+        runner.timed("outlines", self._count)(*self.samples)
 
     def _count(self, pixels: np.ndarray, zones: np.ndarray, weights: np.ndarray) -> None:
         """Compute `logits` from weighted samples (n, 4), if there are enough of them."""
@@ -89,19 +91,18 @@ class ColourModel:
         contrasts, votes = (inside - around)[cells[chosen]], weights[chosen] ** 2
         contrast = np.quantile(contrasts, 0.5, weights=votes, method="inverted_cdf")
         scale = float(np.clip(contrast / FULL_CONTRAST, 0, 1))  # near 0 in greyscale film
-        self.logits = scale * np.stack([inside - outside, inside - around - scale * INSIDE_MARGIN])
+        ratios = [inside - outside, inside - around - scale * INSIDE_MARGIN]
+        self.logits = (scale * np.stack(ratios)).astype(np.float32)
 
     def _cells(self, pixels: np.ndarray) -> np.ndarray:
         """Find the histogram cell (n,) of features (n, 4)."""
-        bins = [np.searchsorted(*pair) for pair in zip(self.edges.T, pixels.T, strict=True)]
-        return np.ravel_multi_index(bins, (BINS,) * 4)
+        features, edges = np.ascontiguousarray(pixels.T), self.edges.astype(np.float32)
+        bins = (features > edges[..., None]).view(np.uint8).sum(0, np.uint8)  # (4, n)
+        return ((bins[0].astype(np.intp) * BINS + bins[1]) * BINS + bins[2]) * BINS + bins[3]
 
-    def _choose(self, columns: list[np.ndarray], count: int) -> list[np.ndarray]:
-        """Choose up to `count` rows at random."""
-        if not columns:
-            return []
-        rows = self.rng.choice(len(columns[0]), min(count, len(columns[0])), replace=False)
-        return [values[rows] for values in columns]
+    def _choose(self, length: int, count: int) -> np.ndarray:
+        """Choose up to `count` of `length` rows at random."""
+        return self.rng.choice(length, min(count, length), replace=False)
 
     def refine(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
         """Combine the probabilities (h, w) of a frame (H, W, 3) uint8 with its colours.
@@ -111,13 +112,14 @@ class ColourModel:
         """
         if self.logits is None:
             return cv2.resize(soft, frame.shape[1::-1])
-        pixels = colour_features(frame)
+        small = downsample(frame)
+        pixels = colour_features(small)
         soft = cv2.resize(soft, pixels.shape[1::-1])
         cells = self._cells(pixels.reshape(soft.size, -1)).reshape(soft.shape)
-        outside, inside = self.logits[:, cells]
+        outside, inside = self.logits.take(cells, 1)
         colour = (1 - soft) * outside + soft * inside
         total = _logit(soft) + COLOUR_WEIGHT * colour.clip(-MAX_COLOUR_LOGIT, MAX_COLOUR_LOGIT)
-        return guided_filter(frame, (1 / (1 + np.exp(-total))).astype(np.float32))
+        return guided_filter(frame, small, 1 / (1 + np.exp(-total)))
 
     def drop_lookalikes(self, mask: np.ndarray, soft: np.ndarray, nearby: np.ndarray) -> np.ndarray:
         """Keep only the regions that are near motion, or that moved earlier and have stopped.
@@ -139,50 +141,66 @@ class ColourModel:
         return kept
 
 
-def zones_of(mask: np.ndarray) -> np.ndarray:
-    """Label each pixel of a mask (h, w) bool as `ELSEWHERE`, `AROUND` or `INSIDE`."""
-    inside = mask.astype(np.uint8)
-    return inside + cv2.dilate(inside, np.ones((2 * AROUND_RADIUS + 1,) * 2, np.uint8))
+def _describe(
+    frame: np.ndarray, soft: np.ndarray
+) -> tuple[np.ndarray, np.ndarray, list[np.ndarray]]:
+    """Return a frame's features (n, 4), its mask's confidence (n,), and the rows in each zone."""
+    pixels = colour_features(downsample(frame))
+    soft = cv2.resize(soft, pixels.shape[1::-1])
+    inside = (soft > 0.5).view(np.uint8)
+    zones = inside + cv2.dilate(inside, np.ones((2 * AROUND_RADIUS + 1,) * 2, np.uint8))
+    rows = [np.flatnonzero(zones == zone) for zone in (ELSEWHERE, AROUND, INSIDE)]
+    return pixels.reshape(soft.size, -1), np.abs(2 * soft - 1).ravel(), rows
 
 
-def colour_features(frame: np.ndarray) -> np.ndarray:
-    """Compute Lab colour and height (h, w, 4) float32 of a frame (H, W, 3) uint8."""
+def downsample(frame: np.ndarray) -> np.ndarray:
+    """Resize a frame (H, W, 3) uint8 to `WORKING_AREA`, as (h, w, 3) float32 from 0 to 1."""
     scale = (WORKING_AREA / (frame.shape[0] * frame.shape[1])) ** 0.5
     size = round(frame.shape[1] * scale), round(frame.shape[0] * scale)
     method = cv2.INTER_AREA if scale < 1 else cv2.INTER_CUBIC
-    small = cv2.resize(frame, size, interpolation=method) / np.float32(255)
+    return cv2.resize(frame, size, interpolation=method) / np.float32(255)
+
+
+def colour_features(small: np.ndarray) -> np.ndarray:
+    """Compute the Lab colour and the height (h, w, 4) float32 of a result of `downsample`."""
     small = small * np.float32(BRIGHTNESS / max(small.mean(), MIN_BRIGHTNESS))
-    height = np.linspace(0, 1, len(small), dtype=np.float32)[:, None]
-    return np.dstack(
-        [cv2.cvtColor(small, cv2.COLOR_RGB2LAB), np.broadcast_to(height, small.shape[:2])]
-    )
+    features = cv2.cvtColor(cv2.cvtColor(small, cv2.COLOR_RGB2LAB), cv2.COLOR_RGB2RGBA)
+    features[..., 3] = np.linspace(0, 1, len(small), dtype=np.float32)[:, None]
+    return features
 
 
-def guided_filter(frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
+def guided_filter(frame: np.ndarray, small: np.ndarray, soft: np.ndarray) -> np.ndarray:
     """Upsample a soft mask (h, w) to (H, W) as a locally linear function of the frame's colours.
 
-    The coefficients are fitted at the mask's size and then upsampled (He and Sun 2015).
+    The coefficients are fitted on `small` (h, w, 3), from 0 to 1, and upsampled (He and Sun 2015).
     """
 
     def mean(values: np.ndarray) -> np.ndarray:
         return cv2.blur(values, (2 * FILTER_RADIUS + 1,) * 2)
 
-    height, width = soft.shape
-    small = cv2.resize(frame, (width, height), interpolation=cv2.INTER_AREA) / np.float32(255)
-    pairs = np.einsum("hwi,hwj->hwij", small, small).reshape(height, width, 9)
-    means, mask = mean(small), mean(soft)
-    covariance = mean(pairs).reshape(height, width, 3, 3) - means[..., None] * means[..., None, :]
-    covariance += FILTER_EPS * np.eye(3, dtype=np.float32)
-    shared = mean(small * soft[..., None]) - means * mask[..., None]
-    slope = np.linalg.solve(covariance, shared[..., None])[..., 0]
-    offset = mask - (slope * means).sum(-1)
-
-    def upsample(part: np.ndarray) -> np.ndarray:
-        return cv2.resize(mean(np.ascontiguousarray(part)), frame.shape[1::-1])
-
-    total = upsample(offset)
-    for colour in range(3):  # one at a time, since frames may be large
-        total += upsample(slope[..., colour]) * frame[..., colour] / np.float32(255)
+    planes = [*cv2.split(small), soft]
+    means = [mean(plane) for plane in planes]
+    # The upper triangle of the normal equations, with the right-hand side in column 3.
+    system = {
+        (i, j): mean(planes[i] * planes[j]) - means[i] * means[j] + FILTER_EPS * (i == j)
+        for i in range(3)
+        for j in range(i, 4)
+    }
+    for pivot, row in ((0, 1), (0, 2), (1, 2)):  # Gaussian elimination, for all pixels at once
+        factor = system[pivot, row] / system[pivot, pivot]
+        for column in range(row, 4):
+            system[row, column] -= factor * system[pivot, column]
+    slopes: dict[int, np.ndarray] = {}
+    for row in (2, 1, 0):
+        solved = sum(system[row, column] * slope for column, slope in slopes.items())
+        slopes[row] = (system[row, 3] - solved) / system[row, row]
+    offset = means[3] - sum(slopes[colour] * means[colour] for colour in range(3))
+    total = cv2.resize(mean(offset), frame.shape[1::-1])
+    term = np.empty_like(total)  # reused, since frames may be large
+    for colour, plane in enumerate(cv2.split(frame)):
+        cv2.resize(mean(slopes[colour]) / 255, frame.shape[1::-1], term)
+        term *= plane
+        total += term
     return total
 
 

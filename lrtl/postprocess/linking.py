@@ -22,7 +22,7 @@ import numpy as np
 from lrtl.files.images import write_mask
 from lrtl.files.packed import Packed
 from lrtl.postprocess.points import Points, nearest_owners
-from lrtl.postprocess.regions import find_regions, min_area
+from lrtl.postprocess.regions import bounding_box, find_regions, min_area
 from lrtl.postprocess.stability import Stability
 from lrtl.settings.stages import ObjectsConfig
 
@@ -75,12 +75,12 @@ class ObjectLinker:
                 regions, areas, pixels[0], owners, self.tracklets, self.config
             )
         self.earlier.appendleft(labels)
-        self.labels.append(labels)
+        self.labels.append(labels.astype(np.uint8) if len(self.tracklets) < 256 else labels)
 
     def objects(self) -> Packed:
         """Return the ids (H, W) uint8 of all frames. Objects lie within the foreground."""
         ids = number_objects(self.tracklets, min(self.config.shortest, len(self.labels)))
-        return self.labels.through(ids.__getitem__)
+        return self.labels.through(ids.take)
 
     def save(self, folder: Path, names: Iterable[str]) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
@@ -92,7 +92,7 @@ class ObjectLinker:
         names, seen = list(names), {}
         for index, (name, objects) in enumerate(zip(names, self.objects(), strict=True)):
             write_mask(folder / f"{name}.png", objects)
-            shares = np.bincount(objects.ravel()) / objects.size
+            shares = np.bincount(objects[objects > 0]) / objects.size
             for number in np.flatnonzero(shares[1:]) + 1:
                 seen.setdefault(int(number), []).append((index, shares[number]))
         found = {}
@@ -152,15 +152,17 @@ def continue_tracklets(
     min_shared = min_area(config.smallest, areas, regions.size)
     assigned = assign_regions(shared, known, tracklets, min_shared, config.shortest)
     labels = np.zeros(regions.shape, np.uint16)
+    box = bounding_box(regions > 0)
     for region, numbers in assigned.items():
-        inside = regions == region + 1
-        labels[inside] = numbers[0]
+        inside = regions[box] == region + 1
+        labels[box][inside] = numbers[0]
         if len(numbers) > 1:
             chosen = (at == region) & np.isin(owners, numbers)
-            labels[inside] = nearest_owners(inside, points[:, chosen], owners[chosen])
+            whole = regions == region + 1
+            labels[whole] = nearest_owners(whole, points[:, chosen], owners[chosen])
         tracklets[numbers[0]].alone += len(numbers) == 1
         for number in numbers:
-            tracklets[number].area = int(np.count_nonzero(labels == number))
+            tracklets[number].area = int(np.count_nonzero(labels[box] == number))
     return labels
 
 
@@ -180,10 +182,7 @@ def assign_regions(
         min_shared: pixels that an object needs in a region that is matched with another.
         alone: frames with its own region that make a tracklet an object.
     """
-    from scipy.optimize import linear_sum_assignment  # a slow import
-
-    pairs = zip(*linear_sum_assignment(shared, maximize=True), strict=True)
-    assigned = {region: [known[column]] for region, column in pairs if shared[region, column]}
+    assigned = {region: [known[column]] for region, column in best_matching(shared)}
     for region in sorted(set(range(len(shared))) - assigned.keys()):
         number = min(len(tracklets) + 1, MAX_TRACKLETS)  # later ones share the last number
         joins = known[shared[region].argmax()] if shared[region].any() else 0
@@ -196,6 +195,26 @@ def assign_regions(
         elif not tracklet.joins:
             tracklet.joins = int(assigned[region][0])
     return assigned
+
+
+def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:
+    """Match rows and columns one to one for the largest total of weights >= 0; omit zero weights.
+
+    Importing SciPy's solver takes half a second, so it is used only if both rows and columns
+    compete for their best partners.
+    """
+    if not weights.any():
+        return []
+    rows, columns = np.flatnonzero(weights.any(1)), np.flatnonzero(weights.any(0))
+    if len(set(best := weights[rows].argmax(1))) == len(rows):
+        columns = best
+    elif len(set(best := weights[:, columns].argmax(0))) == len(columns):
+        rows = best
+    else:
+        from scipy.optimize import linear_sum_assignment
+
+        rows, columns = linear_sum_assignment(weights, maximize=True)
+    return sorted(pair for pair in zip(rows, columns, strict=True) if weights[pair])
 
 
 def shared_areas(

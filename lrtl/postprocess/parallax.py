@@ -11,8 +11,6 @@ from collections.abc import Sequence
 
 import cv2
 import numpy as np
-import torch
-from torch import Tensor
 
 from lrtl.models.flow_unet import plane_flow
 
@@ -30,7 +28,9 @@ RIM = np.ones((7, 7), np.uint8)  # flow is blurred in this neighbourhood of a re
 logger = logging.getLogger(__name__)
 
 
-def remove_parallax(soft: Tensor, forward: Sequence[Tensor], backward: Sequence[Tensor]) -> Tensor:
+def remove_parallax(
+    soft: np.ndarray, forward: Sequence[np.ndarray], backward: Sequence[np.ndarray]
+) -> np.ndarray:
     """Zero the regions that vote `STATIC` often and `MOVING` almost never.
 
     A region is removed from all of its frames or from none. Otherwise the colour model would
@@ -38,14 +38,14 @@ def remove_parallax(soft: Tensor, forward: Sequence[Tensor], backward: Sequence[
 
     Args:
         soft: (F, h, w) foreground probabilities.
-        forward: F - 1 flows (1, 2, h, w) from each frame to the next.
+        forward: F - 1 flows (2, h, w) from each frame to the next.
         backward: F - 1 flows from the next frame to each frame.
     """
-    foreground = (soft > 0.5).numpy()
+    foreground = soft > 0.5
     votes = np.zeros(foreground.shape, np.int8)
     for t, mask in enumerate(foreground):
         for flow in forward[t : t + 1] or backward[t - 1 : t]:
-            votes[t] = vote(mask, flow[0].numpy())
+            votes[t] = vote(mask, flow)
     if STATIC not in votes:
         return soft
     from scipy.ndimage import label  # a slow import, rarely needed
@@ -60,7 +60,7 @@ def remove_parallax(soft: Tensor, forward: Sequence[Tensor], backward: Sequence[
         affected = still.any((1, 2)).sum()
         logger.info("removed a region that moves only by parallax from %d frames", affected)
     rims = np.stack([_dilate(mask) for mask in still]) & ~foreground
-    return soft * torch.from_numpy(~(still | rims))
+    return soft * ~(still | rims)
 
 
 def vote(foreground: np.ndarray, flow: np.ndarray) -> np.ndarray:

@@ -25,9 +25,9 @@ def as_pixels(
     """
     pixels = np.rint(resized_points(positions, tracked_size, size)).astype(np.int32)  # (n, 2, N)
     inside = (pixels >= 0) & (pixels < np.array(size[::-1])[:, None])
-    visible = visible & inside.all(1)  # (n, N)
+    visible = visible & inside[:, 0] & inside[:, 1]  # (n, N)
     chosen = visible[0] & visible[1:].any(0)
-    return pixels[:, :, chosen], visible[:, chosen]
+    return pixels.compress(chosen, 2), visible.compress(chosen, 1)
 
 
 def nearest_owners(inside: np.ndarray, points: np.ndarray, owners: np.ndarray) -> np.ndarray:

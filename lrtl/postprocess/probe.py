@@ -20,10 +20,10 @@ from torch import Tensor
 
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
+from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
-from lrtl.motion.following import follow, sample
-from lrtl.motion.grids import query_grid
+from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
@@ -62,7 +62,7 @@ class NoRefinement:
     def encode(self, index: int, frame: np.ndarray) -> None:
         """Compute no features."""
 
-    def __call__(self, window: Window, runner: Runner) -> Tensor:
+    def __call__(self, window: Window, runner: Runner) -> np.ndarray:
         """Return the window's probabilities (F, h, w)."""
         return window.foreground
 
@@ -72,23 +72,26 @@ class Probe:
 
     def __init__(self, config: MergeConfig) -> None:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
+        self.precision = resolve_precision("auto", device())
 
     def encode(self, index: int, frame: np.ndarray) -> Patches | None:
         """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
         if index % KEY_STRIDE:
             return None
         size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
-        keys, attention = self.dino.attended(network_input([frame], size, "area").to(device()))
-        keys = F.normalize(keys, dim=1)[0].permute(1, 2, 0)  # (h, w, C)
-        return Patches(keys.half().cpu(), attention[0].log().cpu())
+        images = network_input([frame], size, "area").to(device())
+        with autocast(images.device, self.precision):
+            keys, attention = self.dino.attended(images)
+        keys = F.normalize(keys.float(), dim=1)[0].permute(1, 2, 0)  # (h, w, C)
+        return Patches(keys.half().cpu(), attention[0].float().log().cpu())
 
-    def __call__(self, window: Window, runner: Runner) -> Tensor:
+    def __call__(self, window: Window, runner: Runner) -> np.ndarray:
         """Refine the window's probabilities (F, h, w), in parts of at most `MAX_FRAMES`."""
         parts = np.array_split(np.arange(len(window)), -(-len(window) // MAX_FRAMES))
         refine = runner.timed("refinement", self._refine)
-        return torch.cat([refine(window.crop(int(p[0]), int(p[-1]) + 1)) for p in parts])
+        return np.concatenate([refine(window.crop(int(p[0]), int(p[-1]) + 1)) for p in parts])
 
-    def _refine(self, part: Window) -> Tensor:
+    def _refine(self, part: Window) -> np.ndarray:
         """Fit one probe, after encoding the key frames unless the driver has done so."""
         features = part.features or map(self.encode, count(part.start), part.frames)
         patches = {t: one for t, one in enumerate(features) if one}
@@ -97,31 +100,33 @@ class Probe:
 
 @torch.inference_mode()
 def refine_by_probe(
-    soft: Tensor,
+    soft: np.ndarray,
     patches: Mapping[int, Patches],
-    forward: Sequence[Tensor],
-    backward: Sequence[Tensor],
-) -> Tensor:
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
+) -> np.ndarray:
     """Refine the probabilities of consecutive frames.
 
     Args:
         soft: (F, h, w) foreground probabilities.
         patches: of the key frames, by their index in `soft`.
-        forward: F - 1 flows (1, 2, h, w) in pixels, from each frame to the next.
+        forward: F - 1 flows (2, h, w) in pixels, from each frame to the next.
         backward: F - 1 flows from the next frame to each frame.
 
     Returns:
         Probabilities (F, h, w). They are unchanged if no patch, or every patch, is foreground.
     """
     keys, attention = map(torch.stack, zip(*patches.values(), strict=True))
-    masks = _resized(soft[[*patches]], attention, "bilinear")
+    given = torch.from_numpy(soft)
+    masks = _resized(given[[*patches]], attention, "bilinear")
     if not masks.min() < 0.5 < masks.max():
         return soft
-    predicted = _resized(self_train(keys, attention, masks), soft, "bicubic").sigmoid()
-    predicted = propagate(dict(zip(patches, predicted, strict=True)), forward, backward)
+    of_keys = _resized(self_train(keys, attention, masks), given, "bicubic").sigmoid().numpy()
+    of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)
+    predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
-    own = agreement(predicted, soft) * soft.logit(MASK_EPS).clamp(max=MAX_MASK_LOGIT)
-    return keep_near_motion((predicted.logit() + own).sigmoid(), soft)
+    own = agreement(predicted, given) * given.logit(MASK_EPS).clamp(max=MAX_MASK_LOGIT)
+    return keep_near_motion((predicted.logit() + own).sigmoid().numpy(), soft)
 
 
 def self_train(keys: Tensor, attention: Tensor, masks: Tensor) -> Tensor:
@@ -159,45 +164,46 @@ def agreement(predicted: Tensor, masks: Tensor) -> Tensor:
 
 
 def propagate(
-    predicted: Mapping[int, Tensor], forward: Sequence[Tensor], backward: Sequence[Tensor]
-) -> Tensor:
+    predicted: Mapping[int, np.ndarray],
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
+) -> np.ndarray:
     """Interpolate the masks of key frames along the flow to all frames (F, h, w).
 
     Args:
         predicted: masks (h, w) of the key frames, by index.
         forward, backward: as for `refine_by_probe`.
     """
-    height, width = next(iter(predicted.values())).shape
-    pixels = torch.from_numpy(query_grid((height, width), 1, 0))  # (2, hw)
+    size = next(iter(predicted.values())).shape
+    pixels = pixel_grid(size)
 
-    def between(t: int) -> Tensor:
-        total, weights = torch.zeros(2, height * width)
+    def interpolate(t: int) -> np.ndarray:
+        total, weights = np.zeros((2, *size), np.float32)
         for key in (key for key in predicted if abs(key - t) < KEY_STRIDE):
             if key > t:
-                points, visible = follow(pixels, forward[t:key], backward[t:key])[-1]
+                *_, (points, visible) = chain_flow(pixels, forward[t:key], backward[t:key])
             else:
-                points, visible = follow(pixels, backward[key:t][::-1], forward[key:t][::-1])[-1]
-            weight = torch.where(visible, 1, LOST_WEIGHT) / abs(key - t)
-            total += weight * sample(predicted[key][None, None], points)[0]
+                flows = backward[key:t][::-1], forward[key:t][::-1]
+                *_, (points, visible) = chain_flow(pixels, *flows)
+            weight = np.where(visible, 1, LOST_WEIGHT) / abs(key - t)
+            total += weight * warp(predicted[key][None], points)[0]
             weights += weight
-        return (total / weights).clamp(0, 1).unflatten(0, (height, width))
+        return (total / weights).clip(0, 1)
 
-    return torch.stack(
-        [predicted[t] if t in predicted else between(t) for t in range(len(forward) + 1)]
-    )
+    frames = range(len(forward) + 1)
+    return np.stack([predicted[t] if t in predicted else interpolate(t) for t in frames])
 
 
-def keep_near_motion(predicted: Tensor, soft: Tensor) -> Tensor:
+def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
     """Keep the regions of masks (F, h, w) that are near motion in `soft`, or moved earlier.
 
     This removes a parked car that resembles the passing ones.
     """
-    moves = soft.numpy()
-    kept, moved = [], np.zeros_like(moves[0])
-    for mask, own, near in zip(predicted.numpy(), moves, nearby_motion(moves), strict=True):
+    kept, moved = [], np.zeros_like(soft[0])
+    for mask, own, near in zip(predicted, soft, nearby_motion(soft), strict=True):
         kept.append(keep_supported(mask, np.maximum(near, moved)))
         moved = keep_supported(kept[-1], np.maximum(own, moved))
-    return torch.from_numpy(np.stack(kept))
+    return np.stack(kept)
 
 
 def principal_components(keys: Tensor) -> Tensor:

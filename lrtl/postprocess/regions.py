@@ -18,13 +18,17 @@ def nearby_motion(soft: np.ndarray) -> np.ndarray:
 
 def keep_supported(soft: np.ndarray, support: np.ndarray) -> np.ndarray:
     """Zero the regions of a soft mask (H, W) that are tiny, or lack `support` (h, w) above 0.5."""
-    _, regions, stats, _ = cv2.connectedComponentsWithStats((soft > 0.5).astype(np.uint8))
-    regions, areas = np.asarray(regions, np.int32), stats[:, cv2.CC_STAT_AREA]
-    supported = regions[cv2.resize(support, soft.shape[::-1]) > 0.5]
-    dropped = areas < SPECK_FRACTION * areas[1:].max(initial=0)
+    box, regions, areas = _label(soft > 0.5)
+    if len(areas) == 1:
+        return soft
+    supported = regions[cv2.resize(support, soft.shape[::-1])[box] > 0.5]
+    dropped = areas < SPECK_FRACTION * areas[1:].max()
     dropped |= np.bincount(supported, minlength=len(areas)) == 0
     dropped[0] = False
-    return np.where(dropped[regions], 0, soft) if dropped.any() else soft
+    if dropped.any():
+        soft = soft.copy()
+        soft[box][dropped.take(regions)] = 0
+    return soft
 
 
 def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, np.ndarray]:
@@ -33,13 +37,30 @@ def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, n
     Returns:
         Labels (H, W) from 1 to R, with 0 elsewhere, and the areas (R,) in pixels.
     """
-    count, labels, stats, _ = cv2.connectedComponentsWithStats(foreground.astype(np.uint8))
-    areas = stats[:, cv2.CC_STAT_AREA]
-    kept = (areas >= min_area(smallest, areas[1:], foreground.size)) & (np.arange(count) > 0)
-    numbers = np.cumsum(kept) * kept
-    return numbers[np.asarray(labels, np.int32)], areas[kept]
+    box, labels, areas = _label(foreground)
+    kept = areas >= min_area(smallest, areas[1:], foreground.size)
+    kept[0] = False
+    regions = np.zeros(foreground.shape, np.int32)
+    regions[box] = (np.cumsum(kept, dtype=np.int32) * kept).take(labels)
+    return regions, areas[kept]
 
 
 def min_area(smallest: float, areas: np.ndarray, frame_area: int) -> float:
     """Return the fraction `smallest` of a frame in pixels, or less if all regions are small."""
     return min(smallest * frame_area, SIGNIFICANT_FRACTION * areas.max(initial=0))
+
+
+def bounding_box(mask: np.ndarray) -> tuple[slice, slice]:
+    """Find the rows and columns of a box around a mask (H, W) bool, of at least one pixel.
+
+    The box starts at even coordinates, so that OpenCV numbers its regions as in the whole frame.
+    """
+    x, y, width, height = cv2.boundingRect(np.asarray(mask, bool).view(np.uint8))
+    return slice(y - y % 2, y + max(height, 1)), slice(x - x % 2, x + max(width, 1))
+
+
+def _label(mask: np.ndarray) -> tuple[tuple[slice, slice], np.ndarray, np.ndarray]:
+    """Return a mask's bounding box, the region labels inside it, and the area of each label."""
+    box = bounding_box(mask)
+    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask[box].astype(np.uint8))
+    return box, np.asarray(labels, np.int32), stats[:, cv2.CC_STAT_AREA]

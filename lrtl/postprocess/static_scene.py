@@ -19,8 +19,8 @@ BATCH = 64  # frames whose flow is in memory together
 
 
 def remove_static(
-    soft: Tensor, flows: Sequence[Tensor] | None, still: float
-) -> tuple[Tensor, dict]:
+    soft: np.ndarray, flows: Sequence[np.ndarray] | None, still: float
+) -> tuple[np.ndarray, dict]:
     """Zero the foreground of a whole clip wherever it is not connected in time to any motion.
 
     Args:
@@ -36,14 +36,14 @@ def remove_static(
     """
     if flows is None:
         raise ValueError("merge.still needs a whole sequence; set it to 0")
-    residuals = torch.empty(2, len(flows))
+    masks, residuals = torch.from_numpy(soft > 0.5), torch.empty(2, len(flows))
     for first in range(0, len(flows), BATCH):
         batch = slice(first, min(first + BATCH, len(flows)))
-        both = background_residual((soft[batch] > 0.5).float(), torch.stack([*flows[batch]]))
-        residuals[:, batch] = torch.stack(both)
+        flow = torch.from_numpy(np.stack([*flows[batch]]))
+        residuals[:, batch] = torch.stack(background_residual(masks[batch].float(), flow))
     motion, moving = measure_motion(residuals[0], residuals[1], still)
-    kept = keep_connected(soft > 0.5, moving) if has_motion(motion) else torch.zeros_like(soft)
-    return soft * F.max_pool2d(kept.float(), 3, 1, 1), motion  # with a rim of one pixel
+    kept = keep_connected(masks, moving) if has_motion(motion) else torch.zeros_like(masks)
+    return soft * F.max_pool2d(kept.float(), 3, 1, 1).numpy(), motion  # with a rim of one pixel
 
 
 def background_residual(foreground: Tensor, flow: Tensor) -> tuple[Tensor, Tensor]:

@@ -2,14 +2,11 @@
 
 from collections.abc import Sequence
 
+import cv2
 import numpy as np
-import torch
-import torch.nn.functional as F
-from torch import Tensor
 
 from lrtl.models.flow_unet import plane_flow
-from lrtl.motion.following import follow, sample
-from lrtl.motion.grids import query_grid
+from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.motion.neighbours import MIN_SHARED
 from lrtl.postprocess.window import SERIAL, Runner
 
@@ -21,8 +18,11 @@ MOTION_FLOOR = 0.05  # pixels added to the motion that errors are divided by
 
 
 def downweight_inconsistent(
-    soft: Tensor, forward: Sequence[Tensor], backward: Sequence[Tensor], runner: Runner = SERIAL
-) -> Tensor:
+    soft: np.ndarray,
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
+    runner: Runner = SERIAL,
+) -> np.ndarray:
     """Lower the foreground probability (F, h, w) where forward and backward flow disagree.
 
     This suppresses smoke, water, reflections and occluded background. A pixel's round-trip error
@@ -32,39 +32,38 @@ def downweight_inconsistent(
     Args:
         soft, forward, backward, runner: as for `smooth_along_flow`.
     """
-    height, width = soft.shape[1:]
-    pixels = torch.from_numpy(query_grid((height, width), 1, 0))  # (2, hw)
+    pixels = pixel_grid(soft.shape[1:])
 
-    def downweight(t: int) -> Tensor:
+    def box_sum(values: np.ndarray) -> np.ndarray:
+        return cv2.blur(values, (ERROR_BLUR, ERROR_BLUR), borderType=cv2.BORDER_CONSTANT)
+
+    coverage = box_sum(np.ones(soft.shape[1:], np.float32))  # below 1 at the borders
+
+    def downweight(t: int) -> np.ndarray:
         mask, previous = soft[t], slice(max(t - 1, 0), t)
         steps = [*zip(forward[t : t + 1], backward[t : t + 1], strict=True)]
         steps += zip(backward[previous], forward[previous], strict=True)
         inside = mask > 0.5
         if not steps or not inside.any():
             return mask
-        ends = [
-            step[0].flatten(1) + sample(opposite, pixels + step[0].flatten(1))
-            for step, opposite in steps
-        ]
-        error = torch.stack(ends).square().sum(1).amin(0).sqrt().reshape(1, 1, height, width)
-        error = F.avg_pool2d(error, ERROR_BLUR, 1, ERROR_BLUR // 2, count_include_pad=False)[0, 0]
-        flow = steps[0][0][0].numpy()
-        motion = torch.from_numpy(np.hypot(*(flow - plane_flow(flow)))).float()
-        relative = error / (motion + MOTION_FLOOR)
-        reference = relative[inside].quantile(REFERENCE_QUANTILE).clamp(min=MIN_REFERENCE_ERROR)
-        excess = (relative / (TOLERANCE * reference)).clamp(min=1)
-        return mask / (mask + (1 - mask) * excess.square())
+        errors = [_length(flow + warp(opposite, pixels + flow)) for flow, opposite in steps]
+        flow = steps[0][0]
+        motion = _length(flow - plane_flow(flow).astype(np.float32))
+        relative = box_sum(np.min(errors, 0)) / coverage / (motion + MOTION_FLOOR)
+        reference = float(np.quantile(relative[inside], REFERENCE_QUANTILE))
+        excess = np.maximum(relative / (TOLERANCE * max(reference, MIN_REFERENCE_ERROR)), 1)
+        return mask / (mask + (1 - mask) * np.square(excess))
 
-    return torch.stack([*runner.map("proposals", downweight, range(len(soft)))])
+    return np.stack([*runner.map("proposals", downweight, range(len(soft)))])
 
 
 def smooth_along_flow(
-    soft: Tensor,
-    forward: Sequence[Tensor],
-    backward: Sequence[Tensor],
+    soft: np.ndarray,
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
     radius: int,
     runner: Runner = SERIAL,
-) -> Tensor:
+) -> np.ndarray:
     """Replace each probability by the root mean square along its pixel's trajectory.
 
     Objects are missed more often than background is detected. The root mean square therefore gives
@@ -73,29 +72,32 @@ def smooth_along_flow(
 
     Args:
         soft: (F, h, w) foreground probabilities.
-        forward: F - 1 flows (1, 2, h, w) from each frame to the next.
+        forward: F - 1 flows (2, h, w) from each frame to the next.
         backward: F - 1 flows from the next frame to each frame.
         radius: frames in each direction. A trajectory ends early where its flow is inconsistent.
         runner: executes the work of each frame.
     """
-    height, width = soft.shape[1:]
-    pixels = torch.from_numpy(query_grid((height, width), 1, 0))  # (2, hw)
+    pixels = pixel_grid(soft.shape[1:])
 
-    def smooth(t: int) -> Tensor:
+    def smooth(t: int) -> np.ndarray:
         past, future = slice(max(t - radius, 0), t), slice(t, t + radius)
-        directions = [
-            (range(t + 1, len(soft)), forward[future], backward[future]),
-            (range(t - 1, -1, -1), backward[past][::-1], forward[past][::-1]),
-        ]
-        total, count, shared = soft[t].flatten().square(), torch.ones(height * width), []
-        for frames, *flows in directions:
-            for frame, (points, visible) in zip(frames, follow(pixels, *flows), strict=False):
-                total += visible * sample(soft[frame, None, None], points)[0].square()
+        directions = {
+            1: chain_flow(pixels, forward[future], backward[future]),
+            -1: chain_flow(pixels, backward[past][::-1], forward[past][::-1]),
+        }
+        total, count, shared = np.square(soft[t]), np.ones_like(soft[t]), []
+        for sign, track in directions.items():
+            for distance, (points, visible) in enumerate(track, 1):
+                total += visible * np.square(warp(soft[t + sign * distance, None], points)[0])
                 count += visible
-                if abs(frame - t) == 1:
-                    shared.append(visible.float().mean())
+                if distance == 1:
+                    shared.append(visible.mean())
         is_isolated = max(shared, default=1) < MIN_SHARED
-        mean = torch.zeros_like(total) if is_isolated else (total / count).sqrt()
-        return mean.unflatten(0, (height, width))
+        return np.zeros_like(total) if is_isolated else np.sqrt(total / count)
 
-    return torch.stack([*runner.map("proposals", smooth, range(len(soft)))])
+    return np.stack([*runner.map("proposals", smooth, range(len(soft)))])
+
+
+def _length(vectors: np.ndarray) -> np.ndarray:
+    """Compute the lengths (h, w) of vectors (2, h, w)."""
+    return cv2.magnitude(vectors[0], vectors[1])

@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 from typing import Any, Self
 
 import numpy as np
-from torch import Tensor
 
 
 @dataclass(frozen=True)
@@ -19,11 +18,11 @@ class Window:
 
     frames: Sequence[np.ndarray]
     """F RGB frames (H, W, 3) uint8."""
-    foreground: Tensor
-    """(F, h, w) probabilities."""
-    forward: Sequence[Tensor]
-    """F - 1 flows (1, 2, h, w) in pixels, from each frame to the next."""
-    backward: Sequence[Tensor]
+    foreground: np.ndarray
+    """(F, h, w) float32 probabilities."""
+    forward: Sequence[np.ndarray]
+    """F - 1 flows (2, h, w) in pixels, from each frame to the next."""
+    backward: Sequence[np.ndarray]
     """F - 1 flows from the next frame to each frame."""
     from_flow: bool = True
     """Whether the network that predicted `foreground` takes flow as input."""
@@ -33,9 +32,9 @@ class Window:
     """Number of leading frames whose masks came from the previous window."""
     lookahead: int = 0
     """Number of trailing frames whose masks will come from the next window."""
-    proposals: Tensor | None = None
+    proposals: np.ndarray | None = None
     """(F, h, w) probabilities of the flow network that selected another network's foreground."""
-    reference_flow: Sequence[Tensor] | None = None
+    reference_flow: Sequence[np.ndarray] | None = None
     """Flow (2, h, w) in pixels at 854 x 480 of the frames that have it; whole clips only."""
     features: Sequence[Any] | None = None
     """The refinement step's `encode` of each frame, if the driver has computed it in advance."""

@@ -1,15 +1,19 @@
 """The streaming driver: its windows, the settings it refuses, and agreement with the workflow."""
 
+import subprocess
+import sys
 from dataclasses import replace
 
 import numpy as np
 import pytest
+import torch
 
 from lrtl.commands.components import write_components
 from lrtl.evaluate.metrics import jaccard
+from lrtl.figures.videos import write_video
 from lrtl.inference import streaming
-from lrtl.inference.proposer import BUNDLED_RUN
-from lrtl.inference.runs import WEIGHTS
+from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, Proposal, StreamingSegmenter, windows
 from lrtl.machine.clock import Clock
 from lrtl.media.bars import NO_BARS, Bars
@@ -149,3 +153,21 @@ def test_windows_cover_each_frame_once_with_its_neighbours(monkeypatch, count, c
         assert window.lookahead == (0 if numbers[-1] == count - 1 else LOOKAHEAD)
         done += numbers[window.context : len(window) - window.lookahead]
     assert done == [*range(count)]
+
+
+@torch.inference_mode()
+def test_folding_batch_norms_leaves_the_proposer_s_output():
+    inputs = torch.randn(1, 12, 32, 48, generator=torch.Generator().manual_seed(0))
+    (folded, _), (plain, _) = load_bundled_proposer(), load_run(BUNDLED_RUN / WEIGHTS)
+    assert not any(isinstance(module, torch.nn.BatchNorm2d) for module in folded.modules())
+    torch.testing.assert_close(folded(inputs), plain(inputs), atol=1e-4, rtol=1e-4)
+
+
+def test_the_default_command_imports_neither_training_code_nor_snakemake(frames, tmp_path):
+    write_video(iter(frames[:3]), tmp_path / "clip.mp4", 25)
+    program = "import sys; from lrtl.__main__ import main; assert not main(); print(*sys.modules)"
+    command = [sys.executable, "-c", program, "segment", "clip.mp4", "-o", "out"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+    modules = set(done.stdout.split())
+    assert "lrtl.inference.streaming" in modules
+    assert not modules & {"lrtl.train", "snakemake"}

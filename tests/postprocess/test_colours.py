@@ -5,9 +5,18 @@ import numpy as np
 import pytest
 import torch
 import torch.nn.functional as F
+from scipy.ndimage import uniform_filter
 
 from lrtl.evaluate.metrics import jaccard
-from lrtl.postprocess.colours import WORKING_AREA, ColourModel, colour_features, guided_filter
+from lrtl.postprocess.colours import (
+    FILTER_EPS,
+    FILTER_RADIUS,
+    WORKING_AREA,
+    ColourModel,
+    colour_features,
+    downsample,
+    guided_filter,
+)
 from lrtl.postprocess.regions import NEARBY_FRAMES, keep_supported, nearby_motion
 
 
@@ -95,12 +104,32 @@ def test_without_a_foreground_nothing_is_learnt_and_none_is_found(comet):
 def test_the_guided_filter_keeps_what_is_even_and_follows_edges():
     frame = np.zeros((80, 160, 3), np.uint8)
     frame[:, 80:] = (200, 120, 40)
+    small = frame[::2, ::2] / np.float32(255)
     even = np.full((40, 80), 0.3, np.float32)
-    np.testing.assert_allclose(guided_filter(frame, even), 0.3, atol=1e-4)
+    np.testing.assert_allclose(guided_filter(frame, small, even), 0.3, atol=1e-4)
     wide = np.zeros((40, 80), np.float32)
     wide[:, 37:] = 1  # three px beyond the edge
-    found = guided_filter(frame, wide) > 0.5
+    found = guided_filter(frame, small, wide) > 0.5
     assert (found[40] != (frame[40, :, 0] > 0)).sum() <= 2
+
+
+@pytest.mark.parametrize("grey", [False, True])
+def test_the_guided_filter_is_that_of_a_float64_solver(comet, grey):
+    """Greyscale frames make the covariance singular but for the regularisation."""
+    frame = comet.frame(0)[::3, ::3, [1, 1, 1] if grey else [0, 1, 2]].copy()
+    colours, soft = frame / 255, cv2.blur(np.float64(comet.mask(0)[::3, ::3] > 0), (5, 5))
+
+    def mean(values):
+        return uniform_filter(values, 2 * FILTER_RADIUS + 1, mode="mirror", axes=(0, 1))
+
+    centre = mean(colours)
+    covariance = mean(colours[..., None] * colours[..., None, :])
+    covariance += FILTER_EPS * np.eye(3) - centre[..., None] * centre[..., None, :]
+    shared = mean(colours * soft[..., None]) - centre * mean(soft)[..., None]
+    slope = np.linalg.solve(covariance, shared[..., None])[..., 0]
+    expected = (mean(slope) * colours).sum(2) + mean(mean(soft) - (slope * centre).sum(2))
+    found = guided_filter(frame, np.float32(colours), np.float32(soft))
+    np.testing.assert_allclose(found, expected, atol=1e-3)
 
 
 def test_specks_are_left_out_beside_something_large():
@@ -116,11 +145,11 @@ def test_specks_are_left_out_beside_something_large():
 
 def test_pixels_are_told_apart_alike_in_small_frames_and_dark_ones(comet):
     frame = comet.frame(0)
-    usual, dark = colour_features(frame), colour_features(frame // 3)
+    usual, dark = (colour_features(downsample(one)) for one in (frame, frame // 3))
     assert (
         np.abs(dark - usual).mean() < 0.03 * np.abs(usual).mean()
     )  # a third of the levels is left
-    assert colour_features(frame[:64, :64]).shape[0] == round(WORKING_AREA**0.5)
+    assert downsample(frame[:64, :64]).shape[0] == round(WORKING_AREA**0.5)
 
 
 def balls(length: int, rolls: range) -> list[np.ndarray]:

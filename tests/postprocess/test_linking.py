@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from scipy.optimize import linear_sum_assignment
 
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
@@ -15,7 +16,7 @@ from lrtl.inference import sequences
 from lrtl.inference.sequences import write_objects
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.postprocess.linking import ObjectLinker, Tracklet, number_objects
+from lrtl.postprocess.linking import ObjectLinker, Tracklet, best_matching, number_objects
 from lrtl.postprocess.regions import find_regions
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render
@@ -297,3 +298,15 @@ def test_what_does_not_fit_is_named(duet, tmp_path):
     (tmp_path / "masks/00023.png").rename(tmp_path / "masks/00024.png")
     with pytest.raises(ValueError, match=r"00024\.png is of no frame of duet, 00000.png to 00023"):
         write_objects(sequence.folder, tmp_path / "masks", tracks, out, config)
+
+
+def test_the_matching_has_the_weight_of_scipy_s():
+    rng = np.random.default_rng(0)
+    for _ in range(300):
+        shape = rng.integers(0, 5, 2)
+        weights = rng.integers(1, 6, shape) * (rng.random(shape) < 0.5)
+        pairs = best_matching(weights)
+        assert len({row for row, _ in pairs}) == len({column for _, column in pairs}) == len(pairs)
+        assert all(weights[pair] for pair in pairs)
+        best = weights[linear_sum_assignment(weights, maximize=True)].sum()
+        assert sum(weights[pair] for pair in pairs) == best

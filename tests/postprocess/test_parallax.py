@@ -3,7 +3,6 @@
 import cv2
 import numpy as np
 import pytest
-import torch
 
 import lrtl
 from lrtl.motion.store import FlowStore
@@ -61,14 +60,14 @@ def test_what_moves_is_not(name):
 @pytest.mark.parametrize(("rests", "kept"), [(2, [1] * 7), (5, [1] * 7), (6, [0] * 7)])
 def test_a_region_goes_whole_or_stays_whole(rests, kept):
     (mask, still), (_, moving) = seen(), seen(own=(0, 0.03, 0))
-    there = [torch.from_numpy(still if t < rests else moving)[None] for t in range(6)]
-    soft = torch.from_numpy(mask).float().repeat(7, 1, 1)
-    assert remove_parallax(soft, there, [-flow for flow in there]).amax((1, 2)).tolist() == kept
+    there = [still if t < rests else moving for t in range(6)]
+    soft = np.float32([mask] * 7)
+    assert remove_parallax(soft, there, [-flow for flow in there]).max((1, 2)).tolist() == kept
 
 
 def test_a_single_frame_stays():
-    soft = torch.from_numpy(seen()[0]).float()[None]
-    assert torch.equal(remove_parallax(soft, [], []), soft)
+    soft = np.float32([seen()[0]])
+    assert np.array_equal(remove_parallax(soft, [], []), soft)
 
 
 def test_clips_lose_it_if_asked_and_are_told(caplog):

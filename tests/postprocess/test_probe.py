@@ -36,10 +36,10 @@ def refined(kinds: torch.Tensor, masks: torch.Tensor) -> torch.Tensor:
     noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
     keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
     patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
-    flow = [torch.zeros(1, 2, *kinds.shape[1:])] * (len(kinds) - 1)
-    soft = refine_by_probe(masks.float(), patches, flow, flow)
+    flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
+    soft = refine_by_probe(masks.float().numpy(), patches, flow, flow)
     assert soft.min() >= 0 and soft.max() <= 1
-    return soft > 0.5
+    return torch.from_numpy(soft > 0.5)
 
 
 def walker(kinds: torch.Tensor) -> torch.Tensor:
@@ -109,16 +109,17 @@ def test_the_regression_is_that_of_scikit_learn(sharpness, offset):
 
 def test_masks_are_carried_along_the_flow_both_ways():
     """At a speed that changes, also before the first key frame and after the last."""
-    speeds, square = [1, 3, 2, 4, 1, 2, 3], torch.zeros(8, 40)
+    speeds, square = [1, 3, 2, 4, 1, 2, 3], np.zeros((8, 40), np.float32)
     square[2:6, 5:10] = 1
-    truth = torch.stack([square.roll(int(x), 1) for x in np.cumsum([0, *speeds])])
-    there = [torch.tensor([v, 0.0]).view(1, 2, 1, 1).expand(1, 2, 8, 40) for v in speeds]
-    found = propagate({2: truth[2], 5: truth[5]}, there, [-flow for flow in there])
-    torch.testing.assert_close(found, truth)
+    truth = np.stack([np.roll(square, x, 1) for x in np.cumsum([0, *speeds])])
+    forward = [np.stack([0 * square + speed, 0 * square]) for speed in speeds]
+    found = propagate({2: truth[2], 5: truth[5]}, forward, [-flow for flow in forward])
+    np.testing.assert_allclose(found, truth, atol=1e-6)
 
 
 def test_a_key_frame_counts_little_where_flow_does_not_lead_back():
-    keys, still = {0: torch.zeros(8, 40), 3: torch.ones(8, 40)}, torch.zeros(1, 2, 8, 40)
+    still = np.zeros((2, 8, 40), np.float32)
+    keys = {0: still[0], 3: still[0] + 1}
     assert propagate(keys, [still] * 3, [still] * 3)[1].max() < 0.5
     assert propagate(keys, [still + 5, still, still], [still] * 3)[1].min() > 0.5
 
@@ -138,8 +139,8 @@ def test_a_long_sequence_is_refined_in_parts(
     second = refine_by_probe(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
     )
-    assert second.max() > 0.5 and not torch.equal(second, window.foreground[7:])
-    torch.testing.assert_close(step(window, SERIAL)[7:], second)
+    assert second.max() > 0.5 and not np.array_equal(second, window.foreground[7:])
+    np.testing.assert_allclose(step(window, SERIAL)[7:], second, atol=1e-5)
 
 
 @pytest.mark.long

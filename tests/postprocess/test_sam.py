@@ -122,7 +122,7 @@ def test_every_region_prompts_by_itself(frame, weights, name):
 
 def test_it_draws_what_a_video_looks_like_anew(short, weights):
     config = merge_config(outlines="sam_base", outline_weights=weights("sam_base"))
-    soft = torch.stack([torch.from_numpy(short.mask(t) > 0).float() for t in range(2)])
+    soft = np.float32([short.mask(t) > 0 for t in range(2)])
     window = Window([short.frame(0), short.frame(1)], soft, [], [])
     drawn = list(SamBoundaries(config)(window, SERIAL))
     asked = Sam("sam_base", config.outline_weights)
