@@ -1,8 +1,6 @@
-"""Objects with ids -> J and F of every one, as DAVIS-2017 scores what is found without a prompt.
+"""Score J and F for each object, as in the unsupervised track of DAVIS-2017 (Caelles et al. 2019).
 
-Caelles et al. 2019, "The 2019 DAVIS challenge on VOS: unsupervised multi-object segmentation".
-Which predicted object is which true one is chosen once for a video, by ground truth: ids mean
-nothing.
+Predicted ids are arbitrary. They are matched to the ground truth once for each video.
 """
 
 from importlib.resources import files
@@ -61,13 +59,11 @@ def score_objects(
 
 
 def score_sequence(sequence: Sequence, objects: Path) -> pd.DataFrame:
-    """J and F of every true object of a sequence, 0 to 1: means over all its annotated frames.
+    """Score each true object of a sequence from 0 to 1, over all annotated frames.
 
-    Each has one predicted object, `found`, 0 for none: those for which the sum of J and F is the
-    largest. Where a frame has neither, both are 1. Pixels that the truth calls `VOID` do not count.
-
-    `J_gt_identity` has them chosen anew in every 30 frames, as the published masks of OCLR and what
-    refines them have.
+    `found` is the predicted id that the matching with the largest total J and F assigns, or 0. A
+    frame without either object scores 1. `VOID` pixels do not count. `J_gt_identity` repeats the
+    matching every 30 frames, as the published evaluation of OCLR does.
     """
     checked_masks(objects, sequence)
     size = sequence.size
@@ -107,8 +103,8 @@ def score_sequence(sequence: Sequence, objects: Path) -> pd.DataFrame:
 
 
 def assign(pairs: np.ndarray) -> np.ndarray:
-    """Which predicted object (N,) is each true one, by J and F (frames, 2, P, N) of all pairs."""
-    from scipy.optimize import linear_sum_assignment  # half a second, that others need not wait
+    """Match a predicted object (N,) to each true one, by J and F (frames, 2, P, N) of all pairs."""
+    from scipy.optimize import linear_sum_assignment  # a slow import
 
     chosen, true = linear_sum_assignment(pairs.sum((0, 1)), maximize=True)
     return chosen[np.argsort(true)]

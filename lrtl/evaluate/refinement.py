@@ -1,4 +1,4 @@
-"""What a selector and a corrector make of a video's masks (Xie et al. 2024, Fig. 10)."""
+"""Draw the intermediate results of a selector and a corrector (Xie et al. 2024, Fig. 10)."""
 
 from collections import defaultdict
 from pathlib import Path

@@ -1,7 +1,4 @@
-"""Whether the good masks of objects are told from the bad ones, by the truth.
-
-Xie et al. 2024, Tables 3 and 12.
-"""
+"""Score how well a selector ranks good masks above bad ones (Xie et al. 2024, Tables 3 and 12)."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -20,7 +17,7 @@ from lrtl.inference.runs import load_run
 from lrtl.models.refiner import Refiner
 
 RANKED = 10  # frames, the best of an object and as many of the worst
-BEFORE, NEAREST, AWAY, SHARPNESS = 3, 5, 0.2, 0.1  # of `propagation_errors`
+CONTEXT_FRAMES, NEIGHBOURS, SEARCH_RADIUS, TEMPERATURE = 3, 5, 0.2, 0.1  # of `propagation_errors`
 
 
 def score_selection(
@@ -66,9 +63,9 @@ def score_selection(
             first += len(frames)
             features, scores = score_masks(model, frames, masks)
             propagated = propagation_errors(features, masks.to(features.device).transpose(0, 1))
-            said = {"AP": scores.cpu().numpy(), "AP_propagation": -propagated.cpu().numpy()}
+            scored = {"AP": scores.cpu().numpy(), "AP_propagation": -propagated.cpu().numpy()}
             truth = read_truth(sequence, times, network.input_size)
-            found = precisions(masks.numpy() > 0, truth, said)
+            found = precisions(masks.numpy() > 0, truth, scored)
             rows += [about | {"sequence": name} | row for row in found]
     if not rows:
         raise ValueError(f"{objects} has no object of {data} whose masks are better and worse")
@@ -79,7 +76,7 @@ def score_selection(
 
 
 def read_truth(sequence: Sequence, times: range, size: tuple[int, int]) -> dict[int, np.ndarray]:
-    """Ids (h, w) of the frames that have a truth, by their place among `times`."""
+    """Read the ids (h, w) of the annotated frames, keyed by their position in `times`."""
     read = {place: sequence.mask(t) for place, t in enumerate(times)}
     return {
         place: cv2.resize(ids, size[::-1], interpolation=cv2.INTER_NEAREST_EXACT)
@@ -89,20 +86,19 @@ def read_truth(sequence: Sequence, times: range, size: tuple[int, int]) -> dict[
 
 
 def precisions(
-    masks: np.ndarray, truth: dict[int, np.ndarray], said: dict[str, np.ndarray]
+    masks: np.ndarray, truth: dict[int, np.ndarray], scored: dict[str, np.ndarray]
 ) -> Iterator[dict]:
-    """The average precision of everything `said` of each object, and that of chance.
+    """Yield each object's average precision under every scoring, and that of chance.
 
-    Frames without the object, found or true, do not count, nor does an object of which the worst
-    half of the frames that are ranked has a mask as good as the best half.
+    Frames where both the prediction and the ground truth lack the object do not count. Neither does
+    an object whose best and worst frames tie.
 
     Args:
-        masks: (T, K, h, w) bool, as predicted. Which true object one is, is chosen by the truth,
-            once for all frames.
-        truth: ids (h, w) of frames, by their place among the T.
-        said: (K, T) by name, how good the masks are.
+        masks: (T, K, h, w) bool predictions, matched to true objects once for all frames.
+        truth: ids (h, w) by frame index.
+        scored: scores (K, T) of the masks, by the name of the method.
     """
-    from scipy.optimize import linear_sum_assignment  # half a second, that others need not wait
+    from scipy.optimize import linear_sum_assignment  # a slow import
 
     if not truth:
         return
@@ -117,14 +113,16 @@ def precisions(
         ranked, frames = overlaps[there, k, i], known[there]
         count, ordered = min(RANKED, len(frames) // 2), np.sort(ranked)
         if count and ordered[count - 1] < ordered[-count]:
-            values = {name: average_precision(way[k, frames], ranked) for name, way in said.items()}
+            values = {
+                name: average_precision(way[k, frames], ranked) for name, way in scored.items()
+            }
             yield {"object": true[i], **values, "AP_random": chance(len(frames))}
 
 
 def average_precision(scores: np.ndarray, overlaps: np.ndarray) -> float:
-    """Of the frames with the best masks, by scores (T,), among these and as many of the worst.
+    """Compute the average precision of scores (T,) for the best frames against the worst.
 
-    They are ten each, or half of the frames if there are fewer.
+    Each group has ten frames, or half of the frames if there are fewer than twenty.
     """
     count, order = min(RANKED, len(overlaps) // 2), overlaps.argsort(kind="stable")
     asked = np.concatenate([order[:count], order[-count:]])  # the worst first: ties are no merit
@@ -133,39 +131,38 @@ def average_precision(scores: np.ndarray, overlaps: np.ndarray) -> float:
 
 
 def chance(frames: int) -> float:
-    """The average precision that scores without a meaning have on average; 0.568 of 20 frames."""
+    """Return the expected average precision of random scores; it is 0.568 for 20 frames."""
     count = min(RANKED, frames // 2)
     harmonic = (1 / np.arange(1, 2 * count + 1)).sum()
     return (count - 1 + count / (2 * count) * harmonic) / (2 * count - 1)
 
 
 def propagation_errors(features: Tensor, masks: Tensor) -> Tensor:
-    """How little masks agree with those before them, handed on by the nearest features.
+    """Measure how far masks differ from those propagated from earlier frames.
 
-    As Xie et al. 2022 choose frames: each is compared with the first one and the three before it,
-    where features look alike in a neighbourhood. The paper does so by DINO's at the frames' own
-    size, here they are those of the network that is scored, at its size.
+    As in Xie et al. 2022, labels come from the first frame and the previous three, by the nearest
+    features in a neighbourhood. The paper uses DINO at full size; this uses the network's features.
 
     Args:
         features: (T, C, h, w).
         masks: (K, T, H, W) 0 or 1.
 
     Returns:
-        (K, T) by how much the masks differ, in parts of their area; of the first the others' mean.
+        (K, T) differences relative to the masks' area. The first frame gets the others' mean.
     """
     height, width = features.shape[-2:]
     tokens = F.normalize(features, dim=1).flatten(2).mT  # (T, N, C)
     known = F.adaptive_avg_pool2d(masks, (height, width)).flatten(2)  # (K, T, N)
     places = torch.cartesian_prod(*(torch.arange(side) for side in (height, width))).to(features)
-    far = (places[:, None] - places).abs().amax(2) > AWAY * height  # (N, N)
+    far = (places[:, None] - places).abs().amax(2) > SEARCH_RADIUS * height  # (N, N)
     errors = []
     for t in range(1, len(tokens)):
-        before = sorted({0, *range(max(t - BEFORE, 0), t)})
-        alike = torch.einsum("nc,smc->nsm", tokens[t], tokens[before]) / SHARPNESS
-        near = alike.masked_fill(far[:, None], -torch.inf).flatten(1).topk(NEAREST)
-        handed = known[:, before].flatten(1)[:, near.indices]  # (K, N, 5)
-        handed = (handed * near.values.softmax(1)).sum(2)
-        area, wrong = (known[:, t] + handed).sum(1) / 2, (known[:, t] - handed).abs().sum(1)
+        before = sorted({0, *range(max(t - CONTEXT_FRAMES, 0), t)})
+        similarity = torch.einsum("nc,smc->nsm", tokens[t], tokens[before]) / TEMPERATURE
+        near = similarity.masked_fill(far[:, None], -torch.inf).flatten(1).topk(NEIGHBOURS)
+        propagated = known[:, before].flatten(1)[:, near.indices]  # (K, N, 5)
+        propagated = (propagated * near.values.softmax(1)).sum(2)
+        area, wrong = (known[:, t] + propagated).sum(1) / 2, (known[:, t] - propagated).abs().sum(1)
         errors.append(torch.where(known[:, t].any(1), wrong / (area + 1e-6), 2.0))  # 2: the most
     each = torch.stack(errors, 1)
     return torch.cat([each.mean(1, keepdim=True), each], 1)

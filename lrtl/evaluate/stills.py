@@ -1,7 +1,7 @@
-"""A trained segmenter on benchmarks of still images: GWM's Table 3.
+"""Score a trained segmenter on benchmarks of still images: GWM's Table 3.
 
-No motion is seen: what is foreground is known from the videos of the training, see
-`lrtl.masks.shares`. Figures are those of the released code of GWM: means over images.
+The foreground components are known from the training videos; see `lrtl.masks.shares`. Scores are
+means over images, as in the authors' code.
 """
 
 from importlib.resources import files

@@ -9,7 +9,7 @@ from torch.nn.utils import fuse_conv_bn_eval
 
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.machine.device import device
-from lrtl.models.flow_unet import looks_of, proposer_input
+from lrtl.models.flow_unet import appearance_channels, proposer_input
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig
 
@@ -23,12 +23,15 @@ def load_bundled_proposer() -> tuple[nn.Module, NetworkConfig]:
         for index, (convolution, norm) in enumerate(pairwise([*block])):
             if isinstance(convolution, nn.Conv2d) and isinstance(norm, nn.BatchNorm2d):
                 block[index], block[index + 1] = fuse_conv_bn_eval(convolution, norm), nn.Identity()
-    return model.to(device()).to(memory_format=torch.channels_last), network
+    model = model.to(device(), memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
+    return model, network
 
 
 @torch.inference_mode()
 def propose(model: nn.Module, flows: list[np.ndarray], frames: list[np.ndarray]) -> Tensor:
     """Predict components (B, K, h, w) from frames (H, W, 3) uint8 and their `flow_either_way`."""
     where, pairs = next(model.parameters()).device, zip(flows, frames, strict=True)
-    inputs = [proposer_input(flow, looks_of(frame, flow.shape[2:])) for flow, frame in pairs]
+    inputs = [
+        proposer_input(flow, appearance_channels(frame, flow.shape[2:])) for flow, frame in pairs
+    ]
     return model(torch.from_numpy(np.stack(inputs)).to(where)).softmax(1).cpu()

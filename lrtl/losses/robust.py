@@ -1,4 +1,4 @@
-"""A loss for tracks that drift, jitter and end early, as chained flow does. It is of no paper.
+"""A loss for tracks that drift, jitter and end early, as chained flow does. It is our addition.
 
 Eq. 4 of "Learning segmentation from point trajectories" needs whole tracks, and noise raises every
 singular value that it sums. Here the steps of a segment's tracks form a matrix of rank six whose
@@ -24,7 +24,7 @@ RIDGE = 1e-4  # of a segment's weight: it has a model at times when none of its 
 def robust_track_loss(
     masks: Tensor, points: Tensor, tracks: Tensor, valid: Tensor, convention: str = "exact"
 ) -> Tensor:
-    """Distance of tracks from the motion of their segments, relative to that of one segment.
+    """Measure the distance of tracks from their segments' motion, relative to one segment.
 
     The ratio makes slow and fast videos count alike. The gradient holds the fitted motions fixed,
     as the assignment step of k-means does.

@@ -1,4 +1,4 @@
-"""A flow loss for flow that is wrong in places. It is of no paper.
+"""A flow loss for flow that is wrong in places. It is our addition.
 
 The published loss squares residuals, so that the fastest videos and the estimator's worst errors
 make most of its gradient. This one is `lrtl.losses.robust` for a single dense step.
@@ -12,12 +12,12 @@ from lrtl.losses.flow import quadratic_basis, squared_residuals
 from lrtl.losses.robust import NOISE
 from lrtl.losses.shapes import check_shapes
 
-STEEPEST = 0.05  # share of a flow's pixels that are its motion boundaries
+STEEPEST = 0.05  # fraction of a flow's pixels that count as motion boundaries
 BAND = 0.05  # of the frame's height, either side of these
 
 
 def robust_flow_loss(masks: Tensor, flow: Tensor, trust: Tensor, dropped: float = 0.0) -> Tensor:
-    """Endpoint error of a quadratic motion per segment, relative to that of one segment.
+    """Measure the endpoint error of a quadratic motion per segment, relative to one segment.
 
     The gradient holds the fitted motions fixed, as in `robust_track_loss`.
 
@@ -25,7 +25,7 @@ def robust_flow_loss(masks: Tensor, flow: Tensor, trust: Tensor, dropped: float 
         masks: (B, K, h, w) soft masks that sum to one; upsampled bilinearly to the flow's size.
         flow: (B, 2, H, W) in pixels of a 854 x 480 frame.
         trust: (B, H, W) weights of pixels in the fits and in the error, above 0.
-        dropped: share of the images, below 1, that do not count: those of the largest loss.
+        dropped: fraction of the images, below 1, with the largest losses, which do not count.
 
     Returns:
         Scalar without a unit, the mean over images: 1 where masks explain nothing.

@@ -1,4 +1,4 @@
-"""What a network loses by its masks where the true ones are known, as in synthetic motion."""
+"""Supervised mask losses, for synthetic ground truth and for pseudo-labels."""
 
 import torch
 import torch.nn.functional as F
@@ -7,17 +7,17 @@ from torch import Tensor
 from lrtl.losses.shapes import check_shapes
 
 DICE_WEIGHT = 0.5
-LEAST = 1e-30  # of a probability, whose logarithm is taken
-SMALL = 50.0  # px that are added to areas, so that a tiny object is not worth a whole one
+EPS = 1e-30  # keeps logarithms finite
+DICE_SMOOTHING = 50.0  # pixels added to areas, so that tiny objects count less
 
 
 def foreground_loss(logits: Tensor, truth: Tensor, certain: Tensor) -> Tensor:
-    """Binary cross-entropy and half a Dice loss (Milletari et al. 2016), a mean over images.
+    """Compute binary cross-entropy plus half a Dice loss (Milletari et al. 2016), over images.
 
     Args:
         logits: (B, 2, h, w) of background and foreground.
-        truth: (B, h, w) the share of foreground in every pixel.
-        certain: (B, h, w) weights from 0, where nobody can tell, to 1.
+        truth: (B, h, w) the foreground fraction of each pixel.
+        certain: (B, h, w) weights from 0, for ambiguous pixels, to 1.
 
     >>> import torch
     >>> truth = torch.zeros(1, 16, 16)
@@ -32,17 +32,17 @@ def foreground_loss(logits: Tensor, truth: Tensor, certain: Tensor) -> Tensor:
     entropy = F.binary_cross_entropy_with_logits(foreground, truth, certain)
     found, there = foreground.sigmoid() * certain, truth * certain
     shared, areas = (found * there).sum((1, 2)), (found + there).sum((1, 2))
-    dice = 1 - (2 * shared + SMALL) / (areas + SMALL)
+    dice = 1 - (2 * shared + DICE_SMOOTHING) / (areas + DICE_SMOOTHING)
     return entropy + DICE_WEIGHT * dice.mean()
 
 
 def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tensor:
-    """Binary cross-entropy of the last half of the components with a foreground.
+    """Compute the cross-entropy between the last half of the components and a foreground.
 
     Args:
         masks: (B, K, h, w) soft masks that sum to one.
-        targets: (B, H, W) the share of foreground in every pixel; averaged to the masks' size.
-        confidence: least |2 target - 1| of a pixel; others cost nothing (DropLoss).
+        targets: (B, H, W) the foreground fraction of each pixel; averaged to the masks' size.
+        confidence: the minimum |2 target - 1| of a pixel that counts (DropLoss).
 
     >>> import torch
     >>> masks = torch.tensor([0.4, 0.4, 0.1, 0.1])[None, :, None, None].expand(1, 4, 8, 8)
@@ -53,7 +53,7 @@ def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tens
     height, width = masks.shape[-2:]
     targets = F.adaptive_avg_pool2d(targets, (height, width))
     half = masks.shape[1] // 2
-    sides = masks[:, :half], masks[:, half:]  # one less the other has no digits where that is sure
-    background, foreground = (side.sum(1).clamp(min=LEAST).log() for side in sides)  # (B, h, w)
-    sure = (2 * targets - 1).abs() >= confidence
-    return -(sure * torch.lerp(background, foreground, targets)).mean()
+    sides = masks[:, :half], masks[:, half:]  # 1 - p would lose precision near 1
+    background, foreground = (side.sum(1).clamp(min=EPS).log() for side in sides)  # (B, h, w)
+    confident = (2 * targets - 1).abs() >= confidence
+    return -(confident * torch.lerp(background, foreground, targets)).mean()

@@ -1,7 +1,7 @@
-"""Clusters of a frame's features as its components: what looks say without motion (GWM, Table 6).
+"""Appearance-only baselines, whose components are clusters of a frame's features (GWM, Table 6).
 
-They have nothing to learn: their experiments train for 0 steps. The paper states K and DINO alone;
-the rest is that of Melas-Kyriazi et al. (2022), whose spectral segmentation it builds on.
+They have no parameters, so their experiments train for 0 steps. The paper states only K and DINO.
+The rest follows the spectral segmentation of Melas-Kyriazi et al. (2022), on which it builds.
 """
 
 import numpy as np
@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from lrtl.models.features import features_of
 from lrtl.settings.stages import NetworkConfig
 
-SURE = 20.0  # logit of the cluster that a pixel is in
+CLUSTER_LOGIT = 20.0  # of a pixel's own cluster
 FEATURES = {"dino": "dino_vitb8", "colour": "colour"}
 
 
@@ -27,27 +27,27 @@ class Clusters(nn.Module):
         self.features = features_of(FEATURES[features], config.backbone_weights)
 
     def forward(self, frames: Tensor) -> Tensor:
-        """Cluster every frame by itself; the order of clusters means nothing."""
+        """Cluster each frame separately; the order of the clusters is arbitrary."""
         maps = self.features(frames)  # (B, C, h, w)
         points = maps.flatten(2).mT.cpu().double().numpy()  # (B, hw, C)
         labels = np.stack([self.cluster(own, self.components) for own in points])
         masks = F.one_hot(torch.from_numpy(labels).long(), self.components)  # (B, hw, K)
         masks = masks.mT.unflatten(2, maps.shape[-2:]).float()
-        return SURE * F.interpolate(masks, frames.shape[-2:]).to(frames.device)
+        return CLUSTER_LOGIT * F.interpolate(masks, frames.shape[-2:]).to(frames.device)
 
 
 def kmeans(points: np.ndarray, count: int) -> np.ndarray:
-    """Labels (n,) of points (n, C) by K-means."""
-    from sklearn.cluster import KMeans  # a second, that others need not wait
+    """Label points (n, C) by K-means."""
+    from sklearn.cluster import KMeans  # a slow import
 
     return KMeans(count, n_init=10, random_state=0).fit_predict(points)
 
 
 def spectral(points: np.ndarray, count: int) -> np.ndarray:
-    """Labels (n,) of points (n, C) by the sign of their graph's second eigenvector.
+    """Label points (n, C) by the sign of the second eigenvector of their similarity graph.
 
     Raises:
-        ValueError: not two clusters are asked for.
+        ValueError: `count` is not 2.
     """
     if count != 2:
         raise ValueError(f"network.components is {count}, expected 2 for spectral clustering")
@@ -55,7 +55,7 @@ def spectral(points: np.ndarray, count: int) -> np.ndarray:
     weights = (unit @ unit.T).clip(0)
     root = np.sqrt(weights.sum(1))
     similar = weights / root / root[:, None]
-    similar -= np.outer(root, root) / (root @ root)  # the first eigenvector parts nothing
+    similar -= np.outer(root, root) / (root @ root)  # removes the trivial eigenvector
     _, vectors = eigsh(similar, 1, which="LA", v0=np.arange(1.0, 1 + len(points)))
     return (vectors[:, 0] > 0).astype(int)
 

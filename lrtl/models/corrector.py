@@ -1,6 +1,6 @@
-"""A network that makes the masks of a video anew from those of its good frames.
+"""The corrector of appearance-based refinement (Xie et al. 2024, Sec. 3.3).
 
-The corrector of appearance-based refinement (Xie et al. 2024, Sec. 3.3).
+It redraws the masks of a video from those of its exemplar frames.
 """
 
 from abc import ABC, abstractmethod
@@ -11,39 +11,38 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.between import (
+from lrtl.models.coarse_corrector import coarse_corrector_for
+from lrtl.models.label_propagation import Exemplars
+from lrtl.models.oclr_blocks import (
     HEADS,
     LAYERS,
-    Ascent,
-    Descent,
-    PlaceLayer,
+    CrossAttentionLayer,
     SlotLayer,
+    UNetDecoder,
+    UNetEncoder,
     convolutions,
-    places,
+    coordinate_grid,
 )
-from lrtl.models.draft import draft_for
-from lrtl.models.votes import Exemplars
 
 
 class Composition(NamedTuple):
-    """Features of T frames as they are made of those of K objects and B parts of the background."""
+    """The features of T frames, reconstructed from K object and B background queries."""
 
     features: Tensor  # (T, C, h, w)
-    shares: Tensor  # (T, K + B, h, w) whose a feature is
+    shares: Tensor  # (T, K + B, h, w) the weight of each query
 
 
 class Correction(NamedTuple):
-    """What the corrector says of T frames."""
+    """The corrector's output for T frames."""
 
     logits: Tensor  # (T, K, H, W) of objects
     composed: Composition | None
 
 
 class Corrector(nn.Module, ABC):
-    """What correctors have in common; `look` is what the frames and exemplars say of each place.
+    """The U-Net that all correctors share. Subclasses compute its bottleneck in `look`.
 
-    One that is `drafted` adds its logits to those of a `Draft`; the paper's learns masks from
-    nothing.
+    With `drafted`, its logits are added to those of a `CoarseCorrector`. The paper's has none.
     """
 
     def __init__(self, objects: int, width: int, features: int, drafted: bool = False) -> None:
@@ -51,12 +50,12 @@ class Corrector(nn.Module, ABC):
         self.objects, self.widest = objects, 8 * width
         self.composes = True  # features, see `NetworkConfig`
         self.frame, self.mask = convolutions(3, width), convolutions(objects, width)
-        self.down = Descent(2 * width, width, 3)
-        self.seen = nn.Linear(3, features)  # where in the frames
-        self.known = nn.Linear(2, features)  # where in an exemplar
-        self.whose = nn.Linear(1, features)  # which object is there
-        self.up = Ascent([*self.down.sizes, self.widest], objects)
-        self.draft = draft_for(self.up) if drafted else None
+        self.down = UNetEncoder(2 * width, width, 3)
+        self.seen = nn.Linear(3, features)  # positional encoding of the frames
+        self.known = nn.Linear(2, features)  # positional encoding of an exemplar
+        self.whose = nn.Linear(1, features)  # encoding of the object
+        self.up = UNetDecoder([*self.down.sizes, self.widest], objects)
+        self.draft = coarse_corrector_for(self.up) if drafted else None
 
     def forward(
         self,
@@ -66,22 +65,21 @@ class Corrector(nn.Module, ABC):
         times: Tensor,
         known: Exemplars,
     ) -> Correction:
-        """Make the masks of some frames anew.
+        """Predict new masks for some frames.
 
         Args:
             frames: (T, 3, H, W) normalised; sides are multiples of 8.
-            masks: (T, K, H, W) what was proposed for them, 0 or 1; None where it is to be said
-                without.
+            masks: (T, K, H, W) binary input masks, or None to predict without them.
             features: (T, C, H / 8, W / 8).
-            times: (T,) which frames they are.
-            known: the exemplars; none is looked at for the frame that it is itself.
+            times: (T,) frame indices.
+            known: the exemplars. A frame does not attend to itself as an exemplar.
         """
         if masks is None:
             masks = torch.zeros_like(frames[:, :1]).expand(-1, self.objects, -1, -1)
         check_shapes(frames=(frames, "T 3 H W"), masks=(masks, "T K H W"))
-        passed = self.down(torch.cat([self.frame(frames), self.mask(masks)], 1))
+        skips = self.down(torch.cat([self.frame(frames), self.mask(masks)], 1))
         said, composed = self.look(features, times, known)
-        logits = self.up(said.permute(0, 3, 1, 2), passed)
+        logits = self.up(said.permute(0, 3, 1, 2), skips)
         if self.draft:
             logits = logits + self.draft(frames, masks, features, times, known)
         return Correction(logits, composed)
@@ -90,27 +88,31 @@ class Corrector(nn.Module, ABC):
     def look(
         self, features: Tensor, times: Tensor, known: Exemplars
     ) -> tuple[Tensor, Composition | None]:
-        """Map features (T, C, h, w) to what they and the exemplars say (T, h, w, 8 width)."""
+        """Compare features (T, C, h, w) with the exemplars; return (T, h, w, 8 width)."""
 
-    def keys_of(self, features: Tensor) -> Tensor:
-        """Features (T, C, h, w) as keys (T, h, w, C) that know where they are."""
+    def frame_keys(self, features: Tensor) -> Tensor:
+        """Add positional encodings to features (T, C, h, w): keys (T, h, w, C)."""
         length, _, height, width = features.shape
-        return features.permute(0, 2, 3, 1) + self.seen(places(features, length, height, width))
+        return features.permute(0, 2, 3, 1) + self.seen(
+            coordinate_grid(features, length, height, width)
+        )
 
-    def keys_of_exemplars(self, known: Exemplars, count: int) -> Tensor:
-        """Their features (K, E, h, w, C), marked where the object is, the first of `count`."""
+    def exemplar_keys(self, known: Exemplars, count: int) -> Tensor:
+        """Add position and object encodings to exemplar features: (K, E, h, w, C)."""
         size = known.features.shape[-2:]
         inside = F.interpolate(known.masks, size, mode="bilinear") > 0.5
-        marks = self.whose(places(known.masks, count))[: self.objects]  # (K, C)
-        keys = known.features.permute(0, 1, 3, 4, 2) + self.known(places(known.masks, *size))
+        marks = self.whose(coordinate_grid(known.masks, count))[: self.objects]  # (K, C)
+        keys = known.features.permute(0, 1, 3, 4, 2) + self.known(
+            coordinate_grid(known.masks, *size)
+        )
         return keys + inside[..., None] * marks[:, None, None, None]
 
 
 class QueryCorrector(Corrector):
-    """The paper's: queries of objects and background look at frames and exemplars.
+    """The paper's corrector: object and background queries attend to frames and exemplars.
 
-    12.7 M parameters at width 64, 384 features and three objects, as published; the released code
-    has 3.5 M more, which nothing reads.
+    It has 12.7 M parameters at width 64 with 384 features and three objects, as published. The
+    authors' code has 3.5 M more, which are unused.
     """
 
     def __init__(
@@ -125,7 +127,7 @@ class QueryCorrector(Corrector):
         super().__init__(objects, width, features, drafted)
         self.by_shares, widest = by_shares, self.widest
         self.background = nn.Parameter(torch.randn(background, features))
-        self.asked = nn.Linear(2, features)  # which query it is, of which frame
+        self.asked = nn.Linear(2, features)  # encoding of the query and the frame
         self.layers = nn.ModuleList(SlotLayer(features) for _ in range(LAYERS))
         self.maps = nn.Linear(1 if by_shares else HEADS, widest)
         self.mix = nn.Linear(objects * widest, widest)
@@ -137,12 +139,14 @@ class QueryCorrector(Corrector):
     def look(
         self, features: Tensor, times: Tensor, known: Exemplars
     ) -> tuple[Tensor, Composition | None]:
-        """Say where the queries of objects look, or which shares are theirs."""
+        """Build the bottleneck from the object queries' attention maps or weights."""
         length, _, height, width = features.shape
         queries = torch.cat([self._describe(known), self.background])  # (Q, C)
         count = len(queries)
-        queries = queries[:, None] + self.asked(places(features, count, length))  # (Q, T, C)
-        keys, exemplars = self.keys_of(features), self.keys_of_exemplars(known, count)
+        queries = queries[:, None] + self.asked(
+            coordinate_grid(features, count, length)
+        )  # (Q, T, C)
+        keys, exemplars = self.frame_keys(features), self.exemplar_keys(known, count)
         when = times.repeat(count)  # (QT,)
         own = when[:, None] == times.repeat_interleave(height * width)  # (QT, Thw)
         itself = when[:, None] == known.times.flatten().repeat_interleave(height * width)
@@ -166,15 +170,17 @@ class QueryCorrector(Corrector):
         return said, composed if self.composes else None
 
     def _compose(self, asked: Tensor, features: Tensor) -> Composition:
-        """Features as the queries (Q, T, C) make them."""
-        spread = asked[:, :, None, None] + self.where(places(features, *features.shape[-2:]))
+        """Reconstruct the features from the queries (Q, T, C)."""
+        spread = asked[:, :, None, None] + self.where(
+            coordinate_grid(features, *features.shape[-2:])
+        )
         spread = F.relu(self.spread(spread))  # (Q, T, h, w, C)
         shares = self.share(spread).softmax(0)  # (Q, T, h, w, 1)
         made = (shares * self.feature(spread)).sum(0).permute(0, 3, 1, 2)
         return Composition(made, shares.squeeze(-1).transpose(0, 1))
 
     def _describe(self, known: Exemplars) -> Tensor:
-        """The mean feature (K, C) of each object in its exemplars."""
+        """Average the features (K, C) of each object over its exemplars."""
         inside = F.interpolate(known.masks, known.features.shape[-2:])  # (K, E, h, w)
         means = torch.einsum("kehw,kechw->kec", inside, known.features)
         means = means / (inside.sum((2, 3)) + 1e-12)[..., None]
@@ -182,19 +188,19 @@ class QueryCorrector(Corrector):
         return (means * scores).sum(1) / (scores.sum(1) + 1e-12)
 
 
-class PlaceCorrector(Corrector):
-    """Without queries: every place of a frame looks at those of exemplars (Table 5)."""
+class SpatialCorrector(Corrector):
+    """A corrector without queries, whose tokens attend to the exemplars (Table 5)."""
 
     def __init__(self, objects: int, width: int, features: int, drafted: bool = False) -> None:
         super().__init__(objects, width, features, drafted)
-        self.layers = nn.ModuleList(PlaceLayer(features) for _ in range(LAYERS))
+        self.layers = nn.ModuleList(CrossAttentionLayer(features) for _ in range(LAYERS))
         self.mix = nn.Linear(features, self.widest)
 
     def look(self, features: Tensor, times: Tensor, known: Exemplars) -> tuple[Tensor, None]:
-        """Say what is alike in the exemplars."""
+        """Build the bottleneck by cross-attention to the exemplars."""
         height, width = features.shape[-2:]
-        asked = self.keys_of(features).flatten(1, 2)  # (T, hw, C)
-        exemplars = self.keys_of_exemplars(known, self.objects).flatten(0, 3)
+        asked = self.frame_keys(features).flatten(1, 2)  # (T, hw, C)
+        exemplars = self.exemplar_keys(known, self.objects).flatten(0, 3)
         itself = times[:, None] == known.times.flatten().repeat_interleave(height * width)
         for layer in self.layers:
             asked = layer(asked, exemplars, itself)

@@ -1,4 +1,4 @@
-"""Dense features of frames, by which their parts are compared: DINO's keys, or plain colours."""
+"""Dense features for comparing the components of a frame: DINO's keys, or colours."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -16,11 +16,11 @@ STRIDE = 4  # px between colours, as between DINO's keys
 
 
 def features_of(name: str, weights: Path | None) -> Callable[[Tensor], Tensor]:
-    """What maps RGB frames (B, 3, H, W) in 0..255 to features (B, C, h, w).
+    """Return a function from RGB frames (B, 3, H, W) in 0..255 to features (B, C, h, w).
 
     Args:
-        name: `colour`, or one of DINO's `ARCHITECTURES`, whose last keys are meant.
-        weights: DINO's published file.
+        name: `colour`, or one of DINO's `ARCHITECTURES` for the keys of its last block.
+        weights: DINO's pretrained checkpoint.
     """
     if name == "colour":
         return colours
@@ -30,12 +30,12 @@ def features_of(name: str, weights: Path | None) -> Callable[[Tensor], Tensor]:
 
 
 def colours(frames: Tensor) -> Tensor:
-    """Colours in LAB, and places in widths of the frame, (B, 5, h, w), each about -0.5 to 0.5."""
+    """Compute Lab colours and positions (B, 5, h, w), each from about -0.5 to 0.5."""
     small = F.avg_pool2d(frames.cpu() / 255, STRIDE)
     seen = [cv2.cvtColor(frame.permute(1, 2, 0).numpy(), cv2.COLOR_RGB2LAB) for frame in small]
-    looks = torch.from_numpy(np.stack(seen)).permute(0, 3, 1, 2) / 100  # (B, 3, h, w)
-    looks[:, 0] -= 0.5
+    lab = torch.from_numpy(np.stack(seen)).permute(0, 3, 1, 2) / 100  # (B, 3, h, w)
+    lab[:, 0] -= 0.5
     height, width = small.shape[-2:]
     y, x = torch.meshgrid(torch.arange(height), torch.arange(width), indexing="ij")
-    places = torch.stack([x - width / 2, y - height / 2]) / width
-    return torch.cat([looks, places.expand(len(small), -1, -1, -1)], 1)
+    positions = torch.stack([x - width / 2, y - height / 2]) / width
+    return torch.cat([lab, positions.expand(len(small), -1, -1, -1)], 1)

@@ -1,7 +1,6 @@
-"""A network from the flow of a clip to its objects as layers: whole masks, and which is in front.
+"""OCLR (Xie et al. 2022): predict amodal object masks and their depth order from a clip's flow.
 
-OCLR (Xie et al. 2022), as the refinement paper uses it: a U-Net over every frame, a transformer
-between all frames at its bottom, and a query for each object.
+It is a per-frame U-Net, with a transformer across frames at its bottleneck and a query per object.
 """
 
 from collections.abc import Callable
@@ -12,32 +11,32 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.between import (
+from lrtl.models.flow_unet import flow_input
+from lrtl.models.oclr_blocks import (
     DROPOUT,
     HEADS,
     LAYERS,
-    Across,
-    Ascent,
-    Descent,
+    CrossFrameTransformer,
     Norm,
+    UNetDecoder,
+    UNetEncoder,
     attention,
-    forwards,
-    places,
+    coordinate_grid,
+    feed_forward,
 )
-from lrtl.models.flow_unet import flow_input
 from lrtl.settings.stages import NetworkConfig
 
-PRIOR = -3.0  # logit that layers begin with: an object covers little of a frame (Lin et al. 2017)
-LARGE = 32  # the published width; a narrower network has little time, and is `direct`
-QUIET = 0.05  # of the usual size, the first weights by which its layers add to their tokens
+PRIOR_LOGIT = -3.0  # initial bias, since objects cover little of a frame (Lin et al. 2017)
+PUBLISHED_WIDTH = 32  # a narrower network trains briefly, and is `direct`
+RESIDUAL_INIT_SCALE = 0.05  # of the transformer's residual branches
 
 
 class Layered(nn.Module):
-    """20.7 M parameters at width 32 and three objects, as published.
+    """OCLR: 20.7 M parameters at width 32 with three objects, as published.
 
-    One that is `direct` adds where a query looks to the logits of its object, and its transformer
-    begins near the identity. Without that, a short training makes all tokens and queries the same,
-    and leaves a U-Net of single frames (rank collapse, Noci et al. 2022).
+    With `direct`, each query's attention map is added to its object's logits, and the transformer
+    starts near the identity. Otherwise a short training run makes all tokens and queries equal,
+    which leaves a single-frame U-Net (rank collapse, Noci et al. 2022).
     """
 
     def __init__(
@@ -45,53 +44,51 @@ class Layered(nn.Module):
     ) -> None:
         super().__init__()
         self.objects, self.direct = objects, direct
-        self.see = see  # what it is given (4, h, w) of the flow (2, 2, h, w) at a frame
-        self.down = Descent(4, width, 5)
+        self.see = see  # converts a frame's flow (2, 2, h, w) to the input (4, h, w)
+        self.down = UNetEncoder(4, width, 5)
         channels = self.down.sizes[-1]
-        self.between = Across(channels)
+        self.between = CrossFrameTransformer(channels)
         self.queries = nn.Parameter(torch.randn(objects, channels))
         self.time = nn.Linear(1, channels)
         self.ask = nn.ModuleList(QueryLayer(channels) for _ in range(LAYERS))
         self.maps = nn.Linear(HEADS * objects, channels)
         self.order = nn.Sequential(nn.Linear(channels, channels), nn.ReLU(), nn.Linear(channels, 1))
-        self.up = Ascent(self.down.sizes, objects)
-        nn.init.constant_(self.up.head.get_parameter("bias"), PRIOR)
+        self.up = UNetDecoder(self.down.sizes, objects)
+        nn.init.constant_(self.up.head.get_parameter("bias"), PRIOR_LOGIT)
         for name, weights in self.named_parameters():
             if direct and (".out_proj." in name or ".forwards.3." in name):
-                weights.data *= QUIET
+                weights.data *= RESIDUAL_INIT_SCALE
 
     def forward(self, flow: Tensor) -> tuple[Tensor, Tensor]:
-        """Find the layers of clips.
+        """Predict the layers of clips.
 
         Args:
-            flow: (B, T, 4, H, W) what a network sees of the flow at a frame; sides are multiples of
-                16.
+            flow: (B, T, 4, H, W) from `see`; sides are multiples of 16.
 
         Returns:
-            logits (B, T, K, H, W) of whole objects, what is hidden of them too, and (B, K) how far
-            back they are: of two objects, the one with less is in front.
+            Logits (B, T, K, H, W) of amodal masks, and depths (B, K); the smaller is in front.
         """
         check_shapes(flow=(flow, "B T 4 H W"))
         clips, length = flow.shape[:2]
-        *passed, smallest = self.down(flow.flatten(0, 1))  # (BT, C, h, w)
+        *skips, smallest = self.down(flow.flatten(0, 1))  # (BT, C, h, w)
         tokens = self.between(smallest.unflatten(0, (clips, length)))  # (B, Thw, C)
 
-        asked = self.queries[:, None] + self.time(places(flow, length))  # (K, T, C)
-        asked = asked.flatten(0, 1).expand(clips, -1, -1)
+        queries = self.queries[:, None] + self.time(coordinate_grid(flow, length))  # (K, T, C)
+        queries = queries.flatten(0, 1).expand(clips, -1, -1)
         for layer in self.ask:
-            asked = layer(asked, tokens)  # (B, KT, C)
-        asked = asked.unflatten(1, (self.objects, length))
+            queries = layer(queries, tokens)  # (B, KT, C)
+        queries = queries.unflatten(1, (self.objects, length))
 
         heads = (HEADS, -1)
         maps = torch.einsum(
             "bktgc,btygc->btykg",
-            asked.unflatten(-1, heads),
+            queries.unflatten(-1, heads),
             tokens.unflatten(1, (length, -1)).unflatten(-1, heads),
         )  # (B, T, hw, K, heads)
         x = F.relu(self.maps(maps.flatten(3))).flatten(0, 1)  # (BT, hw, C)
         x = x.transpose(1, 2).unflatten(2, smallest.shape[-2:])
-        order = self.order(asked.amax(2)).squeeze(-1)  # (B, K)
-        logits = self.up(x, passed)
+        order = self.order(queries.amax(2)).squeeze(-1)  # (B, K)
+        logits = self.up(x, skips)
         if self.direct:
             coarse = maps.mean(4).flatten(0, 1).mT.unflatten(2, smallest.shape[-2:])
             logits = logits + F.interpolate(coarse, flow.shape[-2:], mode="bilinear")
@@ -99,17 +96,17 @@ class Layered(nn.Module):
 
 
 class QueryLayer(nn.Module):
-    """Queries look at each other, and at all tokens."""
+    """Queries attend to each other, then to all tokens."""
 
     def __init__(self, channels: int) -> None:
         super().__init__()
         self.own, self.attention = attention(channels), attention(channels)
-        self.forwards = forwards(channels)
+        self.forwards = feed_forward(channels)
         self.norms = nn.ModuleList(Norm(channels) for _ in range(3))
         self.drop = nn.Dropout(DROPOUT)
 
     def forward(self, x: Tensor, tokens: Tensor) -> Tensor:
-        """Queries (B, Q, C) and tokens (B, N, C)."""
+        """Update queries (B, Q, C) from tokens (B, N, C)."""
         x = self.norms[0](x + self.drop(self.own(x, x, x, need_weights=False)[0]))
         seen = self.attention(x, tokens, tokens, need_weights=False)[0]
         x = self.norms[1](x + self.drop(seen))
@@ -117,8 +114,8 @@ class QueryLayer(nn.Module):
 
 
 def build_layered(config: NetworkConfig) -> Layered:
-    """Build the network; see `NETWORKS` in lrtl/settings/methods.py. The background is no layer."""
-    return Layered(config.components - 1, config.width, direct=config.width < LARGE)
+    """Build OCLR with a layer for each component except the background."""
+    return Layered(config.components - 1, config.width, direct=config.width < PUBLISHED_WIDTH)
 
 
 def build_layered_released(config: NetworkConfig) -> Layered:
@@ -127,7 +124,7 @@ def build_layered_released(config: NetworkConfig) -> Layered:
 
 
 def plain_input(flows: np.ndarray) -> np.ndarray:
-    """What the authors' network sees, (4, h, w) float32: flow in px, to the next frame and back.
+    """Stack the raw forward and backward flow (4, h, w) float32, as the authors' code does.
 
     Args:
         flows: as for `flow_input`.

@@ -1,4 +1,4 @@
-"""A U-Net that sees a frame's colours, and beside them what a frozen DINOv2 makes of the frame."""
+"""A U-Net that takes a frame's colours and the tokens of a frozen DINOv2."""
 
 from hashlib import blake2b
 
@@ -11,47 +11,47 @@ from lrtl.models.inputs import Normalise
 from lrtl.models.unet import UNet
 from lrtl.settings.stages import NetworkConfig
 
-SMALLER = 4  # times, the U-Net's frames than the network's
+DOWNSAMPLING = 4  # from the network's input to the U-Net's
 PATCHES = 3 / 32  # per px of the network's frames, along a side
-LOOKS = 32  # channels that are learnt of the tokens
+TOKEN_CHANNELS = 32  # of the learnt projection
 
 
 class DinoUNet(nn.Module):
-    """The U-Net at a quarter of the frames' size, on colours and a projection of their tokens.
+    """A U-Net at a quarter of the input size, on colours and a projection of the tokens.
 
-    Tokens are frozen, so that in training those of a frame are computed once and kept: at 256 x 512
-    a frame takes 0.9 MB. For this a frame and its mirror image are one.
+    In training, each frame's tokens are computed once and cached, at 0.9 MB for 256 x 512. A frame
+    and its mirror image share an entry.
     """
 
     def __init__(self, dino: DinoKeys, components: int, width: int) -> None:
         super().__init__()
         self.normalise = Normalise()
-        project = nn.Conv2d(dino.channels, LOOKS, 1, bias=False)
-        self.looks = nn.Sequential(project, nn.BatchNorm2d(LOOKS))
-        self.unet = UNet(components, width, 3 + LOOKS)
+        project = nn.Conv2d(dino.channels, TOKEN_CHANNELS, 1, bias=False)
+        self.looks = nn.Sequential(project, nn.BatchNorm2d(TOKEN_CHANNELS))
+        self.unet = UNet(components, width, 3 + TOKEN_CHANNELS)
         self.dino = (dino,)  # a tuple hides it: it is not trained, averaged or saved
         self.kept: dict[bytes, Tensor] = {}
 
     def forward(self, frames: Tensor) -> Tensor:
         """Map RGB frames (B, 3, H, W) in 0..255, sides multiples of 64, to logits (B, K, H, W).
 
-        In training logits are as the U-Net has them, (B, K, H / 4, W / 4): to enlarge them would
-        take a quarter of a step, and losses ask no size.
+        In training the logits stay at (B, K, H / 4, W / 4). The losses accept any size, and
+        upsampling would take a quarter of a step.
         """
         kept = self.training
         tokens = torch.cat([*map(self._kept, frames)]) if kept else self._tokens(frames)
-        small = self.normalise(F.avg_pool2d(frames, SMALLER))
+        small = self.normalise(F.avg_pool2d(frames, DOWNSAMPLING))
         looks = F.interpolate(self.looks(tokens.float()), small.shape[-2:], mode="bilinear")
         logits = self.unet(torch.cat([small, looks], 1))
         return logits if kept else F.interpolate(logits, frames.shape[-2:], mode="bilinear")
 
     def _tokens(self, frames: Tensor) -> Tensor:
-        """The tokens (B, C, h, w) of frames."""
+        """Compute the tokens (B, C, h, w) of frames."""
         height, width = (round(side * PATCHES) for side in frames.shape[-2:])
         return self.dino[0].to(frames.device).patches(frames, height, width)
 
     def _kept(self, frame: Tensor) -> Tensor:
-        """The tokens (1, C, h, w) float16 of a frame (3, H, W) that may have been seen before."""
+        """Return the cached tokens (1, C, h, w) float16 of a frame (3, H, W)."""
         seen = frame.byte().cpu().numpy()
         ways = [seen.tobytes(), seen[..., ::-1].tobytes()]
         mirrored = ways[1] < ways[0]

@@ -1,4 +1,4 @@
-"""Points that follow the flow from frame to frame, while it leads back to where they were."""
+"""Track points by chaining optical flow, with a forward-backward consistency check."""
 
 from collections.abc import Iterable
 
@@ -8,17 +8,17 @@ from torch import Tensor
 
 
 def follow(
-    points: Tensor, there: Iterable[Tensor], back: Iterable[Tensor]
+    points: Tensor, forward: Iterable[Tensor], backward: Iterable[Tensor]
 ) -> list[tuple[Tensor, Tensor]]:
-    """Follow points (2, N) in px from frame to frame: a pair of positions and visibility for each.
+    """Track points (2, N) in pixels, and return their positions and visibility after each flow.
 
     Args:
-        points: where they are at first.
-        there: flow (1, 2, H, W) from each frame to the one after it on the way.
-        back: flow the other way, by which it is told where a track ends.
+        points: the initial positions.
+        forward: flows (1, 2, H, W) from each frame to the next one on the way.
+        backward: the flows in the opposite direction, which decide where a track ends.
     """
     visible, track = torch.ones(points.shape[1], dtype=torch.bool), []
-    for flow, opposite in zip(there, back, strict=True):
+    for flow, opposite in zip(forward, backward, strict=True):
         step = sample(flow, points)  # (2, N)
         moved = points + step
         inside = is_inside(moved, *flow.shape[-2:])
@@ -29,7 +29,7 @@ def follow(
 
 
 def is_inside(points: Tensor, height: int, width: int) -> Tensor:
-    """Whether points (2, N) in px lie in a frame: (N,)."""
+    """Tell which points (2, N) in pixels lie inside a frame: (N,)."""
     x, y = points
     return (x >= 0) & (x <= width - 1) & (y >= 0) & (y <= height - 1)
 
@@ -42,10 +42,10 @@ def sample(field: Tensor, points: Tensor) -> Tensor:
     return F.grid_sample(field, grid, padding_mode="border", align_corners=True)[0, :, 0]
 
 
-def agree(there: Tensor, back: Tensor, gap: int = 1) -> Tensor:
-    """Whether forward and backward flow (2, N) cancel (Sundaram, Brox and Keutzer 2010, Eq. 5).
+def agree(forward: Tensor, backward: Tensor, gap: int = 1) -> Tensor:
+    """Tell where forward and backward flow (2, N) cancel (Sundaram et al. 2010, Eq. 5).
 
-    Over a longer gap they may differ by no more than for what moves in one frame.
+    The tolerance depends on the motion per frame, so it does not grow with the gap.
     """
-    tolerance = 0.01 * (there.square().sum(0) + back.square().sum(0)) / gap**2 + 0.5
-    return (there + back).square().sum(0) < tolerance
+    tolerance = 0.01 * (forward.square().sum(0) + backward.square().sum(0)) / gap**2 + 0.5
+    return (forward + backward).square().sum(0) < tolerance

@@ -199,8 +199,8 @@ def guided_filter(frame: np.ndarray, small: np.ndarray, soft: np.ndarray) -> np.
     term = np.empty_like(total)  # reused, since frames may be large
     for colour, plane in enumerate(cv2.split(frame)):
         cv2.resize(mean(slopes[colour]) / 255, frame.shape[1::-1], term)
-        term *= plane
-        total += term
+        np.multiply(term, plane, out=term)
+        np.add(total, term, out=total)
     return total
 
 

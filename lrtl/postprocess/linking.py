@@ -189,7 +189,7 @@ def assign_regions(
         tracklets[number], assigned[region] = Tracklet(0, joins=int(joins)), [number]
     continued = [numbers[0] for numbers in assigned.values()]
     for column in np.flatnonzero(shared.any(0) & ~np.isin(known, continued)):
-        region, tracklet = shared[:, column].argmax(), tracklets[known[column]]
+        region, tracklet = int(shared[:, column].argmax()), tracklets[known[column]]
         if tracklet.alone >= alone and shared[region, column] >= min_shared:
             assigned[region].append(known[column])
         elif not tracklet.joins:

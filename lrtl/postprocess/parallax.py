@@ -12,7 +12,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import plane_flow
+from lrtl.models.flow_unet import fit_planar_flow
 
 POINTS = 150  # matches from the background, and from a region, that the geometry is fitted to
 MIN_PIXELS = 20  # of the background and of a region; smaller ones get no vote
@@ -68,7 +68,7 @@ def vote(foreground: np.ndarray, flow: np.ndarray) -> np.ndarray:
     votes, background = np.zeros(foreground.shape, np.int8), ~_dilate(foreground)
     if min(background.sum(), foreground.sum()) < MIN_PIXELS:
         return votes
-    plane = plane_flow(flow)
+    plane = fit_planar_flow(flow)
     speeds = np.linalg.norm([flow, plane, flow - plane], axis=1)  # (3, h, w)
     count, regions = cv2.connectedComponents(foreground.view(np.uint8))
     for region in (np.equal(regions, number) for number in range(1, count)):

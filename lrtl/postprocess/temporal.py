@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import plane_flow
+from lrtl.models.flow_unet import fit_planar_flow
 from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.motion.neighbours import MIN_SHARED
 from lrtl.postprocess.window import SERIAL, Runner
@@ -48,7 +48,7 @@ def downweight_inconsistent(
             return mask
         errors = [_length(flow + warp(opposite, pixels + flow)) for flow, opposite in steps]
         flow = steps[0][0]
-        motion = _length(flow - plane_flow(flow).astype(np.float32))
+        motion = _length(flow - fit_planar_flow(flow).astype(np.float32))
         relative = box_sum(np.min(errors, 0)) / coverage / (motion + MOTION_FLOOR)
         reference = float(np.quantile(relative[inside], REFERENCE_QUANTILE))
         excess = np.maximum(relative / (TOLERANCE * max(reference, MIN_REFERENCE_ERROR)), 1)

@@ -23,7 +23,7 @@ from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.inference.layers import CLIP_FRAMES
 from lrtl.inference.refiner import correct, has_enough_frames, read_objects, read_parts, refine
 from lrtl.inference.runs import load_run
-from lrtl.losses.layers import seen_loss
+from lrtl.losses.layers import modal_loss
 from lrtl.machine.device import device
 from lrtl.models.flow_unet import input_size
 from lrtl.models.layered import Layered
@@ -241,7 +241,7 @@ def freeze_all_but_corrector(model: Refiner) -> Refiner:
 def modal_objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dict[str, Tensor]:
     """Compute the loss of a layered network on modal masks only."""
     logits, order = forward(batch["flow"])
-    return seen_loss(logits.float(), order.float(), batch["masks"])
+    return modal_loss(logits.float(), order.float(), batch["masks"])
 
 
 def _nonempty(known: list) -> list:

@@ -1,7 +1,7 @@
-"""Muon (Jordan et al. 2024): steps along momentum whose singular values are all brought near one.
+"""Muon (Jordan et al. 2024): an optimiser that steps along orthogonalised momentum.
 
-torch's own takes no kernels of convolutions, and computes in bfloat16, in which many processors are
-ten times as slow.
+torch's implementation does not take convolution kernels. It also computes in bfloat16, which is ten
+times slower on many processors.
 """
 
 import torch
@@ -9,7 +9,7 @@ from torch import Tensor
 
 MOMENTUM = 0.95
 ROUNDS, QUINTIC = 5, (3.4445, -4.775, 2.0315)  # of the Newton-Schulz iteration
-SIZE = 0.2  # root mean square of a step over the learning rate, as AdamW's (Liu et al. 2025)
+STEP_RMS = 0.2  # relative to the learning rate, as for AdamW (Liu et al. 2025)
 
 
 class Muon(torch.optim.AdamW):
@@ -32,14 +32,14 @@ class Muon(torch.optim.AdamW):
             ahead = weights.grad.lerp(momentum, MOMENTUM)  # Nesterov's
             matrix = orthogonalised(ahead.flatten(1).to(self.precision))
             weights *= 1 - group["lr"] * group["weight_decay"]
-            rate = group["lr"] * SIZE * max(matrix.shape) ** 0.5
+            rate = group["lr"] * STEP_RMS * max(matrix.shape) ** 0.5
             weights.sub_(matrix.reshape(weights.shape), alpha=rate)
             weights.grad = None
         super().step(closure)
 
 
 def orthogonalised(matrix: Tensor) -> Tensor:
-    """Nearly U V^T of a matrix U S V^T."""
+    """Approximate U V^T of a matrix U S V^T."""
     if len(matrix) > matrix.shape[1]:
         return orthogonalised(matrix.T).T
     a, b, c = QUINTIC

@@ -11,8 +11,8 @@ from torch import Tensor
 
 from lrtl.evaluate.selection import average_precision
 from lrtl.inference.refiner import correct, refine, score_masks
+from lrtl.models.label_propagation import Exemplars, propagate_labels
 from lrtl.models.refiner import Refiner
-from lrtl.models.votes import Exemplars, propagation
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.following import sample
 from lrtl.motion.grids import query_grid
@@ -122,7 +122,7 @@ def propagate(model: Refiner, frames: Tensor, masks: Tensor) -> Tensor:
     _, exemplars, scores = correct(model, frames, masks)
     features = model.cpu().look(frames)[0]
     known = Exemplars.of(frames, masks, features, scores, exemplars)
-    soft = propagation(features, torch.arange(len(frames)), known)
+    soft = propagate_labels(features, torch.arange(len(frames)), known)
     return torch.cat([torch.full_like(soft[:, :1], 0.5), soft], 1)
 
 

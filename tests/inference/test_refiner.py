@@ -9,7 +9,7 @@ import torch
 from lrtl.files.images import write_mask
 from lrtl.inference import refiner as refining
 from lrtl.inference.refiner import read_objects, refine
-from lrtl.models.looks import Correspondence
+from lrtl.models.patch_features import Correspondence
 from lrtl.models.refiner import Refiner
 from lrtl.train import adaptation
 from tests.small import NETWORK

@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from lrtl.losses import layers_loss
-from lrtl.losses.layers import boundary, compose, in_sight, match_layers, order_loss, seen_loss
+from lrtl.losses.layers import boundary, compose, match_layers, modal_loss, modal_masks, order_loss
 
 ORDER = torch.tensor([[40.0, 0.0, -40.0]])  # the first is behind the second, and that the third
 
@@ -34,11 +34,11 @@ def test_right_layers_lose_nothing_in_whatever_order_they_come(truth):
 
 def test_what_is_behind_an_object_counts_neither_way_where_no_more_is_seen(truth):
     """Whole objects in the right order lose nothing; where two meet, the one behind is free."""
-    seen, way = in_sight(truth), [1, 2, 0]
-    assert seen_loss(40 * (truth[:, :, way] - 0.5), ORDER[:, way], seen)["loss"] < 1e-3
-    assert seen_loss(40 * (truth - 0.5), -ORDER, seen)["modal"] > 0.1
+    seen, way = modal_masks(truth), [1, 2, 0]
+    assert modal_loss(40 * (truth[:, :, way] - 0.5), ORDER[:, way], seen)["loss"] < 1e-3
+    assert modal_loss(40 * (truth - 0.5), -ORDER, seen)["modal"] > 0.1
     logits = truth.clone().requires_grad_()
-    seen_loss(logits, ORDER, seen)["amodal"].backward()
+    modal_loss(logits, ORDER, seen)["amodal"].backward()
     others = seen[:, :, 1:].sum(2) > 0
     assert torch.equal(logits.grad[:, :, 0] == 0, others)
 
@@ -57,7 +57,7 @@ def test_objects_that_never_meet_have_no_order(truth):
 
 
 def test_what_is_in_sight_follows_a_sure_order_and_is_disjoint(truth):
-    seen = in_sight(truth)
+    seen = modal_masks(truth)
     assert torch.equal(seen.sum(2), truth.amax(2))
     torch.testing.assert_close(compose(truth, ORDER), seen, atol=1e-4, rtol=0)
     other = compose(truth, ORDER[:, [1, 0, 2]])

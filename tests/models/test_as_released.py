@@ -14,12 +14,12 @@ import torch
 from torch import Tensor, nn
 
 from lrtl.files.weights import renamed
-from lrtl.losses.layers import in_sight, layers_loss
+from lrtl.losses.layers import layers_loss, modal_masks
 from lrtl.models.corrector import QueryCorrector
+from lrtl.models.label_propagation import Exemplars
 from lrtl.models.layered import Layered
 from lrtl.models.refiner import Selector, judge
 from lrtl.models.released import CORRECTOR, OCLR, SELECTOR
-from lrtl.models.votes import Exemplars
 
 pytestmark = pytest.mark.long
 
@@ -87,7 +87,7 @@ def test_losses_of_layers(released):
     seen = theirs.amodal_to_modal_soft(logits.sigmoid(), order)
     assert_same(ours["amodal"], theirs.criterion_amodal_bce(logits, truth), 1e-6)
     assert_same(ours["boundary"], theirs.criterion_amodal_bound(logits, truth), 1e-6)
-    assert_same(ours["modal"], theirs.criterion_modal(seen, in_sight(truth)), 1e-6)
+    assert_same(ours["modal"], theirs.criterion_modal(seen, modal_masks(truth)), 1e-6)
     assert_same(ours["order"], theirs.criterion_order(order, truth), 1e-6)
 
 

@@ -6,7 +6,13 @@ from sklearn.datasets import load_sample_image
 
 from lrtl.inference.proposer import BUNDLED_RUN, propose
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.models.flow_unet import flow_input, input_size, looks_of, plane_flow, proposer_input
+from lrtl.models.flow_unet import (
+    appearance_channels,
+    fit_planar_flow,
+    flow_input,
+    input_size,
+    proposer_input,
+)
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of
 from tests.small import NETWORK
@@ -26,10 +32,10 @@ def moving_plane(rng, speed=0.01):
 def test_the_flow_of_a_plane_is_taken_off_whatever_else_moves(seed):
     rng = np.random.default_rng(seed)
     flow = moving_plane(rng)
-    np.testing.assert_allclose(plane_flow(flow), flow, atol=1e-3)
+    np.testing.assert_allclose(fit_planar_flow(flow), flow, atol=1e-3)
     disturbed = flow.copy()
     disturbed[:, 10:50, 20:60] += rng.uniform(1, 5, 2)[:, None, None]  # a quarter of it
-    np.testing.assert_allclose(plane_flow(disturbed), flow, atol=0.05)
+    np.testing.assert_allclose(fit_planar_flow(disturbed), flow, atol=0.05)
 
 
 def test_speed_does_not_matter_and_noise_is_not_enlarged():
@@ -56,7 +62,7 @@ def test_flow_is_seen_at_the_aspect_of_the_frames():
 
 def test_looks_are_colours_and_the_slope_of_brightness():
     ramp = np.tile(np.arange(424) // 2, (240, 1)).astype(np.uint8)
-    looks = looks_of(np.dstack([ramp] * 3), SIZE)
+    looks = appearance_channels(np.dstack([ramp] * 3), SIZE)
     np.testing.assert_allclose(looks[:3].mean((1, 2)), ramp.mean(), atol=0.1)
     np.testing.assert_allclose(looks[3, :, 1:-1], 0.5, atol=0.01)
 

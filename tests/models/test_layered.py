@@ -3,8 +3,8 @@
 import pytest
 import torch
 
-from lrtl.models.between import Across
 from lrtl.models.layered import Layered
+from lrtl.models.oclr_blocks import CrossFrameTransformer
 
 
 def test_it_has_the_published_size():
@@ -13,7 +13,7 @@ def test_it_has_the_published_size():
 
 def test_a_frame_does_not_look_at_itself():
     torch.manual_seed(0)
-    across, masks = Across(16).eval(), []
+    across, masks = CrossFrameTransformer(16).eval(), []
     across.layers[0].register_forward_hook(lambda _layer, given, _out: masks.append(given[1]))
     across(torch.randn(1, 3, 16, 1, 2))  # three frames of two tokens
     layer, tokens = across.layers[0], torch.randn(1, 6, 16)

@@ -6,9 +6,10 @@ import pytest
 import torch
 
 from lrtl.inference.refiner import refine
-from lrtl.models.between import SlotAttention, attention
 from lrtl.models.corrector import QueryCorrector
-from lrtl.models.looks import Correspondence
+from lrtl.models.label_propagation import Exemplars
+from lrtl.models.oclr_blocks import SlotAttention, attention
+from lrtl.models.patch_features import Correspondence
 from lrtl.models.refiner import (
     MISSED,
     RIGHT,
@@ -18,7 +19,6 @@ from lrtl.models.refiner import (
     build_published_refiner,
     judge,
 )
-from lrtl.models.votes import Exemplars
 from tests.small import NETWORK
 
 SIZE, FRAMES, OBJECTS = (32, 48), 6, 3

@@ -1,7 +1,7 @@
-"""RAFT-small's flow, made more exact: by refinement, and by DIS where that fits the frames better.
+"""RAFT-small's flow with variational refinement, replaced by DIS where that fits the frames better.
 
-RAFT knows far motion, but is a tenth of a pixel off everywhere, and what moves by a pixel or two is
-lost in that. DIS is exact there, and far off behind what moves fast.
+RAFT handles large motion, but its error of a tenth of a pixel hides motion of one or two pixels.
+DIS is accurate for small motion and fails behind fast objects.
 """
 
 from typing import Any
@@ -13,13 +13,13 @@ from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.estimators.raft import Encoding, RaftFlow
 from lrtl.settings.stages import FlowConfig
 
-STEPS = 5  # of refinement
-SMOOTH = 5.0  # weight of smoothness, OpenCV's alpha: with its default of 20 slow objects stay lost
-AROUND = 13  # px: the square in which it is told how much frames differ along a flow
-BETTER = 1.2  # times as much as along DIS's they have to differ along RAFT's
-NOISE = 0.5  # grey levels that say nothing
-HIDDEN = 20  # grey levels: pixels that differ more are not seen in the other frame
-NEAR = 0.02  # of the width: where DIS is further from RAFT it is wrong
+REFINEMENT_STEPS = 5
+SMOOTHNESS = 5.0  # OpenCV's alpha; its default of 20 smooths slow objects away
+ERROR_WINDOW = 13  # side in pixels over which the photometric error is averaged
+MARGIN = 1.2  # factor by which RAFT's error must exceed that of DIS
+NOISE = 0.5  # grey levels
+MAX_ERROR = 20  # grey levels; pixels that differ more are occluded
+MAX_DISAGREEMENT = 0.02  # fraction of the width; DIS is rejected further from RAFT
 
 
 class RefinedFlow:
@@ -29,11 +29,11 @@ class RefinedFlow:
         self.raft, self.dis = RaftFlow(config), DisFlow()
         self.batch = self.raft.batch
         self.refinement = cv2.VariationalRefinement.create()
-        self.refinement.setFixedPointIterations(STEPS)
-        self.refinement.setAlpha(SMOOTH)
+        self.refinement.setFixedPointIterations(REFINEMENT_STEPS)
+        self.refinement.setAlpha(SMOOTHNESS)
 
     def encode(self, frame: np.ndarray) -> tuple[np.ndarray, Encoding]:
-        """An RGB frame (H, W, 3) uint8 in grey, and as RAFT encodes it."""
+        """Return an RGB frame (H, W, 3) uint8 in grey, and RAFT's encoding of it."""
         return self.dis.encode(frame), self.raft.encode(frame)
 
     def flow(self, first: list[tuple], second: list[tuple]) -> np.ndarray:
@@ -44,25 +44,28 @@ class RefinedFlow:
         return np.stack(list(map(better, greys, others, far, self.dis.flow(greys, others))))
 
     def _refine(self, grey: np.ndarray, other: np.ndarray, flow: np.ndarray) -> np.ndarray:
-        """The flow (2, H, W) from a frame to another, both (H, W) uint8, made more exact."""
+        """Refine the flow (2, H, W) between two grey frames (H, W) uint8."""
         calc: Any = self.refinement.calc  # wants (H, W, 2)
         return calc(grey, other, np.ascontiguousarray(flow.transpose(1, 2, 0))).transpose(2, 0, 1)
 
 
 def better(grey: np.ndarray, other: np.ndarray, far: np.ndarray, exact: np.ndarray) -> np.ndarray:
-    """The flow (2, H, W) from a frame to another, both (H, W) uint8, of two that there are.
+    """Choose at each pixel between two flows (2, H, W) of two grey frames (H, W) uint8.
 
-    It is `exact` where that is near `far` and makes the frames more alike.
+    `exact` is chosen where it is close to `far` and has a lower photometric error.
     """
-    near = np.hypot(*(exact - far)) < NEAR * grey.shape[1]
-    fits = BETTER * (misfit(grey, other, exact) + NOISE) < misfit(grey, other, far) + NOISE
+    near = np.hypot(*(exact - far)) < MAX_DISAGREEMENT * grey.shape[1]
+    fits = (
+        MARGIN * (photometric_error(grey, other, exact) + NOISE)
+        < photometric_error(grey, other, far) + NOISE
+    )
     return np.where(near & fits, exact, far)
 
 
-def misfit(grey: np.ndarray, other: np.ndarray, flow: np.ndarray) -> np.ndarray:
-    """By how many grey levels (H, W) two frames (H, W) uint8 differ along a flow (2, H, W)."""
+def photometric_error(grey: np.ndarray, other: np.ndarray, flow: np.ndarray) -> np.ndarray:
+    """Compute the error (H, W) in grey levels of warping a frame by a flow (2, H, W)."""
     height, width = grey.shape
     x, y = (np.mgrid[:height, :width][::-1] + flow).astype(np.float32)
     moved = cv2.remap(other, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    difference = np.minimum(cv2.absdiff(grey, moved), HIDDEN).astype(np.float32)
-    return cv2.blur(difference, (AROUND, AROUND))
+    difference = np.minimum(cv2.absdiff(grey, moved), MAX_ERROR).astype(np.float32)
+    return cv2.blur(difference, (ERROR_WINDOW, ERROR_WINDOW))

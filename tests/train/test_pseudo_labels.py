@@ -7,8 +7,8 @@ import pytest
 
 from lrtl.files.images import write_mask
 from lrtl.train import segmenter
+from lrtl.train.pseudo_labels import augment, smooth_targets
 from lrtl.train.samples import Quads, read_targets
-from lrtl.train.teaching import augmented, steady_targets
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 from tests.train.test_objective import NONE
 
@@ -23,19 +23,19 @@ def truth(comet) -> np.ndarray:
 def test_what_flickers_is_unsure_and_the_rest_stays(truth, motions):
     targets = truth.copy()
     targets[10], targets[20] = 0, np.roll(truth[20], 30, 1)
-    found = steady_targets(targets, motions[0].flow)
+    found = smooth_targets(targets, motions[0].flow)
     dropped = (found == 128).all((1, 2))
     assert dropped[[10, 20]].all() and dropped.mean() == pytest.approx(0.25, abs=0.03)
     assert ((found > 128) == (truth > 128))[~dropped].mean() > 0.995
 
 
 def test_a_video_without_a_foreground_teaches_background(truth, motions):
-    assert not steady_targets(0 * truth, motions[0].flow).any()
+    assert not smooth_targets(0 * truth, motions[0].flow).any()
 
 
 def test_targets_follow_what_is_cropped_and_pasted(truth):
     frames = np.repeat(truth[:, None], 3, 1)
-    varied = augmented(np.random.default_rng(0), frames, truth)
+    varied = augment(np.random.default_rng(0), frames, truth)
     assert varied["targets"].mean() > 1.2 * truth.mean()
     for frame, target in zip(varied["frames"], varied["targets"], strict=True):
         assert np.corrcoef(frame[0].ravel(), target.ravel())[0, 1] > 0.97
