@@ -1,3 +1,75 @@
-"""Forwarder to the new location."""
+"""Load a run, trained or converted: a folder with `weights.safetensors` and `config.yaml`."""
 
-from lrtl.train.runs import CONFIG, WEIGHTS, folder_of, load_run  # noqa: F401  forwarder
+from pathlib import Path
+
+import yaml
+from pydantic import ValidationError
+from safetensors import SafetensorError
+from safetensors.torch import load_file
+from torch import nn
+
+from lrtl.compat.records import migrate_run
+from lrtl.files.formats import LaterFormatError, check_format
+from lrtl.files.sources import checked_sha256
+from lrtl.files.whole import check_file
+from lrtl.settings.methods import NETWORKS
+from lrtl.settings.stages import NetworkConfig
+from lrtl.settings.types import explain
+
+WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
+UNREADABLE = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError, SafetensorError)
+
+
+def load_run(
+    weights: Path, backbone_weights: Path | None = None
+) -> tuple[nn.Module, NetworkConfig]:
+    """Load the network of a run, in evaluation mode, with its settings.
+
+    Args:
+        weights: of the run, beside its settings.
+        backbone_weights: the pretrained backbone, if the network has one.
+
+    Raises:
+        ValueError: the run is unfinished or damaged, or was trained on another backbone.
+    """
+    run = weights.parent
+    if not weights.exists():
+        named = "results/runs/DATASET/EXPERIMENT/seed0, of lrtl segment in OUT/pipeline/together"
+        raise ValueError(f"{run} is not a finished run; name the folder of one: {named}")
+    try:
+        check_file(run / CONFIG)
+        check_file(weights)
+        stored = yaml.safe_load((run / CONFIG).read_text())
+        check_format(stored, run)
+        settings = migrate_run(stored)["network"]
+        tensors, expected = load_file(weights), settings["backbone_weights"]
+        given = expected and backbone_weights  # a run that names none needs none
+        network = NetworkConfig(**settings | {"backbone_weights": given})
+    except LaterFormatError:
+        raise
+    except UNREADABLE as error:
+        reason = explain(error) if isinstance(error, ValidationError) else error
+        remedy = f"make it again, in the workflow with --forcerun {weights}"
+        raise ValueError(f"{run} is not a finished run ({reason}); {remedy}") from error
+    found = checked_sha256(network.backbone_weights)
+    if found != expected:
+        made = f"{run} was made on backbone weights of sha256 {expected}"
+        if backbone_weights is None:
+            remedy = "it serves where that file is given as backbone_weights"
+            raise ValueError(f"{made}; {remedy}")
+        remedy = "fetch the file again, or make the run again"
+        raise ValueError(f"{made}, {backbone_weights} has {found}; {remedy}")
+    model = NETWORKS[network.network](network)
+    try:
+        model.load_state_dict(tensors)
+    except RuntimeError as error:
+        reason = str(error).splitlines()[0]
+        raise ValueError(
+            f"{run} has other weights than {network.network} ({reason}); make it again"
+        ) from error
+    return model.eval(), network
+
+
+def folder_of(run: Path) -> Path:
+    """Return the folder of a run, given the folder or its weights."""
+    return run.parent if run.name == WEIGHTS else run

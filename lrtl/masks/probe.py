@@ -1,7 +1,5 @@
 """Forwarder to the new location."""
 
-from pathlib import Path as Encoder  # noqa: F401  forwarder
-
 from lrtl.postprocess.probe import INPUT_SIZE as SIZE  # noqa: F401  forwarder
 from lrtl.postprocess.probe import KEY_STRIDE as EVERY  # noqa: F401  forwarder
 from lrtl.postprocess.probe import Probe as by_probe  # noqa: F401  forwarder

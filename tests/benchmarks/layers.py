@@ -9,14 +9,14 @@ import torch
 
 from lrtl.datasets import sprites
 from lrtl.inference.proposer import propose
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses.layers import compose
 from lrtl.models.flow_unet import flow_input
 from lrtl.motion.estimators.dis import DisFlow
-from lrtl.motion.reading import smaller_flow
+from lrtl.motion.neighbours import smaller_flow
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import Scene, front_of
 from lrtl.synthetic.sprites import points_of
-from lrtl.train.runs import WEIGHTS, load_run
 from tests.benchmarks.refinement import each_overlap
 
 HIDDEN = 0.2  # of an object, at least, whose whole mask is looked at

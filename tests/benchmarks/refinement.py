@@ -11,6 +11,7 @@ from torch import Tensor
 
 from lrtl.evaluate.selection import average_precision
 from lrtl.inference.refiner import correct, refine, score_masks
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.models.label_propagation import Exemplars, propagate_labels
 from lrtl.models.refiner import Refiner
 from lrtl.motion.estimators.dis import DisFlow
@@ -18,7 +19,6 @@ from lrtl.motion.following import sample
 from lrtl.motion.grids import query_grid
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.proposed import Proposed
-from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.synthetic import proposed_clip
 
 RUNS = Path("results/runs/synthetic")

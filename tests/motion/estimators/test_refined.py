@@ -8,7 +8,7 @@ from lrtl.datasets.demo import scene
 from lrtl.files.images import resize_frame
 from lrtl.motion.estimators.raft import RaftFlow
 from lrtl.motion.estimators.refined import RefinedFlow, better
-from lrtl.motion.reading import smaller_flow
+from lrtl.motion.neighbours import smaller_flow
 from lrtl.settings.stages import FlowConfig
 
 SIZE = (120, 212)
