@@ -28,7 +28,7 @@ from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
-KEY_STRIDE = 3  # frames from one key frame to the next
+KEY_STRIDE = 6  # frames from one key frame to the next
 MAX_FRAMES = 300  # that share a probe, which bounds memory
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
 DIMENSIONS = 32  # principal components of the keys
