@@ -1,5 +1,10 @@
 # The project's own methods, which are in none of the papers.
 
+stores:
+  flow:
+    # The flow of the preset `instant`.
+    instant: {estimator: dis_fast, size: [160, 288], updates: 1, precision: float32}
+
 experiments:
   # The proposer segments moving objects from RGB and flow. It is pretrained on synthetic scenes.
   # Seed 0 is bundled with lrtl, and other seeds are trained first.
@@ -32,6 +37,10 @@ experiments:
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
 
+  # The settings of `lrtl segment`, without and with `--refine`.
+  segment: {of: proposals, flow: instant}
+  segment_refined: {of: proposals, flow: instant, merge: {refinement: probe}}
+
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}
 
@@ -56,3 +65,8 @@ experiments:
     training: {learning_rate: 7.0e-4, weight_decay: 1.0e-4, gradient_clip: 5.0}
     presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
   dino_with_proposals: {of: unet_dino, merge: *averaged}
+
+paper_tables:
+  segment:
+    datasets: [davis]
+    rows: {lrtl segment: segment, with --refine: segment_refined}
