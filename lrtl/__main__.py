@@ -173,8 +173,8 @@ def _call(words: Sequence[str], threads: int | None) -> int:
         if not isinstance(error, MemoryError) and not NO_MEMORY.search(str(error)):
             raise
         clear_frames(error.__traceback__)
-        less = LESS.get(words[0], "give it smaller frames")
-        print(f"{name}: memory ran out; {less}, or run fewer jobs at once", file=sys.stderr)
+        less = LESS.get(words[0], "use smaller frames")
+        print(f"{name}: out of memory; {less}, or run fewer jobs at once", file=sys.stderr)
         return 1
     return 0
 
@@ -209,11 +209,11 @@ def _remedy(error: Exception, given: BoundArguments) -> str:
     """What to do about an error of the operating system, which may not even name its file."""
     out = next((given.arguments[name] for name in WRITTEN if name in given.arguments), "it")
     return {
-        errno.ENOSPC: f" for {out}; make room and run again, finished units are kept",
-        errno.EDQUOT: f" for {out}; make room and run again, finished units are kept",
+        errno.ENOSPC: f" for {out}; free some space and run again to resume",
+        errno.EDQUOT: f" for {out}; free some space and run again to resume",
         errno.EROFS: f"; make the folder of {out} writable, or write elsewhere",
-        errno.EACCES: "; get the right to it, or write elsewhere",
-        errno.ENOENT: "; make it, or correct its name",
+        errno.EACCES: "; change its permissions, or write elsewhere",
+        errno.ENOENT: "; check the path",
     }.get(getattr(error, "errno", None), "")
 
 

@@ -35,7 +35,7 @@ def test_what_to_lower_is_said_where_memory_runs_out(monkeypatch, capsys, take):
     monkeypatch.setattr(command_line, "parse", lambda _: (take, signature(take).bind()))
     assert command_line._run("flow") == 1
     assert capsys.readouterr().err == (
-        "lrtl flow: memory ran out; lower flow.size, or run fewer jobs at once\n"
+        "lrtl flow: out of memory; lower flow.size, or run fewer jobs at once\n"
     )
 
 

@@ -15,12 +15,12 @@ pytestmark = pytest.mark.long
 
 
 @pytest.fixture(scope="module")
-def report(browser, demo_run, tmp_path_factory) -> Path:
+def report(browser, demo_run, nowhere, tmp_path_factory) -> Path:
     """The report as a file that stands alone; nothing can be downloaded while it is made."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     with pytest.MonkeyPatch.context() as patch:
         for name in ("http_proxy", "https_proxy"):
-            patch.setenv(name, "http://127.0.0.1:9")
+            patch.setenv(name, nowhere)
         targets = "demo", "results/tables/own.csv"
         run = snakemake(demo_run, f"--report={path}", *targets)
     assert run.returncode == 0, run.stdout + run.stderr

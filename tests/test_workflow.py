@@ -202,10 +202,10 @@ def test_an_unknown_experiment_is_named(checkout):
     assert "ours" in run.stdout + run.stderr
 
 
-def test_a_missing_archive_without_network(checkout):
+def test_a_missing_archive_without_network(checkout, nowhere):
     (checkout / "mirror").mkdir()
     config = ["preset=cpu", "sequences=dog", "mirror=mirror"]
-    blocked = {"http_proxy": "http://127.0.0.1:9", "https_proxy": "http://127.0.0.1:9"}
+    blocked = {"http_proxy": nowhere, "https_proxy": nowhere}
     os.environ.update(blocked)
     try:
         run = snakemake(checkout, "resources/archives/DAVIS-data.zip", "-T0", config=config)

@@ -66,5 +66,5 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
         clips.append(Clip(name, masks, source))
     if not clips[0].masks:
-        raise ValueError(f"{folder} has no masks; name a folder that `lrtl segment` wrote")
+        raise ValueError(f"{folder} has no masks; pass an output folder of `lrtl segment`")
     return clips

@@ -90,7 +90,7 @@ def photos_or_clip(clip: Path) -> list[Path]:
     sizes = set(map(_size_of, images)) - {None}
     if len(sizes) < 2:
         return [clip]
-    logger.info(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is taken by itself")
+    logger.info(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is segmented on its own")
     return images
 
 
@@ -108,7 +108,7 @@ def _check_apart(inputs: list[Path], out: Path) -> None:
     for path in inputs:
         real, real_out = Path(os.path.realpath(path)), Path(os.path.realpath(out))
         if real.is_relative_to(real_out) or (path.is_dir() and real_out.is_relative_to(real)):
-            raise ValueError(f"{out} and the clip {path} overlap; name a folder elsewhere with -o")
+            raise ValueError(f"{out} and the clip {path} overlap; choose another folder with -o")
 
 
 class _Search:

@@ -38,7 +38,7 @@ def find_shots(clip: Path, first: int = 0, end: int | None = None, every: int = 
     shots = cut_into_shots(islice(decode(clip, logger.info), first, end, every), name_of(clip))
     if (used := sum(shot.length for shot in shots)) < 2:
         asked = f"{first}:{'' if end is None else end}" + (f", one in {every}" if every > 1 else "")
-        raise ValueError(f"{clip}: frames in {asked}: {used}, motion needs two or more")
+        raise ValueError(f"{clip}: frames in {asked}: {used}, at least two are needed")
     content, aspect, rate = content_of(clip), aspect_of(clip), frame_rate(clip)
     return [
         replace(

@@ -48,11 +48,11 @@ def write_components(
     size = input_size(network, frames.size) if takes_flow else network.input_size
     adapts_to_flow = adapt and not isinstance(model, Refiner)
     if (takes_flow or adapts_to_flow) and flow is None:
-        raise ValueError(f"{weights} is of a network that sees flow, or learns by it; give --flow")
+        raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
     if isinstance(model, Refiner) and masks is None:
-        raise ValueError(f"{weights} is of a network that refines masks; give --masks")
+        raise ValueError(f"{weights} refines masks; pass --masks")
     if mirrored and (takes_flow or masks):
-        raise ValueError(f"{weights} is of a network that sees flow or masks; leave out `mirrored`")
+        raise ValueError(f"{weights} takes flow or masks as input; omit `mirrored`")
     about = {
         "network": network.network,
         "weights_sha256": sha256_of(weights),

@@ -31,7 +31,7 @@ def convert(
         ValueError: `out` is there already, or one of the files is not what it should be.
     """
     if out.exists():
-        raise ValueError(f"{out} is there already; remove it, or name another with -o")
+        raise ValueError(f"{out} already exists; remove it, or choose another path with -o")
     model, config = _open(checkpoints, backbone_weights or [])
     settings = {
         "network": network_settings(config),

@@ -25,7 +25,7 @@ def init(folder: Path) -> None:
         folder: the folder to create.
     """
     if folder.exists():
-        raise ValueError(f"{folder} is there already; remove it, or name another")
+        raise ValueError(f"{folder} already exists; remove it, or choose another path")
     with whole_folder(folder, record=False) as project:
         (project / "Snakefile").write_text(SNAKEFILE)
         shutil.copy(ROOT / CONFIG, project)

@@ -62,7 +62,7 @@ def environment(folder: Path) -> dict[str, str]:
     paths, spare = own_paths(), folder.resolve() / SPARE
     if shutil.which("lrtl", path=paths["PATH"]) is None:
         remedy = f"install the project, {sys.executable} -m pip install --editable {PACKAGE.parent}"
-        raise ValueError(f"there is no command lrtl beside {sys.executable} or on PATH; {remedy}")
+        raise ValueError(f"the command lrtl is not beside {sys.executable} or on PATH; {remedy}")
     moved = {}
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
     if not _takes_files(f"{cache}/snakemake"):
@@ -73,7 +73,7 @@ def environment(folder: Path) -> dict[str, str]:
     for name, place in moved.items():
         if not place.exists():
             place.mkdir(parents=True)
-            print(f"{name} is {place}: its usual folder takes no files", flush=True)
+            print(f"{name} is {place}: the usual folder is not writable", flush=True)
     return os.environ | paths | {name: str(place) for name, place in moved.items()}
 
 
@@ -98,7 +98,7 @@ def alone(work: Path) -> Generator[IO]:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise ValueError(f"another call is at work in {work}; wait for it") from None
+            raise ValueError(f"another lrtl process is using {work}; wait for it") from None
         shutil.rmtree(work / ".snakemake/locks", ignore_errors=True)
         yield lock
 

@@ -72,12 +72,12 @@ def show(
     """
     path = Path(path)
     if not path.exists():
-        raise ValueError(f"there is no {path}; what can be shown: {SHOWN}")
+        raise ValueError(f"there is no {path}; lrtl can show {SHOWN}")
     out = _target(path, sequence, out, ".rrd" if rerun else ".png")
     run = path.parent if path.name == METRICS else path
     if (run / METRICS).exists() or path.suffix == ".csv":
         if sequence or rerun:
-            raise ValueError(f"{path} is drawn without frames; leave --sequence and --rerun out")
+            raise ValueError(f"{path} is shown without frames; omit --sequence and --rerun")
         write_chart(_chart(run / METRICS if run.is_dir() else path, _name(run)), out)
     elif rerun:
         _record(path, Sequence.open(sequence) if sequence else _sequence_of(path), out)
@@ -93,12 +93,12 @@ def _target(path: Path, sequence: Path | None, out: Path | None, suffix: str) ->
     """Where the picture goes: never into a product, and by default on nothing that is there."""
     target = out or Path(f"{path.resolve().stem}{suffix}")
     if target.suffix != suffix:
-        raise ValueError(f"{target} is no name of what is written; let it end in {suffix}")
+        raise ValueError(f"{target} has the wrong suffix; use {suffix}")
     for given in filter(None, (path, sequence)):
         if given.resolve() in (target.resolve(), *target.resolve().parents):
-            raise ValueError(f"{target} is in {given}, which is to be shown; name another with -o")
+            raise ValueError(f"{target} is in {given}, the input; choose another path with -o")
     if out is None and target.exists():
-        raise ValueError(f"{target} is there already; name the picture with -o")
+        raise ValueError(f"{target} already exists; choose another path with -o")
     return target
 
 
@@ -115,8 +115,8 @@ def _show_folder(path: Path, sequence: Sequence | None, out: Path) -> None:
         segment_sheet(checked(path), sequence, out)
     else:
         inside = sorted(p for p in path.iterdir() if p.is_dir()) if path.is_dir() else []
-        one = f"; show what is in it, for instance {inside[0]}" if inside else ""
-        raise ValueError(f"{path} is nothing that can be shown{one}; what can be: {SHOWN}")
+        one = f"; name something inside it, such as {inside[0]}" if inside else ""
+        raise ValueError(f"{path} cannot be shown{one}; lrtl can show {SHOWN}")
 
 
 def _record(path: Path, sequence: Sequence | None, out: Path) -> None:
@@ -140,8 +140,8 @@ def _record(path: Path, sequence: Sequence | None, out: Path) -> None:
         require(len(masks) > 0, f"number of masks in {path}", 0, "one or more")
         names = list(sequence.frames) if sequence else masks
         if left := [mask for mask in masks if mask not in names]:
-            remedy = "name the sequence it was made from"
-            raise ValueError(f"{path / left[0]}.png is no frame of this one; {remedy}")
+            remedy = "pass the sequence that it was made from"
+            raise ValueError(f"{path / left[0]}.png is not a frame of this sequence; {remedy}")
         layers, length = mask_layers(path, names), len(names)
     record(layers, length, sequence, out)
 
@@ -174,7 +174,7 @@ def _chart(path: Path, title: str) -> Callable[[], Figure]:
         if columns <= set(table):
             return partial(chart, table, title)
     found = ", ".join(table.columns)
-    raise ValueError(f"{path} has the columns {found}; what can be shown: {SHOWN}")
+    raise ValueError(f"{path} has the columns {found}; lrtl can show {SHOWN}")
 
 
 def _read_table(path: Path) -> pd.DataFrame:
@@ -185,6 +185,6 @@ def _read_table(path: Path) -> pd.DataFrame:
     except ValueError as error:
         raise ValueError(f"{path} cannot be read as a table ({error}); {remedy}") from error
     if table.empty:
-        alone = "J_difference" in table and "a single experiment differs from none"
+        alone = "J_difference" in table and "one experiment has nothing to be compared with"
         raise ValueError(f"{path} has no rows; {alone or remedy}")
     return table

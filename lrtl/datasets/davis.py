@@ -80,7 +80,7 @@ def _foregrounds(source: Archive, sequence: str, names: list[str]) -> Iterator:
     ids = sorted({int(i) for mask in masks.values() for i in np.unique(mask)} - {0})
     several = len(ids) > 1
     if several:
-        what = f"{sequence}: masks have the ids {', '.join(map(str, ids))}, as those of DAVIS-2017"
+        what = f"{sequence}: masks have the ids {', '.join(map(str, ids))}, as in DAVIS-2017"
         void = f"; {VOID} is void and does not count" if VOID in ids else ""
         print(f"{what}; all objects together are the foreground{void}")
     for stem, mask in masks.items():

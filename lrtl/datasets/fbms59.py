@@ -59,7 +59,7 @@ def prepare(sequence: str, archive: Path, out: Path) -> None:
     expected = f"{published['frames']} frames and {published['annotated']} masks"
     if found != expected:
         raise ValueError(
-            f"{archive} has {found} of {sequence}, published are {expected}; use the whole "
+            f"{archive} has {found} of {sequence}, expected {expected}; use the full "
             "official archive"
         )
     stems = {number: PurePosixPath(name).stem for number, name in frames.items()}

@@ -78,10 +78,10 @@ class Sequence:
     def _check(self) -> None:
         """Raise ValueError if a frame or a mask is missing."""
         if len(self.frames) < 2:
-            raise ValueError(f"it has {len(self.frames)} frame, motion needs two or more")
+            raise ValueError(f"it has {len(self.frames)} frame, at least two are needed")
         alone = sorted(set(self.annotated) - set(self.frames))
         if alone:
-            raise ValueError(f"mask {alone[0]} has no frame of that name")
+            raise ValueError(f"mask {alone[0]} has no matching frame")
         files = [f"frames/{stem}.jpg" for stem in self.frames]
         files += [f"masks/{stem}.png" for stem in self.annotated]
         missing = [name for name in files if not (self.folder / name).is_file()]
@@ -126,8 +126,8 @@ def checked_masks(folder: Path, sequence: Sequence) -> Path:
     strays = sorted(path for path in seen if path.name not in names)
     if strays:
         raise ValueError(
-            f"{strays[0]} is of no frame of {sequence.name}, {stems[0]}.png to {stems[-1]}.png, "
-            f"as are {len(strays)} of {len(seen)} PNGs; call every mask as its frame"
+            f"{strays[0]} matches no frame of {sequence.name}, {stems[0]}.png to {stems[-1]}.png, "
+            f"like {len(strays)} of {len(seen)} PNGs; name each mask after its frame"
         )
     return folder
 
@@ -183,12 +183,12 @@ def _write_frames(folder: Path, label: str, frames) -> tuple[list[str], tuple[in
     stems: list[str] = []
     size: Any = None
     for stem, data in frames:
-        what, remedy = f"{label}: frame {stem}", "get its source again"
+        what, remedy = f"{label}: frame {stem}", "fetch the dataset again"
         size = read_pixels(io.BytesIO(data), "RGB", size, what, remedy).shape[:2]
         (folder / f"{stem}.jpg").write_bytes(data)
         stems.append(stem)
     if len(stems) < 2:
-        raise ValueError(f"{label} has {len(stems)} frame; motion needs two or more")
+        raise ValueError(f"{label} has {len(stems)} frame; at least two are needed")
     return stems, size
 
 
@@ -198,7 +198,7 @@ def _write_masks(folder: Path, label: str, masks, stems: list[str], size) -> lis
     annotated = []
     for stem, ids in masks:
         if stem not in stems:
-            raise ValueError(f"{label}: mask {stem} has no frame of that name")
+            raise ValueError(f"{label}: mask {stem} has no matching frame")
         if ids.shape != size:
             raise ValueError(f"{label}: mask {stem} is {ids.shape}, its frame {size}")
         write_mask(folder / f"{stem}.png", ids)

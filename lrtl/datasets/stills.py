@@ -168,7 +168,7 @@ def _members(path: Path, start: str) -> Iterator[tuple[str, bytes]]:
                     yield member.name, cast(IO[bytes], archive.extractfile(member)).read()
     except (tarfile.TarError, zlib.error, EOFError, OSError) as error:
         remedy = "delete it and fetch it again"
-        raise ValueError(f"{path} is not a whole tar archive ({error}); {remedy}") from error
+        raise ValueError(f"{path} is not a complete tar archive ({error}); {remedy}") from error
 
 
 def _square(pixels: np.ndarray) -> np.ndarray:

@@ -53,7 +53,7 @@ def write_landscape(
         else:
             left_out += 1
     if left_out:
-        what = "too few tracks, no loss to compare with, or a truth of one segment"
+        what = "too few tracks, a loss of zero, or ground truth with one segment"
         print(f"{opened.name}: {left_out} of {left_out + len(rows)} frames left out: {what}")
     columns = ["sequence", "frame", "tracks", *PARTITIONS, *(f"robust_{p}" for p in PARTITIONS)]
     write_csv(pd.DataFrame(rows, columns=columns), out)

@@ -48,7 +48,7 @@ def write_refinement_sheet(
     """
     video, (model, network) = Sequence.open(sequence), load_run(weights, backbone_weights)
     if not isinstance(model, Refiner):
-        raise ValueError(f"{weights} is of {network.network}; name a run that refines masks")
+        raise ValueError(f"{weights} is a {network.network}; pass a run that refines masks")
     frames, covered = next(read_parts(video, masks, network, model.objects))
     model = adapt_to_video(model, frames, covered, adapt)
     _, exemplars, scores = correct(model, frames, covered.round())

@@ -51,7 +51,7 @@ def score_masks(
     known = DATASETS[dataset].SCORED
     chosen, data = names.split(",") if names else known, data or Path("results/datasets") / dataset
     if not data.is_dir():
-        remedy = f"make it with `snakemake {data}/SEQUENCE ...`, or name another with --data"
+        remedy = f"make it with `snakemake {data}/SEQUENCE ...`, or pass another with --data"
         raise ValueError(f"there is no folder {data} of prepared sequences; {remedy}")
     suffixes = {data: "", masks: ""}
     if components:  # format version 1 has folders of PNGs
@@ -103,16 +103,16 @@ def check_sequences(
         folders: of prepared sequences, of masks, of components, and the suffix of names in each.
     """
     if not names:
-        raise ValueError("the dataset has no ground truth to score against; name another one")
+        raise ValueError("the dataset has no ground truth to score against; choose another one")
 
     def lacks(folder: Path, name: str) -> bool:
         return not (folder / f"{name}{folders[folder]}").is_dir()
 
     every = dict.fromkeys([*names, *known])
     whole = [name for name in every if not any(lacks(folder, name) for folder in folders)]
-    remedy = f"score what is there with --names {','.join(whole)}"
+    remedy = f"score the available ones with --names {','.join(whole)}"
     if not whole:
-        remedy = f"none is in all of {', '.join(map(str, folders))}; each is a folder in them"
+        remedy = f"no sequence has a subfolder in all of {', '.join(map(str, folders))}"
     for folder in folders:
         lacking = [name for name in names if lacks(folder, name)]
         if lacking:
@@ -165,9 +165,9 @@ def _say_objects(masks: Path, objects: list[int]) -> None:
     """Say that ids of several objects count together; void among them is no prediction."""
     if len(objects) > 1:
         if VOID in objects:
-            remedy = f"a prediction has no void: write 0 or an id in place of {VOID}"
+            remedy = f"predictions cannot be void; write 0 or an id in place of {VOID}"
             raise ValueError(f"{masks} has the ids {', '.join(map(str, objects))}; {remedy}")
-        print(f"{masks}: ids of {len(objects)} objects, which count together as one foreground")
+        print(f"{masks}: ids of {len(objects)} objects are scored together as one foreground")
 
 
 def _ids(path: Path, size: tuple[int, int]) -> np.ndarray:
@@ -179,13 +179,13 @@ def _ids(path: Path, size: tuple[int, int]) -> np.ndarray:
     values = np.unique(ids)
     if len(values) > 2 or (len(values) == 2 and values[0] > 0):
         found = ", ".join(map(str, values[:5]))
-        remedy = "cut a soft mask at a threshold, write ids of objects as an indexed PNG"
+        remedy = "threshold a soft mask, or save object ids as an indexed PNG"
         raise ValueError(f"{path} has the values {found}, expected 0 and one other; {remedy}")
     return ids > 0
 
 
 def _prediction(path: Path, size: tuple[int, int]) -> np.ndarray:
     if not path.exists():
-        remedy = "write it, all 0 where nothing was found"
-        raise ValueError(f"{path} is missing, its frame has ground truth; {remedy}")
+        remedy = "write an empty mask if nothing was found"
+        raise ValueError(f"{path} is missing, and its frame has ground truth; {remedy}")
     return read_mask(path, size)

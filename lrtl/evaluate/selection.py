@@ -54,7 +54,7 @@ def score_selection(
     """
     model, network = load_run(weights, backbone_weights)
     if not isinstance(model, Refiner):
-        raise ValueError(f"{weights} is of {network.network}, which judges no masks")
+        raise ValueError(f"{weights} is a {network.network}, which has no selector")
     rows, about = [], {"dataset": dataset, "experiment": experiment, "seed": seed}
     for name in names.split(","):
         sequence, first = Sequence.open(data / name), 0
@@ -68,7 +68,7 @@ def score_selection(
             found = precisions(masks.numpy() > 0, truth, scored)
             rows += [about | {"sequence": name} | row for row in found]
     if not rows:
-        raise ValueError(f"{objects} has no object of {data} whose masks are better and worse")
+        raise ValueError(f"{objects} has no object of {data} with both good and bad masks")
     table = pd.DataFrame(rows).groupby([*about, "sequence", "object"], sort=False).mean()
     table = table.round(6).reset_index()
     write_csv(table, out)

@@ -50,7 +50,9 @@ def measure_speed(
     """
     model, network = load_run(weights, backbone_weights)
     if network.network in SEE_FLOW or (network.network in REFINE and not masks):
-        raise ValueError(f"{weights} is of {network.network}; time one that sees frames or --masks")
+        raise ValueError(
+            f"{weights} is a {network.network}; time an image network, or pass --masks"
+        )
     opened, published = Sequence.open(sequence), PUBLISHED.get(network.network)
     frames = range(len(opened.frames))
     for _ in range(2):

@@ -73,7 +73,7 @@ def score_stills(
     best = int(np.mean(curves, 0).argmax())
     table["F_best"] = [curve[best] for curve in curves]
     about = {"benchmark": benchmark, "dataset": dataset, "experiment": experiment, "seed": seed}
-    pictures.write(f"{benchmark} by {experiment}: some, then the worst, with their J", sheet)
+    pictures.write(f"{benchmark} by {experiment}: examples, then the worst images, with J", sheet)
     write_csv(table.round(6).assign(**about)[[*about, *table]], out)
 
 

@@ -98,8 +98,8 @@ def sequence_figures(rows: pd.DataFrame) -> pd.DataFrame:
     figures = []
     for sequence, frames in rows.groupby("sequence", sort=False):
         if not (frames["benchmark"].any() and frames["released"].any()):
-            fault = f"{sequence} has no annotated frame but its first two and its last"
-            raise ValueError(f"{fault}, which do not count; leave it out of the sequences")
+            fault = f"{sequence} has ground truth only in its first two frames and its last"
+            raise ValueError(f"{fault}, which are not scored; leave it out of the sequences")
         figure = {"sequence": sequence}
         for suffix, counted in (("", "benchmark"), ("_released", "released")):
             figure[f"frames{suffix}"] = int(frames[counted].sum())
@@ -131,7 +131,7 @@ def summary(rows: pd.DataFrame) -> str:
         for choice in choices
     )
     text = table.set_axis(choices).to_string(float_format="%.2f", na_rep="")
-    return f"{text}\nmeans over {len(figures)} sequences, {counted} frames that count"
+    return f"{text}\nmeans over {len(figures)} sequences, {counted} scored frames"
 
 
 def over_sequences(rows: pd.DataFrame) -> pd.DataFrame:
@@ -195,7 +195,7 @@ def write_landscape_table(rows: list[Path], out: Path) -> None:
     """Average the landscape over each sequence's frames, and over the sequences in a last row."""
     tables = [read_csv(path, dtype={"sequence": str, "frame": str}) for path in rows]
     if empty := [path.stem for path, table in zip(rows, tables, strict=True) if table.empty]:
-        print(f"left out, as no frame could be compared: {', '.join(empty)}")
+        print(f"skipped, as no frame could be compared: {', '.join(empty)}")
     frames = pd.concat([table for table in tables if len(table)] or tables)
     table = frames.drop(columns="frame").groupby("sequence", sort=False).mean()
     table.loc["mean"] = table.mean()

@@ -49,7 +49,7 @@ def write_exact_table(videos: list[Path], labels: list[Path], scores: Path, tabl
 def _rows(path: Path, truth: dict[str, np.ndarray]) -> list[dict]:
     """Scores of a method's labels of a video, a row per number of clusters and frame."""
     if path.stem not in truth:
-        raise ValueError(f"{path} is of video {path.stem}, there are {', '.join(truth)}")
+        raise ValueError(f"{path} belongs to video {path.stem}, expected one of {', '.join(truth)}")
     with np.load(path, allow_pickle=False) as found:
         labels, clusters, frames = (found[name] for name in ("labels", "clusters", "frames"))
     about = {"method": path.parent.name, "video": path.stem}

@@ -30,7 +30,7 @@ def read_records(path: Path) -> Iterator[bytes]:
                 )
             data = file.read(length) if intact else b""
             if not intact or len(data) < length or _checksum(data) != file.read(4):
-                raise ValueError(f"{path}: record {number} is cut off or damaged; copy it again")
+                raise ValueError(f"{path}: record {number} is truncated or damaged; copy it again")
             yield data
 
 

@@ -73,7 +73,7 @@ def _frames(sequence: Sequence | None, *stores: FlowStore | TrackStore) -> np.nd
         if sequence and store.attributes["frames"] != expected:
             raise ValueError(
                 f"{store.path} has {store.attributes['frames']} frames, {sequence.folder} has "
-                f"{expected}; name the sequence it was made from, or run its rule again"
+                f"{expected}; pass the sequence that it was made from, or run its rule again"
             )
     gaps = [gap for store in stores for gap in store.attributes.get("gaps", [])]
     first, end = max(0, -min(gaps, default=0)), count - max(0, max(gaps, default=0))

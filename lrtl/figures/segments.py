@@ -207,8 +207,8 @@ def _frame_of(name: str, sequence: Sequence | None, size: tuple[int, int]):
     if sequence is None:
         return np.full((*size, 3), 255, np.uint8), None
     if name not in sequence.frames:
-        remedy = "name the sequence it was made from"
-        raise ValueError(f"{name} is no frame of {sequence.folder}; {remedy}")
+        remedy = "pass the sequence that it was made from"
+        raise ValueError(f"{name} is not a frame of {sequence.folder}; {remedy}")
     index = sequence.frames.index(name)
     return sequence.frame(index), sequence.mask(index)
 

@@ -65,5 +65,7 @@ def write_video(
                 video.mux(stream.encode(av.VideoFrame.from_ndarray(picture, format=kind.given)))
             except (av.error.ExternalError, IndexError) as error:  # or one that is a px high
                 size = f"{first.shape[1]} x {first.shape[0]} px"
-                raise ValueError(f"no video shows frames of {size}; resize them") from error
+                raise ValueError(
+                    f"frames of {size} cannot be encoded as video; resize them"
+                ) from error
         video.mux(stream.encode())

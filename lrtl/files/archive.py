@@ -58,7 +58,7 @@ class Archive:
             self._zip = zipfile.ZipFile(file)
         except (*DAMAGED, OSError) as error:
             raise ValueError(
-                f"{path} is not a whole zip archive ({error}); delete it and fetch it again"
+                f"{path} is not a complete zip archive ({error}); delete it and fetch it again"
             ) from error
         file.listed = True
         listed = self._zip.infolist()
@@ -96,7 +96,7 @@ class Archive:
             known = ", ".join(self.folders(root)) or f"nothing in {root}"
             raise ValueError(
                 f"{self.path} has no sequence {sequence!r}, it has {known}; restrict the run with "
-                "--config sequences=NAME,NAME or delete it and use the whole official archive"
+                "--config sequences=NAME,NAME or delete it and use the full official archive"
             )
         return frames
 
@@ -105,7 +105,7 @@ class Archive:
         if frames != masks:
             raise ValueError(
                 f"{self.path} has {frames} frames and {masks} masks of {what}, expected one for "
-                "each; delete it and use the whole official archive"
+                "each; delete it and use the full official archive"
             )
 
     def image(self, name: str, mode: str | None) -> np.ndarray:

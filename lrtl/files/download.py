@@ -102,7 +102,7 @@ def _download_once(
             return True  # all of it had arrived
         if status in (206, 416) and not (same and first == start):
             tag_of(part).unlink(missing_ok=True)
-            raise requests.ConnectionError(f"{url} does not go on at byte {start}")
+            raise requests.ConnectionError(f"{url} does not resume at byte {start}")
         if status in BUSY:
             message = f"{url} answers {status} {response.reason}"
             raise requests.ConnectionError(message, response=response)
@@ -121,7 +121,7 @@ def _write(
 ) -> None:
     """Write a response to `part` from byte `start` on, and record its address and version."""
     if total is None and "chunked" not in response.headers.get("Transfer-Encoding", "").lower():
-        raise requests.exceptions.InvalidHeader(f"{url} does not say how long the file is")
+        raise requests.exceptions.InvalidHeader(f"{url} sends no content length")
     with (
         open(part, "ab" if start else "wb") as file,
         tqdm(total=total, initial=start, unit="B", unit_scale=True, desc=part.stem) as bar,
@@ -216,7 +216,7 @@ def _get(
         url, given = split_login(urljoin(url, response.headers["Location"]))
         response.close()
         refused = f"refused to follow a redirect to {url} from {source}"
-        remedy = "fetch the file by hand and name its folder with --config mirror=FOLDER"
+        remedy = "download the file yourself and pass its folder with --config mirror=FOLDER"
         if urlsplit(url).scheme not in ("http", "https"):
             raise ValueError(f"{refused}; only http and https are read: {remedy}")
         if _is_private(url) and not _is_private(source):

@@ -112,7 +112,7 @@ def copy_to_part(path: Path, part: Path) -> None:
 def download_official(name: str, published: Source, mirror: str | None, part: Path) -> str:
     """Download `published.url` to `part` and return the URL; `name` and `mirror` are for errors."""
     if published.login:
-        raise unavailable(name, published, mirror, "it is given to people who sign in there")
+        raise unavailable(name, published, mirror, "the site requires a login")
     try:
         download(published.url, part)
     except requests.RequestException as error:

@@ -60,13 +60,15 @@ class Store:
             raise
         except (OSError, KeyError, ValueError, RuntimeError) as error:
             remedy = "delete it and run its rule again"
-            raise ValueError(f"{path} is not a whole {cls.__name__} ({error}); {remedy}") from error
+            raise ValueError(
+                f"{path} is not a complete {cls.__name__} ({error}); {remedy}"
+            ) from error
 
     @classmethod
     def _build(cls, path: Path, layout: dict, units: dict[str, int], attributes: dict) -> Self:
         """Open the partial store of an interrupted build, or begin a new one."""
         if Path(path).is_dir() and any(Path(path).iterdir()) and not (path / "zarr.json").exists():
-            raise ValueError(f"{path} has files that are no store; name another folder")
+            raise ValueError(f"{path} is not a Zarr store; choose another folder")
         partial = Path(f"{path}.partial")
         flags = {"shape": tuple(units.values()), "dtype": "bool", "dimensions": list(units)}
         layout = layout | {"done": flags}
@@ -84,11 +86,11 @@ class Store:
                 same = [*kinds] == [array["dtype"] for array in layout.values()]
                 if same and same_store(store.attributes, attributes):
                     return store
-                print(f"{partial} is of other settings: starting anew")
+                print(f"{partial} has other settings; starting again")
             except LaterFormatError:
                 raise
             except (FileNotFoundError, KeyError, ValueError, RuntimeError) as error:
-                print(f"{partial} cannot be continued ({error}): starting anew")
+                print(f"{partial} cannot be continued ({error}); starting again")
             _remove(partial)
         partial.parent.mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(".partial", f".{partial.stem}.", partial.parent) as folder:
@@ -221,7 +223,7 @@ def _remove(store: Path) -> None:
 
 
 def _removed(path: Path) -> ValueError:
-    what = f"{path}.partial was removed, by hand or by a process that finished it"
+    what = f"{path}.partial was deleted, or another process finished it"
     return ValueError(f"{what}; run again")
 
 
@@ -249,7 +251,7 @@ def quantise(values: np.ndarray, scale: float, where: str, dtype=np.int16) -> np
     if not np.isfinite(values).all():
         count, remedy = int((~np.isfinite(values)).sum()), "use precision float32 or other weights"
         raise ValueError(
-            f"{where}: {count} of {values.size} values are not finite; none is stored: {remedy}"
+            f"{where}: {count} of {values.size} values are not finite; nothing was stored; {remedy}"
         )
     return saturate(np.rint(np.asarray(values, np.float64) / scale), scale, where, dtype)
 
@@ -259,5 +261,5 @@ def saturate(fixed: np.ndarray, scale: float, where: str, dtype=np.int16) -> np.
     limit = np.iinfo(dtype).max
     count = np.count_nonzero(np.abs(fixed) > limit)
     if count:
-        print(f"{where}: {count} of {fixed.size} values beyond {scale * limit:.0f} px, set to that")
+        print(f"{where}: {count} of {fixed.size} values beyond {scale * limit:.0f} px were clipped")
     return np.clip(fixed, -limit, limit).astype(dtype)

@@ -22,7 +22,7 @@ def verify_products(results: Path) -> None:
     """
     counts = verify(results)
     if counts["damaged"] or counts["missing"]:
-        raise ValueError(f"{results} is not as it was written; see the files above")
+        raise ValueError(f"{results} has damaged or missing files, listed above")
 
 
 def verify(results: Path) -> Counter:
@@ -46,7 +46,7 @@ def verify(results: Path) -> Counter:
             if fault:
                 remedy = f"delete {product} and make it again, unless you changed it"
                 if path == product and fault == "unrecorded":
-                    remedy = "nothing says whether it is whole"
+                    remedy = "it has no checksum"
                 bar.write(f"{fault}: {path}; {remedy}")
     faults = ", ".join(f"{counts[fault]} {fault}" for fault in ("damaged", "missing", "unrecorded"))
     print(f"{results}: {counts.total()} files, {faults}")

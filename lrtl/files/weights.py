@@ -55,7 +55,7 @@ def load_weights(
         ValueError: there is no file, or it is not a checkpoint of this architecture.
     """
     if path is None:
-        raise ValueError(f"{name} needs its published weights, {expected}; none were given")
+        raise ValueError(f"{name} needs its pretrained weights, {expected}; none were given")
     state = read_state(path, name, expected)
     try:
         model.load_state_dict(convert(state))

@@ -55,7 +55,7 @@ def whole_folder(path: Path, record: bool = True) -> Generator[Path]:
     """
     path = Path(path)
     if record and path.is_dir() and any(path.iterdir()) and not (path / SUMS).exists():
-        raise ValueError(f"{path} has files that lrtl did not make; name another folder")
+        raise ValueError(f"{path} has files that lrtl did not write; choose another folder")
     temporary = path.with_name(path.name + PARTIAL)
     shutil.rmtree(temporary, ignore_errors=True)
     temporary.mkdir(parents=True)

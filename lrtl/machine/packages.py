@@ -31,7 +31,7 @@ def optional(module: str, remedy: str) -> Any:
     try:
         return import_module(module)
     except ImportError as error:
-        raise ValueError(f"this takes a package that is not here ({error}): {remedy}") from error
+        raise ValueError(f"a required package is missing ({error}); {remedy}") from error
 
 
 def _checkout(name: str, commit: str, packages: str) -> str:

@@ -169,7 +169,7 @@ def _sum_of(components: ComponentStore, frames: range, decisions: np.ndarray) ->
 def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
     """The foreground (n, h, w) that proposals say some frames have."""
     if config.proposals is None:
-        raise ValueError("merging by proposals needs their components; give --proposals")
+        raise ValueError("merging by proposals needs their components; pass --proposals")
     found = ComponentStore.open(config.proposals).read_frames(frames)[:, 1:].sum(1)
     return F.interpolate(torch.from_numpy(found)[:, None], size, mode="bilinear")[:, 0]
 

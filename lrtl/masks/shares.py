@@ -63,7 +63,9 @@ def find_shares(run: Path) -> Path:
             f"make {places[-1]} where the run was trained, with snakemake or `lrtl segment` again; "
             "beside a converted run with `lrtl components`, `lrtl merge` and `lrtl foreground`"
         )
-        raise ValueError(f"{places[0]} is missing, which says what is foreground; {remedy}")
+        raise ValueError(
+            f"{places[0]} is missing, so the foreground components are unknown; {remedy}"
+        )
     return found[0]
 
 
@@ -76,8 +78,8 @@ def read_shares(path: Path, components: int, weights: Path) -> np.ndarray:
     shares, table = np.zeros(components, np.float32), read_csv(path)
     known = table.get("weights", pd.Series(dtype=str)).dropna()  # not all say whose they are
     if not known.isin([sha256_of(weights)]).all():
-        remedy = "run again what trained it, which has not ended"
-        raise ValueError(f"{path} is of an earlier network than {weights}; {remedy}")
+        remedy = "finish the interrupted command that trained it"
+        raise ValueError(f"{path} belongs to an earlier network than {weights}; {remedy}")
     for component, share in table[["component", "share"]].to_numpy():
         shares[int(component)] = share
     if not (shares > 0.5).any():

@@ -16,7 +16,7 @@ def as_frames(frames: np.ndarray | Sequence[np.ndarray]) -> np.ndarray:
     """
     if not isinstance(frames, np.ndarray):
         if isinstance(frames, str | Path) or not hasattr(frames, "__iter__"):
-            remedy = "for files there are lrtl segment and lrtl predict"
+            remedy = "for files, use lrtl segment or lrtl predict"
             raise ValueError(f"frames are a {type(frames).__name__}, expected arrays; {remedy}")
         single = [np.asarray(frame) for frame in frames]
         for index, frame in enumerate(single):

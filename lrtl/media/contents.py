@@ -12,24 +12,24 @@ KINDS = {  # by how they begin, what they are and what to do
     rb"version https://git-lfs": "a pointer of Git LFS; get the file with `git lfs pull`",
     rb"\S*/annex/objects/": "a pointer of git-annex; get the file with `git annex get`",
     rb"\s*<(?i:!doctype|html|head|\?xml)": "a web page; download the file that it links to",
-    rb"\x00\x05\x16\x07": "what macOS keeps beside a file; use the file without ._ in its name",
+    rb"\x00\x05\x16\x07": "a macOS metadata file; use the file without ._ in its name",
     rb"PK\x03\x04": "a zip archive; unpack it",
-    rb"\x00+\Z": "empty but for zeros; copy or download it again",
-    rb"....ftyp(?:%s)" % b"|".join(HEIC): "HEIC, which is not read; convert it to JPEG or PNG",
+    rb"\x00+\Z": "filled with zeros; copy or download it again",
+    rb"....ftyp(?:%s)" % b"|".join(HEIC): "HEIC, which is not supported; convert it to JPEG or PNG",
 }
 
 
 def check_there(path: Path) -> None:
     """Raise ValueError unless there is a file, or a folder, of a name, that may be read."""
     if path.is_symlink() and not path.exists():
-        remedy = "fetch what it links to, or take the link away"
+        remedy = "restore its target, or remove the link"
         raise ValueError(f"{path} is a broken link to {path.readlink()}; {remedy}")
     if not path.exists():
         raise ValueError(f"there is no {path}")
     if not path.is_dir() and not path.is_file():
-        raise ValueError(f"{path} is no plain file; name a file or a folder")
+        raise ValueError(f"{path} is not a regular file; pass a file or a folder")
     if not os.access(path, os.R_OK):
-        raise ValueError(f"{path} may not be read; get the right to it")
+        raise ValueError(f"{path} is not readable; change its permissions")
 
 
 def remedy_of(path: Path, otherwise: str) -> str:
@@ -42,8 +42,8 @@ def remedy_of(path: Path, otherwise: str) -> str:
             if re.match(pattern, head, re.DOTALL):
                 return f"it is {kind}"
     if lacks_index(path):
-        lost = "its index (moov) is missing, as the recording or the copy did not end"
-        return f"{lost}; copy it again, or repair it with a tool as untrunc"
+        lost = "its index (moov) is missing, so the recording or the copy was interrupted"
+        return f"{lost}; copy it again, or repair it with a tool such as untrunc"
     return otherwise
 
 

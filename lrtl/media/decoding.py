@@ -39,7 +39,7 @@ def decode(clip: Path, say: Say = print, cropped: bool = True) -> Iterator[np.nd
         if size not in (None, frame.shape[:2]):
             raise ValueError(
                 f"{clip}: frame {read} is {frame.shape[:2]} px (H, W), the first is {size}; "
-                "bring all frames to one size"
+                "resize all frames to one size"
             )
         size, read = frame.shape[:2], read + 1
         yield frame
@@ -87,7 +87,7 @@ def _say_of_files(clip: Path, files: list[Path], say: Say) -> None:
     others = [path for path in files if others_of(path)]
     if others:
         named = others[0].name + (f" and {len(others) - 1} more" if len(others) > 1 else "")
-        say(f"{clip}: previews and further pictures in {named} are left out")
+        say(f"{clip}: previews and extra images in {named} are ignored")
     behind = gaps([path.stem for path in files])
     if behind:
         after = f"{len(behind)}, the first behind {behind[0]}"

@@ -115,7 +115,7 @@ def check_length(name: str, path: Path) -> None:
     """Raise ValueError if a name is so long that no file can be called after it."""
     length = len(os.fsencode(name))
     if length > LONGEST_NAME:
-        most = f"files made from it have room for {LONGEST_NAME}"
+        most = f"the limit for output names is {LONGEST_NAME}"
         raise ValueError(f"{path}: the name {name} has {length} bytes, {most}; rename it")
 
 
@@ -124,11 +124,11 @@ def _check_alike(folder: Path, images: list[Path]) -> None:
 
     They are if suffixes differ, or if two or more numbers each have the same two names.
     """
-    remedy = "move what is no frame to another folder, or name photos one by one"
+    remedy = "move the other images to another folder, or pass photos one by one"
     kinds = Counter(SAME.get(p.suffix.lower(), p.suffix.lower()) for p in images)
     if len(kinds) > 1:
         found = " and ".join(f"{count} {kind}" for kind, count in kinds.most_common())
-        raise ValueError(f"{folder} holds {found}, which of them are frames?; {remedy}")
+        raise ValueError(f"{folder} holds {found}, so the frames are ambiguous; {remedy}")
     stems = Counter(path.stem for path in images)
     twice = [path.name for path in images if stems[path.stem] > 1]
     series: dict[tuple, dict] = {}  # by their numbers, files by the text around these
@@ -141,4 +141,4 @@ def _check_alike(folder: Path, images: list[Path]) -> None:
     if sum(count > 1 for count in repeated.values()) > 1:
         twice += [n for names in shared for text, n in names.items() if repeated[text] > 1]
     if twice:
-        raise ValueError(f"{folder} holds {twice[0]} and {twice[1]}, which is the frame?; {remedy}")
+        raise ValueError(f"{folder} holds {twice[0]} and {twice[1]} for one frame; {remedy}")

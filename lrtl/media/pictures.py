@@ -202,7 +202,7 @@ def _ends(values: np.ndarray, path: Path) -> tuple[float, ...]:
     colours = values if values.ndim == 2 else values[..., :3]
     unknown = np.count_nonzero(~np.isfinite(colours))
     if unknown:
-        raise ValueError(f"{path} has {unknown} values that are no numbers; replace them")
+        raise ValueError(f"{path} has {unknown} NaN values; replace them")
     return (*np.percentile(colours, CUT), colours.min(), colours.max())
 
 

@@ -129,7 +129,7 @@ def _refusal(path: Path, count: int, error: Exception) -> ValueError:
     remedy = remedy_of(path, "copy it again, or convert it with ffmpeg")
     if count > 1:
         kept = f"ffmpeg -frames:v {count} or lrtl segment --frames 0:{count}"
-        remedy = f"keep what is whole with {kept}"
+        remedy = f"use the intact part with {kept}"
     reason = getattr(error, "strerror", None) or error
     return ValueError(f"{path}: frame {count} cannot be decoded ({reason}); {remedy}")
 
@@ -144,7 +144,7 @@ def upright(
     (xx, xy), (yx, yy) = matrix
     angle = abs(np.degrees(np.arctan2(xy, xx)))
     if say and min(angle % 90, -angle % 90) > 1:
-        say(f"{path}: to be turned by {angle:.0f} degrees, read at the nearest quarter turn")
+        say(f"{path}: a rotation of {angle:.0f} degrees is rounded to a quarter turn")
     if _turned(matrix):
         picture, xx, yy = picture.swapaxes(0, 1), yx, xy
     return np.ascontiguousarray(picture[:: -1 if yy < 0 else 1, :: -1 if xx < 0 else 1])
@@ -202,7 +202,7 @@ class _Times:
         if stated > end + slack:
             raise EOFError(f"the file ends at {end:.2f} of {stated:.2f} s")
         if whole is False and not stated:
-            raise EOFError(f"the file ends at {end:.2f} s, before its own end")
+            raise EOFError(f"the file ends at {end:.2f} s and is truncated")
 
 
 def _stated_end(container, stream: av.VideoStream) -> float | None:
@@ -218,20 +218,20 @@ def _shown(container, path: Path, say: Say) -> av.VideoStream:
     if container.format.name == "tty":
         raise EOFError("it is text")
     if lacks_index(path):  # of a photo FFmpeg shows the preview
-        raise EOFError("it has no index of a video")
+        raise EOFError("it has no video index")
     streams = [s for s in container.streams.video if not Disposition(s.disposition) & ASIDE]
     if streams and not (streams := [s for s in streams if s.codec_context]):
-        raise EOFError("nothing here decodes its codec")
+        raise EOFError("its codec is not supported")
     if not streams:
         kinds = sorted({s.type for s in container.streams if s.type != "video"})
         covers = ["a cover picture"] * bool(container.streams.video)
-        raise EOFError(f"there is no video in it, but {' and '.join(kinds + covers) or 'nothing'}")
+        raise EOFError(f"it has no video stream, only {' and '.join(kinds + covers) or 'nothing'}")
     chosen = min(streams, key=lambda s: not Disposition(s.disposition) & Disposition.default)
     _check_limits(container, chosen, path)
     others = [f"{s.index} ({s.width} x {s.height})" for s in streams if s is not chosen]
     if others:
         shown = f"stream {chosen.index} ({chosen.width} x {chosen.height}) is read"
-        say(f"{path}: {shown}, other video streams are left out: {', '.join(others)}")
+        say(f"{path}: {shown}, other video streams are ignored: {', '.join(others)}")
     return chosen
 
 

@@ -99,7 +99,7 @@ def flow_around(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -
     if not {-gap, gap} <= set(store.attributes["gaps"]):
         stored, remedy = store.attributes["gaps"], "set flow.gaps and run its rule again"
         raise ValueError(
-            f"{store.path} has flow of gaps {stored}, not of {gap} both ways; {remedy}"
+            f"{store.path} has flow of gaps {stored}, but needs {gap} and -{gap}; {remedy}"
         )
     last = store.attributes["frames"] - 1
 

@@ -61,7 +61,7 @@ def rows_of(window: np.ndarray, frames: np.ndarray) -> np.ndarray:
     shown = window == np.asarray(frames)[:, None]  # (n, T)
     if not shown.any(1).all():
         asked, reach = (f"{min(f)} to {max(f)}" for f in (frames, window))
-        raise ValueError(f"frames {asked} are wanted of tracks through frames {reach}")
+        raise ValueError(f"frames {asked} are needed, but the tracks cover frames {reach}")
     return shown.argmax(1)
 
 

@@ -215,7 +215,7 @@ def check(config: dict) -> None:
         raise ValueError(f"config.{odd[0]} is unknown") from None
     except ValidationError as error:
         fault = error.errors(include_url=False)[0]
-        quotes = "; text that reads as something else is quoted once more, KEY='\"TEXT\"'"
+        quotes = "; to pass it as text, quote it twice: KEY='\"TEXT\"'"
         remedy = quotes if fault["type"] == "string_type" else ""
         raise ValueError(f"config.{explain(error)}{remedy}") from error
     aliases = expand_merges(config)
@@ -227,10 +227,10 @@ def check(config: dict) -> None:
     for name, stated in config["experiments"].items():
         said, where = {*stated, *chain(*stated.get("presets", {}).values())}, f"experiments.{name}"
         useless, where = [key for key in UNTRAINED if key in said], f"config.{where}"
-        expected = "none of these beside `of`, by which no network is trained"
+        expected = "none of these with `of`, which reuses a trained network"
         require(not (stated.get("of") and useless), where, useless, expected)
         adapts = "adapt" not in said or "adapt" in stated
-        require(adapts, f"{where}.adapt", None, "a number of steps, as a preset changes it")
+        require(adapts, f"{where}.adapt", None, "a number of steps, because a preset overrides it")
         unknown = sorted(stated.get("presets", {}).keys() - config["presets"].keys())
         require(not unknown, f"{where}.presets", unknown, f"some of {', '.join(config['presets'])}")
     for name, preset in config["presets"].items():
@@ -291,7 +291,12 @@ def _check_overlay(where: str, stage: Any, settings: dict, overlay: dict) -> Non
     Whether settings fit together is for the layers that are used together.
     """
     files = {field.name for field in fields(stage) if field.default is None}
-    require(not files & overlay.keys(), where, sorted(overlay), f"none of {files}, which jobs give")
+    require(
+        not files & overlay.keys(),
+        where,
+        sorted(overlay),
+        f"none of {files}, which the workflow sets",
+    )
     try:
         stage(**settings)
     except ValidationError as error:

@@ -49,7 +49,7 @@ class Paths:
             if not names:
                 scored_on = ", ".join(DATASETS[dataset].SCORED)
                 remedy = f"add one of {scored_on} to config.sequences"
-                raise ValueError(f"no sequence is left that {dataset} is scored on; {remedy}")
+                raise ValueError(f"none of the chosen sequences of {dataset} is scored; {remedy}")
         return names
 
     def settings(self, job: Any) -> dict[str, dict]:
@@ -138,7 +138,7 @@ class Paths:
                 learnt[name] = [n for n in learnt[name] if n not in DATASETS[name].SCORED]
                 if not learnt[name]:
                     raise ValueError(
-                        f"the config leaves {experiment} no sequence of {name} that is not scored"
+                        f"{experiment} needs a sequence of {name} that is not scored; add one"
                     )
         return learnt
 

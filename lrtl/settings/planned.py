@@ -25,7 +25,7 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         not (reads_tracks and samples.batches == "frames"),
         f"config.samples.batches of {where}",
         samples.batches,
-        "independent or shuffled, for losses of tracks",
+        "independent or shuffled, which track losses need",
     )
     require(
         samples.track_count > losses.rank,
@@ -56,19 +56,19 @@ def _check_experiment(
         not start or {*run.get("network", {})} <= ({"composes"} if network in REFINE else set()),
         f"config.experiments.{trained}.network",
         run.get("network"),
-        "none beside `start`, whose network goes on learning; of one that refines, `composes`",
+        "none with `start`, which sets the network; a refiner may state `composes`",
     )
     require(
         not goes_on or network in TELL_APART,
         f"config.experiments.{trained}.start",
         start,
-        "an experiment whose network tells objects apart",
+        "an experiment whose network separates objects",
     )
     require(
         (synthetic and not goes_on) == (trained_on == SYNTHETIC),
         f"config.experiments.{experiment}.trained_on",
         trained_on,
-        f"{SYNTHETIC} for networks that see flow or masks, and for no other",
+        f"{SYNTHETIC} exactly when the network takes flow or masks as input",
     )
     refines = experiments[source].get("refines")
     require(
@@ -82,7 +82,7 @@ def _check_experiment(
         needed == bool(run.get("targets")),
         f"config.experiments.{experiment}.targets",
         run.get("targets"),
-        "an experiment to learn from" if needed else "none, as its training learns from no masks",
+        "an experiment for pseudo-labels" if needed else "none, as it uses no pseudo-labels",
     )
 
 
@@ -107,7 +107,7 @@ def _check_stores(
         tracks.radius >= reach,
         f"config.tracks.radius of {dataset}",
         tracks.radius,
-        f"at least {reach} frames, as far as samples and objects.gap of {experiment} look",
+        f"at least {reach} frames, which samples and objects.gap of {experiment} need",
     )
     if followed and reads_tracks:
         require(

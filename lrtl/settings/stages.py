@@ -44,7 +44,7 @@ class FlowConfig:
         expected = f"height and width of at least {least} px for {self.estimator}"
         require(min(self.size) >= least, "size", self.size, expected)
         distinct = 0 not in self.gaps and len(set(self.gaps)) == len(self.gaps)
-        require(distinct, "gaps", self.gaps, "frame gaps, each once and none of them 0")
+        require(distinct, "gaps", self.gaps, "frame gaps that are distinct and not 0")
 
 
 @dataclass(frozen=True, config=STRICT)

@@ -247,5 +247,5 @@ def modal_objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> d
 def _nonempty(known: list) -> list:
     """Return a list of videos with objects, or raise ValueError if it is empty."""
     if not known:
-        raise ValueError("no video has an object in its masks; there is nothing to learn from")
+        raise ValueError("no video has an object in its masks; there is nothing to train on")
     return known

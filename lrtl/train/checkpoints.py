@@ -33,15 +33,15 @@ def load_checkpoint(path: Path, settings: str) -> dict | None:
         return None
     digest, _, data = path.read_bytes().partition(b"\n")
     if hashlib.sha256(data).hexdigest().encode() != digest:
-        print(f"{path} is damaged: starting anew")
+        print(f"{path} is damaged; starting again")
         return None
     try:
         state = torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
     except (pickle.UnpicklingError, RuntimeError, EOFError) as error:
-        print(f"{path} cannot be read ({error}): starting anew")
+        print(f"{path} cannot be read ({error}); starting again")
         return None
     if not _same_settings(state["settings"], settings, path):
-        print(f"{path} is of a run with other settings: starting anew")
+        print(f"{path} has other settings; starting again")
         return None
     print(f"resuming from step {state['step']} of {path}")
     return {"precisions": []} | state  # format version 1 recorded none

@@ -92,7 +92,7 @@ def fit(
             part.load_state_dict(state[name])
         start, metrics, precisions = state["step"], state["metrics"], state["precisions"]
     precisions = list(dict.fromkeys([*precisions, precision]))
-    print(f"the network's passes are in {precision}")
+    print(f"Training in {precision}")
 
     outputs: list[Any] = []  # of the current step
 

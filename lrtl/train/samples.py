@@ -53,7 +53,7 @@ class Motion:
         """
         if self.tracks is None:
             raise ValueError(
-                f"{self.name} has no tracks, which a loss with a weight reads; give --tracks"
+                f"{self.name} has no tracks, which one of the losses needs; pass --tracks"
             )
         return self.tracks
 
@@ -77,7 +77,9 @@ class Motion:
                     f"{store.path} has {stored} frames, {sequence.name} has {count}; {remedy}"
                 )
             if _content_of(store) not in (None, sequence.content):
-                raise ValueError(f"{store.path} is of other frames than {sequence.name}; {remedy}")
+                raise ValueError(
+                    f"{store.path} was made from other frames than {sequence.name}; {remedy}"
+                )
         frames = np.empty((count, 3, *network.input_size), np.uint8)
         for i in range(count):
             frames[i] = training_frame(sequence.frame(i), network.input_size, network.resize)
@@ -156,7 +158,9 @@ class Quads:
         """Stop unless every store holds what quads need."""
         samples, losses = self.samples, self.losses
         if samples.augment and (losses.reads_flow or losses.reads_tracks):
-            raise ValueError("samples.augment changes no motion; give target_weight alone a value")
+            raise ValueError(
+                "samples.augment cannot transform motion; use it with target_weight alone"
+            )
         look = samples.reach(losses.track_use)
         for motion, gaps in zip(self.motions, self.gaps, strict=True):
             stored = motion.flow.attributes["gaps"]

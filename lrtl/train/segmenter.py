@@ -68,7 +68,9 @@ def train_segmenter(
     """
     followed = [TrackStore.open(path) for path in tracks] if tracks else [None] * len(flow)
     if len(targets := targets or []) % len(flow):
-        raise ValueError(f"{len(targets)} --targets for {len(flow)} sequences; give each as many")
+        raise ValueError(
+            f"{len(targets)} --targets for {len(flow)} sequences; pass the same number for each"
+        )
     masks = [targets[index :: len(flow)] for index in range(len(flow))]
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
     motions = [
@@ -149,8 +151,8 @@ def adapted(
     """
     settings = migrate_run(yaml.safe_load((weights.parent / CONFIG).read_text()))
     if "losses" not in settings:
-        remedy = "leave `adapt` out, or take a run that was trained on motion here"
-        raise ValueError(f"{weights.parent} does not say how it was trained; {remedy}")
+        remedy = "omit `adapt`, or use a run that lrtl trained on motion"
+        raise ValueError(f"{weights.parent} has no training settings; {remedy}")
     weighted = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")}
     others = weighted - set(OF_FLOW)
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
@@ -189,7 +191,7 @@ def _targets(motions: list[Motion]) -> Iterator[bytes]:
     """
     for motion in motions:
         if motion.targets is None:
-            raise ValueError(f"{motion.name} has no masks to learn from; give --targets")
+            raise ValueError(f"{motion.name} has no pseudo-labels; pass --targets")
         yield motion.targets.tobytes()
 
 

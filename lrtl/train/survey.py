@@ -35,7 +35,7 @@ def survey(quads: Quads) -> list[str]:
         raise ValueError(
             f"no frame of {len(quads.motions)} sequences has {samples.track_least} tracks visible "
             f"in {samples.track_floor:.0%} of its window, and there is no flow loss; lower "
-            "track_least or track_floor, or give flow_weight a value"
+            "track_least or track_floor, or set flow_weight"
         )
     return lines
 
@@ -50,7 +50,7 @@ def survey_tracks(store: TrackStore, samples: SamplesConfig, use: str) -> tuple[
     said = (
         f"{lacking} of {frames} frames have fewer than {samples.track_least} tracks visible in "
         f"{samples.track_visibility:.0%} of their window: {lacking - without} take less visible "
-        f"ones too, down to {samples.track_floor:.0%}, {without} have no losses of tracks"
+        f"ones too, down to {samples.track_floor:.0%}, {without} have no track losses"
     )
     return frames - without, said if lacking else None
 

@@ -48,7 +48,7 @@ def test_a_run_is_the_network_it_came_from(run, released_model, checkpoint, back
 
 def test_a_run_does_not_go_on_learning(run, backbone, tmp_path):
     _, network = load_run(run / "weights.safetensors", backbone)
-    with pytest.raises(ValueError, match="does not say how it was trained; leave `adapt` out"):
+    with pytest.raises(ValueError, match="`adapt`"):
         adapted(run / "weights.safetensors", network, tmp_path, tmp_path, 20)
 
 
@@ -134,18 +134,16 @@ def test_a_selector_and_a_corrector_become_one_run(tmp_path, monkeypatch):
     assert model.coarse.normalise.std[0] == pytest.approx(58.14)  # theirs, not ImageNet's 58.395
     frames, masks = 255 * torch.rand(3, 3, 32, 48), torch.ones(3, 3, 32, 48)
     assert refine(model, frames, masks).shape == (3, 4, 32, 48)
-    with pytest.raises(ValueError, match=r"s.pth does not fit a released corrector"):
+    with pytest.raises(ValueError, match=r"s\.pth .*corrector"):
         convert([selector, selector], out=tmp_path / "n", backbone_weights=files)
-    with pytest.raises(
-        ValueError, match=r"checkpoints: 2, backbone weights: 1; expected .* or a sel"
-    ):
+    with pytest.raises(ValueError, match=r"checkpoints: 2, backbone weights: 1"):
         convert([selector, corrector], out=tmp_path / "n", backbone_weights=files[:1])
 
 
 def test_predict_needs_shares_of_its_components(run, backbone, tmp_path):
     Image.fromarray(np.zeros((60, 98, 3), np.uint8)).save(tmp_path / "photo.png")
     inputs = run, [tmp_path / "photo.png"], tmp_path / "out", backbone
-    with pytest.raises(ValueError, match=r"foreground.csv is missing.*`lrtl merge` and `lrtl fore"):
+    with pytest.raises(ValueError, match=r"foreground\.csv .*`lrtl merge`.*`lrtl foreground`"):
         predict_paths(*inputs)
     with whole_file(run / SHARES) as path:
         path.write_text("component,sequences,share\n0,1,0.9\n")
@@ -155,16 +153,16 @@ def test_predict_needs_shares_of_its_components(run, backbone, tmp_path):
 
 def test_what_is_there_is_not_replaced(checkpoint, backbone, tmp_path):
     (tmp_path / "run").mkdir()
-    with pytest.raises(ValueError, match=r"/run is there already; remove it, or name another"):
+    with pytest.raises(ValueError, match=r"/run .*exists.* -o"):
         convert([checkpoint], out=tmp_path / "run", backbone_weights=[backbone])
     assert not os.listdir(tmp_path / "run")
 
 
 def test_a_run_is_whole_or_not_there(checkpoint, backbone, tmp_path, monkeypatch):
     before = sorted(os.listdir(tmp_path))
-    with pytest.raises(ValueError, match=r"dino_\w+.pth does not fit a released .*fetch it again"):
+    with pytest.raises(ValueError, match=r"dino_\w+\.pth .*released .*fetch"):
         convert([Path(backbone)], out=tmp_path / "run", backbone_weights=[backbone])
-    with pytest.raises(ValueError, match=r"none.pth is not a torch checkpoint .*expected davis_be"):
+    with pytest.raises(ValueError, match=r"none\.pth .*davis_best"):
         convert([tmp_path / "none.pth"], out=tmp_path / "run", backbone_weights=[backbone])
     with pytest.raises(ValueError, match=r"davis_\w+.pth is not .*expected dino_vitbase8"):
         convert([checkpoint], out=tmp_path / "run", backbone_weights=[str(checkpoint)])

@@ -151,9 +151,9 @@ def test_clips_without_objects_are_exported_beside_others(masks, tmp_path):
 def test_folders_without_masks_and_products_that_are_there_are_refused(masks, tmp_path):
     export(masks / "cat_objects", to="mots", out=tmp_path / "mots")
     assert (tmp_path / "mots/cat.txt").exists()
-    with pytest.raises(ValueError, match="is there already"):
+    with pytest.raises(ValueError, match="already exists"):
         export(masks, to="mots", out=tmp_path / "mots")
-    with pytest.raises(ValueError, match="has no masks; name a folder"):
+    with pytest.raises(ValueError, match="`lrtl segment`"):
         export(masks / "pipeline", to="coco", out=tmp_path / "new.json")
 
 

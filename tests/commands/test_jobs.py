@@ -61,7 +61,7 @@ def test_modules_of_the_folder_of_a_call_are_not_taken(monkeypatch, tmp_path):
 def test_a_python_without_the_command_is_named(monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "executable", "/usr/lib/python")
     monkeypatch.setenv("PATH", "/usr/sbin")
-    with pytest.raises(ValueError, match=r"no command lrtl beside /usr/lib/python or on PATH; ins"):
+    with pytest.raises(ValueError, match=r"/usr/lib/python .*PATH.*pip install"):
         environment(tmp_path)
 
 
@@ -77,7 +77,7 @@ def test_what_cannot_be_written_lies_in_the_folder(monkeypatch, tmp_path, capsys
     given, printed = environment(tmp_path / "work"), capsys.readouterr().out
     for name in ("XDG_CACHE_HOME", "TMPDIR", "MPLCONFIGDIR"):
         assert Path(given[name]).is_dir() and Path(given[name]).is_relative_to(tmp_path / "work")
-        assert f"{name} is {given[name]}: its usual folder takes no files" in printed
+        assert f"{name} is {given[name]}: the usual folder is not writable" in printed
     environment(tmp_path / "work")
     assert capsys.readouterr().out == ""  # said once
 

@@ -125,7 +125,7 @@ def test_what_is_there_is_not_replaced(trained, tmp_path):
         Image.fromarray(scene(0, 0)).save(tmp_path / name / "photo.png")
     photo = tmp_path / "a/photo.png"
     for out in (tmp_path / "a", tmp_path, tmp_path / "b/../a"):
-        with pytest.raises(ValueError, match=r"photo.png overlap; name a folder elsewhere with -o"):
+        with pytest.raises(ValueError, match=r"photo\.png overlap.* -o"):
             predict_paths(trained, [photo], out)
     with pytest.raises(ValueError, match=r"a/new and the clip .*/a overlap"):
         predict_paths(trained, [tmp_path / "a"], tmp_path / "a/new")
@@ -141,10 +141,10 @@ def test_what_cannot_be_read_is_named_by_the_command(trained, tmp_path):
     failed = command("predict", trained, tmp_path / "none.png", "-o", tmp_path / "out")
     assert failed.returncode == 1
     assert failed.stderr.startswith(f"lrtl predict: there is no {tmp_path}/none.png")
-    with pytest.raises(ValueError, match=r"nowhere is not a finished run"):
+    with pytest.raises(ValueError, match=r"nowhere .*results/runs"):
         predict_paths(tmp_path / "nowhere", [tmp_path / "photo.png"], tmp_path / "out")
     (tmp_path / "torn.png").write_bytes((tmp_path / "photo.png").read_bytes()[:99])
-    with pytest.raises(ValueError, match=r"torn.png is not a readable image"):
+    with pytest.raises(ValueError, match=r"torn\.png .*image"):
         predict_paths(trained, [tmp_path / "torn.png"], tmp_path / "out")
     assert list((tmp_path / "out").iterdir()) == []
     (trained / SHARES).write_text("component,sequences,share\n")
@@ -282,7 +282,7 @@ def test_a_folder_of_images_of_several_sizes_holds_photos(trained, tmp_path, cap
     """One of a single size holds the frames of a clip, on their side or not."""
     photos = photos_in(tmp_path / "photos", 3, [(60, 98), (97, 61)])
     predict_paths(trained, [tmp_path / "photos"], tmp_path / "out")
-    assert "photos: 3 images of 2 sizes, each is taken by itself" in caplog.text
+    assert "photos: 3 images of 2 sizes, each is segmented on its own" in caplog.text
     assert {path.name for path in (tmp_path / "out").glob("*.png")} == {p.name for p in photos}
     photos = photos_in(tmp_path / "clip", 2, [(60, 98), (98, 60)])
     exif = Image.Exif()

@@ -87,7 +87,7 @@ def end_in_training(folder: Path, end: signal.Signals) -> None:
         assert process.returncode is None
         os.killpg(process.pid, signal.SIGSTOP)  # or its training may end before it is ended
         clip, out = folder / "-a [b]; $c & d.mp4", folder / "out"
-        with pytest.raises(ValueError, match="another call is at work in"):
+        with pytest.raises(ValueError, match=r"another .*pipeline"):
             segment_paths([clip], out, Options("fast"))
         os.killpg(process.pid, end)
         with suppress(ProcessLookupError):  # it was killed

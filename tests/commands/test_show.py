@@ -191,16 +191,16 @@ def test_ground_truth_is_outlined(results):
 def test_a_picture_replaces_only_what_is_named(results, tmp_path):
     table = results / "test_table.csv"
     show(table)
-    with pytest.raises(ValueError, match=r"test_table.png is there already; name .* with -o"):
+    with pytest.raises(ValueError, match=r"test_table\.png .*exists.* -o"):
         show(table)
     show(table, tmp_path / "work/test_table.png")
     before = sorted(p for p in results.rglob("*"))
     for name in ("new.png", "00000.png"):
-        with pytest.raises(ValueError, match=rf"{name} is in .*grass, which is to be shown"):
+        with pytest.raises(ValueError, match=rf"{name} is in .*grass.* -o"):
             show(results / FOLDERS[3], results / FOLDERS[3] / name)
     with pytest.raises(ValueError, match=r"grass/new.png is in .*datasets/test/grass"):
         show(results / FOLDERS[3], results / FOLDERS[0] / "new.png", results / FOLDERS[0])
-    with pytest.raises(ValueError, match=r"test_table.csv is no name .* end in .png"):
+    with pytest.raises(ValueError, match=r"test_table\.csv .*\.png"):
         show(table, table)
     assert sorted(p for p in results.rglob("*")) == before
 
@@ -247,14 +247,14 @@ def test_what_has_no_picture_is_told_what_has(results, tmp_path):
         with pytest.raises(ValueError, match=f"{message}; what can be( shown)?: {SHOWN}"):
             show(path)
     masks = results / "masks/test/lrtl/seed0"
-    with pytest.raises(ValueError, match=r"show what is in it, for instance .*seed0/grass; what"):
+    with pytest.raises(ValueError, match=r"seed0/grass;"):
         show(masks)
-    with pytest.raises(ValueError, match=r"short.csv has no rows; run its rule again"):
+    with pytest.raises(ValueError, match=r"short\.csv .*rows.*rule"):
         show(tmp_path / "short.csv")
     (tmp_path / "alone.csv").write_text("experiment,compared_with,J_difference,low,high\n")
-    with pytest.raises(ValueError, match=r"alone.csv has no rows; a single experiment differs"):
+    with pytest.raises(ValueError, match=r"alone\.csv .*rows.*experiment"):
         show(tmp_path / "alone.csv")
-    with pytest.raises(ValueError, match=r"nothing.csv cannot be read as a table"):
+    with pytest.raises(ValueError, match=r"nothing\.csv .*table"):
         show(tmp_path / "nothing.csv")
 
 
@@ -262,11 +262,11 @@ def test_a_sequence_that_does_not_fit_is_named(results):
     frames = [("a", encode_jpeg(np.zeros((*SIZE, 3), np.uint8)))] * 2
     frames[1] = ("b", frames[1][1])
     write_sequence(results / "other", "test", "other", frames, [], {})
-    with pytest.raises(ValueError, match=r"00000 is no frame of .*other; name the sequence"):
+    with pytest.raises(ValueError, match=r"00000 .*other;"):
         show(results / FOLDERS[3], sequence=results / "other")
-    with pytest.raises(ValueError, match=r"exact.zarr has 7 frames, .*other has 2; name the seq"):
+    with pytest.raises(ValueError, match=r"exact\.zarr has 7 .*other has 2"):
         show(results / FOLDERS[1], sequence=results / "other")
-    with pytest.raises(ValueError, match=r"test_table.csv is drawn without frames"):
+    with pytest.raises(ValueError, match=r"test_table\.csv .*--sequence"):
         show(results / "test_table.csv", sequence=results / "other")
 
 

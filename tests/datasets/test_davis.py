@@ -85,7 +85,7 @@ def test_a_sequence_the_archive_lacks(tmp_path):
 def test_truncated_archives_are_named(tmp_path):
     archive = make_archive(tmp_path / "DAVIS-data.zip")
     archive.write_bytes(archive.read_bytes()[:-100])
-    with pytest.raises(ValueError, match=r"DAVIS-data\.zip is not a whole zip archive.*fetch it"):
+    with pytest.raises(ValueError, match=r"DAVIS-data\.zip .*zip archive.*fetch"):
         davis.prepare("dog", archive, tmp_path / "dog")
 
 
@@ -107,7 +107,7 @@ def test_unreadable_images_are_named(tmp_path):
     with zipfile.ZipFile(archive, "a") as more:
         more.writestr(f"{davis.FRAMES}/dog/00003.jpg", b"no image")
         more.writestr(f"{davis.MASKS}/dog/00003.png", b"no image")
-    with pytest.raises(ValueError, match=r"davis/dog: frame 00003 cannot be read as an image"):
+    with pytest.raises(ValueError, match=r"davis/dog: frame 00003 .*image"):
         davis.prepare("dog", archive, tmp_path / "dog")
     assert not (tmp_path / "dog").exists()
 
@@ -135,9 +135,7 @@ def test_ids_of_davis_2017_are_one_foreground_and_it_is_said(tmp_path, capsys, v
         with zipfile.ZipFile(archive, "a") as more:
             more.writestr(f"{davis.MASKS}/dog/{t:05d}.png", buffer.getvalue())
     davis.prepare("dog", archive, tmp_path / "dog")
-    said = (
-        "dog: masks have the ids 1, 2" + ", 255" * void + ", as those of DAVIS-2017; all objects "
-    )
+    said = "dog: masks have the ids 1, 2" + ", 255" * void + ", as in DAVIS-2017; all objects "
     said += "together are the foreground" + "; 255 is void and does not count" * void + "\n"
     assert capsys.readouterr().out == said
     sequence = Sequence.open(tmp_path / "dog")

@@ -120,7 +120,7 @@ def test_what_is_not_whole_is_named(tmp_path, change, message):
 
 
 def test_the_archive_of_the_other_set_is_named(tmp_path):
-    with pytest.raises(ValueError, match="no sequence 'cars3', it has nothing in Trainingset"):
+    with pytest.raises(ValueError, match=r"'cars3'.*Trainingset"):
         prepared(tmp_path, grey("cars1", 1, (1, 10, 19), box(2, 4)), "cars3")
     with pytest.raises(ValueError, match=r"no sequence 'cars6', it has cars3; .*sequences=NAME"):
         prepared(tmp_path, colour(), "cars6")

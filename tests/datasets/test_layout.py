@@ -44,7 +44,7 @@ def test_what_is_written_is_read_again(folder):
 def test_missing_files_are_counted_and_named(folder):
     (folder / "frames" / "c.jpg").unlink()
     (folder / "masks" / "b.png").unlink()
-    with pytest.raises(ValueError, match=r"cat is not .*2 of 4 files are missing, first frames/c"):
+    with pytest.raises(ValueError, match=r"cat .*2 of 4 .*frames/c"):
         Sequence.open(folder)
 
 
@@ -59,7 +59,7 @@ def test_missing_files_are_counted_and_named(folder):
 def test_records_that_cannot_be_are_refused(folder, change, message):
     about = json.loads((folder / "sequence.json").read_text())
     (folder / "sequence.json").write_text(json.dumps(about | change))
-    with pytest.raises(ValueError, match=f"cat is not a prepared sequence .*{message}"):
+    with pytest.raises(ValueError, match=rf"cat .*{message}"):
         Sequence.open(folder)
 
 
@@ -93,7 +93,7 @@ def test_masks_have_the_same_bytes_every_time(tmp_path):
 
 def test_pictures_are_no_masks(tmp_path):
     Image.fromarray(np.zeros((4, 5, 3), np.uint8)).save(tmp_path / "rgb.png")
-    with pytest.raises(ValueError, match=r"rgb\.png has 3 channels, expected an indexed"):
+    with pytest.raises(ValueError, match=r"rgb\.png has 3 channels"):
         read_mask(tmp_path / "rgb.png")
-    with pytest.raises(ValueError, match=r"none\.png cannot be read as an image"):
+    with pytest.raises(ValueError, match=r"none\.png .*image"):
         read_mask(tmp_path / "none.png")

@@ -136,7 +136,7 @@ def test_what_is_not_whole_is_named(tmp_path, files, message):
 
 def test_every_object_has_a_mask_of_every_frame(tmp_path):
     files = without(cheetah(), "cheetah/2/cheetah_00004")
-    message = "has 29 frames and 28 masks of cheetah, object 2, .*use the whole official archive"
+    message = "has 29 frames and 28 masks of cheetah, object 2, .*use the full official archive"
     with pytest.raises(ValueError, match=message):
         prepared(tmp_path, files, "cheetah")
 

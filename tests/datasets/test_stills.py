@@ -91,7 +91,7 @@ def test_archives_that_are_not_the_official_ones_are_refused(tmp_path):
     with pytest.raises(ValueError, match=r"has no mask of .*A_19"):
         list(read_stills("cub", cub(tmp_path, {12: encoded(half(20, 31))})))
     (tmp_path / "cut.tgz").write_bytes((tmp_path / "images.tgz").read_bytes()[:200])
-    with pytest.raises(ValueError, match="is not a whole tar archive"):
+    with pytest.raises(ValueError, match="tar archive"):
         list(read_stills("cub", [tmp_path / "cut.tgz", tmp_path / "masks.tgz"]))
     other = write_archive(tmp_path / "other.zip", {"a.jpg": b""})
     with pytest.raises(ValueError, match="has no images in DUTS-TE/DUTS-TE-Image"):

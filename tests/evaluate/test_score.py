@@ -134,7 +134,7 @@ def test_a_grey_mask_that_is_not_binary_is_named(folders):
 def test_ids_of_objects_count_together_and_it_is_said(folders, ids, capsys):
     expected = [row["J"] for row in score_sequence(folders[0], ids)]
     assert expected == [1] * LENGTH
-    said = f"{ids}: ids of 2 objects, which count together as one foreground\n"
+    said = f"{ids}: ids of 2 objects are scored together as one foreground\n"
     assert capsys.readouterr().out == said
     score_sequence(*folders[:2])
     assert capsys.readouterr().out == ""
@@ -143,7 +143,7 @@ def test_ids_of_objects_count_together_and_it_is_said(folders, ids, capsys):
 def test_void_among_ids_is_no_prediction(folders, ids):
     """Also where no frame has both: 255 alone would be a binary mask."""
     write_mask(ids / "00003.png", 255 * (truth(3) > 0).astype(np.uint8))
-    with pytest.raises(ValueError, match=r"ids has the ids 1, 2, 255; a prediction has no"):
+    with pytest.raises(ValueError, match=r"ids .*1, 2, 255.*void"):
         score_sequence(folders[0], ids)
 
 
@@ -154,7 +154,7 @@ def test_a_mask_of_no_frame_is_named(folders, name):
     """The first frame counts under no protocol and may lack its mask."""
     (folders[1] / "00000.png").rename(folders[1] / name)
     (folders[1] / "._00001.png").write_bytes(b"what macOS leaves")
-    message = f"{name} is of no frame of ball, 00000.png to 00005.png, as are 1 of 6 PNGs; call"
+    message = f"{name} matches no frame of ball, 00000.png to 00005.png, as are 1 of 6 PNGs; call"
     with pytest.raises(ValueError, match=message):
         score_sequence(*folders)
 
@@ -222,7 +222,7 @@ def test_a_folder_of_masks_is_scored_from_the_command_line(lrtl_score, tmp_path)
     assert lines[0] == ["mean", "recall", "decay", "of", "all", "frames"]
     assert lines[1:3] == [["J", "50.00", "0.00", "0.00", "50.00"], ["J_gt_choice"] + ["50.00"] * 2]
     assert lines[3][0] == "F" and len(lines[3]) == 5
-    assert " ".join(lines[4]) == "means over 1 sequences, 4 frames that count"
+    assert " ".join(lines[4]) == "means over 1 sequences, 4 scored frames"
     assert sorted(tmp_path.rglob("*")) == before  # nothing is written
     with_file = lrtl_score("--names", "ball", "--out", tmp_path / "scores.csv")
     assert with_file.stdout == run.stdout
@@ -233,7 +233,7 @@ def test_a_folder_of_masks_is_scored_from_the_command_line(lrtl_score, tmp_path)
 def test_sequences_that_are_not_there_are_named_with_those_that_are(lrtl_score, tmp_path):
     run = lrtl_score("--names", "ball,cone")
     assert run.returncode == 1 and len(run.stderr.splitlines()) == 1
-    expected = "theirs lacks 1 of 2 sequences, cone; score what is there with --names ball\n"
+    expected = "theirs lacks 1 of 2 sequences, cone; score the available ones with --names ball\n"
     assert run.stderr.endswith(expected)
     run = lrtl_score("--names", "cone", masks=tmp_path / "nowhere")
     assert "nowhere lacks 1 of 1 sequences, cone; none is in all of" in run.stderr
@@ -256,7 +256,7 @@ def test_by_default_all_sequences_with_ground_truth_are_looked_for(tmp_path):
 
 def test_a_mask_in_colour_is_named(folders):
     Image.new("RGB", (WIDTH, HEIGHT)).save(folders[1] / "00001.png")
-    with pytest.raises(ValueError, match=r"00001.png has 3 channels, expected an indexed"):
+    with pytest.raises(ValueError, match=r"00001\.png has 3 channels"):
         score_sequence(*folders)
 
 

@@ -171,7 +171,7 @@ def test_other_datasets_have_no_paper(tmp_path):
 
 
 def test_runs_on_different_sequences_do_not_share_a_table(tmp_path):
-    with pytest.raises(ValueError, match=r"seed1.csv covers other sequences than .*seed0.csv"):
+    with pytest.raises(ValueError, match=r"seed1\.csv .*seed0\.csv"):
         tables(tmp_path, {("lrtl", 0): {"cat": CAT, "dog": DOG}, ("lrtl", 1): {"cat": CAT}})
 
 
@@ -195,7 +195,7 @@ def test_a_summary_by_hand():
         "   mean  recall  decay  of all frames",
         "J 50.00   50.00   0.00          75.00",
         "F 50.00   50.00   0.00          75.00",
-        "means over 2 sequences, 4 frames that count",
+        "means over 2 sequences, 4 scored frames",
     ]
 
 
@@ -210,5 +210,5 @@ def test_a_summary_has_recall_and_decay_of_j_and_f_alone():
 
 
 def test_a_sequence_without_a_frame_that_counts_is_named(tmp_path):
-    with pytest.raises(ValueError, match="dog has no annotated frame but"):
+    with pytest.raises(ValueError, match=r"dog .*first two"):
         tables(tmp_path, {("lrtl", 0): {"cat": CAT, "dog": [0.5, 0.5]}})

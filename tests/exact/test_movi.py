@@ -147,7 +147,7 @@ def test_exported_videos_are_the_same(video, tmp_path):
 
 
 def test_errors_say_what_to_do(video, tmp_path):
-    with pytest.raises(ValueError, match=r"folder is None; .*refuses anonymous access"):
+    with pytest.raises(ValueError, match=r"None.*movi_source"):
         write_exact_video("movi", 0, tmp_path / "out.npz")
     with pytest.raises(ValueError, match=r"has 0 videos, number 0 .*gs://kubric-public"):
         find_video(tmp_path, 0)
@@ -157,7 +157,7 @@ def test_errors_say_what_to_do(video, tmp_path):
     data = record(example(video))
     for broken in (data[:-9], data[:5], data[:40] + b"!" + data[41:]):
         path.write_bytes(broken)
-        with pytest.raises(ValueError, match=r"movi_f.tfrecord: record 0 is cut off or damaged"):
+        with pytest.raises(ValueError, match=r"movi_f\.tfrecord: record 0 "):
             list(read_records(path))
     path.write_bytes(record(b"\n\x00"))
     with pytest.raises(ValueError, match=r"movi_f.tfrecord: .*no feature camera/focal_length"):

@@ -158,6 +158,6 @@ def test_a_sheet_of_a_sequence_too_short_for_its_gaps_lacks_flow_alone(sequence,
 
 def test_stores_of_another_sequence_are_named(sequence, tmp_path):
     flow, tracks = flow_store(tmp_path / "flow.zarr"), track_store(tmp_path / "tracks.zarr", 9)
-    with pytest.raises(ValueError, match=r"tracks.zarr has 9 frames, .*grass has 7; name the seq"):
+    with pytest.raises(ValueError, match=r"tracks\.zarr has 9 .*grass has 7"):
         write_motion_sheet(sequence.folder, flow.path, tracks.path, tmp_path / "a.png")
     assert not (tmp_path / "a.png").exists()

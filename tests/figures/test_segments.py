@@ -148,9 +148,9 @@ def test_a_short_sequence_has_a_column_per_frame(made, tmp_path):
 
 def test_a_mask_of_no_frame_is_named_and_leaves_nothing(made, tmp_path):
     (made[1] / "00000.png").rename(made[1] / "00009.png")
-    with pytest.raises(ValueError, match=r"00009.png is of no frame of ball"):
+    with pytest.raises(ValueError, match=r"00009\.png .*ball"):
         draw_overlay(made[0], made[1], tmp_path / "out" / "ball.mp4")
-    with pytest.raises(ValueError, match=r"00009.png is of no frame of ball"):
+    with pytest.raises(ValueError, match=r"00009\.png .*ball"):
         contact_sheet(*made, tmp_path / "out" / "ball.png")
     assert not (tmp_path / "out").exists()
 

@@ -1,7 +1,5 @@
 """Fixtures: a local server and a private cache."""
 
-import socket
-
 import pytest
 
 from tests.files.server import serve
@@ -21,11 +19,3 @@ def cache(monkeypatch, tmp_path_factory):
     monkeypatch.setenv("LRTL_CACHE", str(folder))
     monkeypatch.delenv("LRTL_FETCH_MIRROR", raising=False)
     return folder
-
-
-@pytest.fixture
-def nowhere():
-    """The URL of a port that this test holds, and on which nothing listens."""
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        yield f"http://127.0.0.1:{unused.getsockname()[1]}"

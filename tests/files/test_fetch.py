@@ -34,7 +34,7 @@ def test_a_member_is_taken_out_of_its_archive(server, nowhere, monkeypatch, tmp_
     assert sorted(os.listdir(out.parent)) == ["data.bin", "data.bin.json"]
     assert checked_sha256(out) == SHA256
     out.write_bytes(b"+" + CONTENT[1:])
-    with pytest.raises(ValueError, match=r"data\.bin is damaged: .* fetch it again"):
+    with pytest.raises(ValueError, match=r"data\.bin .*sha256"):
         checked_sha256(out)
 
 
@@ -54,7 +54,7 @@ def test_a_file_is_read_again_only_if_its_record_was_harmed(server, monkeypatch,
 def test_a_damaged_archive_around_a_member_is_not_kept(server, monkeypatch, tmp_path):
     server.files["/models.zip"] = zipped("models/data.bin")[:-50]
     publish(monkeypatch, f"{server.url}/models.zip", None, "models/data.bin")
-    with pytest.raises(ValueError, match="not a whole zip archive"):
+    with pytest.raises(ValueError, match="zip archive"):
         fetch("data.bin", tmp_path / "data.bin")
     assert os.listdir(tmp_path) == []
 
@@ -91,7 +91,7 @@ def test_mirrors_come_first_folder_or_url(server, nowhere, monkeypatch, tmp_path
     out.unlink()
     with pytest.raises(ValueError, match="neither a folder nor"):
         fetch("data.bin", out, str(tmp_path / "nowhere"))
-    with pytest.raises(OSError, match=r"cannot read data\.bin from the mirror http.*correct"):
+    with pytest.raises(OSError, match=r"data\.bin .*mirror http.*--mirror"):
         fetch("data.bin", out, f"{nowhere}/")
 
 
@@ -134,6 +134,6 @@ def test_real_weights_come_from_the_mirror(mirror, tmp_path):
 def test_what_needs_a_login_is_not_asked_for(server, monkeypatch, tmp_path):
     """The page that would come is no archive."""
     publish(monkeypatch, f"{server.url}/data.bin", login=True)
-    with pytest.raises(OSError, match=r"people who sign in there\); no mirror is set: put data"):
+    with pytest.raises(OSError, match=r"login.*mirror.* data"):
         fetch("data.bin", tmp_path / "data.bin")
     assert server.requests == []

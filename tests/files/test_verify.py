@@ -147,7 +147,7 @@ def test_the_verb_names_what_to_do(results, tmp_path):
     assert f"missing: {copy}/masks/00003.png; delete {copy}/masks and" in run.stdout
     assert f"missing: {copy}/run/metrics.csv; delete {copy}/run/metrics.csv and" in run.stdout
     assert f"damaged: {copy}/run/config.yaml; " in run.stdout
-    assert f"unrecorded: {copy}/notes.txt; nothing says whether it is whole" in run.stdout
+    assert f"unrecorded: {copy}/notes.txt; it has no checksum" in run.stdout
     assert f"unrecorded: {copy}/flow.zarr/notes.txt; " in run.stdout
     assert len(lines) == 6
     assert lines[-1].endswith("1 damaged, 2 missing, 2 unrecorded")
@@ -162,11 +162,11 @@ def test_a_damaged_product_stops_its_reader(results, tmp_path):
     data = bytearray(frame.read_bytes())
     data[-100] ^= 1
     frame.write_bytes(data)
-    with pytest.raises(ValueError, match=r"00002.jpg is damaged\); delete it and run `prepare`"):
+    with pytest.raises(ValueError, match=r"00002\.jpg is damaged.*`prepare`"):
         Sequence.open(copy / "datasets")
     weights = copy / "run" / "weights.safetensors"
     data = bytearray(weights.read_bytes())
     data[-100] ^= 1
     weights.write_bytes(data)
-    with pytest.raises(ValueError, match=r"weights.safetensors is damaged\); make it again"):
+    with pytest.raises(ValueError, match=r"weights\.safetensors is damaged"):
         load_run(weights)

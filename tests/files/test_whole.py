@@ -72,7 +72,7 @@ def test_a_folder_appears_whole_with_its_checksums(tmp_path):
 def test_a_folder_of_somebody_else_is_not_replaced(tmp_path):
     (tmp_path / "notes.txt").write_text("mine")
     with (
-        pytest.raises(ValueError, match="has files that lrtl did not make"),
+        pytest.raises(ValueError, match="another folder"),
         whole_folder(tmp_path),
     ):
         pass
@@ -102,7 +102,7 @@ def test_a_copy_has_a_record_of_its_own(tmp_path):
     write_sums(tmp_path / "masks")
     assert (tmp_path / "masks" / SUMS).read_text() == (tmp_path / "copy" / SUMS).read_text()
     (tmp_path / "masks/0.png").write_text("changed")
-    with pytest.raises(ValueError, match=r"masks/0.png is damaged; delete .*masks and run"):
+    with pytest.raises(ValueError, match=r"masks/0\.png is damaged.*masks "):
         copy_product(tmp_path / "masks", tmp_path / "copy")
     assert (tmp_path / "copy/0.png").read_text() == "0.png"
 
@@ -142,7 +142,7 @@ def test_what_has_a_record_is_checked_and_what_has_none_is_not(tmp_path):
         assert checked(tmp_path / name) == tmp_path / name
     for name in ("table.csv", "masks/00000.png"):
         (tmp_path / name).write_text("harm")
-    with pytest.raises(ValueError, match=r"table\.csv is damaged; delete .*run its rule again"):
+    with pytest.raises(ValueError, match=r"table\.csv is damaged.*rule"):
         checked(tmp_path / "table.csv")
-    with pytest.raises(ValueError, match=r"00000\.png is damaged; delete .*masks and run its"):
+    with pytest.raises(ValueError, match=r"00000\.png is damaged.*masks "):
         checked(tmp_path / "masks")

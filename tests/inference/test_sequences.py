@@ -184,7 +184,7 @@ def test_masks_are_empty_where_the_foreground_does_not_move(
 
 
 def test_components_of_another_sequence_are_refused(components, comet, flow_of_short, tmp_path):
-    with pytest.raises(ValueError, match=r"comet\.zarr is not of the frames of comet; delete"):
+    with pytest.raises(ValueError, match=r"comet\.zarr .*frames.* comet"):
         merged(components, comet, flow_of_short, merge_config(), tmp_path / "masks")
 
 

@@ -75,7 +75,7 @@ def test_where_nothing_is_proposed_no_component_is_foreground():
 
 
 def test_too_many_components_are_refused():
-    with pytest.raises(ValueError, match="groupings of 25 components, only of 2 to 16"):
+    with pytest.raises(ValueError, match=r"25 .*2 to 16"):
         merge_components(torch.ones(1, 25, 25), *extents(torch.ones(1, 25, 8, 8) / 25), *DEFAULT)
 
 

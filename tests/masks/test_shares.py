@@ -60,7 +60,7 @@ def test_shares_of_an_earlier_network_are_refused(tmp_path, network):
     moving = sequence_of(tmp_path / "a", np.ones((4, 4), int), np.ones((4, 4)))
     write_shares([moving / "masks"], [moving / "components.zarr"], tmp_path / SHARES)
     network.write_bytes(b"others")
-    with pytest.raises(ValueError, match=r"foreground\.csv is of an earlier network than .*; run"):
+    with pytest.raises(ValueError, match=r"foreground\.csv .*weights\.safetensors"):
         read_shares(tmp_path / SHARES, 2, network)
 
 

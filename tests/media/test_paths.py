@@ -51,7 +51,7 @@ def test_where_there_are_videos_images_are_left_out(tmp_path, thumbnails, caplog
 )
 def test_images_of_two_kinds_are_refused(tmp_path, names):
     frames(tmp_path, names)
-    with pytest.raises(ValueError, match=r"holds .* and .*; move what is no frame to another"):
+    with pytest.raises(ValueError, match=r"holds .* and .*another folder"):
         find_clips(tmp_path)
 
 
@@ -113,20 +113,20 @@ def test_missing_frames_are_refused_by_name(tmp_path):
     (tmp_path / "2.png").unlink()
     (tmp_path / "2.png").symlink_to("annex/2.png")
     for read in (find_clips, find_shots):
-        with pytest.raises(ValueError, match=r"2\.png is a broken link to annex/2\.png; fetch"):
+        with pytest.raises(ValueError, match=r"2\.png .*annex/2\.png"):
             read(tmp_path)
     with pytest.raises(ValueError, match=r"there is no .*/typo\.mp4"):
         find_clips(tmp_path / "typo.mp4")
     (tmp_path / "2.png").unlink()
     (tmp_path / "2.png").write_bytes(b"")
-    with pytest.raises(ValueError, match=r"2\.png is not a readable image .*; it is empty"):
+    with pytest.raises(ValueError, match=r"2\.png .*empty"):
         find_shots(tmp_path)
 
 
 def test_files_that_may_not_be_read_are_refused_by_name(tmp_path, monkeypatch):
     frames(tmp_path, ["0.png", "1.png"])
     monkeypatch.setattr("os.access", lambda path, mode: path.name != "1.png")
-    with pytest.raises(ValueError, match=r"1\.png may not be read; get the right to it"):
+    with pytest.raises(ValueError, match=r"1\.png .*permissions"):
         find_clips(tmp_path)
 
 
@@ -135,7 +135,7 @@ WRONG = {
     b"<!DOCTYPE html><html>no such file</html>": "it is a web page; download the file",
     b"../../annex/objects/SHA256E-s100--12.mp4": "git annex get",
     b"PK\3\4 and so on": "it is a zip archive; unpack it",
-    bytes(500): "it is empty but for zeros",
+    bytes(500): "it is filled with zeros",
     b"": "it is empty; copy or download it again",
     b"\0\0\0\x18ftypisom"
     + bytes(12)
@@ -175,7 +175,7 @@ def test_frames_may_have_any_name(tmp_path):
     assert set(Sequence.open(tmp_path / "out").frames) == set(names)
     assert list(frame_names(tmp_path)) == list(Sequence.open(tmp_path / "out").frames)
     Image.new("RGB", (98, 60)).save(tmp_path / "two\nlines.png")
-    with pytest.raises(ValueError, match=r"two\\nlines\.png' has '\\n' in its name; rename it"):
+    with pytest.raises(ValueError, match=r"two\\nlines\.png' has '\\n'"):
         find_shots(tmp_path)
 
 
@@ -202,7 +202,7 @@ def test_names_of_clips(tmp_path, monkeypatch):
     assert name_of(tmp_path / "v1.0") == "v1_0"
     monkeypatch.chdir(tmp_path / "v1.0")
     assert name_of(tmp_path / "v1.0" / ".") == "v1_0"
-    with pytest.raises(ValueError, match=r"has 300 bytes, files made from it have room .*; rename"):
+    with pytest.raises(ValueError, match=r"300 bytes.*228"):
         check_length("散" * 100, tmp_path)
 
 
@@ -224,7 +224,7 @@ def test_a_copy_of_a_clip_is_the_same_shot(tmp_path):
     assert (tmp_path / "a.json").stat().st_mtime_ns == before
     prepare("a", tmp_path / "a.json", tmp_path / "out")
     Image.fromarray(scene(1, 1)).save(tmp_path / "b/a/1.png")
-    with pytest.raises(ValueError, match="b/a has changed since its shots were found; run"):
+    with pytest.raises(ValueError, match="b/a has changed"):
         prepare("a", tmp_path / "a.json", tmp_path / "again")
     (changed,) = find_shots(tmp_path / "b/a")
     changed.save(tmp_path)

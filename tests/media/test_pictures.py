@@ -84,7 +84,7 @@ def test_values_that_are_no_numbers_and_constant_images(tmp_path):
     assert np.ptp(next(decode(tmp_path))) == 0
     flat[3, 4] = np.nan
     cv2.imwrite(str(tmp_path / "1.tif"), flat)
-    with pytest.raises(ValueError, match=r"1\.tif has 1 values that are no numbers; replace"):
+    with pytest.raises(ValueError, match=r"1\.tif has 1 NaN values; replace"):
         list(decode(tmp_path))
 
 

@@ -184,7 +184,7 @@ def test_settings_name_what_is_missing():
     with pytest.raises(ValueError, match=r"input_size is \(48, 64\), expected multiples of 32 px"):
         NetworkConfig("maskformer_swin", 64, 4, (48, 64), "area", "paper", "weights.pth")
     without = NetworkConfig("maskformer_swin", 64, 4, (64, 64), "area", "paper")
-    with pytest.raises(ValueError, match=r"Swin-Tiny .* needs its published weights, swin_tiny"):
+    with pytest.raises(ValueError, match=r"Swin-Tiny .*swin_tiny"):
         NETWORKS["maskformer_swin"](without)
     with pytest.raises(ValueError, match=r"decoder\n.*should be 'paper' or 'released'"):
         NetworkConfig("unet", 64, 4, (48, 64), "area", decoder="ours")

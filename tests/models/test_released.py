@@ -20,8 +20,8 @@ def test_other_files_are_refused(released_model, checkpoint, tmp_path):
     state = torch.load(checkpoint, weights_only=False)["model"]
     del state["sem_seg_head.predictor.query_embed.weight"]
     torch.save({"model": state}, tmp_path / "other.pth")
-    with pytest.raises(ValueError, match=r"other.pth does not fit a released network"):
+    with pytest.raises(ValueError, match=r"other\.pth .*network"):
         load_released(released_model, tmp_path / "other.pth")
     (tmp_path / "text.pth").write_text("<html>")
-    with pytest.raises(ValueError, match=r"text.pth is not a torch checkpoint"):
+    with pytest.raises(ValueError, match=r"text\.pth .*checkpoint"):
         load_released(released_model, tmp_path / "text.pth")

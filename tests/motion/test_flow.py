@@ -53,7 +53,7 @@ def test_the_flow_of_another_clip_is_not_gone_on_with(comet, tmp_path, capsys):
     config = FlowConfig("dis", (90, 160), (1,), 1, "float32")
     estimate_flow(comet.folder, tmp_path / "dis.zarr", config, "1/2")
     estimate_flow(tmp_path / "back", tmp_path / "dis.zarr", config)
-    assert "is of other settings: starting anew" in capsys.readouterr().out
+    assert "has other settings; starting again" in capsys.readouterr().out
     estimate_flow(tmp_path / "back", tmp_path / "whole.zarr", config)
     assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "dis.zarr")
 
@@ -72,7 +72,7 @@ def test_parts_share_all_frames():
 
 def test_no_estimator_replaces_another(comet, tmp_path):
     config = FlowConfig("raft_small", (180, 320), (1,), 12, "float32")
-    with pytest.raises(ValueError, match=r"raft_small needs its published weights, .*raft-small"):
+    with pytest.raises(ValueError, match=r"raft_small .*raft-small"):
         estimate_flow(comet.folder, tmp_path / "flow.zarr", config)
     with pytest.raises(ValueError, match=r"size is \(48, 80\), expected .* 57 px for raft_small"):
         FlowConfig("raft_small", (48, 80), (1,), 12, "float32", "weights.pth")

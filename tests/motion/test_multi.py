@@ -53,5 +53,5 @@ def test_the_query_frame_and_order_are_kept(passing):
 
 def test_flow_both_ways_from_frame_to_frame_is_needed(tmp_path):
     write_exact_flow("duet", tmp_path / "flow.zarr", 6, (-2, 1, 2))
-    with pytest.raises(ValueError, match=r"no flow of gaps -1 and 1; set flow\.gaps"):
+    with pytest.raises(ValueError, match=r"-1 and 1.*flow\.gaps"):
         MultiFlow(FlowStore.open(tmp_path / "flow.zarr"), 3)

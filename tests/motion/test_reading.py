@@ -143,9 +143,9 @@ def test_a_context_beyond_the_stored_windows_is_refused(comet, exact_flow, store
         {"neighbours": 1, "track_filter": 7},
         {"boundary": "released"},
     ):
-        with pytest.raises(ValueError, match=r"tracks reach only 8 .*raise tracks\.radius"):
+        with pytest.raises(ValueError, match=r" 8 frames.*tracks\.radius"):
             Quads([motion], replace(SAMPLES, **changes), LOSSES)
-    with pytest.raises(ValueError, match=r"frame 20: frames 11 to 29 .* through frames 12 to 28"):
+    with pytest.raises(ValueError, match=r"frame 20: .*11 to 29 .*12 to 28"):
         read_tracks(store, 20, replace(SAMPLES, context=7))
 
 

@@ -49,7 +49,7 @@ def test_values_that_are_not_finite_are_refused(tmp_path):
 
 def test_a_folder_of_somebody_else_is_not_replaced(tmp_path):
     (tmp_path / "notes.txt").write_text("mine")
-    with pytest.raises(ValueError, match="has files that are no store"):
+    with pytest.raises(ValueError, match="Zarr store"):
         FlowStore.build(tmp_path, 2, (20, 30), GAPS)
 
 
@@ -235,7 +235,7 @@ def test_truncated_shards_are_reported(tmp_path, keep):
     data = shard.read_bytes()
     shard.write_bytes(data[: keep if keep < 0 else int(keep * len(data))])
     store = FlowStore.open(tmp_path / "flow.zarr")
-    with pytest.raises(ValueError, match=r"flow.zarr: array flow, frame 0 .* is damaged .*run its"):
+    with pytest.raises(ValueError, match=r"flow\.zarr: array flow, frame 0 .*damaged"):
         store.read(0, 1)
 
 
@@ -260,7 +260,7 @@ def test_damaged_metadata_is_refused(tmp_path, name):
     data = bytearray(file.read_bytes())
     data[len(data) // 2] ^= 4
     file.write_bytes(data)
-    with pytest.raises(ValueError, match=r"not a whole FlowStore .*run its rule again"):
+    with pytest.raises(ValueError, match=r"FlowStore .*rule"):
         FlowStore.open(tmp_path / "flow.zarr")
 
 

@@ -17,7 +17,7 @@ BALL[15:45, 30:60] = True
 def test_it_says_what_it_needs():
     if importlib.util.find_spec("pydensecrf"):
         pytest.skip("pydensecrf2 is installed")
-    with pytest.raises(ValueError, match=r"not here .*pydensecrf.*pip install pydensecrf2"):
+    with pytest.raises(ValueError, match=r"pip install pydensecrf2"):
         dense_crf(np.zeros((60, 90, 3), np.uint8), np.stack([~BALL, BALL]))
 
 

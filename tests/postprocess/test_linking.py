@@ -286,7 +286,7 @@ def test_what_does_not_fit_is_named(duet, tmp_path):
     sequence, folder = duet
     config = ObjectsConfig(smallest=0.002, gap=11, overlap=0.1, shortest=8, touching="components")
     masks, tracks, out = folder / "masks", folder / "tracks.zarr", tmp_path / "objects"
-    with pytest.raises(ValueError, match=r"tracks\.zarr, frame 11: .*lower objects\.gap or raise"):
+    with pytest.raises(ValueError, match=r"tracks\.zarr, frame 11: .*objects\.gap"):
         write_objects(sequence.folder, masks, tracks, out, config)
     assert not out.exists()
     short = first_frames(sequence, 9, tmp_path / "short")
@@ -296,7 +296,7 @@ def test_what_does_not_fit_is_named(duet, tmp_path):
         ObjectsConfig(smallest=0.002, gap=6, overlap=0.0, shortest=4, touching="components")
     shutil.copytree(folder / "masks", tmp_path / "masks")
     (tmp_path / "masks/00023.png").rename(tmp_path / "masks/00024.png")
-    with pytest.raises(ValueError, match=r"00024\.png is of no frame of duet, 00000.png to 00023"):
+    with pytest.raises(ValueError, match=r"00024\.png .*duet, 00000\.png to 00023"):
         write_objects(sequence.folder, tmp_path / "masks", tracks, out, config)
 
 

@@ -148,9 +148,9 @@ def test_weights_of_another_network_are_refused(tmp_path, monkeypatch):
     with pytest.raises(ValueError, match=r"other.safetensors does not fit sam_base .*sam_vit_base"):
         Sam("sam_base", tmp_path / "other.safetensors")
     (tmp_path / "cut.safetensors").write_bytes(b"cut")
-    with pytest.raises(ValueError, match=r"cut\.safetensors is not a torch checkpoint"):
+    with pytest.raises(ValueError, match=r"cut\.safetensors .*checkpoint"):
         Sam("sam_base", tmp_path / "cut.safetensors")
-    with pytest.raises(ValueError, match="sam_base needs its published weights"):
+    with pytest.raises(ValueError, match=r"sam_base .*weights"):
         Sam("sam_base", None)
 
 

@@ -36,7 +36,7 @@ def test_every_row_of_a_paper_can_be_run(config):
         ("network", "components", 17, "components of davis is 17, expected at most 16 for corr"),
         ("samples", "quad_gaps", [-1], "config.samples.quad_gaps.0 is -1, expected greater"),
         ("flow", "estimator", "raft", "config.flow.estimator is 'raft', expected 'raft_large'"),
-        ("flow", "weights", "a.pth", "config.flow is .*'weights'.*, which jobs give"),
+        ("flow", "weights", "a.pth", "config.flow is .*'weights'.*, which the workflow sets"),
         ("training", "precision", "half", "config.training.precision is 'half', expected 'auto'"),
         ("experiments", "longer", {"tracks": {"stride": 8}}, "experiments.longer.tracks is {"),
         ("experiments", "longer", {"tracks": "mine"}, "unknown store of tracks 'mine' .* of chai"),
@@ -72,7 +72,7 @@ def test_what_is_not_right_is_named(config, section, key, value, message):
 
 
 def test_missing_settings_and_a_missing_mirror_are_named(config):
-    with pytest.raises(ValueError, match=r"config\.mirror: there is no folder /nowhere"):
+    with pytest.raises(ValueError, match=r"config\.mirror: .*/nowhere"):
         check(config | {"mirror": "/nowhere"})
     check(config | {"mirror": "https://example.org/mirror"})
     with pytest.raises(ValueError, match=r"config\.preste is unknown"):

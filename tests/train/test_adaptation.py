@@ -136,7 +136,7 @@ def test_a_sheet_has_a_row_for_all_that_a_refiner_says(comet, objects, run, tmp_
         write_refinement_sheet(weights, comet.folder, masks, out)
         heights.append(len(np.array(Image.open(out))))
     assert heights[0] - heights[1] == 2 * (round(280 * comet.height / comet.width) + 4)
-    with pytest.raises(ValueError, match="is of layered; name a run that refines masks"):
+    with pytest.raises(ValueError, match="layered;"):
         write_refinement_sheet(run("layered"), comet.folder, masks, out)
 
 
@@ -157,5 +157,5 @@ def test_what_cannot_go_on_learning_is_named(comet, objects, run, untrained, tmp
     with pytest.raises(ValueError, match=r"layered.*--flow"):
         adapt_network(run("layered"), *given)
     objects(0)
-    with pytest.raises(ValueError, match="no video has an object in its masks"):
+    with pytest.raises(ValueError, match="no video"):
         adapt_network(run("refiner_correspondence"), *given)

@@ -31,4 +31,4 @@ def test_a_checkpoint_with_a_flipped_bit_or_without_its_end_is_refused(tmp_path,
         del data[rng.randrange(len(data)) :]
     path.write_bytes(data)
     assert load_checkpoint(path, "seed: 0") is None
-    assert "run.checkpoint is damaged: starting anew" in capsys.readouterr().out
+    assert "run.checkpoint is damaged; starting again" in capsys.readouterr().out

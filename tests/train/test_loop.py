@@ -160,7 +160,7 @@ def test_a_checkpoint_of_other_settings_is_not_resumed(motions, tmp_path, monkey
 def test_a_damaged_checkpoint_costs_only_its_progress(motions, undisturbed, tmp_path, capsys):
     (tmp_path / "seed0.checkpoint").write_bytes(b"damaged")
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
-    assert "seed0.checkpoint is damaged: starting anew" in capsys.readouterr().out
+    assert "seed0.checkpoint is damaged; starting again" in capsys.readouterr().out
     for name in PRODUCTS:
         assert (tmp_path / "seed0" / name).read_bytes() == (undisturbed / name).read_bytes()
 
@@ -305,12 +305,10 @@ def test_a_network_is_loaded_with_its_backbone(network, motions, comet, tiny_bac
     assert all(torch.equal(weights[name], value) for name, value in model.state_dict().items())
     frozen = network.endswith("dino")
     assert frozen != any(name.startswith("backbone") for name in weights)
-    with pytest.raises(ValueError, match=r"was made on backbone weights .*; it serves where"):
+    with pytest.raises(ValueError, match=r"sha256 .*backbone_weights"):
         load_run(tmp_path / "run/weights.safetensors")
     others = [path for name, path in tiny_backbones.items() if name != network]
-    with pytest.raises(
-        ValueError, match=r"was made on backbone weights of sha256 \w+, .*\.\w+ has"
-    ):
+    with pytest.raises(ValueError, match=r"sha256 \w+, .*\.\w+ has"):
         load_run(tmp_path / "run/weights.safetensors", others[0])
 
 

@@ -84,7 +84,7 @@ def test_quads_draw_the_gaps_they_are_told(motions, monkeypatch):
     monkeypatch.setitem(motions[0].flow.attributes, "gaps", [-3, -2, -1, 1, 2, 3])
     quads = Quads(motions, replace(SAMPLES, quad_gaps=(3, 2)), LOSSES)
     assert {gap for _, _, gap in quads.items} == {2, 3}
-    with pytest.raises(ValueError, match=r"flow.zarr has flow of gaps .*need both signs of \[4\]"):
+    with pytest.raises(ValueError, match=r"flow\.zarr .*\[4\].*flow\.gaps"):
         Quads(motions, replace(SAMPLES, quad_gaps=(4,)), LOSSES)
 
 
@@ -93,12 +93,12 @@ def test_motion_of_other_frames_is_refused(comet, motions, monkeypatch):
     flow, tracks = motions[0].flow, motions[0].tracks
     with monkeypatch.context() as patch:
         patch.setitem(flow.attributes, "content", "another")
-        with pytest.raises(ValueError, match=r"flow\.zarr is of other frames than comet; delete"):
+        with pytest.raises(ValueError, match=r"flow\.zarr .*other frames.* comet"):
             Motion.load(comet, flow, None, NETWORK)
     for about in ({"content": "another"}, {"flow": {"content": "another"}}):
         with monkeypatch.context() as patch:
             patch.setattr(tracks, "attributes", tracks.attributes | about)
-            with pytest.raises(ValueError, match=r"tracks\.zarr is of other frames than comet"):
+            with pytest.raises(ValueError, match=r"tracks\.zarr .*other frames.* comet"):
                 Motion.load(comet, flow, tracks, NETWORK)
 
 

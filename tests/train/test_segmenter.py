@@ -54,5 +54,5 @@ def test_components_are_those_of_the_adapted_network(motions, comet, weights, tm
         write_components(weights, comet.folder, tmp_path / f"{steps}.zarr", flow=flow, adapt=steps)
     first, second = (ComponentStore.open(tmp_path / f"{steps}.zarr").read(5) for steps in (0, 2))
     assert 0 < abs(first - second).max() < 0.5
-    with pytest.raises(ValueError, match="learns by it; give --flow"):
+    with pytest.raises(ValueError, match="--flow"):
         write_components(weights, comet.folder, tmp_path / "none.zarr", adapt=2)

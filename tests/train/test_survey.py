@@ -149,7 +149,7 @@ def test_frames_are_counted_and_said():
     assert frames == 4
     assert said == (
         "3 of 5 frames have fewer than 4 tracks visible in 70% of their window: 2 take less "
-        "visible ones too, down to 50%, 1 have no losses of tracks"
+        "visible ones too, down to 50%, 1 have no track losses"
     )
     assert survey_tracks(Made(*5 * [(4, 0, 6)]), samples, "exact") == (5, None)
 
@@ -158,7 +158,7 @@ def test_a_sequence_without_tracks_trains_on_flow(motions, tmp_path, capsys):
     quads = hidden(motions, range(48))
     train(quads, SAMPLES, NETWORK, LOSSES, replace(TRAINING, steps=3), 0, tmp_path / "run")
     assert "48 of 48 frames" in (said := capsys.readouterr().out)
-    assert "48 have no losses of tracks" in said
+    assert "48 have no track losses" in said
     rows = read_csv(tmp_path / "run/metrics.csv")
     assert (rows["trajectory"] == 0).all() and (rows["flow"] > 0).all()
     np.testing.assert_allclose(rows["loss"], 0.03 * rows["flow"], rtol=1e-5)
@@ -166,7 +166,7 @@ def test_a_sequence_without_tracks_trains_on_flow(motions, tmp_path, capsys):
 
 def test_losses_of_tracks_alone_need_a_frame_with_tracks(motions, tmp_path):
     losses = replace(LOSSES, **ALONE)
-    with pytest.raises(ValueError, match=r"no frame of 1 sequences has 16 tracks .*flow_weight"):
+    with pytest.raises(ValueError, match=r"16 tracks .*flow_weight"):
         train(hidden(motions, range(48)), SAMPLES, NETWORK, losses, TRAINING, 0, tmp_path / "run")
     some = hidden(motions, range(40))  # steps in which no image has tracks, too
     train(some, SAMPLES, NETWORK, losses, replace(TRAINING, steps=8), 0, tmp_path / "run")
@@ -186,7 +186,7 @@ def test_flow_alone_reads_no_tracks(motions, comet, tmp_path):
         assert with_tracks == alone
     assert "\ntracks: null\n" in (tmp_path / "without/config.yaml").read_text()
     load_run(tmp_path / "without/weights.safetensors")
-    with pytest.raises(ValueError, match="has no tracks, which a loss with a weight reads"):
+    with pytest.raises(ValueError, match="--tracks"):
         Quads(without, SAMPLES, LOSSES)
 
 

@@ -45,8 +45,8 @@ def test_the_comments_of_the_profile_pick_a_gpu_and_cap_the_time(tmp_path):
     assert "gpu_model" not in jobs["score"]
 
 
-def test_a_password_of_the_mirror_is_in_no_command(tmp_path):
-    (tmp_path / "config.yaml").write_text("mirror: http://me:secret@127.0.0.1:9/files\n")
+def test_a_password_of_the_mirror_is_in_no_command(tmp_path, nowhere):
+    (tmp_path / "config.yaml").write_text(f"mirror: {nowhere.replace('//', '//me:secret@')}\n")
     run = dry_run(tmp_path, "resources/archives/DAVIS-data.zip", "--printshellcmds")
     assert run.jobs == {"fetch": 1} and "secret" not in run.text
 

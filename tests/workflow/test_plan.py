@@ -212,10 +212,10 @@ def test_targets_that_cannot_be_made_are_named(checkout, monkeypatch):
         estimate(["results/tables/none.csv"])
     with pytest.raises(ValueError, match=r"(?s)cannot plan demo.*unknown preset 'tpu'"):
         estimate(["demo", "--config", "preset=tpu"])
-    with pytest.raises(ValueError, match=r"sequences 'dog' leave none in the config; one of comet"):
+    with pytest.raises(ValueError, match=r"sequences 'dog' .*comet"):
         estimate(["results/demo_table.csv", "--config", "sequences=dog"])
 
 
 def test_a_plan_is_made_in_a_checkout():
-    with pytest.raises(ValueError, match=r"there is no Snakefile here; run it in a checkout"):
+    with pytest.raises(ValueError, match=r"Snakefile.*`lrtl init`"):
         estimate(["demo"])

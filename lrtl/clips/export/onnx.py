@@ -47,7 +47,7 @@ def write_onnx(run: Path, out: Path) -> None:
     folder = folder_of(run)
     model, network = load_run(folder / WEIGHTS)
     if network.network in SEE_FLOW:
-        raise ValueError(f"{folder} is of a network that sees flow; export one that sees frames")
+        raise ValueError(f"{folder} takes flow as input; export a network that takes frames")
     known = read_shares(find_shares(folder), network.components, folder / WEIGHTS)
     shares = torch.from_numpy(known)
     rows, columns = (MULTIPLE * Dim(name, min=2) for name in ("rows", "columns"))
@@ -63,7 +63,7 @@ def write_onnx(run: Path, out: Path) -> None:
                 dynamo=True,
             )
     except ImportError as error:
-        raise ValueError(f"{error}; it takes pip install onnx onnxscript") from error
+        raise ValueError(f"{error}; run pip install onnx onnxscript") from error
     assert program is not None  # it is for the older exporter alone
     for node in program.model.graph.all_nodes():
         node.metadata_props.clear()  # stack traces, with the paths of this installation

@@ -46,7 +46,7 @@ def write_export(request: Request, to: str) -> None:
 def check_free(out: Path) -> None:
     """Raise ValueError if a path exists, even as a broken link."""
     if os.path.lexists(out):
-        raise ValueError(f"{out} is there already; remove it, or name another with -o")
+        raise ValueError(f"{out} already exists; remove it, or choose another path with -o")
 
 
 @contextmanager

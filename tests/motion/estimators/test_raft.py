@@ -166,7 +166,7 @@ class Canary:
 def test_files_that_are_no_checkpoint_are_refused(tmp_path):
     path = tmp_path / "raft-small.pth"
     path.write_bytes(b"not a checkpoint")
-    with pytest.raises(ValueError, match=r"raft-small\.pth is not a torch checkpoint"):
+    with pytest.raises(ValueError, match=r"raft-small\.pth .*torch checkpoint"):
         load_raft(True, path)
     torch.save(Raft(False).state_dict(), path)
     with pytest.raises(ValueError, match=r"does not fit raft_small .*raft-small\.pth"):
