@@ -34,8 +34,8 @@ def load_run(
     """
     run = weights.parent
     if not weights.exists():
-        named = "results/runs/DATASET/EXPERIMENT/seed0, of lrtl segment in OUT/pipeline/together"
-        raise ValueError(f"{run} is not a finished run; name the folder of one: {named}")
+        named = "results/runs/DATASET/EXPERIMENT/seed0 (lrtl segment: in OUT/pipeline/together)"
+        raise ValueError(f"{run} is not a finished run; pass a folder such as {named}")
     try:
         check_file(run / CONFIG)
         check_file(weights)
@@ -53,9 +53,9 @@ def load_run(
         raise ValueError(f"{run} is not a finished run ({reason}); {remedy}") from error
     found = checked_sha256(network.backbone_weights)
     if found != expected:
-        made = f"{run} was made on backbone weights of sha256 {expected}"
+        made = f"{run} was trained on backbone weights with sha256 {expected}"
         if backbone_weights is None:
-            remedy = "it serves where that file is given as backbone_weights"
+            remedy = "pass that file as backbone_weights"
             raise ValueError(f"{made}; {remedy}")
         remedy = "fetch the file again, or make the run again"
         raise ValueError(f"{made}, {backbone_weights} has {found}; {remedy}")
@@ -65,7 +65,7 @@ def load_run(
     except RuntimeError as error:
         reason = str(error).splitlines()[0]
         raise ValueError(
-            f"{run} has other weights than {network.network} ({reason}); make it again"
+            f"{run} does not fit the network {network.network} ({reason}); train it again"
         ) from error
     return model.eval(), network
 

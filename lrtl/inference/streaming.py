@@ -152,7 +152,7 @@ class StreamingSegmenter:
         """Run the flow estimator, the proposer and the refinement step's encoder on each frame."""
         first = [*islice(frames, 2)]
         if len(first) < 2:
-            raise ValueError("motion needs two frames or more")
+            raise ValueError("at least two frames are needed")
         size, frames = first[0].shape[:2], chain(iter(first), frames)
         del first  # large frames must not outlive their window
         flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
