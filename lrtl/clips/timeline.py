@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-NEIGHBOURS = 5  # frames on either side with which the foreground's area is compared
+NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
 AREA_JUMP = 1.5  # a foreground this many times larger or smaller than usual is doubtful
 MIN_AREA = 0.0002  # fraction of the frame below which changes of area are ignored
 MAX_POINTS = 400  # of the curve of the foreground's area

@@ -77,7 +77,7 @@ def find_run(path: Path) -> Path:
             remedy = f"name one of {', '.join(map(str, found))}" if found else "use --quality fast"
             raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
         return found[0]
-    if path.exists() or not path.match(f"*/{WORK}/*/results/runs/{FIRST_RUN}"):
+    if path.exists() or not path.match(f"{WORK}/*/results/runs/{FIRST_RUN}"):
         return path
     work = path.parents[4]
     if not any(work.glob(runs)) and work.name == "together" and is_output_folder(work.parents[1]):
