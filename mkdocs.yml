@@ -1,24 +1,44 @@
-# `make site` makes a site of these pages; `make lint` checks their links.
+# `make site` builds the manual as a site, and `make lint` checks its links.
 site_name: lrtl
-site_description: Learn to segment what moves in videos, without labels
+site_description: Segment moving objects in video without labels
 theme:
   name: mkdocs
-  highlightjs: false          # it would come from elsewhere: the site needs no network
+  highlightjs: false          # it loads from a CDN, and the site must work offline
   locale: en
-hooks: [docs/hooks.py]        # README.md is the first page
+hooks: [docs/hooks.py]        # adds README.md as the first page, and generates the reference
+markdown_extensions: [md_in_html]
 validation:
   anchors: warn
   unrecognized_links: warn
-exclude_docs: hooks.py
+exclude_docs: |
+  *.py
+  __pycache__/
+  /method.md
+  /motion.md
+  /needs.md
+  /probe.md
+  /proposers.md
 nav:
-  - Start: index.md
-  - Your own clips: clips.md
-  - Exports: export.md
-  - Input limits and decoding: limits.md
-  - Which command for which need: needs.md
-  - Gallery: gallery.md
-  - How it works: [method.md, probe.md, robust.md, motion.md, movi.md]
-  - Results: [tables.md, proposers.md, refinement.md, products.md]
-  - At scale: cluster.md
-  - Upgrading: upgrading.md
-  - Building on it: [extending.md, CONTRIBUTING.md]
+  - Home: index.md
+  - Guides:
+      - install.md
+      - clips.md
+      - export.md
+      - reproduce.md
+      - cluster.md
+      - extending.md
+      - upgrading.md
+  - how-it-works.md
+  - results.md
+  - limitations.md
+  - Reference:
+      - Overview: reference/index.md
+      - reference/cli.md
+      - reference/python.md
+      - reference/config.md
+      - reference/experiments.md
+      - reference/formats.md
+      - limits.md
+      - downloads.md
+      - reference/glossary.md
+  - Project: [CONTRIBUTING.md, CHANGELOG.md]

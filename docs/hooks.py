@@ -1,22 +1,25 @@
-"""The checkout's own texts as pages of the site, and what they link to."""
+"""Add the checkout's own texts to the site, and bring the generated pages up to date."""
 
-from pathlib import Path
-
+from generate import ROOT, pages
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
 
-ROOT = Path(__file__).parents[1]
 PAGES = {"README.md": "index.md", "CONTRIBUTING.md": "CONTRIBUTING.md"}
+PAGES |= {"CHANGELOG.md": "CHANGELOG.md"}
 LINKED = ("CITATION.cff", "examples/own_clip.ipynb")
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Add them; links between them and other pages go by the folders of the site."""
+    """Add the files from outside docs/, and adapt links to the folders of the site."""
+    generated = pages()
     for page in files.documentation_pages():
-        page.content_string = page.content_string.replace("](../examples/", "](examples/")
+        text = generated.get(f"docs/{page.src_uri}", page.content_string)
+        for name in (*PAGES, *LINKED):
+            text = text.replace(f"../{name}", PAGES.get(name, name))
+        page.content_string = text
     for name, page in PAGES.items():
-        text = (ROOT / name).read_text().replace("](docs/", "](")
-        files.append(File.generated(config, page, content=text))
+        text = generated.get(name) or (ROOT / name).read_text()
+        files.append(File.generated(config, page, content=text.replace("](docs/", "](")))
     for name in LINKED:
         files.append(File.generated(config, name, abs_src_path=str(ROOT / name)))
     return files

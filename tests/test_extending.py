@@ -80,8 +80,8 @@ def run(checkout: Path, command: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_a_data_set(checkout):
-    assert follow(checkout, "A data set") == 3
+def test_a_dataset(checkout):
+    assert follow(checkout, "A dataset") == 3
     sequence = Sequence.open(checkout / "results/datasets/balls/left")
     assert (len(sequence.frames), len(sequence.annotated)) == (12, 12)
     table = pd.read_csv(checkout / "results/balls_table.csv")

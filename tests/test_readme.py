@@ -1,33 +1,89 @@
-"""Documented commands: flags that the command line takes, targets that the workflow can plan."""
+"""The manual: its commands are valid, and its generated parts and tables are current."""
 
 import re
 import shlex
 import subprocess
-import sys
 
 import pytest
+import yaml
 
+from docs.generate import pages, results
 from lrtl.__main__ import parse
+from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
+from tests.dry_runs import dry_run
+from tests.test_rooms import ROOMS
 
-BLOCK = re.compile(r"^```\w*\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-PAGES = ("README.md", "docs/clips.md", "docs/probe.md")
-BLOCKS = [block for page in PAGES for block in BLOCK.findall((ROOT / page).read_text())]
-COMMANDS = [line.split("  #")[0].strip() for block in BLOCKS for line in block.splitlines()]
+GUIDES = ("README.md", *(f"docs/{name}.md" for name in ("install", "clips", "export", "reproduce")))
+TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "")
+BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
+LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
+HEADER = "table,row,column,value,seeds,hardware,commit,command\n"
 
 
-@pytest.mark.parametrize("command", [c for c in COMMANDS if c.startswith("lrtl ")])
+def arguments(command):
+    """The words after a command's name, with braces expanded as by bash."""
+    if "{" in command:
+        command = subprocess.check_output(["bash", "-c", f"echo {command}"], text=True)
+    return shlex.split(command)[1:]
+
+
+@pytest.mark.parametrize("command", [line for line in LINES if line.startswith("lrtl ")])
 def test_lrtl_takes_these_flags(command):
-    parse(shlex.split(command)[1:])
+    parse(arguments(command))
 
 
 # A report needs a run; tests/test_report.py makes one.
-PLANS = [c for c in COMMANDS if c.startswith("snakemake ") and "--report" not in c]
+@pytest.mark.parametrize(
+    "command", [line for line in LINES if line.startswith("snakemake ") and "--report" not in line]
+)
+def test_snakemake_plans_these_targets(tmp_path, command):
+    # Two sequences have the same rules as fifty, and take less time to plan.
+    (tmp_path / "config.yaml").write_text("sequences: [dog, goat, birdfall, cars1]\n")
+    run = dry_run(tmp_path, *arguments(command))
+    assert run.jobs, run.text
 
 
-@pytest.mark.parametrize("command", PLANS)
-def test_snakemake_plans_these_targets(checkout, command):
-    words = command.replace("--sdm conda", "--sdm env-modules").split()  # conda may not be here
-    dry = [sys.executable, "-m", *words, "--dry-run", "--quiet"]
-    run = subprocess.run(dry, cwd=checkout, capture_output=True, text=True)
-    assert run.returncode == 0, run.stderr
+@pytest.mark.parametrize("text", [block for kind, block in BLOCKS if kind == "yaml"])
+def test_these_configs_are_valid(tmp_path, text):
+    (tmp_path / "config.yaml").write_text(text)
+    assert yaml.safe_load(text).keys() <= load_config(tmp_path).keys()
+
+
+def test_the_reference_and_the_figures_are_current():
+    stale = [name for name, text in pages().items() if (ROOT / name).read_text() != text]
+    assert not stale, "run `python -m docs.generate`"
+
+
+def test_the_pages_show_every_figure():
+    figures = results.read_figures(ROOT / "docs/results.csv")
+    places = results.PLACE.findall((ROOT / "docs/results.md").read_text())
+    assert {place[1] for place in places} == {figure["table"] for figure in figures}
+    readme = (ROOT / "README.md").read_text()
+    headline = [figure for figure in figures if figure["table"] == "segment"]
+    assert headline and all(f"| {figure['value']} |" in readme for figure in headline)
+
+
+def test_a_changed_figure_replaces_the_old_one(tmp_path):
+    path = tmp_path / "results.csv"
+    path.write_text(HEADER + "t,a,J,2.5,0,CPU,abc,run\nother,b,J,9,0,CPU,abc,run\n")
+    page = "before\n<!-- figures: t -->\n| a | 1.5 |\n<!-- end -->\nafter"
+    table = "|  | J |\n| --- | --- |\n| a | 2.5 |"
+    expected = f"before\n<!-- figures: t -->\n\n{table}\n\n<!-- end -->\nafter"
+    assert results.fill(page, results.read_figures(path)) == expected
+
+
+@pytest.mark.parametrize(
+    "line", ["t,a,J,3,0,CPU,abc,run", "t,b,J,3,0,CPU,,run", "t,b,J,3,0,1,CPU,abc,run"]
+)
+def test_a_doubled_or_malformed_figure_is_refused(tmp_path, line):
+    path = tmp_path / "results.csv"
+    path.write_text(f"{HEADER}t,a,J,2,0,CPU,abc,run\n{line}\n")
+    with pytest.raises(ValueError, match=r"results\.csv, line 3"):
+        results.read_figures(path)
+
+
+def test_contributing_lists_the_subpackages_in_their_order():
+    text = (ROOT / "CONTRIBUTING.md").read_text().partition("\n## Structure\n")[2]
+    listed = re.findall(r"^\| `(\w+)` \|", text.partition("\n## ")[0], re.MULTILINE)
+    assert ["__main__", *listed] == ROOMS
