@@ -49,7 +49,7 @@ site: .venv/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
 GALLERY = demo/box demo/duet demo/pause sprites/sprites02 sprites/sprites01
-gallery: .venv/installed  ## the pictures of docs/gallery.md
+gallery: .venv/installed  ## the pictures of docs/limitations.md
 	snakemake --cores 2 --config preset=cpu -- \
 		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))proposals/seed0/$(notdir $(clip)).png)
 	for clip in $(GALLERY); do python -c "import cv2, sys; cv2.imwrite(sys.argv[2], cv2.imread(sys.argv[1]), [1, 75])" \

@@ -81,72 +81,72 @@ class Preset(Sections):
 
     seeds: Seeds
     gpu: bool = False
-    """Whether jobs that use a GPU ask the cluster for one."""
+    """Whether jobs that run a network ask for a GPU."""
     like: str | None = None
     """The preset whose settings an experiment takes if it states none for this one."""
 
 
 class Dataset(Sections):
-    """What a data set needs."""
+    """The settings in which a dataset differs."""
 
     seeds: Seeds | None = None
 
 
 class AtPreset(Learnt):
-    """What differs for an experiment at a preset."""
+    """The settings in which an experiment differs at one preset."""
 
     adapt: PositiveInt | None = None
 
 
 class Experiment(Learnt):
-    """A row of tables: what its network is trained on and with, and how it is merged."""
+    """A row of a table: how its network is trained, and how its components are merged."""
 
     of: str | None = None
-    """The experiment whose networks it merges; it trains none."""
+    """The experiment whose trained networks it reuses; it then trains none."""
     trained_on: str | None = None
-    """The data set that they are trained on, if it is another one."""
+    """The dataset that its networks are trained on, if that is another one."""
     joint_with: list[OneOfDatasets] = []
-    """Further data sets whose sequences it is trained on, at the gaps of each."""
+    """Further datasets that it is trained on, each at its own gaps."""
     unseen: bool = False
-    """Whether it is trained on none of the sequences that are scored."""
+    """Whether the scored sequences are held out of training."""
     adapt: NonNegativeInt = 0
-    """Steps that its network learns from each sequence before it segments that."""
+    """Steps of test-time adaptation on each sequence."""
     targets: str | None = None
-    """The experiment whose masks its training learns from, see `losses.target_weight`."""
+    """The experiment whose masks are its pseudo-labels; see `losses.target_weight`."""
     consensus: Seeds | None = None
-    """The seeds of `targets` whose mean it learns; by default the first seed's masks alone."""
+    """The seeds of `targets` whose masks are averaged; by default only the first seed."""
     mirrored: bool = False
     """Whether components are the mean of those of a frame and of its mirror image."""
     start: str | None = None
-    """The experiment whose weights its training begins with."""
+    """The experiment whose weights initialise its network."""
     refines: str | None = None
-    """The experiment whose objects its network makes better."""
+    """The experiment whose object masks its network refines."""
     flow: str | None = None
     """The store of flow it is trained on: an estimator, or a name under `stores`."""
     tracks: str | None = None
     """The store of tracks it is trained on: a tracker, or a name under `stores`."""
     presets: dict[str, AtPreset] = {}
-    """What differs for it at some presets."""
+    """Its settings at particular presets."""
 
 
 class Stores(Strict):
-    """Flow and tracks other than a data set's own, by name: what differs."""
+    """Named flow and tracks whose settings differ from the dataset's."""
 
     flow: dict[Name, Overlay]
     tracks: dict[Name, Overlay]
-    """`flow` is the store that a tracker follows, if it is not the data set's."""
+    """The key `flow` names the store that a tracker follows, if not the dataset's."""
 
 
 class PaperTable(Strict):
-    """A table of a paper, repeated."""
+    """A table of a paper, reproduced."""
 
     datasets: Names
-    """On which its experiments are run."""
+    """The datasets that its experiments run on."""
     rows: dict[str, str]
-    """Name of a row to the experiment that repeats it."""
+    """Maps the label of each row to its experiment."""
     each: Literal["dataset", "sequence", "benchmark", "object", "selection"] = "dataset"
-    """What a row has figures of; benchmarks are of still images, objects one by one, a selection is
-    that of an object's good masks."""
+    """The unit that a row scores: datasets, sequences, still-image benchmarks, single objects, or
+    the selection of exemplar frames."""
 
 
 class Config(Sections):
@@ -159,34 +159,39 @@ class Config(Sections):
     split: PositiveInt
     """Jobs that share the flow, and the tracks, of one sequence."""
     sequences: Names | str | None
-    """Sequences to restrict a data set to, a list or names joined by commas; null for all."""
+    """Sequences to restrict a dataset to, a list or names joined by commas; null for all."""
     preflight: bool = True
     """Whether a failed preflight check stops the run. If not, it is a warning."""
     clips: list[str]
-    """Names of somebody's own clips, described in resources/clips/."""
+    """Names of a user's clips, which `lrtl segment` describes in resources/clips/."""
     seeds: (
         Seeds | NonNegativeInt | Annotated[str, Field(pattern="^ *[0-9]+( *, *[0-9]+)* *$")] | None
     )
-    """Seeds of every training, also as 0,1,2; null for the data set's or the preset's."""
+    """Seeds to train with, also as 0,1,2; null for those of the dataset or the preset."""
     stills: list[OneOfStills]
-    """Benchmarks of still images that tables try networks on."""
+    """Still-image benchmarks on which networks are scored."""
     movi_source: str | None
     """Folder of MOVi-F's TFRecords, or of exported videos."""
     movi_methods: Annotated[
         list[Literal["kmeans", "ssc", "lrr", "lsr", "lrtl"]], Field(min_length=1)
     ]
-    """Methods that segment videos by exact trajectories, a row of a table each."""
+    """Methods that segment videos by ground-truth trajectories; each is a row of the table."""
     movi_videos: PositiveInt
     """Videos of MOVi-F and movi_mini that are segmented."""
     stores: Stores
+    """Named flow and tracks that experiments can select."""
     experiments: dict[Name, Experiment]
+    """Experiments by name. Each states how it differs from the dataset's settings."""
     paper_merge: Overlay | str | None
-    """How a paper merges, by which its figures are compared with ours; null: as the experiment."""
+    """The paper's merging, with which its tables are also scored; null skips that."""
     presets: dict[str, Preset]
+    """Presets by name. Each states how it differs from the top-level sections."""
     datasets: dict[Annotated[str, OneOf((*DATASETS, *RIGID))], Dataset]
+    """The settings in which each dataset differs from the preset."""
     tables: dict[str, Names]
-    """Data set to the experiments its result table shows, a row each, in this order."""
+    """Maps each dataset to the experiments that are the rows of its table, in order."""
     paper_tables: dict[Name, PaperTable]
+    """The tables under results/tables/, by name."""
     merges: dict[Name, Overlay] = {}
     """Named ways of merging, of format version 1: `lrtl.NAME` is `lrtl` merged in that way."""
     evaluation: dict[Literal["crf"], Literal["none", "gwm"]] = {}

@@ -13,7 +13,7 @@ class MoviConfig:
     """Segmenting single videos by exact trajectories."""
 
     every: PositiveInt
-    """Frames from one that is segmented to the next."""
+    """One of this many frames is segmented."""
     components: Components
     """Segments predicted by the U-Net, K."""
     width: PositiveInt
@@ -23,7 +23,7 @@ class MoviConfig:
     batch: PositiveInt
     """Frames per step."""
     tracks: PositiveInt
-    """Tracks drawn per frame and step."""
+    """Tracks sampled per frame and step."""
     rank: PositiveInt
     """Singular values that are not penalised."""
     learning_rate: PositiveFloat
@@ -31,9 +31,9 @@ class MoviConfig:
     weight_decay: NonNegativeFloat
     """Weight decay of AdamW."""
     clusters: Annotated[tuple[Components, ...], Field(min_length=1)]
-    """Numbers of clusters the baselines try."""
+    """Numbers of clusters that the baselines try."""
     stride: PositiveInt
-    """Px between trajectories given to subspace clustering."""
+    """Spacing in px of the trajectories that subspace clustering uses."""
     ssc_alpha: PositiveFloat = 100.0
     """Weight of the fit in sparse subspace clustering."""
     ssc_subspaces: Literal["affine", "linear"] = "affine"
@@ -56,11 +56,11 @@ class FeasibilityConfig:
     """The trajectory loss of corrupted ground-truth masks."""
 
     video: NonNegativeInt
-    """Number of the video."""
+    """Index of the video."""
     frame: NonNegativeInt
-    """Number of the frame in it."""
+    """Index of the frame in that video."""
     tracks: PositiveInt
-    """Pixels drawn of the frame."""
+    """Pixels sampled from the frame."""
     rank: PositiveInt
     """Singular values that are not penalised."""
     trials: PositiveInt

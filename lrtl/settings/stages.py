@@ -27,17 +27,17 @@ class FlowConfig:
     """Optical flow."""
 
     estimator: Annotated[str, OneOf(ESTIMATORS)]
-    """What estimates flow."""
+    """The optical flow estimator."""
     size: Size
     """Height and width in px at which flow is estimated and stored."""
     gaps: Annotated[tuple[int, ...], Field(min_length=1)]
-    """Frames from one frame to the other; negative ones look back."""
+    """Frame gaps at which flow is estimated; negative gaps give backward flow."""
     updates: PositiveInt
-    """Recurrent refinements of RAFT."""
+    """Number of RAFT's recurrent updates."""
     precision: Precision
-    """Of RAFT's networks; correlations and flow stay in float32."""
+    """Precision of RAFT's networks; correlations and flow stay in float32."""
     weights: Path | None = None
-    """The estimator's published file, if it has one."""
+    """The estimator's pretrained weights, if it has any."""
 
     def __post_init__(self) -> None:
         least = RAFT_LEAST if ESTIMATORS[self.estimator].weights else 16
@@ -52,65 +52,65 @@ class TracksConfig:
     """Point tracks."""
 
     tracker: Annotated[str, OneOf(TRACKERS)]
-    """What tracks points."""
+    """The point tracker."""
     size: Size
-    """Height and width in px of the frames a tracker looks at; those that follow flow have its."""
+    """Height and width in px of the tracker's input. Trackers that follow flow use its size."""
     radius: PositiveInt
-    """Frames tracked either way from the query frame."""
+    """Frames tracked in each direction from the query frame."""
     stride: PositiveInt
-    """Px between query points."""
+    """Spacing of the query grid in px."""
     queries: Literal["every_frame", "shared"]
-    """From which points tracks begin: a grid of every frame, or where no track passes yet."""
+    """Where tracks start: on a grid in every frame, or only where no track passes yet."""
     coverage: Annotated[float, Field(gt=0, le=1)]
-    """Share of a frame's cells that shared tracks cover."""
+    """Fraction of a frame's grid cells that shared tracks cover."""
     auxiliary: Literal["paper", "released", "none"]
-    """Points tracked along near the query frame."""
+    """Auxiliary grids that CoTracker tracks from frames near the query frame."""
     points_per_call: PositiveInt
     """Largest number of points tracked together."""
     precision: Precision
-    """Of a tracker's passes."""
+    """Precision of a learned tracker."""
     weights: Path | None = None
-    """The tracker's published file, if it has one."""
+    """The tracker's pretrained weights, if it has any."""
 
 
 @dataclass(frozen=True, config=STRICT)
 class SamplesConfig:
-    """What a training looks at: quads of frames with their flow and tracks."""
+    """Training samples: quads of frames with their flow and tracks."""
 
     quads: PositiveInt
     """Quads of frames per step; four frames each."""
     quad_gaps: Annotated[tuple[PositiveInt, ...], Field(min_length=1)]
-    """Frames between the two of a pair; a quad draws one, whose flow it has both ways."""
+    """Gaps between the two frames of a pair. Each quad samples one of them."""
     quad_offset: PositiveInt
     """Frames between the pairs of a quad."""
     batches: Literal["independent", "shuffled", "frames"]
-    """How a step's quads are drawn from all, or as many single frames in their place."""
+    """How a step samples: independent quads, shuffled epochs of quads, or single frames."""
     flip: Share
     """Probability of mirroring a quad."""
     flow_size: Size
     """Height and width in px at which the flow loss is evaluated."""
     flow_clip: PositiveFloat
-    """Largest flow component, px of an 854 x 480 frame."""
+    """Flow is clipped to this many px of an 854 x 480 frame."""
     flow_centre: Literal["none", "median"]
-    """Taken off a frame's flow before it is clipped."""
+    """What is subtracted from a frame's flow before it is clipped."""
     track_count: PositiveInt
-    """Tracks drawn per frame and step."""
+    """Tracks sampled per frame and step."""
     track_visibility: Share
-    """Share of frames a track must be visible in."""
+    """Fraction of the window in which a track must be visible."""
     track_floor: Share
-    """Share of the window down to which visible tracks fill up a frame that is short of tracks."""
+    """Lower visibility that is accepted where a frame has fewer than track_least tracks."""
     track_least: PositiveInt
-    """Tracks below which a frame is filled up, and without which it has no losses of tracks."""
+    """Minimum number of tracks. A frame with fewer has no track losses."""
     track_filter: PositiveInt
-    """Length of the moving average along a track, frames, odd."""
+    """Length in frames of the moving average along a track; an odd number."""
     context: PositiveInt
-    """Frames either way of the tracks in the loss."""
+    """Frames in each direction that the track losses see, f."""
     boundary: Literal["paper", "released"]
-    """Windows at a video's ends, reflected or shifted."""
+    """Whether windows are reflected (paper) or shifted (released) at the ends of a video."""
     neighbours: Annotated[int, Field(ge=0, le=1)]
-    """Frames either way whose queried tracks are used too."""
+    """With 1, tracks queried in the two adjacent frames are used too."""
     augment: bool = False
-    """Whether images are cropped, pasted together and recoloured; for targets without motion."""
+    """Whether to crop, paste and recolour images; only for pseudo-labels without motion."""
     filter_in_window: bool = False
     """Whether the moving average stops at the window's ends, so that shorter tracks suffice."""
     flows_per_image: Annotated[int, Field(ge=1, le=2)] = 1
@@ -143,30 +143,30 @@ class NetworkConfig:
     network: Annotated[str, OneOf(NETWORKS)]
     """The architecture."""
     width: PositiveInt
-    """Channels of the first level; a refiner of less than 64 begins with a draft."""
+    """Channels of the first level. A refiner narrower than 64 has a coarse correction head."""
     components: Components
     """Segments predicted per frame, K."""
     input_size: Size
     """Height and width in px of the network's input."""
     resize: Literal["area", "released"]
-    """How images are brought to that size."""
+    """How images are resized to that size."""
     decoder: Literal["paper", "released"]
-    """How MaskFormer brings maps to the size of frames."""
+    """MaskFormer's upsampling layers: as in the paper, or as in the authors' code."""
     backbone_weights: Path | None = None
-    """The published file that the network is built on, if there is one."""
+    """The pretrained weights of the backbone, if there is one."""
     window: PositiveInt = 7
-    """Frames whose masks a refiner corrects together; of `layered`, those of a training step."""
+    """Frames that a refiner corrects together, or that `layered` sees in a training step."""
     exemplars: Annotated[int, Field(ge=3)] = 10
-    """Good frames of an object that it knows."""
+    """Exemplar frames per object that a refiner uses."""
     background: PositiveInt = 4
-    """Its queries for what is no object."""
+    """Number of a refiner's background queries."""
     draws_by: Literal["maps", "shares", "places"] = "maps"
-    """What it draws masks by: where the queries of objects look, which share of features is theirs,
-    or, without queries, what is alike in the good frames."""
+    """The corrector's mask head: attention maps of the object queries, their feature shares, or
+    correspondences with the exemplar frames."""
     judges_by: Literal["errors", "scores"] = "errors"
-    """What it learns to say of masks: where they are wrong, or how good they are."""
+    """Whether the selector predicts error maps or a score per mask."""
     composes: bool = True
-    """Whether its objects and background learn to make up features together, too (Eq. 7)."""
+    """Whether a refiner is also trained to reconstruct the features (Eq. 7)."""
 
     def __post_init__(self) -> None:
         multiple = next((n for name, n in MULTIPLES.items() if self.network.startswith(name)), 16)
@@ -185,41 +185,41 @@ class LossConfig:
     smoothness_weight: NonNegativeFloat
     """Weight of the temporal smoothness loss, no unit."""
     reconstruction_weight: NonNegativeFloat
-    """Weight of the truncated reconstruction's loss, 1/px^2."""
+    """Weight of the truncated reconstruction loss, 1/px^2."""
     perspective_weight: NonNegativeFloat
     """Weight of the perspective loss, 1/px^2."""
     track_flow_weight: NonNegativeFloat
-    """Weight of the flow loss of the tracks' steps, 1/px^2."""
+    """Weight of the flow loss applied to track displacements, 1/px^2."""
     robust_track_weight: NonNegativeFloat
-    """Weight of the robust loss of tracks, no unit."""
+    """Weight of the robust track loss, no unit."""
     target_weight: NonNegativeFloat
-    """Weight of the cross-entropy with another experiment's masks, no unit."""
+    """Weight of the cross-entropy with pseudo-labels, no unit."""
     flow_loss: Literal["released", "paper", "gwm_paper"]
-    """Whose flow loss: the released code's, the LRTL paper's or the GWM paper's."""
+    """The variant of the flow loss: of the authors' code, the LRTL paper or the GWM paper."""
     flow_model: Literal["constant", "affine", "quadratic"]
-    """Polynomials of a segment's flow, in the flow loss and tracks as flow."""
+    """The parametric motion model that is fitted to each segment's flow."""
     over_components: Literal["mean", "sum"]
-    """How losses of track matrices are put together over components."""
+    """Whether track losses are averaged or summed over the components."""
     smoothness: Literal["paper", "released"]
-    """The temporal smoothness loss: the paper's, or with the slips of the released code."""
+    """The variant of the temporal smoothness loss: of the paper, or of the authors' code."""
     smoothness_ramp: NonNegativeInt
-    """Steps in which the smoothness loss's weight rises from a thousandth; 0 for none."""
+    """Steps over which the smoothness weight ramps up from a thousandth; 0 disables the ramp."""
     rank: PositiveInt
     """Singular values that are not penalised."""
     track_use: Literal["exact", "released"]
-    """Where tracks read masks and what their visibility is a share of."""
+    """How masks are sampled at tracks and visibility is measured: exactly, or as released."""
     robust_flow_weight: NonNegativeFloat = 0.0
-    """Weight of the robust loss of flow, no unit."""
+    """Weight of the robust flow loss, no unit."""
     trust_inconsistent: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """What a pixel counts in that loss if its forward and backward flow disagree."""
+    """Weight in that loss of a pixel whose forward and backward flow disagree."""
     trust_interior: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """What a pixel counts in it if it is far from motion boundaries."""
+    """Weight in that loss of a pixel far from motion boundaries."""
     dropped_pairs: Annotated[float, Field(ge=0, lt=1)] = 0.0
-    """Share of a step's pairs of frames that it leaves out, the worst explained."""
+    """Fraction of a step's frame pairs, those with the worst fit, that it drops."""
     target_confidence: Share = 0.0
-    """Least |2 p - 1| of a target p that counts; above 0, targets that flicker do not either."""
+    """Minimum |2 p - 1| of a pseudo-label p. Above 0, flickering labels are ignored too."""
     target_fade: NonNegativeInt = 0
-    """Steps in which the weight of targets falls to nothing; 0 keeps it."""
+    """Steps over which the weight of pseudo-labels falls to zero; 0 keeps it constant."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}
@@ -245,7 +245,7 @@ class TrainConfig:
     """Optimisation: steps, learning rate and averaging."""
 
     steps: NonNegativeInt
-    """Optimisation steps; 0 for a network that learns nothing."""
+    """Optimisation steps; 0 for a network without training."""
     learning_rate: PositiveFloat
     """Peak learning rate."""
     weight_decay: NonNegativeFloat
@@ -259,19 +259,19 @@ class TrainConfig:
     gradient_clip: PositiveFloat
     """Largest norm of the gradient."""
     ema_power: NonNegativeFloat
-    """Exponent of the averaged weights' decay."""
+    """Exponent of the EMA decay."""
     ema_warmup: NonNegativeInt
-    """Steps during which the averaged weights are a copy."""
+    """Steps during which the EMA weights are a plain copy."""
     ema_every: NonNegativeInt
-    """Steps between updates of the averaged weights; 0 keeps the last weights."""
+    """Steps between updates of the EMA weights; 0 keeps the last weights."""
     precision: Literal["auto", "float32", "bfloat16"]  # float16 would need its gradients scaled
-    """Of the network's passes; auto is bfloat16 where the machine is faster by it, else float32."""
+    """Precision of the network. auto uses bfloat16 where it is faster, else float32."""
     checkpoint_every: PositiveInt
     """Steps between resume checkpoints."""
     workers: NonNegativeInt
-    """Processes that read batches ahead; 0 for none."""
+    """Processes that load batches; with 0 the training process loads them."""
     optimizer: Literal["adamw", "muon"] = "adamw"
-    """Of matrices and kernels; norms, biases and embeddings always have AdamW."""
+    """Optimiser of matrices and kernels. Norms, biases and embeddings always use AdamW."""
 
     def __post_init__(self) -> None:
         require(self.decay_steps >= self.steps, "decay_steps", self.decay_steps, "at least steps")
@@ -285,49 +285,49 @@ class MergeConfig:
     """Merging components to foreground and background."""
 
     affinity: Annotated[str, OneOf(AFFINITIES)]
-    """What says which components go together, or are foreground."""
+    """The cue by which components are grouped, or chosen as foreground."""
     affinity_floor: Annotated[float, Field(gt=0, lt=1)]
     """Smallest cosine between components' DINO keys, no unit."""
     grouping: Literal["correlation_clustering", "normalised_cut"]
-    """How an affinity makes two groups."""
+    """The algorithm that splits the components into two groups."""
     decision: Literal["video", "frame"]
-    """Whether a video or each of its frames is grouped."""
+    """Whether components are grouped once per video or in every frame."""
     refinement: Annotated[str, OneOf(REFINEMENTS)]
-    """What corrects the foreground by the video's appearance, before its outlines are found."""
+    """Appearance-based correction of the masks; probe is a linear probe on DINOv2 features."""
     outlines: Annotated[str, OneOf(OUTLINES)]
-    """What says where the foreground ends."""
+    """The method of boundary refinement."""
     steady: NonNegativeInt
-    """Frames either way through which masks are averaged along the paths of pixels; 0: none."""
+    """Radius in frames of temporal smoothing along the flow; 0 disables it."""
     proposed: Share
-    """Weight of the proposals themselves in a foreground that they have chosen."""
+    """Weight with which the proposals are blended into the foreground."""
     still: NonNegativeFloat
-    """Px of an 854 x 480 frame that a foreground departs from the background's motion, at least."""
+    """Minimum foreground motion against the background, in px at 854 x 480; 0 disables it."""
     parallax: Literal["kept", "background"] = "kept"
-    """What becomes of regions that a still thing before a travelling camera would explain."""
+    """Whether static objects that appear to move by parallax are kept or become background."""
     affinity_weights: Path | None = None
-    """DINO's published file, if its keys are compared."""
+    """DINO's pretrained weights, if its features are compared."""
     refinement_weights: Path | None = None
-    """DINOv2's published file, if a probe refines the foreground."""
+    """DINOv2's pretrained weights, if a probe refines the foreground."""
     outline_weights: Path | None = None
-    """The published file of what draws outlines, if it has one."""
+    """The pretrained weights of the boundary refinement, if it has any."""
     proposals: Path | None = None
-    """The components of a network that sees flow, if they are compared."""
+    """The proposer's components, if they choose the foreground."""
 
 
 @dataclass(frozen=True, config=STRICT)
 class ObjectsConfig:
-    """Foreground to objects whose ids last."""
+    """Linking foreground masks into objects with persistent ids."""
 
     smallest: Annotated[float, Field(ge=0, lt=1)]
-    """Least share of the frame that a region has, or less where a tenth of the largest is."""
+    """Minimum area of a region as a fraction of the frame, or a tenth of the largest if less."""
     gap: PositiveInt
-    """Frames an object may be hidden or missed."""
+    """Frames for which an object may be occluded or missed and keep its id."""
     overlap: Annotated[float, Field(gt=0, le=1)]
-    """Least share, of the smaller, that a region and an object have in common."""
+    """Minimum overlap of a region with an object, as a fraction of the smaller one."""
     shortest: PositiveInt
-    """Frames in which an object has a region of its own."""
+    """Minimum number of frames in which an object has a region of its own."""
     touching: Literal["components", "crf"]
-    """What parts objects that a network knows: its components, or a dense CRF on them."""
+    """How touching objects are separated: by a network's components, or a dense CRF on them."""
 
 
 SECTIONS = {

@@ -14,7 +14,7 @@ from tests.motion.trackers.test_cotracker import real_model
 
 published = pytest.importorskip(
     "cotracker.models.core.cotracker.blocks",
-    reason="cotracker is not installed: see docs/motion.md, Trackers",
+    reason="cotracker is not installed: see docs/reproduce.md",
 )
 
 
