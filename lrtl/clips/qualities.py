@@ -28,7 +28,7 @@ class Quality(NamedTuple):
 
 
 QUALITIES = {
-    "instant": Quality(None, "DIS optical flow. About real time on two cores; no download."),
+    "instant": Quality(None, "DIS optical flow. About real time; no download."),
     "raft": Quality(
         None, "RAFT flow, for when instant misses parts. About 5 times slower; downloads RAFT."
     ),

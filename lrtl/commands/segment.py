@@ -35,10 +35,10 @@ TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
-    show_choices=False,
     show_default=False,
     help="the method. The default, instant, trains nothing; nor do raft and sam.\n\n"
-    + "\n".join(f"- {name}: {quality.description}" for name, quality in QUALITIES.items()),
+    + "\n".join(f"- {name}: {quality.description}" for name, quality in QUALITIES.items())
+    + "\n\nThe times are for two cores.",
 )
 
 logger = logging.getLogger(__name__)
@@ -47,7 +47,7 @@ logger = logging.getLogger(__name__)
 def segment_clips(
     clips: list[Path],
     *,
-    out: Annotated[Path, Parameter(name=["--out", "-o"])],
+    out: Path,
     refine: bool = False,
     frames: str = ":",
     every: PositiveInt = 1,
@@ -66,7 +66,7 @@ def segment_clips(
 
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
-        out: the output folder: a new one, or that of an earlier call.
+        out: or -o, the output folder: a new one, or that of an earlier call.
         refine: correct the masks with DINOv2 features. More accurate; takes about 3 times as long
             as instant, and downloads 88 MB once.
         frames: use only the frames FIRST:END of each clip, without END; for example 0:100.
