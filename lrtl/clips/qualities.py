@@ -28,9 +28,9 @@ class Quality(NamedTuple):
 
 
 QUALITIES = {
-    "instant": Quality(None, "DIS optical flow. About real time; no download."),
+    "instant": Quality(None, "DIS optical flow. 5 to 25 frames a second; no download."),
     "raft": Quality(
-        None, "RAFT flow, for when instant misses parts. About 5 times slower; downloads RAFT."
+        None, "RAFT flow, for when instant misses parts. 5 to 10 times slower; downloads RAFT."
     ),
     "sam": Quality(
         None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."

@@ -67,7 +67,7 @@ def segment_clips(
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
         out: or -o, the output folder: a new one, or that of an earlier call.
-        refine: correct the masks with DINOv2 features. More accurate; takes about 3 times as long
+        refine: correct the masks with DINOv2 features. More accurate; takes about twice as long
             as instant, and downloads 88 MB once.
         frames: use only the frames FIRST:END of each clip, without END; for example 0:100.
         every: use one of this many frames. This helps when objects move less than a pixel a frame.
