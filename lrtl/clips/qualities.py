@@ -7,9 +7,7 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import yaml
-
-from lrtl.settings.layers import _decode, _parse, layered, overlay, read_yaml
+from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import CLUSTERED, MULTIPLES, PACE
@@ -168,7 +166,7 @@ def read_user_config(folder: Path) -> Config:
     """
     if not (path := user_config(folder)):
         return {}
-    if _is_template(path):  # the current folder may hold anybody's files
+    if is_template(path):  # the current folder may hold anybody's files
         logger.warning(f"Ignoring {path}, because reading a template would run its code")
         return {}
     try:
@@ -180,14 +178,6 @@ def read_user_config(folder: Path) -> Config:
         return {}
     logger.info(f"Read settings from {path}")
     return _changes(config, load_config())
-
-
-def _is_template(path: Path) -> bool:
-    try:
-        content = _parse(_decode(path.read_bytes()))
-    except (ValueError, OSError, yaml.YAMLError):
-        return False
-    return isinstance(content, dict) and "__use_yte__" in content
 
 
 def _is_for_lrtl(path: Path) -> bool:

@@ -61,6 +61,15 @@ def read_yaml(path: Path) -> dict[str, Any]:
     return content or {}
 
 
+def is_template(path: Path) -> bool:
+    """Tell whether `read_yaml` would run code of a file, as Snakemake does for a YTE template."""
+    try:
+        content = _parse(_decode(path.read_bytes()))
+    except (ValueError, OSError, yaml.YAMLError):
+        return False
+    return isinstance(content, dict) and "__use_yte__" in content
+
+
 def _decode(data: bytes) -> str:
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return data.decode("utf-16", errors="replace")

@@ -23,9 +23,9 @@ def replacement_notice(reasons: Mapping[Path, str], dry_run: bool) -> str:
         lines += [f"    {path}" for path in paths[:LISTED]]
         lines += [f"    and {len(paths) - LISTED} more"] if len(paths) > LISTED else []
     lines += [
-        "  To keep them, restore the earlier settings, or add `--rerun-triggers mtime` to use them",
-        f"  as they are. The old ones stay in {REPLACED}/ until you delete that folder; see",
-        "  docs/upgrading.md for how to put them back.",
+        "  To keep them, restore the earlier settings. `snakemake --rerun-triggers mtime` uses them",
+        "  as they are. If you go on, the old ones stay in this folder until you delete it:",
+        f"    {REPLACED.absolute()}",
     ]
     return "\n".join(lines)
 
