@@ -39,7 +39,7 @@ experiments:
 
   # The settings of `lrtl segment`, without and with `--refine`.
   segment: {of: proposals, flow: instant}
-  segment_refined: {of: proposals, flow: instant, merge: {refinement: probe}}
+  segment_refined: {of: segment, merge: {refinement: probe}}
 
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}
