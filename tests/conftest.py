@@ -75,6 +75,10 @@ def command_line(*arguments: str, config=TINY) -> list[str]:
 def snakemake(folder: Path, *arguments: str, config=TINY, **options) -> subprocess.CompletedProcess:
     """Run the workflow of a checkout in `folder`."""
     command = command_line(*arguments, config=config)
+    if "-n" in arguments and not options:
+        from tests.dry_runs import forked  # other tests need not import Snakemake
+
+        return forked(folder, command[3:])
     return subprocess.run(
         command, cwd=folder, capture_output=True, text=True, env=environment(), **options
     )

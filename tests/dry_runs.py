@@ -3,6 +3,7 @@
 import logging
 import os
 import re
+import subprocess
 import sys
 import tempfile
 from collections import Counter
@@ -11,7 +12,7 @@ from typing import NamedTuple
 import snakemake.cli
 
 import lrtl.workflow.setup  # noqa: F401
-from tests.conftest import ROOT
+from lrtl.settings.layers import ROOT
 
 EXPENSIVE = {"fetch", "prepare", "flow", "tracks", "train", "train_synthetic", "adapt"}
 
@@ -34,20 +35,28 @@ class DryRun(NamedTuple):
 def dry_run(folder, *arguments, snakefile=ROOT / "Snakefile", really=False):
     """Plan targets in a folder. With `really`, the call is no dry run."""
     words = [*map(str, arguments), "--snakefile", str(snakefile), "--cores", "1", "--nocolor"]
-    with tempfile.TemporaryFile("w+") as output:
+    run = forked(folder, words if really else [*words, "--dry-run"], together=True)
+    return DryRun(run.returncode, run.stdout)
+
+
+def forked(folder, words, together=False):
+    """Call Snakemake in a folder. With `together`, standard error goes to standard output."""
+    with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
         if (child := os.fork()) == 0:
             status = 1
             try:
                 os.chdir(folder)
-                for stream in (1, 2):
-                    os.dup2(output.fileno(), stream)
-                sys.stdout = sys.stderr = os.fdopen(1, "w", buffering=1)
-                logging.root.handlers.clear()
-                snakemake.cli.main(words if really else [*words, "--dry-run"])
+                os.dup2(out.fileno(), 1)
+                os.dup2((out if together else err).fileno(), 2)
+                sys.stdout, sys.stderr = (os.fdopen(stream, "w", buffering=1) for stream in (1, 2))
+                for logger in (logging.root, logging.getLogger("lrtl")):
+                    logger.handlers.clear()
+                snakemake.cli.main(words)
             except SystemExit as end:
                 status = end.code or 0
             finally:
                 os._exit(status)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-        output.seek(0)
-        return DryRun(status, output.read())
+        out.seek(0)
+        err.seek(0)
+        return subprocess.CompletedProcess(words, status, out.read(), err.read())

@@ -63,13 +63,13 @@ HOSTILE = "Tom & Co; $HOME 'x' \"y\" {z}"
 def test_folders_of_any_name_are_searched(checkout, monkeypatch):
     """By jobs, with `lrtl` found beside the Python that runs Snakemake, and by plans."""
     (checkout / HOSTILE).mkdir()
-    (checkout / HOSTILE / "DAVIS-data.zip").write_text("an archive")
+    archive = write_archive(checkout / HOSTILE / "DAVIS-data.zip", {"a": "file"})
     config = ["preset=cpu", f"mirror={HOSTILE}", f"movi_source={HOSTILE}"]
     command = command_line("resources/archives/DAVIS-data.zip", config=config)
     bare = os.environ | {"PATH": "/usr/local/bin:/usr/bin:/bin"}
     run = subprocess.run(command, cwd=checkout, env=bare, capture_output=True, text=True)
     assert run.returncode == 0, run.stdout + run.stderr
-    assert (checkout / "resources/archives/DAVIS-data.zip").read_text() == "an archive"
+    assert (checkout / "resources/archives/DAVIS-data.zip").read_bytes() == archive.read_bytes()
     monkeypatch.chdir(checkout)
     (dry,) = dry_run(["results/movi/movi/0.npz", "--config", *config], checkout)
     assert dry.command.flags["source"] == [HOSTILE]
@@ -92,7 +92,7 @@ def test_every_table_of_a_paper_resolves(checkout):
     assert {"tracks", "train", "merge", "score", "paper_table"} <= jobs(run.stdout)
     names = read_config()["paper_tables"]
     own = {"merging", "conventions", "features", "transfer"}
-    own |= {"proposers", "teaching", "refining", "robust", "robust_flow"}
+    own |= {"proposers", "teaching", "refining", "robust", "robust_flow", "segment"}
     numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": {*range(1, 20)} - {16}}
     of_papers = {f"{paper}_table{n}" for paper, each in numbers.items() for n in each}
     assert set(names) == of_papers | own

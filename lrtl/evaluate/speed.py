@@ -81,5 +81,5 @@ def measure_speed(
 def write_speed_table(rows: list[Path], out: Path) -> None:
     """Collect files of `measure_speed` as CSV, the same cells in .md and .tex, and a page."""
     write_csv(pd.concat(map(read_csv, rows)), out)
-    write_text(read_csv(out, dtype=str, keep_default_na=False), out)
+    write_text(read_csv(out, dtype=str, na_values=[]), out)
     write_page(out)

@@ -113,16 +113,16 @@ AFFINITIES = {
 # Called with a soft foreground (F, h, w), its sequence, flow and the weights; gives a better one.
 REFINEMENTS = {
     "none": Method("lrtl.masks.foreground:unrefined"),
-    "probe": Method("lrtl.masks.probe:by_probe", "dinov2_small.safetensors"),
+    "probe": Method("lrtl.postprocess.probe:Probe", "dinov2_small.safetensors"),
 }
 
-_SAM = "lrtl.masks.outlines:by_sam"
+_SAM = "lrtl.postprocess.boundaries:SamBoundaries"
 
-# What says where a foreground ends; see lrtl/masks/outlines.py.
+# The methods of boundary refinement; see lrtl/postprocess/boundaries.py.
 OUTLINES = {
-    "components": Method("lrtl.masks.outlines:by_components"),
-    "appearance": Method("lrtl.masks.outlines:by_appearance"),
-    "crf": Method("lrtl.masks.outlines:by_crf"),
+    "components": Method("lrtl.postprocess.boundaries:BilinearBoundaries"),
+    "appearance": Method("lrtl.postprocess.boundaries:ColourBoundaries"),
+    "crf": Method("lrtl.postprocess.boundaries:CrfBoundaries"),
     "sam": Method(_SAM, "sam_vit_huge.safetensors"),
     "sam_base": Method(_SAM, "sam_vit_base.safetensors"),
     "sam_hq": Method(_SAM, "sam_hq_vit_huge.safetensors"),

@@ -23,8 +23,8 @@ def replacement_notice(reasons: Mapping[Path, str], dry_run: bool) -> str:
         lines += [f"    {path}" for path in paths[:LISTED]]
         lines += [f"    and {len(paths) - LISTED} more"] if len(paths) > LISTED else []
     lines += [
-        "  To keep them, restore the earlier settings. `snakemake --rerun-triggers mtime` uses them",
-        "  as they are. If you go on, the old ones stay in this folder until you delete it:",
+        "  To keep them, restore the earlier settings. `snakemake --rerun-triggers mtime` uses",
+        "  them as they are. If you go on, the old ones stay in this folder until you delete it:",
         f"    {REPLACED.absolute()}",
     ]
     return "\n".join(lines)

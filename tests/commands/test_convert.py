@@ -12,7 +12,7 @@ from PIL import Image
 from lrtl.commands.convert import convert
 from lrtl.commands.predict import predict_paths
 from lrtl.files.whole import sha256_of, whole_file
-from lrtl.masks.refine import refine
+from lrtl.inference.refiner import refine
 from lrtl.masks.shares import SHARES
 from lrtl.models.dino import ARCHITECTURES, DinoKeys
 from lrtl.train import runs

@@ -38,5 +38,5 @@ def test_a_network_says_the_same_of_any_frames(untrained, tmp_path):
 
 
 def test_a_network_that_sees_flow_is_refused(tmp_path):
-    with pytest.raises(ValueError, match="sees flow"):
+    with pytest.raises(ValueError, match="flow as input"):
         export(SHIPPED / "proposals/seed0", to="onnx", out=tmp_path / "net.onnx")

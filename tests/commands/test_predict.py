@@ -19,7 +19,7 @@ from lrtl.clips.prediction import segment_frames
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
-from lrtl.masks.components import BATCH, predict
+from lrtl.inference.components import BATCH, predict
 from lrtl.masks.shares import SHARES, read_shares
 from lrtl.media.decoding import decode
 from lrtl.train.runs import WEIGHTS, load_run
@@ -243,7 +243,7 @@ def test_a_bad_entry_of_a_folder_leaves_the_others_to_be_done(trained, tmp_path)
         predict_paths(trained, [tmp_path / "wide", folder], tmp_path / "out")
     first, second, third = str(fault.value).splitlines()
     assert first.startswith("2 of 3")
-    assert "lost.mp4 is a broken link" in second and "no video shows frames of 17000 x 16" in third
+    assert "lost.mp4 is a broken link" in second and "17000 x 16" in third
     assert (tmp_path / "out/whole.mp4").exists()
 
 

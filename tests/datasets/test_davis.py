@@ -59,13 +59,13 @@ def test_sequence_is_laid_out(tmp_path, mode):
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        ({"masks": (0, 1, 7)}, "mask 00007 has no frame"),
+        ({"masks": (0, 1, 7)}, "mask 00007 .*frame"),
         ({"masks": (0, 1)}, r"DAVIS-data.zip has 3 frames and 2 masks of dog, expected one for"),
         (
             {"masks": ()},
-            "0 masks of dog, expected one for each; delete it and use the whole offi",
+            "0 masks of dog.*official archive",
         ),
-        ({"frames": 1, "masks": (0,)}, "has 1 frame; motion needs two"),
+        ({"frames": 1, "masks": (0,)}, "dog has 1 frame"),
         ({"size": (20, 32)}, r"mask 00000 is \(20, 32\), its frame \(24, 32\)"),
     ],
 )

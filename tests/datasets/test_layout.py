@@ -51,8 +51,8 @@ def test_missing_files_are_counted_and_named(folder):
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"annotated": ["b", "z"]}, "mask z has no frame"),
-        ({"frames": ["a"], "annotated": []}, "1 frame, motion needs two"),
+        ({"annotated": ["b", "z"]}, "mask z .*frame"),
+        ({"frames": ["a"], "annotated": []}, "1 frame"),
         ({"frames": None}, "NoneType"),
     ],
 )

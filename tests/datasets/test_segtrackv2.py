@@ -121,7 +121,7 @@ def mask(number):
             girl() | mask(22),
             "22 masks of girl, object 1, expected one for each; delete it and us",
         ),
-        (without(girl(), f"{MASKS}/girl/girl_3.") | mask(22), "mask 22 has no frame"),
+        (without(girl(), f"{MASKS}/girl/girl_3.") | mask(22), "mask 22 .*frame"),
         (girl() | {f"{FRAMES}/girl/girl_3.bmp": b"?"}, r"Trackv2.zip: .*girl_3.bmp is not a read"),
         (girl() | {f"{MASKS}/girl/girl_3.png": b"?"}, r"GroundTruth/girl/girl_3.png is not a read"),
         (girl() | {f"{FRAMES}/girl/girl_03.png": b""}, r"girl_03.png and .*girl_3.bmp have the sa"),

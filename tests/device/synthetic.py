@@ -36,7 +36,7 @@ def best_row(call):
     The second is `with_proposals_probed`. The probe refines all where LRTL_MIRROR has
     DINOv2's weights.
     """
-    from lrtl.masks.instant import RUN
+    from lrtl.inference.proposer import BUNDLED_RUN as RUN
     from lrtl.settings.methods import NETWORKS, REFINEMENTS
     from lrtl.train.loop import fit
     from lrtl.train.runs import network_settings, settings_text

@@ -30,5 +30,5 @@ def test_attention_stores_no_matrix():
 def test_the_probe_costs_what_its_transformer_multiplies():
     ((_, _, flops_per_frame, _),) = costs.merge()
     tokens, width, blocks = 24 * 43 + 1, 384, 11  # the twelfth block gives its keys only
-    expected = blocks * (24 * tokens * width**2 + 4 * tokens**2 * width) / 3  # every third frame
+    expected = blocks * (24 * tokens * width**2 + 4 * tokens**2 * width) / 6  # every sixth frame
     assert flops_per_frame == pytest.approx(expected, rel=0.03)

@@ -172,8 +172,8 @@ def score(run: Path, folders: list[Path], settings: Settings, by: Path | None = 
 
     Proposals are the run's own, or those of the run `by`, which has been scored before.
     """
+    from lrtl.commands.components import write_components
     from lrtl.evaluate.score import score_sequence
-    from lrtl.masks.components import write_components
     from lrtl.masks.foreground import write_foreground
 
     values = []

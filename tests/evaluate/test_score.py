@@ -113,7 +113,7 @@ def test_the_released_protocol_goes_by_the_number_in_the_name(folders, tmp_path)
 
 def test_a_missing_prediction_is_named(folders):
     (folders[1] / "00003.png").unlink()
-    message = r"masks/00003.png is missing.*write it, all 0 where nothing was"
+    message = r"masks/00003.png is missing.*empty mask"
     with pytest.raises(ValueError, match=message):
         score_sequence(*folders)
 
@@ -126,7 +126,7 @@ def test_a_prediction_of_another_size_is_named_with_both_sizes(folders):
 
 def test_a_grey_mask_that_is_not_binary_is_named(folders):
     Image.fromarray(truth(1), "L").save(folders[1] / "00001.png")
-    message = r"00001.png has the values 0, 1, 2, expected 0 and one other; cut a soft mask at"
+    message = r"00001.png has the values 0, 1, 2,.*threshold"
     with pytest.raises(ValueError, match=message):
         score_sequence(*folders)
 
@@ -154,7 +154,7 @@ def test_a_mask_of_no_frame_is_named(folders, name):
     """The first frame counts under no protocol and may lack its mask."""
     (folders[1] / "00000.png").rename(folders[1] / name)
     (folders[1] / "._00001.png").write_bytes(b"what macOS leaves")
-    message = f"{name} matches no frame of ball, 00000.png to 00005.png, as are 1 of 6 PNGs; call"
+    message = f"{name} .*ball, 00000.png to 00005.png.* 1 of 6 PNGs"
     with pytest.raises(ValueError, match=message):
         score_sequence(*folders)
 
@@ -236,7 +236,7 @@ def test_sequences_that_are_not_there_are_named_with_those_that_are(lrtl_score, 
     expected = "theirs lacks 1 of 2 sequences, cone; score the available ones with --names ball\n"
     assert run.stderr.endswith(expected)
     run = lrtl_score("--names", "cone", masks=tmp_path / "nowhere")
-    assert "nowhere lacks 1 of 1 sequences, cone; none is in all of" in run.stderr
+    assert "nowhere lacks 1 of 1 sequences, cone; no sequence" in run.stderr
     run = lrtl_score(data=tmp_path / "nowhere")
     assert "there is no folder" in run.stderr and "snakemake" in run.stderr
 

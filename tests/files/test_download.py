@@ -100,7 +100,7 @@ def test_busy_servers_are_asked_again(server, monkeypatch, tmp_path):
     ("path", "message"),
     [
         ("/cut.bin", "IncompleteRead"),
-        ("/endless.bin", "does not say how long"),
+        ("/endless.bin", "content length"),
     ],
 )
 def test_short_content_never_gets_the_final_name(server, monkeypatch, tmp_path, path, message):

@@ -13,12 +13,12 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from lrtl.commands.components import write_components
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.score import score
 from lrtl.files.tables import write_csv
 from lrtl.files.verify import verify
 from lrtl.files.whole import STAMP, whole_file
-from lrtl.masks.components import write_components
 from lrtl.masks.foreground import write_foreground
 from lrtl.models.components import ComponentStore
 from lrtl.motion.flow import estimate_flow

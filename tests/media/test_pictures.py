@@ -146,7 +146,7 @@ def test_what_is_no_page_is_left_out(tmp_path, capsys):
     np.testing.assert_array_equal(np.stack(list(decode(tmp_path / "a.png"))), FRAMES[1:])
     PAGES[0].save(tmp_path / "b.jpg", "MPO", save_all=True, append_images=PAGES[1:2])
     assert len(list(decode(tmp_path / "b.jpg"))) == 1 and is_image(tmp_path / "b.jpg")
-    assert "previews and further pictures in b.jpg are left out" in capsys.readouterr().out
+    assert "in b.jpg are ignored" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("orientation", range(1, 9))

@@ -214,9 +214,7 @@ def test_an_odd_angle_is_said(tmp_path, capsys, angle):
     cosine, sine = np.cos(np.radians(angle)), np.sin(np.radians(angle))
     set_matrix(path, cosine, sine, -sine, cosine)
     np.testing.assert_array_equal(next(decode(path)), plain)
-    assert (
-        "a.mp4: to be turned by 20 degrees, read at the nearest quarter" in capsys.readouterr().out
-    )
+    assert "a.mp4: a rotation of 20 degrees" in capsys.readouterr().out
 
 
 def test_pixels_keep_their_shape(tmp_path):

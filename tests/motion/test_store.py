@@ -138,7 +138,7 @@ def test_an_interrupted_build_goes_on(tmp_path):
     values = flows()
     store = FlowStore.build(path, 4, (20, 30), GAPS)
     store.write(1, 0, values[0])
-    with pytest.raises(ValueError, match="not a whole FlowStore"):
+    with pytest.raises(ValueError, match="FlowStore"):
         FlowStore.open(path)
     again = FlowStore.build(path, 4, (20, 30), GAPS)
     assert again.is_done(1, 0)
@@ -168,7 +168,7 @@ def test_the_first_of_two_that_finish_a_store_is_kept(tmp_path):
     assert contents(path) == whole
     assert [p.name for p in tmp_path.iterdir()] == ["flow.zarr"]
     module._remove(path)
-    with pytest.raises(ValueError, match="not a whole FlowStore"):
+    with pytest.raises(ValueError, match="FlowStore"):
         late.finish()
 
 

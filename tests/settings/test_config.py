@@ -169,12 +169,12 @@ def test_names_and_settings_without_effect_are_refused(config):
         (
             "experiments",
             {"x": {"of": "lrtl", "training": {}}},
-            r"x is \['training'\], .* beside `of`",
+            r"x is \['training'\], .* `of`",
         ),
         (
             "experiments",
             {"x": {"of": "lrtl", "presets": {"cpu": {"training": {"steps": 9}}}}},
-            r"x is \['training'\], .* beside `of`",
+            r"x is \['training'\], .* `of`",
         ),
     ):
         with pytest.raises(ValueError, match=fault):

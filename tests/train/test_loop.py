@@ -207,7 +207,7 @@ def test_what_auto_was_is_printed_and_recorded(motions, undisturbed, tmp_path, m
     monkeypatch.setattr(precision, "bfloat16_time", lambda: 2.3)
     training = replace(TRAINING, precision="auto")
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, tmp_path / "seed0")
-    assert "passes are in float32" in capsys.readouterr().out
+    assert "Training in float32" in capsys.readouterr().out
     assert yaml.safe_load((tmp_path / "seed0/config.yaml").read_text())["computed_in"] == [
         "float32"
     ]

@@ -46,7 +46,7 @@ def test_batches_have_both_where_asked(truth, motions):
     plain = Quads(taught, SAMPLES, TAUGHT).batch(0, 0)
     for settings in ((samples, TAUGHT), (SAMPLES, replace(TAUGHT, target_confidence=0.5))):
         assert (Quads(taught, *settings).batch(0, 0)["targets"] != plain["targets"]).any()
-    with pytest.raises(ValueError, match="changes no motion"):
+    with pytest.raises(ValueError, match=r"samples\.augment"):
         Quads(taught, samples, LOSSES)
 
 
