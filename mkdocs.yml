@@ -13,11 +13,6 @@ validation:
 exclude_docs: |
   *.py
   __pycache__/
-  /method.md
-  /motion.md
-  /needs.md
-  /probe.md
-  /proposers.md
 nav:
   - Home: index.md
   - Guides:

@@ -70,7 +70,7 @@ def test_a_file_whose_name_begins_with_a_dash_is_no_flag(tmp_path, monkeypatch):
 def test_help_says_what_settings_and_arguments_are():
     for verb, texts in {
         "train": ("Weight of the trajectory loss, 1/px.", "Segments predicted per frame, K."),
-        "segment": ("videos, folders of frames, or folders of both.", "[default: instant]"),
+        "segment": ("videos, folders of frames", "The default, instant"),
     }.items():
         run = lrtl(verb, "--help")
         assert run.returncode == 0
@@ -90,7 +90,7 @@ def test_the_help_begins_with_an_example_and_describes_every_subcommand():
     places = [text.index(words) for words in ("segment clip.mp4", "│ segment", "│ fetch")]
     assert places == sorted(places) and "component-labels" not in text
     for verb in (*PEOPLE, *RULES):
-        assert re.search(rf"│ {verb} +[A-Z]\w+ ", text), verb
+        assert re.search(rf"│ {verb} +[A-Z][\w-]+ ", text), verb
 
 
 def test_a_wrong_flag_ends_with_status_2_and_a_line():

@@ -24,10 +24,7 @@ def imports() -> list[tuple[str, str]]:
     found = []
     for path in ROOT.rglob("*.py"):
         name = ".".join(["lrtl", *path.relative_to(ROOT).with_suffix("").parts])
-        lines = path.read_text().splitlines()
         for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.ImportFrom) and "forwarder" in lines[node.lineno - 1]:
-                continue
             if isinstance(node, ast.Import):
                 found += [(name, a.name) for a in node.names if a.name.startswith("lrtl.")]
             if isinstance(node, ast.ImportFrom) and (node.module or "").startswith("lrtl."):

@@ -328,7 +328,7 @@ presets:
   # The remaining presets are qualities of `lrtl segment`. This is its default, which trains nothing.
   instant:
     <<: *fast
-    flow: *quick
+    flow: &instant {<<: *quick, size: [160, 288]}
   # The same with RAFT-small in place of DIS.
   raft:
     <<: *fast
@@ -340,7 +340,7 @@ presets:
   # The default, with boundaries from Segment Anything.
   sam:
     <<: *fast
-    flow: *quick
+    flow: *instant
     merge: {steady: 5, outlines: sam_base}
 
 # A dataset states what differs from the preset.

@@ -8,7 +8,6 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.flow import normal_equations, quadratic_basis
-from lrtl.postprocess.static_scene import background_residual as departure  # noqa: F401  forwarder
 
 ALIKE = 0.2  # affinity of two motions that are two standard deviations of the noise apart
 SEEN = 0.01  # share of a frame from which on a component has its full say

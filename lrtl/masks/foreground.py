@@ -172,15 +172,3 @@ def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) ->
         raise ValueError("merging by proposals needs their components; pass --proposals")
     found = ComponentStore.open(config.proposals).read_frames(frames)[:, 1:].sum(1)
     return F.interpolate(torch.from_numpy(found)[:, None], size, mode="bilinear")[:, 0]
-
-
-def __getattr__(name: str) -> Callable:  # forwarder
-    if name == "unrefined":
-        from lrtl.postprocess.probe import NoRefinement  # forwarder
-
-        return NoRefinement
-    if name == "write_foreground":
-        from lrtl.inference.sequences import write_foreground  # forwarder
-
-        return write_foreground
-    raise AttributeError(name)

@@ -107,6 +107,3 @@ def _plane_basis(height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
     v = [none, none, none, one, x, y, x * y, y * y]
     basis = np.stack([np.stack(u), np.stack(v)], 1)  # (8, 2, h, w)
     return basis.reshape(8, -1), basis[..., ::FIT_STRIDE, ::FIT_STRIDE].reshape(8, -1)
-
-
-looks_of = appearance_channels  # forwarder

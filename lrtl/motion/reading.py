@@ -10,7 +10,6 @@ import torch
 from lrtl.motion.following import follow
 from lrtl.motion.grids import resized_points
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
-from lrtl.motion.neighbours import smaller_flow as smaller_flow  # forwarder
 from lrtl.motion.store import TRACK_SCALE, FlowStore, TrackStore, fixed_positions
 from lrtl.motion.windows import BOUNDARIES, rows_of, shifted_window
 from lrtl.settings.stages import SamplesConfig

@@ -6,7 +6,7 @@ from functools import lru_cache
 import torch
 from torch import Tensor
 
-from lrtl.motion.reading import smaller_flow
+from lrtl.motion.neighbours import smaller_flow
 from lrtl.motion.store import FlowStore
 
 

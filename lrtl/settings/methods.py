@@ -110,15 +110,15 @@ AFFINITIES = {
     "colour": Method(_FEATURES),
 }
 
-# Called with a soft foreground (F, h, w), its sequence, flow and the weights; gives a better one.
+# Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.
 REFINEMENTS = {
-    "none": Method("lrtl.masks.foreground:unrefined"),
+    "none": Method("lrtl.postprocess.probe:NoRefinement"),
     "probe": Method("lrtl.postprocess.probe:Probe", "dinov2_small.safetensors"),
 }
 
 _SAM = "lrtl.postprocess.boundaries:SamBoundaries"
 
-# The methods of boundary refinement; see lrtl/postprocess/boundaries.py.
+# Boundary steps, built from a MergeConfig; see lrtl/postprocess/boundaries.py.
 OUTLINES = {
     "components": Method("lrtl.postprocess.boundaries:BilinearBoundaries"),
     "appearance": Method("lrtl.postprocess.boundaries:ColourBoundaries"),

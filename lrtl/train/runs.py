@@ -9,7 +9,7 @@ from torch import nn
 
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import whole_file
-from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run  # noqa: F401  forwarder
+from lrtl.inference.runs import CONFIG, WEIGHTS
 from lrtl.settings.stages import PACE, NetworkConfig, TrainConfig
 
 

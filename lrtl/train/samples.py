@@ -25,7 +25,7 @@ from lrtl.motion.reading import (
 )
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
-from lrtl.train.teaching import augmented, steady_targets
+from lrtl.train.pseudo_labels import augment, smooth_targets
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
 PICTURES = ("frames", "targets", "consistent")  # of a batch, what is mirrored as it is
@@ -121,7 +121,7 @@ class Quads:
         self.gaps = [motion.gaps or samples.quad_gaps for motion in motions]
         self._check()
         self.targets = [
-            steady_targets(motion.targets, motion.flow)
+            smooth_targets(motion.targets, motion.flow)
             if losses.target_confidence and motion.targets is not None
             else motion.targets
             for motion in motions
@@ -216,7 +216,7 @@ class Quads:
             images = [image for item in items for image in self._quad(rng, *item)]
         batch = {key: np.stack([image[key] for image in images]) for key in images[0]}
         if self.samples.augment:
-            return augmented(rng, batch["frames"], batch["targets"])
+            return augment(rng, batch["frames"], batch["targets"])
         tracked = batch.pop("tracked", np.ones(0, bool))
         return batch if tracked.all() else batch | {"tracked": np.flatnonzero(tracked)}
 

@@ -18,19 +18,13 @@ from lrtl.compat.records import migrate_run
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, fingerprint
 from lrtl.files.whole import checked, sha256_of
+from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.loop import Forward, fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
-from lrtl.train.runs import (
-    CONFIG,
-    WEIGHTS,
-    load_run,
-    network_settings,
-    settings_text,
-    training_settings,
-)
+from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
 from lrtl.train.survey import survey
 

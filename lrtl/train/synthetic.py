@@ -12,6 +12,7 @@ from torch import Tensor, nn
 
 import lrtl
 from lrtl.files.formats import FORMAT
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses import foreground_loss, layers_loss
 from lrtl.losses.refinement import (
     BOUNDARY_WEIGHT,
@@ -23,9 +24,9 @@ from lrtl.losses.refinement import (
     selection_loss,
 )
 from lrtl.models.corrector import Correction
-from lrtl.models.flow_unet import FRAME, flow_input, looks_of, proposer_input
+from lrtl.models.flow_unet import FRAME, appearance_channels, flow_input, proposer_input
 from lrtl.models.refiner import JUDGED, PUBLISHED
-from lrtl.motion.reading import smaller_flow
+from lrtl.motion.neighbours import smaller_flow
 from lrtl.settings.methods import ESTIMATORS, NETWORKS, SHIPPED
 from lrtl.settings.stages import FlowConfig, NetworkConfig, TrainConfig
 from lrtl.settings.types import require
@@ -33,7 +34,7 @@ from lrtl.synthetic.images import draw_field
 from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
-from lrtl.train.runs import WEIGHTS, load_run, network_settings, settings_text, training_settings
+from lrtl.train.runs import network_settings, settings_text, training_settings
 
 FIELDS = 16  # of a step
 IMITATED = 4  # of so many one has imitated flow; in the others an estimator finds it
@@ -110,7 +111,7 @@ def seen_field(seed: int, index: int, size: tuple[int, int]) -> np.ndarray:
 
     rng = np.random.default_rng([seed, index, 1])
     frame, flow, *truth = draw_field(rng, size, FRAME, see if index % IMITATED else None)
-    return np.concatenate([*flow, looks_of(frame, size), truth], dtype=np.float16)
+    return np.concatenate([*flow, appearance_channels(frame, size), truth], dtype=np.float16)
 
 
 def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -> np.ndarray:
@@ -192,7 +193,7 @@ def proposed_clip(rng: np.random.Generator, network: NetworkConfig) -> Proposed:
     proposer, about = _shipped()
 
     def find(flow: np.ndarray, frame: np.ndarray) -> np.ndarray:
-        seen = proposer_input(flow, looks_of(frame, about.input_size))
+        seen = proposer_input(flow, appearance_channels(frame, about.input_size))
         with torch.inference_mode():
             return proposer(torch.from_numpy(seen)[None]).softmax(1)[0, 1].numpy()
 

@@ -7,9 +7,9 @@ import pytest
 import torch
 
 from lrtl.commands.export import export
+from lrtl.inference.runs import load_run
 from lrtl.masks.shares import SHARES
 from lrtl.settings.methods import SHIPPED
-from lrtl.train.runs import load_run
 
 pytestmark = pytest.mark.long
 

@@ -20,9 +20,9 @@ from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
 from lrtl.inference.components import BATCH, predict
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.masks.shares import SHARES, read_shares
 from lrtl.media.decoding import decode
-from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.segmenter import adapted, train
 from tests.compat.test_outputs import unpack_outputs
 from tests.datasets.test_clips import scene, write_video

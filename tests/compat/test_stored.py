@@ -18,8 +18,8 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
 from lrtl.files.whole import whole_file, write_sums
+from lrtl.inference.runs import load_run
 from lrtl.motion.store import FlowStore, TrackStore
-from lrtl.train.runs import load_run
 from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, command_of, unpack
 from tests.dry_runs import dry_run
 

@@ -8,12 +8,13 @@ import torch
 from torch import Tensor
 
 from lrtl import losses
-from lrtl.masks.affinity import appearance_affinity, departure, motion_affinity
-from lrtl.models.draft import Draft
-from lrtl.models.looks import Descriptors
+from lrtl.masks.affinity import appearance_affinity, motion_affinity
+from lrtl.models.coarse_corrector import CoarseCorrector
+from lrtl.models.label_propagation import Exemplars
+from lrtl.models.patch_features import Descriptors
 from lrtl.models.unet import UNet
-from lrtl.models.votes import Exemplars
 from lrtl.motion.estimators.raft import Raft
+from lrtl.postprocess.static_scene import background_residual
 
 
 @pytest.fixture(autouse=True)
@@ -70,11 +71,11 @@ def test_flow_stays_where_the_frames_are(small, budget):
 def test_affinities_stay_where_the_masks_are():
     masks, flow = rand(*MASKS), rand(2, 2, 24, 40)
     assert motion_affinity(masks, flow).device.type == "meta"
-    assert all(sizes.device.type == "meta" for sizes in departure(masks[:, 0], flow))
+    assert all(sizes.device.type == "meta" for sizes in background_residual(masks[:, 0], flow))
     assert appearance_affinity(masks, rand(2, 8, 6, 10), 1e-6).device.type == "meta"
 
 
 def test_a_draft_stays_where_the_frames_are():
     clip = rand(4, 3, 32, 48), rand(4, 2, 32, 48), Descriptors()(rand(4, 3, 32, 48))
     known = Exemplars.of(*clip, rand(2, 3), rand(2, 3).long())
-    assert Draft().to("meta")(*clip, rand(4).long(), known).device.type == "meta"
+    assert CoarseCorrector().to("meta")(*clip, rand(4).long(), known).device.type == "meta"

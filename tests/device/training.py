@@ -174,7 +174,7 @@ def score(run: Path, folders: list[Path], settings: Settings, by: Path | None = 
     """
     from lrtl.commands.components import write_components
     from lrtl.evaluate.score import score_sequence
-    from lrtl.masks.foreground import write_foreground
+    from lrtl.inference.sequences import write_foreground
 
     values = []
     for folder in folders:

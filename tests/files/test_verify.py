@@ -19,13 +19,13 @@ from lrtl.evaluate.score import score
 from lrtl.files.tables import write_csv
 from lrtl.files.verify import verify
 from lrtl.files.whole import STAMP, whole_file
-from lrtl.masks.foreground import write_foreground
+from lrtl.inference.runs import load_run
+from lrtl.inference.sequences import write_foreground
 from lrtl.models.components import ComponentStore
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.stages import FlowConfig
-from lrtl.train.runs import load_run
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
 from tests.conftest import merge_config, tracks_config

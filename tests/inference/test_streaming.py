@@ -20,9 +20,11 @@ from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.components import ComponentStore
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import chain
+from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config
 from tests.inference.test_sequences import merged
+from tests.small import read_config
 
 FLOW = FlowConfig("dis_fast", (120, 216), (-1, 1), 1, "float32")
 MERGE = merge_config(affinity="proposals", steady=5, outlines="appearance")
@@ -171,3 +173,12 @@ def test_the_default_command_imports_neither_training_code_nor_snakemake(frames,
     modules = set(done.stdout.split())
     assert "lrtl.inference.streaming" in modules
     assert not modules & {"lrtl.train", "snakemake"}
+
+
+@pytest.mark.parametrize(("name", "step"), [("segment", "none"), ("segment_refined", "probe")])
+def test_the_workflow_scores_the_settings_of_the_command(name, step):
+    config = read_config()
+    command = resolve(config | {"preset": "instant"}, "davis")
+    experiment = resolve(config | {"preset": "cpu"}, "davis", name)
+    assert experiment["flow"] == command["flow"]
+    assert experiment["merge"] == command["merge"] | {"refinement": step}

@@ -17,6 +17,7 @@ import yaml
 from safetensors.torch import load_file
 from torch import nn
 
+from lrtl.inference.runs import load_run
 from lrtl.machine import precision
 from lrtl.settings.flags import to_flags
 from lrtl.settings.methods import NETWORKS
@@ -30,7 +31,7 @@ from lrtl.train.loop import (
     take_step,
     update_average,
 )
-from lrtl.train.runs import load_run, settings_text
+from lrtl.train.runs import settings_text
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING

@@ -8,9 +8,9 @@ from safetensors.torch import load_file
 
 from lrtl.commands.components import write_components
 from lrtl.files.whole import sha256_of
+from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses import flow_loss
 from lrtl.models.components import ComponentStore
-from lrtl.train.runs import WEIGHTS, load_run
 from lrtl.train.samples import Quads
 from lrtl.train.segmenter import adapted, train
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING

@@ -7,10 +7,10 @@ import pytest
 import torch
 
 from lrtl.files.tables import read_csv
+from lrtl.inference.runs import load_run
 from lrtl.motion.reading import choose_tracks, count_tracks, read_tracks
 from lrtl.motion.windows import reflected_window
 from lrtl.train.objective import loss_terms
-from lrtl.train.runs import load_run
 from lrtl.train.samples import Motion, Quads
 from lrtl.train.segmenter import train
 from lrtl.train.survey import survey, survey_tracks

@@ -10,12 +10,12 @@ from scipy.ndimage import center_of_mass
 from sklearn.metrics import roc_auc_score
 
 from lrtl.inference.proposer import propose
+from lrtl.inference.runs import load_run
 from lrtl.losses.sampling import sample_masks
 from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_things
 from lrtl.synthetic.images import draw_field
-from lrtl.train.runs import load_run
 from lrtl.train.synthetic import (
     FLOW,
     FRAME,

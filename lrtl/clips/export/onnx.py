@@ -8,9 +8,9 @@ import torch
 from torch import Tensor, nn
 from torch.export import Dim
 
+from lrtl.inference.runs import WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import find_shares, read_shares
 from lrtl.settings.methods import SEE_FLOW
-from lrtl.train.runs import WEIGHTS, folder_of, load_run
 
 MULTIPLE = 32  # px, of the sides of its input: what every network takes
 

@@ -1,3 +1,0 @@
-"""Forwarder to the new location."""
-
-from lrtl.models.patch_features import Descriptors  # noqa: F401  forwarder
