@@ -53,7 +53,9 @@ TARGETS = {
     "exact_segment": "results/movi/movi/kmeans/0.npz",
     "exact_table": "results/movi_mini_table.csv",
     "feasibility": "results/pictures/movi_mini_feasibility.png",
+    "old_components": "results/components/demo/context_10/seed0/comet",
 }
+COPYING = {"old_figure", "old_foreground"}  # these do not call lrtl
 
 
 def rules(folder: Path) -> set[str]:
@@ -107,6 +109,6 @@ def assert_failed(folder: Path, rules, run: subprocess.CompletedProcess) -> None
 
 
 def test_a_job_of_every_rule_fails_with_its_verb(checkout):
-    assert TARGETS.keys() == rules(checkout)
+    assert TARGETS.keys() == rules(checkout) - COPYING
     lay_out_rest(checkout)
     assert_failed(checkout, TARGETS, run_targets(checkout, TARGETS))

@@ -117,7 +117,7 @@ def _announce_replacements(workflow: Any, reuse: Reuse) -> None:
             output = Path(reuse.commands[job].value("out"))
             known = reuse.outdated.get(job) or [f"Snakemake finds: {workflow.dag.reason(job)}"]
             more = f" ({len(known) - 3} more settings differ)" if len(known) > 3 else ""
-            if output.is_relative_to(RESULTS):
+            if output.is_relative_to(RESULTS) and output.is_dir():
                 reasons[output] = "; ".join(known[:3]) + more
     if reasons:
         logger.warning(f"{replacement_notice(reasons, workflow.dryrun)}\n")
