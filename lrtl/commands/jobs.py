@@ -176,5 +176,6 @@ def _failures(told: Path, work: Path) -> Iterator[str]:
 
 def _end(log: Path) -> str:
     """The name of a log, and its last lines."""
-    lines = [line for line in re.split(r"[\r\n]+", log.read_text(errors="replace")) if line]
+    lines = re.split(r"[\r\n]+", log.read_text(errors="replace"))
+    lines = [line for line in lines if line and not line.startswith("Device: ")]
     return "\n    ".join([f"{log}:", *lines[-SHOWN:]])

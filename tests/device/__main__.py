@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import MagicMock
 
-STAND_INS = ("av", "av.stream")
+STAND_INS = ("av", "av.stream", "av.video.reformatter")
 for name in STAND_INS:
     try:
         import_module(name)
@@ -62,7 +62,7 @@ def main() -> int:
     end = time.monotonic() + 60 * arguments.minutes
     for part, minutes in PARTS.items():
         if part.__name__ in arguments.parts and not rows.finished(part.__name__):
-            until = min(time.monotonic() + 60 * minutes, end)
+            until = end if arguments.short else min(time.monotonic() + 60 * minutes, end)
             run(part, Call(device, arguments.short, arguments.work / size, until), rows)
     return rows.summary()
 

@@ -38,7 +38,7 @@ def call(folder: Path, *arguments: str, missing: tuple = ()) -> tuple[str, list[
 
 
 def test_all_parts_end_on_a_cpu_and_are_not_done_twice(tmp_path):
-    printed, rows = call(tmp_path)
+    printed, rows = call(tmp_path, "--minutes", "60")
     assert list(rows[0]) == COLUMNS
     finished = [row["part"] for row in rows if row["name"] == "finished"]
     assert finished == [
