@@ -29,6 +29,7 @@ from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
 KEY_STRIDE = 6  # frames from one key frame to the next
+DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
 MAX_FRAMES = 300  # that share a probe, which bounds memory
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
 DIMENSIONS = 32  # principal components of the keys
@@ -76,7 +77,7 @@ class Probe:
 
     def encode(self, index: int, frame: np.ndarray) -> Patches | None:
         """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
-        if index % KEY_STRIDE:
+        if index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE):
             return None
         size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
         images = network_input([frame], size, "area").to(device())
@@ -175,11 +176,12 @@ def propagate(
         forward, backward: as for `refine_by_probe`.
     """
     size = next(iter(predicted.values())).shape
-    pixels = pixel_grid(size)
+    pixels, keys = pixel_grid(size), sorted(predicted)
 
     def interpolate(t: int) -> np.ndarray:
         total, weights = np.zeros((2, *size), np.float32)
-        for key in (key for key in predicted if abs(key - t) < KEY_STRIDE):
+        before, after = [key for key in keys if key < t], [key for key in keys if key > t]
+        for key in before[-1:] + after[:1]:
             if key > t:
                 *_, (points, visible) = chain_flow(pixels, forward[t:key], backward[t:key])
             else:
