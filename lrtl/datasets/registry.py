@@ -27,7 +27,7 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
         dataset: its name.
         sequence: its name.
         out: the folder, `results/datasets/{dataset}/{sequence}`.
-        archive: the file it is in, or all of them, unless the data set makes it itself.
+        archive: the archives that hold the sequence; a generated dataset needs none.
     """
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
