@@ -22,6 +22,7 @@ from lrtl.losses.shapes import check_shapes
 
 RELEASED_TRACKS = 70_000  # tracks per image in the released code, the scale of its weight
 PERSPECTIVE_RANK = 4  # of W_t X diag(1/d), the cameras and the homogeneous points of Eq. 5
+MAX_GAIN = 10.0  # of `equalise_tracks`
 
 
 def trajectory_loss(
@@ -102,6 +103,18 @@ def perspective_loss(
     homogeneous = torch.cat([tracks.flatten(1, 2), ones], 1)  # (B, 2T + 1, N)
     excess = excess_rank(sampled, homogeneous, PERSPECTIVE_RANK, power=2)  # (B, K)
     return excess.mean() * RELEASED_TRACKS / tracks.shape[-1]
+
+
+@torch.no_grad()
+def equalise_tracks(tracks: Tensor, rank: int, loss: float) -> Tensor:
+    """Scale each image's tracks (B, T, 2, N) to a given `trajectory_loss` as one segment.
+
+    Without this, fast clips have ten times the loss of slow ones. Tracks grow by at most
+    `MAX_GAIN`, so that the noise of a still image does not become a signal.
+    """
+    whole = excess_rank(torch.ones_like(tracks[:, 0, :1]), tracks.flatten(1, 2), rank)  # (B, 1)
+    whole = whole * (RELEASED_TRACKS / tracks.shape[-1]) ** 0.5
+    return tracks * (loss / whole.clamp(min=loss / MAX_GAIN))[..., None, None]
 
 
 def _segments(masks: Tensor, points: Tensor, tracks: Tensor, convention: str) -> Tensor:

@@ -15,6 +15,7 @@ from lrtl.motion.windows import BOUNDARIES, rows_of, shifted_window
 from lrtl.settings.stages import SamplesConfig
 
 REFERENCE = (480, 854)  # H, W of the frame in whose pixels losses are measured
+MIN_REACH = 2  # frames in each direction of a fitted window
 
 
 class Tracks(NamedTuple):
@@ -27,6 +28,7 @@ class Tracks(NamedTuple):
     window: np.ndarray  # (T,) the rows, of R, of the window in the losses
     usable: np.ndarray  # columns to train on, see `choose_tracks`; none if there are too few
     size: tuple[int, int]  # (h, w) of the frames in whose px they are stored
+    times: np.ndarray | None = None  # (T,) fractional rows that `window` rounds, if it is fitted
 
     def positions(self, columns: np.ndarray) -> np.ndarray:
         """Positions (R, 2, n) int32 of some columns, in stores' fixed point."""
@@ -41,8 +43,14 @@ class Tracks(NamedTuple):
     def averaged(self, positions: np.ndarray, length: int) -> np.ndarray:
         """The window's part (T, 2, n), in reference pixels, of the average over `length` frames.
 
-        It is taken before the window is cut: a frame has one position, wherever windows end.
+        It is taken before the window is cut: a frame has one position, wherever windows end. A
+        fitted window is resampled first, so that a short one is not averaged away.
         """
+        if self.times is not None:
+            before = self.times.astype(int).clip(max=len(positions) - 2)
+            share = (self.times - before).astype(np.float32)[:, None, None]
+            resampled = positions[before] + share * (positions[before + 1] - positions[before])
+            return self.pixels(moving_average(resampled, length))
         return self.pixels(moving_average(positions, length)[self.window])
 
     def valid_steps(self, columns: np.ndarray) -> np.ndarray:
@@ -140,9 +148,39 @@ def read_tracks(
             query, steps = positions[index], np.diff(positions, axis=0).astype(np.int16)
         sets.append((query, steps, visibility[rows], share))
     query, steps, visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
+    times = None
+    if samples.window_survival:
+        times, share = fit_window(visibility, index, samples)
+        window = times.round().astype(int)
     usable, _ = choose_tracks(visibility[index], share, samples, use)
     size = about["height"], about["width"]
-    return Tracks(query, steps, visibility, index, window, usable, size)
+    return Tracks(query, steps, visibility, index, window, usable, size, times)
+
+
+def fit_window(
+    visibility: np.ndarray, index: int, samples: SamplesConfig
+) -> tuple[np.ndarray, np.ndarray]:
+    """Shorten a frame's window to the time that most of its tracks survive.
+
+    Each direction ends before the first frame in which less than `window_survival` of the tracks
+    are visible. It reaches between `MIN_REACH` and `context` frames, within the video.
+
+    Args:
+        visibility: (R, N) bool in consecutive frames.
+        index: the row of the frame.
+        samples: the two settings named.
+
+    Returns:
+        `context + 1` evenly spaced fractional rows, and the fraction (N,) of the window in which
+        each track is visible.
+    """
+    alive = visibility.sum(1) >= samples.window_survival * visibility[index].sum()
+    behind, ahead = (
+        min(max(int(side.cumprod().sum()), MIN_REACH), len(side), samples.context)
+        for side in (alive[:index][::-1], alive[index + 1 :])
+    )
+    times = np.linspace(index - behind, index + ahead, samples.context + 1)
+    return times, visibility[index - behind : index + ahead + 1].mean(0)
 
 
 def count_tracks(
@@ -150,14 +188,15 @@ def count_tracks(
 ) -> tuple[int, bool]:
     """How many tracks a frame is trained on, and whether it is short of them; reads visibility."""
     frames, window, sources = _frames_and_sources(store, frame, samples)
-    sets = []
+    index, sets = int(frame - frames[0]), []
     for source in sources:
         visibility, stored = store.read_visibility(source)
-        seen = visibility[_rows(store, source, stored, np.array([frame]))[0]]
-        sets.append((seen, _share(store, source, visibility, stored, frames[window], use)))
-    usable, short = choose_tracks(
-        *(np.concatenate(p) for p in zip(*sets, strict=True)), samples, use
-    )
+        share = _share(store, source, visibility, stored, frames[window], use)
+        sets.append((visibility[_rows(store, source, stored, frames)], share))
+    visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
+    if samples.window_survival:
+        _, share = fit_window(visibility, index, samples)
+    usable, short = choose_tracks(visibility[index], share, samples, use)
     return len(usable), short
 
 
@@ -219,9 +258,9 @@ def _rows(store: TrackStore, source: int, window: np.ndarray, frames: np.ndarray
 
 
 def moving_average(values: np.ndarray, window: int) -> np.ndarray:
-    """Average integers over `window` entries along the first axis, fewer at the ends: float32.
+    """Average values over `window` entries along the first axis, fewer at the ends: float32.
 
-    Sums are of integers, so that only the division rounds.
+    Integers are summed as such, so that only the division rounds.
     """
     half, length = window // 2, len(values)
     total = values[: half + 1].sum(0, dtype=values.dtype)

@@ -46,6 +46,8 @@ _COTRACKER, _TAPIR = (
 TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
     "multi_flow": Method("lrtl.motion.trackers.multi:MultiFlow.open"),
+    "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
+    "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
     "cotracker3_online": Method(_COTRACKER, "scaled_online.pth", "cotracker"),
@@ -56,7 +58,7 @@ TRACKERS = {
         "lrtl.motion.trackers.alltracker:open_alltracker", "alltracker.pth", "alltracker"
     ),
 }
-FOLLOW_FLOW = ("chained_flow", "multi_flow")
+FOLLOW_FLOW = ("chained_flow", "multi_flow", "joint_flow")
 
 _MASKFORMER = "lrtl.models.maskformer:build_maskformer"
 _CLUSTERS = "lrtl.models.clusters:Clusters"

@@ -115,6 +115,8 @@ class SamplesConfig:
     """Whether the moving average stops at the window's ends, so that shorter tracks suffice."""
     flows_per_image: Annotated[int, Field(ge=1, le=2)] = 1
     """With 2, the flow loss is averaged with that of a second gap, as the authors' code allows."""
+    window_survival: Share = 0.0
+    """Above 0, a frame's window ends where fewer than this fraction of its tracks are visible."""
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility
@@ -220,6 +222,8 @@ class LossConfig:
     """Minimum |2 p - 1| of a pseudo-label p. Above 0, flickering labels are ignored too."""
     target_fade: NonNegativeInt = 0
     """Steps over which the weight of pseudo-labels falls to zero; 0 keeps it constant."""
+    track_scale: NonNegativeFloat = 0.0
+    """Above 0, each image's tracks are scaled to this trajectory loss as one segment, in px."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}

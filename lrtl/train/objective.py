@@ -17,6 +17,7 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.robust_flow import near_boundaries
+from lrtl.losses.trajectory import equalise_tracks
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
@@ -35,6 +36,10 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     use = losses.track_use
     matrices = masks.shape[1] if losses.over_components == "sum" else 1
     terms = {}
+    if losses.track_scale and losses.reads_tracks:
+        batch = batch | {
+            "tracks": equalise_tracks(batch["tracks"], losses.rank, losses.track_scale)
+        }
     if losses.flow_weight:
         value = flow_loss(masks, batch["flow"], losses.flow_model, losses.flow_loss)
         if "second_flow" in batch:

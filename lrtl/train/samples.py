@@ -161,6 +161,11 @@ class Quads:
             raise ValueError(
                 "samples.augment cannot transform motion; use it with target_weight alone"
             )
+        if samples.window_survival and "released" in (losses.smoothness, losses.track_use):
+            raise ValueError(
+                "samples.window_survival does not apply to the released window; set it to 0, or "
+                "set losses.smoothness to paper and losses.track_use to exact"
+            )
         look = samples.reach(losses.track_use)
         for motion, gaps in zip(self.motions, self.gaps, strict=True):
             stored = motion.flow.attributes["gaps"]

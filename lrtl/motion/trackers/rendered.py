@@ -1,0 +1,35 @@
+"""The exact tracks of the synthetic dataset `sprites`, as a control for the trajectory loss."""
+
+from pathlib import Path
+
+import numpy as np
+
+from lrtl.datasets import sprites
+from lrtl.datasets.layout import Sequence
+from lrtl.settings.stages import TracksConfig
+from lrtl.synthetic.render import SIZE
+
+
+class RenderedTracks:
+    """Look tracks up in the scene that a sequence was rendered from.
+
+    Raises:
+        ValueError: the sequence is of another dataset.
+    """
+
+    def __init__(self, source: Path, config: TracksConfig) -> None:
+        video = Sequence.open(source)
+        if video.dataset != sprites.NAME:
+            raise ValueError(
+                f"{source} is not of the dataset {sprites.NAME}, so its exact tracks are unknown; "
+                "set tracks.tracker to another tracker"
+            )
+        self.scene = sprites.scene(sprites.SEQUENCES.index(video.name))
+        self.frames, self.size, self.made_by = len(video.frames), SIZE, {"content": video.content}
+
+    def track(
+        self, points: np.ndarray, frame: int, first: int, last: int
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Track points through a range of frames; see `Tracker.track`."""
+        positions, visible = self.scene.tracks(frame, points.astype(np.float64))
+        return positions[first : last + 1].astype(np.float32), visible[first : last + 1]
