@@ -33,8 +33,8 @@ flow:
 
 tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
-  # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow and
-  # multi_flow follow the optical flow and need no weights.
+  # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
+  # multi_flow and joint_flow follow the optical flow and need no weights.
   tracker: cotracker2
   size: [480, 854]
   # Points are tracked this many frames in each direction. The radius covers samples.context, one
@@ -329,10 +329,12 @@ presets:
   instant:
     <<: *fast
     flow: &instant {<<: *quick, size: [160, 288]}
+    merge: &any_camera {<<: *looks, field_of_view: detect, fixed_camera: detect}
   # The same with RAFT-small in place of DIS.
   raft:
     <<: *fast
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
+    merge: *any_camera
   # Trains a U-Net with DINOv2 features on the flow of the clips.
   dino:
     <<: *fast
@@ -341,7 +343,12 @@ presets:
   sam:
     <<: *fast
     flow: *instant
-    merge: {steady: 5, outlines: sam_base}
+    merge: {steady: 5, outlines: sam_base, field_of_view: detect}
+  # The default with --refine finds the objects, and SAM 2.1 segments and tracks them.
+  sam2:
+    <<: *fast
+    flow: *instant
+    merge: {<<: *any_camera, refinement: probe, tracking: sam2}
 
 # A dataset states what differs from the preset.
 datasets:
@@ -369,7 +376,13 @@ datasets:
       coverage: 0.95
       precision: float32
     training: {<<: *brief, steps: 60, decay_steps: 60}
-  sprites: {<<: *fast, tracks: {<<: *dense, size: [270, 480]}}
+    merge: &plain
+      <<: *looks
+      refinement: none
+      field_of_view: whole
+      fixed_camera: ignore
+      tracking: none
+  sprites: {<<: *fast, tracks: {<<: *dense, size: [270, 480]}, merge: *plain}
   # These are a user's own videos.
   clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.

@@ -37,9 +37,11 @@ experiments:
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
 
-  # The settings of `lrtl segment`, without and with `--refine`.
-  segment: {of: proposals, flow: instant}
+  # The settings of `lrtl segment`, also with `--refine` and with `--quality sam2`.
+  segment: {of: proposals, flow: instant, merge: {field_of_view: detect, fixed_camera: detect}}
   segment_refined: {of: segment, merge: {refinement: probe}}
+  # SAM 2.1 was trained on masks that people annotated, so this experiment is not label-free.
+  segment_sam2: {of: segment_refined, merge: {tracking: sam2}}
 
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}
@@ -70,3 +72,6 @@ paper_tables:
   segment:
     datasets: [davis]
     rows: {lrtl segment: segment, with --refine: segment_refined}
+  segment_supervised:
+    datasets: [davis]
+    rows: {with --refine: segment_refined, with SAM 2.1 (trained on annotated masks): segment_sam2}

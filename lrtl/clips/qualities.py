@@ -30,6 +30,11 @@ QUALITIES = {
     "raft": Quality(
         None, "RAFT flow, for when instant misses parts. 5 to 10 times slower; downloads RAFT."
     ),
+    "sam2": Quality(
+        None,
+        "the best masks and ids: SAM 2.1, which was trained on annotated masks, tracks the "
+        "objects. About a second a frame and object; downloads 244 MB.",
+    ),
     "sam": Quality(
         None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."
     ),

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -19,3 +19,4 @@ class Segmentation(NamedTuple):
     soft: Packed | None = None  # (H, W) uint8 probabilities, where they were asked for
     unrefined: Sequence[np.ndarray] = ()  # the masks before refinement, if there was one
     notes: Mapping[str, bytes] = {}  # files that go beside the masks
+    scene: Mapping[str, Any] = {}  # see `lrtl.postprocess.scene`

@@ -5,6 +5,7 @@ import logging
 import os
 from importlib.resources import files
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 from lrtl.clips.failures import Failures
@@ -14,7 +15,9 @@ from lrtl.clips.timeline import Timeline
 from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_mask
 from lrtl.files.whole import whole_file
+from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.linking import OBJECTS_FILE
+from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.stability import MIN_STABILITY
 
 Summary = dict[str, Any]
@@ -24,6 +27,11 @@ HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
 )
+NOTES = {  # on the findings of `lrtl.postprocess.scene`
+    "fixed_camera": "The camera is fixed in {}, so a background model was used.",
+    "masked_view": "A still surround hides a part of the scene in {}, and was ignored.",
+    "fell_back": "In {} SAM 2.1 did not hold an object, which has its motion mask there.",
+}
 
 logger = logging.getLogger(__name__)
 
@@ -52,10 +60,18 @@ def summarise(out: OutputFolder, name: str) -> Summary:
     masks, objects, _, sheet, motion_sheet = out.files(name)
     if not (summary := read_json(stored := out.path / TIMELINES / f"{name}.json")):
         write_json(stored, summary := _read_timeline(masks, objects))
-    summary |= {"name": name, "stability": read_json(objects / OBJECTS_FILE).get("stability")}
+    about = read_json(objects / OBJECTS_FILE)
+    summary |= {"name": name, "stability": about.get("stability")}
     summary |= {"sheet": sheet.exists(), "motion_sheet": motion_sheet.exists()}
-    status, remark = _remark(summary, read_json(masks / "motion.json"))
-    return summary | {"status": status, "remark": remark}
+    status, remark = _remark(
+        summary, scene := about.get("scene", {}), read_json(masks / "motion.json")
+    )
+    notes = [
+        note.format(f"{len(frames)} of {len(summary['frames'])} frames")
+        for finding, note in NOTES.items()
+        if (frames := frames_of(scene, finding))
+    ]
+    return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
 
 
 def describe(out: OutputFolder, summary: Summary) -> str:
@@ -93,7 +109,7 @@ def _read_timeline(masks: Path, objects: Path) -> Summary:
     return timeline.summary(names)
 
 
-def _remark(summary: Summary, motion: dict[str, Any]) -> tuple[str, str]:
+def _remark(summary: Summary, scene: Summary, motion: dict[str, Any]) -> tuple[str, str]:
     """Return a status of "empty", "doubtful" or "", and what the user should know about it."""
     frames, stability = len(summary["frames"]), summary["stability"]
     if not summary["foreground_frames"]:
@@ -101,9 +117,8 @@ def _remark(summary: Summary, motion: dict[str, Any]) -> tuple[str, str]:
     if not summary["objects"]:
         some = f"{summary['foreground_frames']} of {frames} frames have some foreground"
         return "empty", f"{some}, but it is too brief or too small to be an object. {HINTS}"
-    if stability is not None and stability < MIN_STABILITY:
-        measured = f"stability {stability:.2f}, below {MIN_STABILITY}"
-        return "doubtful", f"The masks are doubtful: the foreground comes and goes ({measured})."
+    if doubts := find_doubts(stability, scene, frames, median(summary["area"])):
+        return "doubtful", f"The masks are doubtful: {'; '.join(doubts)}."
     if motion and 2 * motion["frames"] < motion["of"]:
         moves = f"The foreground moves in only {motion['frames']} of {motion['of']} frames"
         return "", f"{moves}; in the others, regions that stay in place are kept."

@@ -1,10 +1,11 @@
 """When each object of a shot is present, and which frames are doubtful."""
 
 from collections import defaultdict
-from collections.abc import Iterable
 from typing import Any
 
 import numpy as np
+
+from lrtl.postprocess.scene import spans
 
 NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
 AREA_JUMP = 1.5  # a foreground this many times larger or smaller than usual is doubtful
@@ -52,19 +53,9 @@ class Timeline:
             "frames": names,
             "foreground_frames": int(np.count_nonzero(self.foreground)),
             "area": [round(float(part.max()), 5) for part in parts],
-            "doubtful": _spans(self.doubtful().tolist()),
+            "doubtful": spans(self.doubtful().tolist()),
             "objects": [
-                {"id": number, "spans": _spans(self.objects[number]), **about}
+                {"id": number, "spans": spans(self.objects[number]), **about}
                 for number, about in self.found(names).items()
             ],
         }
-
-
-def _spans(frames: Iterable[int]) -> list[list[int]]:
-    spans: list[list[int]] = []
-    for frame in frames:
-        if spans and spans[-1][1] == frame - 1:
-            spans[-1][1] = frame
-        else:
-            spans.append([frame, frame])
-    return spans

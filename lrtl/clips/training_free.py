@@ -19,8 +19,10 @@ from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.machine.clock import Clock
 from lrtl.machine.packages import optional
 from lrtl.models.backbones import TRANSFORMERS
+from lrtl.models.sam2 import INSTALL
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, WEIGHTS, Method
+from lrtl.postprocess.scene import Scene
+from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 
 
@@ -43,6 +45,8 @@ class TrainingFree:
         )
         if OUTLINES[merge.outlines].weights:  # fail before a large download
             optional("transformers", TRANSFORMERS)
+        if TRACKING[merge.tracking].weights:
+            optional("transformers", INSTALL)
         weights = partial(_weights, work=work, mirror=options.mirror)
         flow = replace(flow, weights=weights(ESTIMATORS[flow.estimator]))
         merge = replace(
@@ -50,21 +54,29 @@ class TrainingFree:
             still=merge.still if "merge.still" in options.chosen else 0.0,  # needs a whole shot
             refinement_weights=weights(REFINEMENTS[merge.refinement]),
             outline_weights=weights(OUTLINES[merge.outlines]),
+            tracking_weights=weights(TRACKING[merge.tracking]),
         )
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap)
 
     def segment(self, shot: Shot, frames: Iterable[np.ndarray]) -> Segmentation:
         """Segment the frames (H, W, 3) uint8 of a shot, and link its objects."""
         linker, masks, unrefined, soft = ObjectLinker(self.objects), Packed(), Packed(), Packed()
-        link = self.clock.timed("objects", linker.add)
+        scene = Scene()
+
+        def link(mask: np.ndarray, one: FrameResult) -> None:
+            scene.add(one.mask)
+            linker.add(
+                mask, one.points, tracked=one.mask.tracked, fixed_camera=one.mask.fixed_camera
+            )
+
         chosen, samples = spaced(shot.length, SHEET_FRAMES), {}
         for t, one in enumerate(self.segmenter.segment(frames, self.cores, self.clock, shot.bars)):
-            link(mask := one.soft > 0.5, one.points)
+            self.clock.timed("objects", link)(mask := one.mask.soft > 0.5, one)
             masks.append(np.packbits(mask, axis=1))
             if one.unrefined is not None:
                 unrefined.append(np.packbits(one.unrefined, axis=1))
             if self.keep_soft:
-                soft.append(np.ceil(255 * one.soft.clip(0, 1) - 0.5).astype(np.uint8))
+                soft.append(np.ceil(255 * one.mask.soft.clip(0, 1) - 0.5).astype(np.uint8))
             if t in chosen:
                 samples[t] = one
 
@@ -78,6 +90,7 @@ class TrainingFree:
             partial(_write_motion_sheet, shot, samples),
             soft if self.keep_soft else None,
             unrefined.through(unpack),
+            scene=scene.summary(),
         )
 
 

@@ -76,7 +76,9 @@ def write_shot(
         write_video(overlays(pool), file, shot.rate, shot.aspect, PREVIEW)
         found = timeline.found(names)
         about = {"objects": max(found, default=0), "stability": result.stability, "found": found}
-        write_json(objects / OBJECTS_FILE, about)
+        write_json(
+            objects / OBJECTS_FILE, about | ({"scene": result.scene} if result.scene else {})
+        )
         for name, content in result.notes.items():
             (masks / name).write_bytes(content)
         out.check_unedited(shot.name)  # the user may have worked on them in the meantime

@@ -1,9 +1,11 @@
 """`lrtl.segment` and `lrtl.predict`."""
 
+import logging
 import shlex
 import shutil
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
+from statistics import median
 from tempfile import mkdtemp
 from typing import NamedTuple
 
@@ -16,6 +18,7 @@ from lrtl.clips.finding import find_clips
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader, cut_into_shots, find_shots
+from lrtl.clips.summary import NOTES
 from lrtl.commands.jobs import Stopped
 from lrtl.commands.shot_loop import segment_shots, work_groups
 from lrtl.compat.segmented import MaskArray
@@ -25,10 +28,15 @@ from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
 from lrtl.media.arrays import as_frames
+from lrtl.postprocess.doubts import find_doubts
+from lrtl.postprocess.scene import frames_of
+from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
 
 Frames = np.ndarray | Sequence[np.ndarray]
+
+logger = logging.getLogger(__name__)
 
 
 class _Fields(NamedTuple):
@@ -67,8 +75,8 @@ def segment(
 
     Args:
         frames: a video, a folder of frames, an RGB array (F, H, W, 3) uint8, or a list of frames.
-        quality: `instant`, `raft` or `sam`; or `fast`, `dino`, `cpu` or `paper`, which train a
-            network on the clip.
+        quality: `instant`, `raft`, `sam2` or `sam`; or `fast`, `dino`, `cpu` or `paper`, which
+            train a network on the clip.
         components: the number of segments that a trained network predicts before they are merged.
             Without a `quality`, this argument and `size` select `fast`.
         size: height and width of that network's input.
@@ -157,6 +165,12 @@ def _collect(
     segment_shots(groups, shots, read, results.__setitem__, work, options, failures, clock)
     if failures:
         raise failures[0]
+    for shot, result in results.items():
+        area = median(result.masks[t].mean() for t in spread_over(shot.length, 9))
+        for doubt in find_doubts(result.stability, result.scene, shot.length, area):
+            logger.warning(f"The masks of {shot.name} are doubtful: {doubt}")
+        if fell_back := frames_of(result.scene, "fell_back"):
+            logger.info(NOTES["fell_back"].format(f"{len(fell_back)} frames of {shot.name}"))
     masks, objects, highest = Packed(), Packed(), 0
     for result in (results[shot] for shot in shots):
         offset = highest

@@ -28,6 +28,7 @@ from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.postprocess.linking import OBJECTS_FILE
+from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.settings.layers import CONFIG, overlay
 from lrtl.workflow.replacing import REPLACED, RESULTS
 
@@ -106,12 +107,14 @@ def read_result(shot: Shot, results: Path, run: str) -> Segmentation:
     def read(folder: Path) -> Packed:
         return Packed(shot.bars.put_back(read_mask(folder / f"{n}.png")) for n in shot.names())
 
+    about = json.loads((objects / OBJECTS_FILE).read_text())
     return Segmentation(
         read(masks).through(lambda mask: mask > 0),
         read(objects),
-        json.loads((objects / OBJECTS_FILE).read_text())["stability"],
+        about["stability"],
         partial(_copy, results / f"pictures/clips/motion/{shot.name}.png"),
-        notes={path.name: path.read_bytes() for path in masks.glob("*.json")},
+        notes={path.name: path.read_bytes() for path in masks.glob(MOTION_FILE)},
+        scene=about.get("scene", {}),
     )
 
 

@@ -13,7 +13,9 @@ from tqdm import tqdm
 
 from lrtl.datasets import layout
 from lrtl.files.images import read_mask, write_mask
+from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
+from lrtl.inference.proposals import FlowProposer
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
 from lrtl.models.components import ComponentStore
 from lrtl.motion.steps import steps_of
@@ -23,6 +25,7 @@ from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.points import Points, as_pixels
+from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.window import Window
 from lrtl.settings.methods import SEE_FLOW
@@ -42,7 +45,8 @@ def write_foreground(
     """Select a sequence's foreground components, post-process them, and write a PNG per frame.
 
     All masks are empty if no frame has an affinity. With `still`, the result of the static-scene
-    check is written to `motion.json` beside the masks. No ground truth is read.
+    check is written to `motion.json` beside the masks. `scene.json` and `tracked.npz` hold what
+    `fixed_camera`, `field_of_view` and `tracking` found. No ground truth is read.
 
     Args:
         components: their store.
@@ -54,11 +58,20 @@ def write_foreground(
     """
     store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
     window = read_window(store, video, FlowStore.open(flow), gap, config)
-    masks = Chain(config).postprocess(window)
+    masks = Chain(config, FlowProposer()).postprocess(window)
     with whole_folder(out) as folder:
         names = tqdm(video.frames, f"masks {video.name}")
-        for name, soft in zip(names, masks.soft, strict=True):
-            write_mask(folder / f"{name}.png", soft > 0.5)
+        scene, tracked = Scene(), Packed()
+        for name, mask in zip(names, masks.frames, strict=True):
+            write_mask(folder / f"{name}.png", mask.soft > 0.5)
+            scene.add(mask)
+            if mask.tracked is not None:
+                tracked.append(mask.tracked)
+        if tracked:
+            np.savez(folder / TRACKED_FILE, *tracked.files)
+        if config.fixed_camera == "detect" or config.field_of_view == "detect" or tracked:
+            (folder / SCENE_FILE).write_text(json.dumps(scene.summary()) + "\n")
+            logger.info("%s: %s", video.name, scene.summary())
         if masks.motion is not None:
             (folder / MOTION_FILE).write_text(json.dumps(masks.motion) + "\n")
             logger.info("%s: %s", video.name, describe_motion(masks.motion))
@@ -149,17 +162,30 @@ def write_objects(
         )
     folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
     predicted = ComponentStore.open(components) if components else None
+    scene, tracked = _read_scene(folder)
+    fixed = frames_of(scene, "fixed_camera")
     for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):
         foreground, identities = read_mask(folder / f"{name}.png", size) > 0, None
         if predicted:
             soft = predicted.enlarged(name, size)[1:]
             labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
             identities = labels.astype(np.uint8) + 1
-        linker.add(foreground, read_points(store, t, config.gap, size), identities)
+        points, own = read_points(store, t, config.gap, size), tracked[t] if tracked else None
+        linker.add(foreground, points, identities, tracked=own, fixed_camera=t in fixed)
     with whole_folder(out) as written:
-        summary = linker.save(written, video.frames)
+        summary = linker.save(written, video.frames, scene)
     objects, stability = summary["objects"], summary["stability"]
     logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
+
+
+def _read_scene(masks: Path) -> tuple[dict[str, Any], Packed]:
+    """Read the summary of the scene and the tracked objects; either may be empty."""
+    tracked = Packed()
+    if (masks / TRACKED_FILE).exists():
+        with np.load(masks / TRACKED_FILE) as files:
+            tracked.files = [*files.values()]
+    path = masks / SCENE_FILE
+    return json.loads(path.read_text()) if path.exists() else {}, tracked
 
 
 def read_points(tracks: TrackStore, frame: int, gap: int, size: tuple[int, int]) -> Points:

@@ -10,7 +10,7 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
-from lrtl.postprocess.colours import ColourModel
+from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.regions import NEARBY_FRAMES, nearby_motion
 from lrtl.postprocess.sam import Sam
@@ -45,14 +45,15 @@ class ColourBoundaries:
     """Refine the probabilities with a colour model that is fitted to the clip's own masks."""
 
     def __init__(self, config: MergeConfig) -> None:
-        self.model = ColourModel()
+        self.radius = FILTER_RADIUS if config.refinement == "none" else REFINED_RADIUS
+        self.model = ColourModel(self.radius)
         self.fitted = 0  # frames of the clip that the model has seen
         self.earlier: list[np.ndarray] = []  # probabilities of the frames before the next window
 
     def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Update the model with the window's new frames, and yield the soft mask of each frame."""
         if window.start == 0:
-            self.model, self.fitted, self.earlier = ColourModel(), 0, []
+            self.model, self.fitted, self.earlier = ColourModel(self.radius), 0, []
         model, soft, count = self.model, window.foreground, len(window) - window.lookahead
         new = slice(self.fitted - window.start, None)
         model.fit(window.frames[new], soft[new], runner)

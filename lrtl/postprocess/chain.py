@@ -4,68 +4,100 @@
 sequence for the workflow, and `lrtl.inference.streaming` passes successive windows of a clip.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
+from lrtl.postprocess.field_of_view import Proposer, find_field, look_inside, paste
+from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.parallax import remove_parallax
 from lrtl.postprocess.static_scene import remove_static
 from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
-from lrtl.postprocess.window import SERIAL, Runner, Window
-from lrtl.settings.methods import OUTLINES, REFINEMENTS
+from lrtl.postprocess.window import SERIAL, Mask, Runner, Window
+from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING
 from lrtl.settings.stages import MergeConfig
 
 
 class Masks(NamedTuple):
     """The output for the frames of a window, without its context and lookahead."""
 
-    soft: Iterator[np.ndarray]
-    """(H, W) float32 for each frame, above 0.5 on the foreground."""
+    frames: Iterator[Mask]
     unrefined: Iterator[np.ndarray] | None
-    """The same without the refinement step, if the chain was asked to keep it."""
+    """Soft masks without the refinement and tracking steps, if the chain was asked to keep them."""
     motion: dict | None
     """The result of the static-scene check, if it ran; see `measure_motion`."""
+
+
+def no_tracking(config: MergeConfig) -> None:
+    """Build no tracking step. `TRACKING` in settings/methods.py names this."""
 
 
 class Chain:
     """The post-processing steps that a `MergeConfig` selects, with their networks loaded.
 
-    The boundary step carries state from one window to the next. Pass the windows of one clip at a
-    time, in order, and consume the masks of each before passing the next.
+    Some steps carry state from one window to the next. Pass the windows of one clip at a time, in
+    order, and consume the masks of each before passing the next.
 
     Args:
         config: the settings, with the paths of any pretrained weights.
+        propose: segments the frames inside a masked field of view.
         keep_unrefined: whether to compute the masks without the refinement step too.
     """
 
-    def __init__(self, config: MergeConfig, keep_unrefined: bool = False) -> None:
-        self.config = config
+    def __init__(
+        self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False
+    ) -> None:
+        self.config, self.propose = config, propose
         self.refinement = REFINEMENTS[config.refinement](config)
-        self.boundaries = OUTLINES[config.outlines](config)
+        self.boundaries = OUTLINES[config.outlines](config), BackgroundSubtraction()
+        self.tracking = TRACKING[config.tracking](config)
         self.unrefined_boundaries = None
         if keep_unrefined and config.refinement != "none":
             # Running a pretrained network twice would double the cost, for a by-product.
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines
-            self.unrefined_boundaries = OUTLINES[outlines](config)
+            self.unrefined_boundaries = (
+                OUTLINES[outlines](replace(config, refinement="none")),
+                BackgroundSubtraction(),
+            )
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
         """Apply every enabled step to a window."""
-        config, motion, unrefined = self.config, None, None
+        config, motion, unrefined, field = self.config, None, None, None
+        given = window.foreground[window.context :]
+        if config.field_of_view == "detect":
+            field = runner.timed("proposals", find_field)(window)
+        if field is None:
+            soft = self._from_motion(window, runner)
+        else:
+            inside = look_inside(window, field, self.propose, runner)
+            soft = paste(self._from_motion(inside, runner), field, window.foreground.shape[1:])
+        if config.still and field is None:
+            soft, motion = remove_static(soft, window.reference_flow, config.still)
+        moving = replace(window, foreground=soft).crop(window.context, len(window))
+        if self.unrefined_boundaries:
+            unrefined = (
+                m.soft for m in self._draw(self.unrefined_boundaries, moving, field, runner)
+            )
+        window = replace(moving, foreground=self.refinement(moving, runner))
+        masks = self._draw(self.boundaries, window, field, runner)
+        if self.tracking:
+            masks = self._track(moving, masks, runner)
+        masks = (mask._replace(given=one) for mask, one in zip(masks, given, strict=False))
+        return Masks(masks, unrefined, motion)
+
+    def _from_motion(self, window: Window, runner: Runner) -> np.ndarray:
+        """Smooth the probabilities, blend them with the proposals, and remove parallax."""
+        config = self.config
         soft = self._smooth(window.foreground, window.from_flow, window, runner)
         if config.proposed and window.proposals is not None:
             proposals = self._smooth(window.proposals, True, window, runner)
             soft = (1 - config.proposed) * soft + config.proposed * proposals
         if config.parallax == "background":
             soft = remove_parallax(soft, window.forward, window.backward)
-        if config.still:
-            soft, motion = remove_static(soft, window.reference_flow, config.still)
-        window = replace(window, foreground=soft).crop(window.context, len(window))
-        if self.unrefined_boundaries:
-            unrefined = self.unrefined_boundaries(window, runner)
-        window = replace(window, foreground=self.refinement(window, runner))
-        return Masks(self.boundaries(window, runner), unrefined, motion)
+        return soft
 
     def _smooth(
         self, soft: np.ndarray, from_flow: bool, window: Window, runner: Runner
@@ -76,3 +108,24 @@ class Chain:
         if from_flow:
             soft = downweight_inconsistent(soft, window.forward, window.backward, runner)
         return smooth_along_flow(soft, window.forward, window.backward, self.config.steady, runner)
+
+    def _draw(
+        self, steps: tuple, window: Window, field: np.ndarray | None, runner: Runner
+    ) -> Iterator[Mask]:
+        """Refine the boundaries; then cut off the surround, or subtract the background."""
+        boundaries, subtraction = steps
+        masks = boundaries(window, runner)
+        if field is not None:
+            visible = cv2.resize(field.astype(np.float32), window.frames[0].shape[1::-1]) > 0
+            return (Mask(soft * visible, masked_view=True) for soft in masks)
+        if self.config.fixed_camera == "detect" and (fixed := subtraction(window, masks, runner)):
+            return (Mask(soft, fixed_camera=True) for soft in fixed)
+        return map(Mask, masks)
+
+    def _track(self, moving: Window, masks: Iterable[Mask], runner: Runner) -> Iterator[Mask]:
+        """Replace the masks of a window by those of the tracking step."""
+        first = next(masks := iter(masks))
+        foregrounds = (mask.soft > 0.5 for part in ([first], masks) for mask in part)
+        for one in self.tracking(moving, foregrounds, first.fixed_camera, runner):
+            soft = one.foreground.astype(np.float32)
+            yield first._replace(soft=soft, tracked=one.identities, fell_back=one.fell_back)

@@ -35,12 +35,18 @@ COLOUR_WEIGHT = 1.5
 BRIGHTNESS = 0.3  # frames are scaled to this mean, because clips fade in and out
 MIN_BRIGHTNESS = 0.05  # darker frames are scaled as if they had this mean
 FILTER_RADIUS, FILTER_EPS = 6, 1e-4  # of the guided filter, in pixels and squared brightness
+REFINED_RADIUS = 3  # masks of the probe are closer to the boundary, and keep their thin parts
 
 
 class ColourModel:
-    """Log likelihood ratios of foreground and background for the colours of one clip."""
+    """Log likelihood ratios of foreground and background for the colours of one clip.
 
-    def __init__(self) -> None:
+    Args:
+        radius: of the guided filter, in pixels at `WORKING_AREA`.
+    """
+
+    def __init__(self, radius: int = FILTER_RADIUS) -> None:
+        self.radius = radius
         self.rng = np.random.default_rng(0)
         self.edges = np.empty((BINS - 1, 4))  # between the bins of each feature
         self.logits: np.ndarray | None = None  # (2, BINS ** 4), outside and inside the masks
@@ -119,7 +125,7 @@ class ColourModel:
         outside, inside = self.logits.take(cells, 1)
         colour = (1 - soft) * outside + soft * inside
         total = _logit(soft) + COLOUR_WEIGHT * colour.clip(-MAX_COLOUR_LOGIT, MAX_COLOUR_LOGIT)
-        return guided_filter(frame, small, 1 / (1 + np.exp(-total)))
+        return guided_filter(frame, small, 1 / (1 + np.exp(-total)), self.radius)
 
     def drop_lookalikes(self, mask: np.ndarray, soft: np.ndarray, nearby: np.ndarray) -> np.ndarray:
         """Keep only the regions that are near motion, or that moved earlier and have stopped.
@@ -169,14 +175,16 @@ def colour_features(small: np.ndarray) -> np.ndarray:
     return features
 
 
-def guided_filter(frame: np.ndarray, small: np.ndarray, soft: np.ndarray) -> np.ndarray:
+def guided_filter(
+    frame: np.ndarray, small: np.ndarray, soft: np.ndarray, radius: int = FILTER_RADIUS
+) -> np.ndarray:
     """Upsample a soft mask (h, w) to (H, W) as a locally linear function of the frame's colours.
 
     The coefficients are fitted on `small` (h, w, 3), from 0 to 1, and upsampled (He and Sun 2015).
     """
 
     def mean(values: np.ndarray) -> np.ndarray:
-        return cv2.blur(values, (2 * FILTER_RADIUS + 1,) * 2)
+        return cv2.blur(values, (2 * radius + 1,) * 2)
 
     planes = [*cv2.split(small), soft]
     means = [mean(plane) for plane in planes]

@@ -2,7 +2,8 @@
 
 Each connected region of a frame is matched one to one with a tracklet. A point in the region votes
 for the tracklet in which it last lay, at most `gap` frames earlier. Components are not used, since
-those of a trained network split one object as often as they separate two.
+those of a trained network split one object as often as they separate two. Before a fixed
+camera, the points vote for the tracklet whose predicted shape is nearest.
 
 A tracklet that has its own region in `shortest` frames is an object. A shorter one belongs to the
 object that it split from or merged into, or else is dropped. Where objects share a region, each
@@ -14,13 +15,14 @@ import json
 import logging
 from collections import deque
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import numpy as np
 
 from lrtl.files.images import write_mask
 from lrtl.files.packed import Packed
+from lrtl.postprocess.fixed_camera.prediction import Predictor
 from lrtl.postprocess.points import Points, nearest_owners
 from lrtl.postprocess.regions import bounding_box, find_regions, min_area
 from lrtl.postprocess.stability import Stability
@@ -29,6 +31,7 @@ from lrtl.settings.stages import ObjectsConfig
 OBJECTS_FILE = "objects.json"  # beside the PNGs
 MAX_OBJECTS = 255  # ids that an indexed PNG holds
 MAX_TRACKLETS = 65535  # numbers that 16 bits hold
+FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
 
 logger = logging.getLogger(__name__)
 
@@ -50,13 +53,25 @@ class ObjectLinker:
         self.tracklets: dict[int, Tracklet] = {}
         self.earlier: deque[np.ndarray] = deque(maxlen=config.gap)  # the latest frame first
         self.labels = Packed()  # the tracklet of each pixel, for all frames
+        self.predictor = Predictor(config.gap)
+        self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
 
     def add(
-        self, foreground: np.ndarray, points: Points, identities: np.ndarray | None = None
+        self,
+        foreground: np.ndarray,
+        points: Points,
+        identities: np.ndarray | None = None,
+        *,
+        tracked: np.ndarray | None = None,
+        fixed_camera: bool = False,
     ) -> None:
         """Add the next mask (H, W) bool, with its frame's points.
 
-        A network that predicts objects passes `identities` (H, W), from 1 upwards, for every frame.
+        Args:
+            foreground, points: the mask and the points.
+            identities: (H, W) from 1 upwards, for every frame, if a network predicts objects.
+            tracked: (H, W) numbers of the objects that a tracker follows; 0 on other foreground.
+            fixed_camera: link by position and velocity, and keep the smallest regions.
         """
         self.stability.add(foreground, points)
         if identities is not None:
@@ -64,30 +79,47 @@ class ObjectLinker:
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0)).alone += 1
             return
-        regions, areas = find_regions(foreground, self.config.smallest)
-        labels = np.zeros(foreground.shape, np.uint16)
-        if len(areas):
-            pixels, visible = points
-            inside = regions[pixels[0, 1], pixels[0, 0]] > 0
-            pixels, visible = pixels[:, :, inside], visible[:, inside]
-            owners = find_owners(self.earlier, pixels[1:], visible[1:])
-            labels = continue_tracklets(
-                regions, areas, pixels[0], owners, self.tracklets, self.config
-            )
+        rest = foreground if tracked is None else foreground & (tracked == 0)
+        labels = self._link(rest, points, fixed_camera)
+        for number in [] if tracked is None else np.unique(tracked[tracked > 0]).tolist():
+            own = self.tracked.setdefault(number, min(len(self.tracklets) + 1, MAX_TRACKLETS))
+            labels[inside := tracked == number] = own
+            self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
         self.earlier.appendleft(labels)
         self.labels.append(labels.astype(np.uint8) if len(self.tracklets) < 256 else labels)
+
+    def _link(self, foreground: np.ndarray, points: Points, fixed_camera: bool) -> np.ndarray:
+        """Assign the regions of a mask to tracklets (H, W) uint16."""
+        config = self.config
+        if fixed_camera:
+            config = replace(config, smallest=config.smallest * FIXED_CAMERA_SMALLEST)
+        regions, areas = find_regions(foreground, config.smallest)
+        labels = np.zeros(foreground.shape, np.uint16)
+        if len(areas):
+            if fixed_camera and (self.predictor.bodies or not self.earlier):
+                inside, owners = self.predictor.owners(regions)
+            else:
+                chosen = regions[points[0][0, 1], points[0][0, 0]] > 0
+                pixels, visible = (part[..., chosen] for part in points)
+                inside, owners = pixels[0], find_owners(self.earlier, pixels[1:], visible[1:])
+            labels = continue_tracklets(regions, areas, inside, owners, self.tracklets, config)
+        if fixed_camera:
+            self.predictor.update(labels, regions)
+        else:
+            self.predictor.bodies.clear()
+        return labels
 
     def objects(self) -> Packed:
         """Return the ids (H, W) uint8 of all frames. Objects lie within the foreground."""
         ids = number_objects(self.tracklets, min(self.config.shortest, len(self.labels)))
         return self.labels.through(ids.take)
 
-    def save(self, folder: Path, names: Iterable[str]) -> dict:
+    def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
 
         Its keys are the number of `objects`, `stability` and `found`. For each id, `found` has its
         number of frames, the first and last of them, the frames missed between, and its mean
-        fraction of the frame.
+        fraction of the frame. The key `scene` holds that argument, unless it is empty.
         """
         names, seen = list(names), {}
         for index, (name, objects) in enumerate(zip(names, self.objects(), strict=True)):
@@ -109,7 +141,7 @@ class ObjectLinker:
             "objects": max(found, default=0),
             "stability": self.stability.value,
             "found": found,
-        }
+        } | ({"scene": scene} if scene else {})
         (folder / OBJECTS_FILE).write_text(json.dumps(summary, indent=1) + "\n")
         return summary
 

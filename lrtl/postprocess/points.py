@@ -1,11 +1,16 @@
 """Tracked points, which link the masks of a frame to those of earlier frames."""
 
+import math
+from collections.abc import Iterable
+
 import numpy as np
 
+from lrtl.motion.chaining import chain_flow, pixel_grid
 from lrtl.motion.grids import resized_points
 
 # Pixels (n, 2, N) int as (x, y), and visibility (n, N) bool, in a frame and the n - 1 before it.
 Points = tuple[np.ndarray, np.ndarray]
+POINTS = 6000  # approximate number of points that `track_back` tracks
 NEIGHBOURS = 5  # nearest points that vote on a pixel where objects touch
 CELLS = 480  # along the frame's longer side; the pixels of a cell share one vote
 
@@ -28,6 +33,21 @@ def as_pixels(
     visible = visible & inside[:, 0] & inside[:, 1]  # (n, N)
     chosen = visible[0] & visible[1:].any(0)
     return pixels.compress(chosen, 2), visible.compress(chosen, 1)
+
+
+def track_back(
+    backward: Iterable[np.ndarray],
+    forward: Iterable[np.ndarray],
+    flow_size: tuple[int, int],
+    size: tuple[int, int],
+) -> Points:
+    """Track a grid of points from a frame of `size` back through flows, the nearest first."""
+    stride = max(1, round(math.sqrt(math.prod(flow_size) / POINTS)))
+    grid = pixel_grid(flow_size, stride)
+    track = [(grid, np.ones(grid.shape[1:], bool)), *chain_flow(grid, backward, forward)]
+    positions, visible = (np.stack(parts) for parts in zip(*track, strict=True))
+    count = len(track)
+    return as_pixels(positions.reshape(count, 2, -1), visible.reshape(count, -1), flow_size, size)
 
 
 def nearest_owners(inside: np.ndarray, points: np.ndarray, owners: np.ndarray) -> np.ndarray:

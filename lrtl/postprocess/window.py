@@ -1,9 +1,9 @@
-"""The input of a post-processing step: a window of frames, and a runner that executes its work."""
+"""What post-processing steps exchange: a window of frames, masks, and a runner for their work."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 import numpy as np
 
@@ -58,6 +58,28 @@ class Window:
             reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
             features=None if self.features is None else self.features[frames],
         )
+
+
+def spread_over(count: int, most: int) -> list[int]:
+    """Choose at most `most` evenly spaced frames of `count`, with the first and the last."""
+    return np.unique(np.linspace(0, count - 1, most).round().astype(int)).tolist()
+
+
+class Mask(NamedTuple):
+    """The output for a frame."""
+
+    soft: np.ndarray
+    """(H, W) float32, above 0.5 on the foreground."""
+    fixed_camera: bool = False
+    """Whether a background model was used."""
+    masked_view: bool = False
+    """Whether the frame has a surround that never shows the scene."""
+    tracked: np.ndarray | None = None
+    """(H, W) uint8 numbers of the objects that the tracking step follows, and 0 elsewhere."""
+    fell_back: bool = False
+    """Whether the tracking step left the motion mask of an object."""
+    given: np.ndarray | None = None
+    """(h, w) the probabilities before post-processing."""
 
 
 class Runner:

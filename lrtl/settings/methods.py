@@ -129,8 +129,19 @@ OUTLINES = {
     "sam_base": Method(_SAM, "sam_vit_base.safetensors"),
     "sam_hq": Method(_SAM, "sam_hq_vit_huge.safetensors"),
 }
+
+# Steps that follow each object, built from a MergeConfig; see lrtl/postprocess/sam2/step.py.
+TRACKING = {
+    "none": Method("lrtl.postprocess.chain:no_tracking"),
+    "sam2": Method("lrtl.postprocess.sam2.step:Sam2Tracking", "sam2.1_hiera_tiny.safetensors"),
+}
 # By the settings that name them.
-MERGING = {"affinity": AFFINITIES, "refinement": REFINEMENTS, "outlines": OUTLINES}
+MERGING = {
+    "affinity": AFFINITIES,
+    "refinement": REFINEMENTS,
+    "outlines": OUTLINES,
+    "tracking": TRACKING,
+}
 
 _RAFT = "https://dl.dropboxusercontent.com/s/4j4z58wuv8o0mfz/models.zip"
 _RAW = "https://raw.githubusercontent.com"
@@ -143,6 +154,7 @@ _HUB, _MODEL = "https://huggingface.co", "resolve/main/model.safetensors"
 _DINOV2 = f"{_HUB}/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056"
 _MAE = f"{_HUB}/facebook/vit-mae-base/resolve/25b184bea5538bf5c4c852c79d221195fdd2778d"
 _SAM_BASE = f"{_HUB}/facebook/sam-vit-base/resolve/70c1a07f894ebb5b307fd9eaaee97b9dfc16068f"
+_SAM2 = f"{_HUB}/facebook/sam2.1-hiera-tiny/resolve/de431c4043854a71d8101e17995dfe596bf101a5"
 _FACEBOOK = f"{_HUB}/facebook/cotracker"  # CC BY-NC 4.0, as CoTracker's code
 _COTRACKER3 = f"{_FACEBOOK}3/resolve/bf55ea50d4390e1820a267f131cd6587240fb2c5"
 _PIPS = "https://www.dropbox.com/scl/fi/czdlt2zc2ji2b7zd0pvoe"
@@ -193,6 +205,10 @@ WEIGHTS = {
     "mae_base.safetensors": Source(
         f"{_MAE}/model.safetensors",
         "479dcef4bd5df06259399027b789f21e9d9a1b79f37155a64176d55bc26fdae8",
+    ),
+    "sam2.1_hiera_tiny.safetensors": Source(
+        f"{_SAM2}/model.safetensors",
+        "48c14467e5cf9e51870511feb72c89688e82dd74523142c0538b663e193ac2a7",
     ),
     "sam_vit_huge.safetensors": Source(f"{_HUB}/facebook/sam-vit-huge/{_MODEL}"),
     "sam_vit_base.safetensors": Source(f"{_SAM_BASE}/model.safetensors"),

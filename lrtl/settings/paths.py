@@ -305,7 +305,7 @@ class Paths:
         if section == "network":
             return NETWORKS[self.architecture(wildcards)]
         if section in MERGING:
-            return MERGING[section][self.settings(wildcards)["merge"][section]]
+            return MERGING[section][self.settings(wildcards)["merge"].get(section, "none")]
         name, methods = METHODS[section]
         return methods[self.settings(wildcards)[section][name]]
 

@@ -11,7 +11,15 @@ from typing import Annotated, Literal
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
 from pydantic.dataclasses import dataclass
 
-from lrtl.settings.methods import AFFINITIES, ESTIMATORS, NETWORKS, OUTLINES, REFINEMENTS, TRACKERS
+from lrtl.settings.methods import (
+    AFFINITIES,
+    ESTIMATORS,
+    NETWORKS,
+    OUTLINES,
+    REFINEMENTS,
+    TRACKERS,
+    TRACKING,
+)
 from lrtl.settings.rigid import FeasibilityConfig, MoviConfig
 from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Size, require
 
@@ -316,6 +324,14 @@ class MergeConfig:
     """The pretrained weights of the boundary refinement, if it has any."""
     proposals: Path | None = None
     """The proposer's components, if they choose the foreground."""
+    field_of_view: Literal["whole", "detect"] = "whole"
+    """With detect, the still surround of an endoscope, a fisheye lens or a vignette is ignored."""
+    fixed_camera: Literal["ignore", "detect"] = "ignore"
+    """With detect, a background model corrects the masks wherever the camera is fixed."""
+    tracking: Annotated[str, OneOf(TRACKING)] = "none"
+    """sam2 segments and tracks each object with SAM 2.1, which was trained on annotated masks."""
+    tracking_weights: Path | None = None
+    """SAM 2.1's pretrained weights, if it tracks the objects."""
 
 
 @dataclass(frozen=True, config=STRICT)

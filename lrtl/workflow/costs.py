@@ -137,7 +137,7 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
         parts.append((command.number("adapt"), costs["adapt", "any", device]))
-    for step in (command.value("refinement"), command.value("outlines")):  # on top of merging
+    for step in map(command.value, ("refinement", "outlines", "tracking")):  # on top of merging
         if cost := costs.get(("merge", step, device)) or costs.get(("merge", step, "CPU")):
             parts.append((work, cost))
     return parts

@@ -75,7 +75,7 @@ def _packages(command: Command) -> Iterator[tuple[str, Package]]:
         yield f"The tracker {command.value('tracker')}", TRACKER_CODE[tracker.environment]
     if command.value("network").startswith(("maskformer_swin", "maskformer_resnet")):
         yield f"The network {command.value('network')}", TRANSFORMERS
-    if command.value("outlines").startswith("sam"):
+    if command.value("outlines").startswith("sam") or command.value("tracking") == "sam2":
         yield "Segment Anything", TRANSFORMERS
     if "crf" in (command.value("outlines"), command.value("touching")) or "crf" in command.flags:
         yield "The dense CRF", DENSE_CRF

@@ -89,17 +89,20 @@ def measure(given):
     checkouts = {"this": ROOT} | ({"older": given.older.resolve()} if given.older else {})
     clip = given.clip.resolve()
     frames = [*decode(clip)]
-    yield from compare("default", checkouts, clip, len(frames), (), given.repeats)
+    if given.repeats:
+        yield from compare("default", checkouts, clip, len(frames), (), given.repeats)
     if given.mirror:
         flags = ["--refine", "--mirror", str(given.mirror.resolve())]
         yield from compare("--refine", checkouts, clip, len(frames), flags, given.repeats)
     yield from floors(frames)
-    for case, (count, size) in MEMORY_CLIPS.items() if given.memory else ():
+    cases = [(case, *clip, []) for case, clip in MEMORY_CLIPS.items() if given.memory]
+    cases += [(f"sam2, {count} frames", count, None, ["--quality=sam2"]) for count in given.sam2]
+    for case, count, size, flags in cases:
         looped = islice(cycle([*frames, *frames[-2:0:-1]]), count)  # back and forth, without a cut
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder, "clip.mp4")
             write_video((cv2.resize(frame, size) if size else frame for frame in looped), path, 25)
-            yield from compare(case, checkouts, path, count)
+            yield from compare(case, {"this": ROOT} if flags else checkouts, path, count, flags)
 
 
 def main():
@@ -108,6 +111,7 @@ def main():
     parser.add_argument("--older", type=Path, help="a checkout to compare with")
     parser.add_argument("--mirror", type=Path, help="folder with DINOv2's weights, for --refine")
     parser.add_argument("--memory", action="store_true", help="add 200 and 2,000 frames, and 4K")
+    parser.add_argument("--sam2", type=int, nargs="*", default=[], help="numbers of frames to add")
     parser.add_argument("--repeats", type=int, default=3)
     parser.add_argument("--out", type=Path, default=ROOT / "results/segment_benchmark.csv")
     given = parser.parse_args()

@@ -50,9 +50,10 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
     masks = [read_mask(out / "clip" / f"{NAME}{t}.png") > 0 for t in range(LENGTH)]
     found = [jaccard(mask, comet.mask(t) > 0) for t, mask in enumerate(masks)]
     assert np.mean(found) > 0.8
-    assert json.loads((out / "clip_objects/objects.json").read_text())["objects"] == 1
+    about = json.loads((out / "clip_objects/objects.json").read_text())
+    assert about["objects"] == 1 and about["scene"].keys() == {"agreement", "continuity"}
     (tmp_path / "linked").mkdir()
-    linkers[0].save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)])
+    linkers[0].save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
     for path in (tmp_path / "linked").iterdir():  # as the workflow writes them
         assert path.read_bytes() == (out / "clip_objects" / path.name).read_bytes(), path.name
     assert {path.name for path in out.iterdir()} == {
@@ -65,7 +66,7 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         np.testing.assert_array_equal(found.masks, np.stack(masks))
         np.testing.assert_array_equal(np.asarray(found.soft) > 0.5, found.masks)
         assert found.stability > 0.8
-        assert list(found.timings) == ["flow", "proposals", "outlines", "objects"]
+        assert list(found.timings) == ["flow", "proposals", "outlines", "background", "objects"]
 
 
 @pytest.mark.parametrize("times", [2, 3])

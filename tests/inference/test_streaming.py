@@ -11,10 +11,11 @@ import torch
 from lrtl.commands.components import write_components
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
-from lrtl.inference import streaming
+from lrtl.inference import proposals, streaming
+from lrtl.inference.proposals import Proposal
 from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.inference.streaming import LOOKAHEAD, Proposal, StreamingSegmenter, windows
+from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, windows
 from lrtl.machine.clock import Clock
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.components import ComponentStore
@@ -50,7 +51,7 @@ def stream(frames, merge=MERGE, bars=NO_BARS):
 
 
 def masks_of(results):
-    return np.stack([result.soft > 0.5 for result in results])
+    return np.stack([result.mask.soft > 0.5 for result in results])
 
 
 @pytest.fixture
@@ -93,9 +94,9 @@ def test_consistency_weighting_belongs_to_smoothing(frames, monkeypatch, steady,
 
 
 def test_flow_has_the_aspect_ratio_of_the_frames(frames, monkeypatch):
-    sizes, estimator = [], streaming.Estimator
+    sizes, estimator = [], proposals.Estimator
     monkeypatch.setattr(
-        streaming,
+        proposals,
         "Estimator",
         lambda flow, *rest: sizes.append(flow.size) or estimator(flow, *rest),
     )
@@ -175,10 +176,17 @@ def test_the_default_command_imports_neither_training_code_nor_snakemake(frames,
     assert not modules & {"lrtl.train", "snakemake"}
 
 
-@pytest.mark.parametrize(("name", "step"), [("segment", "none"), ("segment_refined", "probe")])
-def test_the_workflow_scores_the_settings_of_the_command(name, step):
+@pytest.mark.parametrize(
+    ("name", "preset", "changes"),
+    [
+        ("segment", "instant", {}),
+        ("segment_refined", "instant", {"refinement": "probe"}),
+        ("segment_sam2", "sam2", {}),
+    ],
+)
+def test_the_workflow_scores_the_settings_of_the_command(name, preset, changes):
     config = read_config()
-    command = resolve(config | {"preset": "instant"}, "davis")
+    command = resolve(config | {"preset": preset}, "davis")
     experiment = resolve(config | {"preset": "cpu"}, "davis", name)
     assert experiment["flow"] == command["flow"]
-    assert experiment["merge"] == command["merge"] | {"refinement": step}
+    assert experiment["merge"] == command["merge"] | changes

@@ -58,6 +58,7 @@ rule merge:
         affinity_weights=paths.weights("affinity"),
         refinement_weights=paths.weights("refinement"),
         outline_weights=paths.weights("outlines"),
+        tracking_weights=paths.weights("tracking"),
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
     output:
         directory("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
@@ -75,7 +76,11 @@ rule merge:
         settings=paths.flags("merge"),
         gap=paths.gap,
         read=given(
-            "affinity_weights", "refinement_weights", "outline_weights", "proposals"
+            "affinity_weights",
+            "refinement_weights",
+            "outline_weights",
+            "tracking_weights",
+            "proposals",
         ),
     shell:
         r"""

@@ -1,0 +1,152 @@
+"""Optical flow and the bundled proposer's foreground, for frames that arrive one at a time."""
+
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import Future
+from dataclasses import replace
+from functools import cached_property
+from itertools import chain, islice, pairwise
+from threading import local
+from typing import Any, NamedTuple
+
+import numpy as np
+from torch import nn
+
+from lrtl.files.images import resize_frame, with_aspect
+from lrtl.inference.proposer import load_bundled_proposer, propose
+from lrtl.models.flow_unet import input_size
+from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
+from lrtl.postprocess.points import Points, track_back
+from lrtl.postprocess.window import Runner, Window
+from lrtl.settings.methods import ESTIMATORS
+from lrtl.settings.stages import FlowConfig, NetworkConfig
+
+Correction = Callable[[np.ndarray], np.ndarray]  # of a flow (2, H, W)
+
+FLOW_MULTIPLE = 8  # pixels, of the sides of the flow
+QUICK_FLOW = FlowConfig("dis_fast", (160, 288), (-1, 1), 1, "float32")  # needs no weights
+
+
+class Proposal(NamedTuple):
+    """A frame before post-processing."""
+
+    frame: np.ndarray
+    flows: np.ndarray
+    soft: np.ndarray  # (h, w) the proposer's foreground probabilities
+    points: Points
+    features: Future | None  # for the refinement step
+
+
+class Pair(NamedTuple):
+    """Two consecutive frames and the flow between them."""
+
+    frames: tuple[np.ndarray, ...]
+    flows: np.ndarray  # (2, 2, H, W), forward and backward, at the estimator's size
+    forward: FlowStep  # at the proposer's size
+    backward: FlowStep
+
+
+class Estimator(local):
+    """One flow estimator for each thread, because OpenCV's keep intermediate results."""
+
+    def __init__(
+        self, config: FlowConfig, small: tuple[int, int], correct: Correction | None
+    ) -> None:
+        self.size, self.small, self.correct = config.size, small, correct
+        self.estimator = ESTIMATORS[config.estimator](config)
+
+    def encode(self, frame: np.ndarray) -> tuple[np.ndarray, Any]:
+        """Pair a frame with its encoding, which the flow to and from it shares."""
+        return frame, self.estimator.encode(resize_frame(frame, self.size))
+
+    def pair(self, encoded: tuple) -> Pair:
+        """Estimate the flow in both directions between two results of `encode`."""
+        (first, a), (second, b) = encoded
+        flows = self.estimator.flow([a, b], [b, a])
+        if self.correct:
+            flows = np.stack([*map(self.correct, flows)])
+        steps = (summarise_step(flows[way], flows[1 - way], self.small) for way in (0, 1))
+        return Pair((first, second), flows, *steps)
+
+
+class FlowProposer:
+    """A flow estimator and the bundled proposer.
+
+    Args:
+        flow: the estimator. Its size is an area, which takes the aspect ratio of the frames.
+        gap: frames over which points are tracked back, for linking objects.
+    """
+
+    def __init__(self, flow: FlowConfig = QUICK_FLOW, gap: int = 0) -> None:
+        self.flow, self.gap = flow, gap
+
+    @cached_property
+    def proposer(self) -> tuple[nn.Module, NetworkConfig]:
+        """The network, which is loaded when it is first needed."""
+        return load_bundled_proposer()
+
+    def __call__(self, frames: Sequence[np.ndarray], runner: Runner, correct: Correction) -> Window:
+        """Return the window of a whole clip."""
+        return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0)
+
+    def stream(
+        self, frames: Iterator[np.ndarray], runner: Runner, correct: Correction | None = None
+    ) -> Iterator[Proposal]:
+        """Run the flow estimator and the proposer on frames as they arrive.
+
+        Raises:
+            ValueError: there are fewer than two frames.
+        """
+        first = [*islice(frames, 2)]
+        if len(first) < 2:
+            raise ValueError("at least two frames are needed")
+        size, frames = first[0].shape[:2], chain(iter(first), frames)
+        del first  # large frames must not outlive their window
+        model, network = self.proposer
+        flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
+        small = input_size(network, size)
+        estimator = Estimator(replace(self.flow, size=flow_size), small, correct)
+        encoded = runner.map("flow", estimator.encode, frames)
+        pairs = runner.map("flow", estimator.pair, pairwise(encoded))
+
+        def analyse(around: tuple[np.ndarray, list[Pair], list[Pair]]) -> Proposal:
+            frame, earlier, later = around
+            ahead = [pair.forward for pair in later]
+            behind = [pair.backward for pair in earlier[:MAX_REPEATS]]
+            nearest = [step.flow for step in ahead[:1]] + [-step.flow for step in behind[:1]]
+            soft = propose(model, [flow_either_way(ahead, behind, small)], [frame])[0, 1]
+            flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
+            points = track_back(*flows, flow_size, size)
+            return Proposal(frame, np.stack((nearest * 2)[:2]), soft.numpy(), points, None)
+
+        around = _around(pairs, max(self.gap, MAX_REPEATS))
+        yield from runner.map("proposals", analyse, around)
+
+
+def as_window(before: list[Proposal], held: list[Proposal], start: int, lookahead: int) -> Window:
+    """Build the window of frames `held`, which begin at index `start`, after their context."""
+    both = [*before, *held]
+    return Window(
+        frames=[one.frame for one in both],
+        foreground=np.stack([one.soft for one in both]),
+        forward=[one.flows[0] for one in both[:-1]],
+        backward=[-one.flows[1] for one in both[1:]],
+        start=start - len(before),
+        context=len(before),
+        lookahead=lookahead,
+        features=[one.features and one.features.result() for one in both],
+    )
+
+
+def _around(
+    pairs: Iterator[Pair], back: int
+) -> Iterator[tuple[np.ndarray, list[Pair], list[Pair]]]:
+    """Yield each frame with `back` earlier and `MAX_REPEATS` later pairs, the nearest first."""
+    earlier: deque[Pair] = deque(maxlen=back)
+    later = deque(islice(pairs, MAX_REPEATS))
+    yield later[0].frames[0], [], [*later]
+    while later:
+        pair = later.popleft()
+        earlier.appendleft(pair._replace(frames=()))
+        later.extend(islice(pairs, 1))
+        yield pair.frames[1], [*earlier], [*later]

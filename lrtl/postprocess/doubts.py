@@ -1,0 +1,44 @@
+"""Tell without ground truth whether the masks of a clip are probably wrong."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from lrtl.postprocess.scene import frames_of
+from lrtl.postprocess.stability import MIN_STABILITY
+
+MIN_AGREEMENT = 0.55  # IoU of the masks before and after post-processing; see docs/results.md
+MIN_CONTINUITY = 0.15  # IoU of consecutive masks
+ENOUGH_FRAMES = 8  # for a background model that needs no flow
+MAX_AREA = 0.4  # of the frame; the camera's motion is estimated from the larger part
+
+
+def find_doubts(
+    stability: float | None, scene: Mapping[str, Any], frames: int, area: float
+) -> list[str]:
+    """List the reasons to doubt the masks of a clip.
+
+    Args:
+        stability: see `Stability`. It is measured by flow, which a background model does not need.
+        scene: the result of `Scene.summary`.
+        frames: their number.
+        area: the median fraction of the frame that is foreground.
+    """
+    doubts, agreement = [], scene.get("agreement", 1)
+    is_fixed = 2 * len(frames_of(scene, "fixed_camera")) > frames >= ENOUGH_FRAMES
+    if stability is not None and stability < MIN_STABILITY and not is_fixed:
+        doubts.append(
+            f"the foreground comes and goes (stability {stability:.2f}, below {MIN_STABILITY})"
+        )
+    if agreement < MIN_AGREEMENT and not is_fixed:
+        doubts.append(
+            "motion alone shows the objects poorly, as with spray, smoke or "
+            f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
+        )
+    untracked = (
+        stability is None and "continuity" in scene
+    )  # there are masks, but no points on them
+    if (untracked or scene.get("continuity", 1) < MIN_CONTINUITY) and not is_fixed:
+        doubts.append("the objects move too far between frames for optical flow")
+    if area > MAX_AREA:
+        doubts.append(f"they cover {area:.0%} of the frame, so they may show the background")
+    return doubts

@@ -1,0 +1,135 @@
+"""Find the part of the frame that shows the scene, if an aperture hides the rest.
+
+The surround of an endoscope, a fisheye lens or a vignette stays still while the scene moves, so
+the proposer would take the whole scene for an object. The surround is told from a plain floor by
+its edge: the scene slides past that edge, whereas a moving object takes its outline along.
+"""
+
+from collections.abc import Callable, Sequence
+
+import cv2
+import numpy as np
+
+from lrtl.models.flow_unet import fit_planar_flow
+from lrtl.postprocess.pixels import difference, disc, largest_channel, shrink
+from lrtl.postprocess.regions import bounding_box
+from lrtl.postprocess.window import Runner, Window, spread_over
+
+# Computes the flow and the proposer's foreground of frames, as a window. The function that it is
+# given corrects each flow (2, h, w) first.
+Proposer = Callable[[Sequence[np.ndarray], Runner, Callable[[np.ndarray], np.ndarray]], Window]
+
+WORKING_AREA = 180 * 320  # pixels at which the field is found
+SAMPLES = 12  # frames that are compared
+MIN_CHANGE = 4  # grey levels by which a pixel of the scene changes, beyond the surround's noise
+MIN_SURROUND, MIN_FIELD = 0.02, 0.08  # fractions of the frame
+RIM = 3  # pixels between the edge of the field and the ring on which it is tested
+FLOW_MARGIN = 6  # pixels from the edge of the field within which flow is unreliable
+MIN_RING = 0.6  # fraction of that ring which never has the surround's colour
+MIN_TRAVEL = 2 * RIM  # pixels that the scene moves
+DIM = 0.3  # fraction of the scene's typical change, below which a vignette hides its motion
+
+
+def find_field(window: Window) -> np.ndarray | None:
+    """Find the pixels (h, w) bool that show the scene; return None if the whole frame does."""
+    chosen = spread_over(len(window), SAMPLES)
+    frames = [cv2.blur(shrink(window.frames[t], WORKING_AREA), (3, 3)) for t in chosen]
+    change = largest_channel(np.max(frames, 0) - np.min(frames, 0))
+    noise = np.sort([np.median(corner) for corner in _corners(change)])[1]
+    field = _solid(change > 1.5 * noise + MIN_CHANGE)
+    hidden_corners = sum(corner.mean() < 0.5 for corner in _corners(field))
+    if hidden_corners < 2 or not MIN_FIELD < field.mean() < 1 - MIN_SURROUND:
+        return None
+    field = _solid(field & (change > DIM * np.median(change[field])))
+    depth = cv2.distanceTransform(field.view(np.uint8), cv2.DIST_L2, 3)
+    ring = (depth > RIM) & (depth <= RIM + 2)
+    edge = cv2.dilate(field.view(np.uint8), disc(2 * RIM)).view(bool)
+    edge &= ~cv2.dilate(field.view(np.uint8), disc(RIM)).view(bool)
+    if not ring.any() or not edge.any():
+        return None
+    median = np.median(frames, 0).astype(np.uint8)
+    surround = np.full_like(median, np.median(median[edge], 0))
+    contrast = np.quantile([difference(frame, surround)[ring] for frame in frames], 0.1, axis=0)
+    roughness = np.quantile(difference(median, surround)[edge], 0.75)
+    if (contrast > 2 * roughness + MIN_CHANGE).mean() < MIN_RING:
+        return None
+    return field if _travel(window.forward, field) > MIN_TRAVEL else None
+
+
+def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Runner) -> Window:
+    """Run the proposer on the bounding box of a field, with the surround painted over.
+
+    The surround gets smooth colours, and the flow of the camera's motion.
+    """
+    box = bounding_box(field)
+    inner, reliable = (
+        cv2.erode(field.view(np.uint8), disc(margin))[box].astype(np.float32)
+        for margin in (2, FLOW_MARGIN)
+    )
+    height, width = window.frames[0].shape[:2]
+    rows, columns = scaled_box(field, (height, width))
+
+    def paint_over(t: int) -> np.ndarray:
+        picture = shrink(window.frames[t][rows, columns], 4 * WORKING_AREA)
+        small = cv2.resize(picture, inner.shape[::-1], interpolation=cv2.INTER_AREA)
+        size = picture.shape[1::-1]
+        smooth = cv2.resize(_extend(small.astype(np.float32), inner), size).astype(np.uint8)
+        weights = cv2.resize(inner, size)
+        return cv2.blendLinear(picture, smooth, weights, 1 - weights)
+
+    def continue_flow(flow: np.ndarray) -> np.ndarray:
+        weights = cv2.resize(reliable, flow.shape[:0:-1])
+        extended = _extend(flow.transpose(1, 2, 0), weights).transpose(2, 0, 1)
+        return (weights * flow + (1 - weights) * fit_planar_flow(extended)).astype(np.float32)
+
+    frames = [*runner.map("proposals", paint_over, range(len(window)))]
+    return propose(frames, runner, continue_flow)
+
+
+def paste(soft: np.ndarray, field: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Place probabilities (F, m, n) of a field's bounding box in whole frames (F, h, w)."""
+    box, pasted = bounding_box(field), np.zeros((len(soft), *size), np.float32)
+    for inner, out in zip(soft, pasted, strict=True):
+        whole = np.zeros(field.shape, np.float32)
+        whole[box] = cv2.resize(inner, whole[box].shape[::-1])
+        out[:] = cv2.resize(whole * field, out.shape[::-1], interpolation=cv2.INTER_AREA)
+    return pasted
+
+
+def scaled_box(field: np.ndarray, size: tuple[int, int]) -> list[slice]:
+    """Scale the bounding box of a field to frames of another size."""
+    scales = np.divide(size, field.shape)
+    sides = zip(bounding_box(field), scales, strict=True)
+    return [slice(round(side.start * scale), round(side.stop * scale)) for side, scale in sides]
+
+
+def _extend(image: np.ndarray, weights: np.ndarray) -> np.ndarray:
+    """Continue an image (h, w, C) smoothly beyond the pixels whose weight (h, w) is 1."""
+    size = image.shape[1::-1]
+    if min(size) < 4:
+        return np.broadcast_to(np.average(image, (0, 1), weights + 1e-9), image.shape).astype("f4")
+    total, share = cv2.pyrDown(image * weights[..., None]), cv2.pyrDown(weights)
+    coarse = _extend(total / share[..., None].clip(1e-6), (4 * share).clip(0, 1))
+    return image * weights[..., None] + cv2.resize(coarse, size) * (1 - weights[..., None])
+
+
+def _corners(image: np.ndarray) -> list[np.ndarray]:
+    side = max(2, min(image.shape) // 20)
+    ends = slice(side), slice(-side, None)
+    return [image[rows, columns] for rows in ends for columns in ends]
+
+
+def _solid(changing: np.ndarray) -> np.ndarray:
+    """Close the gaps of a mask (h, w), and keep its large regions with their holes filled."""
+    closed = cv2.morphologyEx(changing.view(np.uint8), cv2.MORPH_CLOSE, disc(4))
+    outlines, _ = cv2.findContours(closed, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    large = [one for one in outlines if cv2.contourArea(one) > MIN_FIELD / 4 * changing.size]
+    return cv2.drawContours(np.zeros_like(closed), large, -1, 1, cv2.FILLED).view(bool)
+
+
+def _travel(flows: Sequence[np.ndarray], field: np.ndarray) -> float:
+    """Measure how far the typical pixel of a field moves, in the field's pixels."""
+    size = flows[0].shape[:0:-1]
+    inside = cv2.resize(field.astype(np.float32), size) > 0.5
+    path = np.cumsum([np.zeros_like(flows[0])[:, inside], *(flow[:, inside] for flow in flows)], 0)
+    return float(np.median(np.hypot(*np.ptp(path, axis=0)))) * field.shape[1] / size[0]

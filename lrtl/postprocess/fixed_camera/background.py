@@ -1,0 +1,185 @@
+"""Estimate the empty scene of a fixed camera, and how much each of its pixels varies."""
+
+from collections.abc import Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.pixels import (
+    difference,
+    disc,
+    edge_strength,
+    fill_holes,
+    label,
+    mean_by,
+    outline_ratio,
+    shrink,
+)
+
+MIN_TOLERANCE = 9.0  # grey levels by which a pixel may always differ from the background
+NOISE_QUANTILE = 0.3  # of a pixel's differences; it is low because traffic may cover the pixel
+NOISE_FACTOR = 4.0  # tolerance, in multiples of that noise
+EDGE_FACTOR = 0.5  # pixels by which an edge may be misplaced
+MIN_UNCOVERED = 0.15  # fraction of the samples without a motion mask that make a pixel known
+MIN_DISPUTED = 0.25  # fraction in which a motion mask on an unchanged pixel makes it unknown
+MARGIN = 0.012  # around motion masks, as a fraction of the longer side
+FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
+MIN_FLOOR = 0.1  # area of a plain floor, as a fraction of the frame
+MAX_CROSSED = 0.5  # fraction of its outline that may ever change
+MIN_BLOB = 10  # pixels
+GHOST_FACTOR = 1.3  # by which a ghost's outline is stronger in the background than in the frame
+MAX_SWAY = 0.03  # extent of swaying, as a fraction of the longer side
+MIN_SWINGS = 1.8  # length of a swaying pixel's path, in multiples of its extent
+MIN_SWAY_SPEED = 0.0003  # per frame, as a fraction of the longer side
+
+
+class Background(NamedTuple):
+    """A model of the empty scene, at a size (h, w)."""
+
+    image: np.ndarray  # (h, w, 3) uint8
+    low: np.ndarray  # (h, w, 3) uint8, the range of its colours near each pixel
+    high: np.ndarray
+    tolerance: np.ndarray  # (h, w) uint8, the largest difference that is noise
+    unknown: np.ndarray  # (h, w) bool, where an object may have hidden the scene throughout
+    misleading: np.ndarray  # (h, w) bool, where motion masks show leaves or the bare floor
+
+
+def fit_background(
+    samples: Sequence[np.ndarray],
+    masks: Sequence[np.ndarray],
+    swaying: np.ndarray,
+    earlier: Background | None,
+) -> Background:
+    """Take the median of frames where no motion mask covers them, and remove resting objects.
+
+    Args:
+        samples: aligned frames (h, w, 3) uint8 of equal exposure, in order.
+        masks: their motion masks (h, w) bool.
+        swaying: the result of `find_swaying`, at any size.
+        earlier: the model of the previous window, which shows what is behind resting objects.
+    """
+    size = samples[0].shape[1::-1]
+    around = disc(round(MARGIN * max(size)))
+    covered = np.stack([cv2.dilate(mask.view(np.uint8), around) for mask in masks]).view(bool)
+    floor = _find_floor(samples, earlier)
+    covered, moving = covered & ~floor, np.stack(masks) & ~floor
+    unknown = covered.mean(0) > 1 - MIN_UNCOVERED
+    covered &= ~unknown
+    image = _quantile(np.stack(samples), covered[..., None], 0.5)
+    noise = _quantile(
+        np.stack([difference(one, image) for one in samples]), covered, NOISE_QUANTILE
+    )
+    noise = np.maximum(noise, cv2.blur(noise, (5, 5)))
+    typical = np.full_like(noise, min(255, max(MIN_TOLERANCE, NOISE_FACTOR * np.median(noise))))
+    restored = _restore_floor(image, samples, typical)
+    noise[restored], unknown[restored] = 0, False
+    if earlier is not None:
+        unknown &= ~(behind := unknown & ~earlier.unknown)
+        image[behind], noise[behind] = earlier.image[behind], 0
+        _remove_ghosts(image, earlier.image, earlier.image, earlier.unknown, typical)
+    for (sample, following), mask in zip(pairwise(samples), moving, strict=False):
+        repaired = _remove_ghosts(image, sample, following, mask, typical)
+        noise[repaired], unknown[repaired] = 0, False
+    tolerance = np.maximum(NOISE_FACTOR * noise, typical) + EDGE_FACTOR * edge_strength(image)
+    tolerance = tolerance.clip(0, 255).astype(np.uint8)
+    differences = np.stack([difference(one, image) for one in samples])
+    disputed = (moving & (differences <= tolerance)).sum(0)
+    unknown |= disputed > max(MIN_DISPUTED * len(samples), 1)
+
+    restless = (differences > typical).mean(0) > MIN_UNCOVERED
+    swaying = restless & (cv2.resize(swaying.astype(np.float32), size) > 0.5)
+    swaying = cv2.dilate(swaying.view(np.uint8), around).view(bool)
+    count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
+    unknown = (regions > 0) & (mean_by(regions, count, swaying) < 0.7)[regions]
+    low, high = image.copy(), image.copy()
+    if swaying.any():  # gaps between leaves open and close
+        seen = np.stack([sample[swaying] for sample in samples])
+        low[swaying], high[swaying] = np.quantile(seen, (0.1, 0.9), 0, method="nearest")
+    low, high = cv2.erode(low, around), cv2.dilate(high, around)
+    spread = (np.stack(masks) & floor).mean(0) > MIN_DISPUTED
+    return Background(image, low, high, tolerance, unknown, (swaying | spread) & ~unknown)
+
+
+def find_swaying(flows: Sequence[np.ndarray]) -> np.ndarray:
+    """Find the pixels (h, w) whose flows (2, h, w) go back and forth over a short distance."""
+    position, low, high = np.zeros((3, *flows[0].shape), np.float32)
+    side, path = max(position.shape[1:]), np.zeros_like(position[0])
+    for flow in flows:
+        flow = flow - np.median(flow[:, ::4, ::4], (1, 2), keepdims=True)  # the camera's shake
+        position, path = position + flow, path + np.hypot(*flow)
+        low, high = np.minimum(low, position), np.maximum(high, position)
+    extent = np.hypot(*(high - low))
+    restless = path > np.maximum(MIN_SWINGS * extent, MIN_SWAY_SPEED * side * len(flows))
+    return restless & (extent < MAX_SWAY * side)
+
+
+def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np.ndarray:
+    """Find where each sample (n, h, w) shows a plain surface whose outline never moves.
+
+    Flow spreads from objects over such a surface, so motion masks mean nothing there.
+    """
+    median = _quantile(np.stack(samples), np.zeros((len(samples), 1, 1, 1), bool), 0.5)
+    changed = np.stack([difference(one, median) > 2 * MIN_TOLERANCE for one in samples])
+    count, surfaces = label(edge_strength(cv2.blur(median, (3, 3))) < MIN_TOLERANCE / 3)
+    rims = surfaces * cv2.dilate((surfaces == 0).view(np.uint8), disc(2))
+    crossed = cv2.dilate(changed.view(np.uint8).max(0), disc(2))
+    is_floor = mean_by(rims, count, crossed) < MAX_CROSSED
+    is_floor &= np.bincount(surfaces.ravel()) > MIN_FLOOR * surfaces.size
+    is_floor[0] = False
+    margin = disc(round(MARGIN * max(surfaces.shape)) + 3)  # for its outline and the masks' margin
+    floor = cv2.dilate(is_floor.view(np.uint8)[surfaces], margin).view(bool)
+    return floor & ~changed & (True if earlier is None else ~earlier.unknown)
+
+
+def _restore_floor(
+    image: np.ndarray, samples: Sequence[np.ndarray], tolerance: np.ndarray
+) -> np.ndarray:
+    """Put a plain floor back where an object lingers in a background image, and return where.
+
+    Such a pixel differs from its wide surroundings in the median, but matches them at times.
+    """
+    size = image.shape[1::-1]
+    floor = cv2.resize(cv2.medianBlur(shrink(image, 45 * 80), FLOOR_SIDE), size)
+    matches = np.mean([difference(one, floor) <= tolerance for one in samples], 0)
+    restored = (difference(image, floor) // 2 > tolerance) & (matches > MIN_UNCOVERED / 2)
+    restored = cv2.morphologyEx(restored.view(np.uint8), cv2.MORPH_OPEN, disc(1))
+    restored = fill_holes(cv2.dilate(restored, disc(1)).view(bool))
+    count, blobs = label(restored)
+    around = cv2.dilate(blobs.astype(np.float32), disc(3)).astype(int) * ~restored
+    restored &= (mean_by(around, count, difference(image, floor) <= tolerance) > 0.8)[blobs]
+    image[restored] = floor[restored]
+    return restored
+
+
+def _remove_ghosts(
+    image: np.ndarray, frame: np.ndarray, later: np.ndarray, mask: np.ndarray, tolerance: np.ndarray
+) -> np.ndarray:
+    """Replace objects in a background image by what a frame shows there, and return where.
+
+    An object that rests for most of the time is in the median. Where it has gone, the frame differs
+    from the median, stays the same in a later frame, and lacks the object's outline.
+    """
+    changed = (difference(frame, image) > tolerance).view(np.uint8)
+    count, blobs = label(cv2.morphologyEx(changed, cv2.MORPH_CLOSE, disc(2)))
+    still = (difference(frame, later) <= tolerance) & ~mask
+    ghosts = mean_by(blobs, count, still) > 0.8
+    ghosts &= np.bincount(blobs.ravel()) >= MIN_BLOB
+    ghosts[0] = False
+    if ghosts.any():
+        ghosts &= outline_ratio(blobs, count, image, frame) > GHOST_FACTOR
+    repaired = cv2.dilate(ghosts.view(np.uint8)[blobs], disc(1)).view(bool)
+    image[repaired] = frame[repaired]
+    return repaired
+
+
+def _quantile(values: np.ndarray, ignored: np.ndarray, level: float) -> np.ndarray:
+    """Take a quantile of the values (n, ...) uint8 that are not ignored, one bit at a time."""
+    values = np.where(ignored, np.uint8(255), values)
+    rank = ((len(values) - 1 - ignored.sum(0)) * level).astype(np.uint8)
+    result = np.zeros_like(values[0])
+    for bit in (128, 64, 32, 16, 8, 4, 2, 1):
+        below = (values < result + np.uint8(bit)).view(np.uint8).sum(0, np.uint8)
+        result += np.uint8(bit) * (below <= rank)
+    return result

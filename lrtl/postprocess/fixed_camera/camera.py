@@ -1,0 +1,119 @@
+"""Detect a fixed or slightly shaking camera, and cancel its shake and its changes of exposure."""
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.pixels import local_deviation, shrink
+
+ALIGN_AREA = 180 * 320  # pixels at which corners are tracked
+MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the longer side
+MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth resampling
+MIN_CORNERS = 12  # that agree on the camera's motion
+MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong to one object
+MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
+FEW_FRAMES = 8  # in fewer, a pan cannot be told from shaking, nor by the median from rest
+VISIBLE = 3.0  # grey levels, of contrast and of change
+
+
+class Stabiliser:
+    """Align frames with a reference frame (h, w, 3) uint8 by a similarity transform."""
+
+    def __init__(self, reference: np.ndarray) -> None:
+        self.size, self.grey = reference.shape[:2], _grey(reference)
+        self.corners = cv2.goodFeaturesToTrack(self.grey, 80, 0.01, 10)
+
+    def motion(self, frame: np.ndarray) -> np.ndarray | None:
+        """Estimate the map (2, 3) from the reference's pixels to a frame's; None if still."""
+        if self.corners is None or len(self.corners) < MIN_CORNERS:
+            return None
+        grey = _grey(frame)
+        grey = cv2.convertScaleAbs(grey, alpha=self.grey.mean() / max(grey.mean(), 1))
+        moved, *_ = cv2.calcOpticalFlowPyrLK(
+            self.grey, grey, self.corners, self.corners.copy(), winSize=(13, 13), maxLevel=2
+        )
+        matrix, agree = cv2.estimateAffinePartial2D(self.corners, moved, ransacReprojThreshold=0.6)
+        if matrix is None or agree.sum() < max(MIN_CORNERS, len(agree) / 3):
+            return None
+        spread = cv2.contourArea(cv2.convexHull(self.corners[agree[:, 0] > 0])) / grey.size
+        if spread < MIN_SPREAD or _displacement(matrix, grey.shape) < MIN_SHAKE:
+            return None
+        matrix[:, 2] *= self.size[1] / grey.shape[1]
+        return matrix
+
+    def is_shake(self, motion: np.ndarray | None) -> bool:
+        """Tell whether a result of `motion` is small enough for a background model."""
+        return motion is None or _displacement(motion, self.size) <= MAX_SHAKE * max(self.size)
+
+
+def to_reference(image: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
+    """Resample an image (h, w, ...) of a frame at the pixels of the reference."""
+    return _warp(image, motion, cv2.WARP_INVERSE_MAP)
+
+
+def in_view(size: tuple[int, ...], motion: np.ndarray) -> np.ndarray:
+    """Find the pixels (h, w) bool of the reference that a frame shows."""
+    flags = cv2.WARP_INVERSE_MAP | cv2.INTER_LINEAR
+    return cv2.warpAffine(np.full(size, 255, np.uint8), motion, size[::-1], flags=flags) == 255
+
+
+def to_frame(image: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
+    """Resample an image (h, w, ...) of the reference at the pixels of a frame."""
+    return _warp(image, motion, 0)
+
+
+def match_exposure(frame: np.ndarray, reference: np.ndarray) -> np.ndarray:
+    """Give a frame (h, w, 3) uint8 the reference's exposure, by a robust line per channel."""
+    stride = max(1, round((frame.shape[0] * frame.shape[1] / 1500) ** 0.5))
+    x, y = (one[::stride, ::stride].reshape(-1, 3).T + 1.0 for one in (frame, reference))
+    gain, offset = np.median(y / x, 1, keepdims=True), np.zeros((3, 1))
+    for _ in range(3):
+        weights = (1 + np.square((y - gain * x - offset) / 8).mean(0)) ** -2 * (x < 255)
+        weights += 1e-9
+        weights /= weights.sum(1, keepdims=True)
+        mean_x, mean_y, xx, xy = (
+            (weights * values).sum(1, keepdims=True) for values in (x, y, x * x, x * y)
+        )
+        prior = 25.0  # squared grey levels; a plain scene cannot tell an offset from a gain
+        gain = (xy - mean_x * mean_y + prior * mean_y / mean_x) / (xx - mean_x**2 + prior)
+        offset = mean_y - gain * mean_x
+    table = (gain * np.arange(1, 257) + offset - 1).round().clip(0, 255).astype(np.uint8)
+    return cv2.LUT(frame, np.ascontiguousarray(table.T)[None])
+
+
+def is_fixed(frames: Sequence[np.ndarray]) -> bool:
+    """Tell whether aligned frames (h, w, 3) uint8 show one scene from one viewpoint.
+
+    A moving camera makes most textured pixels change constantly. Moving objects change a pixel only
+    while they pass, and a plain floor has no texture at all. Smooth changes are lighting.
+    """
+    small = [shrink(_grey(frame), ALIGN_AREA // 4).astype(np.float32) for frame in frames]
+    small = np.stack([cv2.GaussianBlur(one, (0, 0), 1) for one in small])
+    changes = small - np.median(small, 0)
+    details = changes - np.stack([cv2.blur(one, (15, 15)) for one in changes])
+    change, allowed = np.median(np.minimum(np.abs(changes), np.abs(details)), 0), MAX_RESTLESS
+    if len(frames) < FEW_FRAMES:  # their median is close to each, whatever the camera does
+        change = np.minimum(np.ptp(changes, axis=0), np.ptp(details, axis=0))
+        allowed *= len(frames)
+    contrast = np.median([local_deviation(one, 5) for one in small], 0)
+    steady = (contrast > VISIBLE) & (change < 0.25 * contrast)
+    restless = change > np.maximum(VISIBLE, 0.5 * contrast)
+    return bool(restless.mean() < max(allowed, steady.mean()))
+
+
+def _grey(frame: np.ndarray) -> np.ndarray:
+    return shrink(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), ALIGN_AREA)
+
+
+def _displacement(matrix: np.ndarray, size: tuple[int, ...]) -> float:
+    """Return how far a map (2, 3) moves the corners of a frame, at most."""
+    corners = np.array([[0, size[1]] * 2, [0, 0, size[0], size[0]], [1] * 4])
+    return float(np.linalg.norm(matrix @ corners - corners[:2], axis=0).max())
+
+
+def _warp(image: np.ndarray, motion: np.ndarray | None, flags: int) -> np.ndarray:
+    if motion is None:
+        return image
+    flags |= cv2.INTER_LINEAR
+    return cv2.warpAffine(image, motion, image.shape[1::-1], None, flags, cv2.BORDER_REPLICATE)

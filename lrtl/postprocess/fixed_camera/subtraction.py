@@ -1,0 +1,123 @@
+"""Find the objects of one frame from its difference to the background and from its motion mask."""
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
+from lrtl.postprocess.pixels import (
+    boxes_around,
+    close,
+    difference,
+    disc,
+    fill_holes,
+    label,
+    largest_channel,
+    local_deviation,
+    mean_by,
+    outline_ratio,
+)
+
+SEED_FACTOR = 2  # tolerances by which a few pixels of an object differ from all colours nearby
+SEED_PIXELS = 4
+BLURRED_RIM = 0.35  # a pixel with less of the largest difference nearby is outside the object
+LIGHTING = (0.35, 2.5)  # factors by which a shadow or a light changes the background
+MAX_TINT = 0.08  # change of colour by lighting, as a fraction of the brightness
+TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
+MIN_TEXTURE = 0.015  # standard deviation of log brightness
+MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
+MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
+GHOST_FACTOR = 2.0  # by which the outline of a place that an object left is weaker in the frame
+BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
+
+
+def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> np.ndarray:
+    """Segment a frame (h, w, 3) uint8 that has the background's viewpoint and exposure.
+
+    The difference decides where the background is known, and the motion mask (h, w) bool
+    elsewhere. The motion mask also fills in parts of an object that resemble the background.
+
+    Returns:
+        (h, w) bool.
+    """
+    distance, tolerance = difference(frame, background.image), background.tolerance
+    outside = cv2.max(cv2.subtract(frame, background.high), cv2.subtract(background.low, frame))
+    novelty = largest_channel(outside)
+    rim = cv2.convertScaleAbs(cv2.dilate(distance, disc(2)), alpha=BLURRED_RIM)
+    changed = (distance > cv2.max(tolerance, rim)) & ~background.unknown
+    # Leaves, grass and their shadows take colours from nearby, so the difference alone needs more.
+    novel = cv2.dilate((novelty > tolerance).view(np.uint8), disc(1)).view(bool)
+    changed &= novel | moving & ~background.misleading
+    seeds = changed & (novelty // SEED_FACTOR > tolerance)
+
+    # Each object is cleaned up in a box of its own, because most of a frame is background.
+    objects, bridge = moving & background.unknown, max(2, round(BRIDGE * max(moving.shape)))
+    for box in boxes_around(seeds | changed & moving, changed, bridge + TEXTURE_SIDE):
+        part = Background(*(one[box] for one in background))
+        arrays = (one[box] for one in (frame, moving, changed, seeds, distance))
+        objects[box] |= _clean(part, bridge, *arrays)
+    return objects
+
+
+def _clean(
+    background: Background,
+    bridge: int,
+    frame: np.ndarray,
+    moving: np.ndarray,
+    changed: np.ndarray,
+    seeds: np.ndarray,
+    distance: np.ndarray,
+) -> np.ndarray:
+    """Remove lighting, specks and ghosts from the changed pixels, and fill in the rest."""
+    proved, suspected = find_lighting(frame, background.image, changed, distance)
+    changed = changed & ~(proved | suspected & ~moving)
+    count, blobs = label(close(changed, 1))
+    supported = mean_by(blobs, count, moving) > 0.5
+    kept = np.bincount(blobs[seeds & changed], minlength=count) >= SEED_PIXELS
+    if (kept & ~supported).any():
+        kept &= outline_ratio(blobs, count, background.image, frame) < GHOST_FACTOR
+    kept = (kept | supported) & (np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB)
+    objects = kept[blobs] | moving & background.unknown
+    objects |= moving & ~proved & fill_holes(close(objects, bridge))
+    objects |= fill_holes(objects) & (distance > background.tolerance // 2) & ~proved
+    return cv2.medianBlur(objects.view(np.uint8), 3).view(bool)
+
+
+def find_lighting(
+    frame: np.ndarray, image: np.ndarray, changed: np.ndarray, distance: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Find the changed pixels that show the background image in other light.
+
+    Lighting scales the three channels alike. So does a grey object on a grey floor, and therefore
+    more evidence is needed: the floor's texture is preserved, or the outline is soft.
+
+    Returns:
+        (h, w) bool for the pixels with that evidence, and for the plain dim patches beside an
+        object, which are probably its shadow.
+    """
+    now, before = (one[changed] + np.float32(4) for one in (frame, image))
+    factor = now.sum(1) / before.sum(1)
+    tint = np.abs(now - factor[:, None] * before).max(1)
+    neutral = np.zeros_like(changed)
+    neutral[changed] = (
+        (factor > LIGHTING[0]) & (factor < LIGHTING[1]) & (tint < 3 + MAX_TINT * now.mean(1))
+    )
+    now, before = (
+        cv2.log(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) + np.float32(4)) for one in (frame, image)
+    )
+    texture, error = (local_deviation(one, TEXTURE_SIDE) for one in (before, now - before))
+    preserved = neutral & (texture > MIN_TEXTURE) & (error < 0.6 * texture)
+    preserved = cv2.morphologyEx(preserved.view(np.uint8), cv2.MORPH_OPEN, disc(1))
+    proved = neutral & cv2.dilate(preserved, disc(TEXTURE_SIDE // 2 + 3)).view(bool)
+
+    count, patches = label(neutral)
+    outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
+    steps = largest_channel(cv2.morphologyEx(cv2.blur(frame, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
+    blunt = steps < MIN_SHARPNESS * mean_by(patches, count, distance)[patches]
+    soft = mean_by(outlines, count, blunt) > 0.5
+    soft |= mean_by(patches, count, proved) > 0.7
+
+    blob_count, blobs = label(changed)
+    has_core = (mean_by(blobs, blob_count, ~neutral) > MIN_CORE)[blobs]
+    plain = neutral & has_core & (now < before) & (error < 2 * MIN_TEXTURE)
+    suspected = cv2.dilate(plain.view(np.uint8), disc(TEXTURE_SIDE // 2 + 2)).view(bool)
+    return proved | neutral & soft[patches], neutral & (now < before) & suspected

@@ -1,0 +1,87 @@
+"""Small operations on images, masks and labelled blobs."""
+
+import cv2
+import numpy as np
+
+
+def shrink(frame: np.ndarray, area: int) -> np.ndarray:
+    """Reduce an image (H, W, ...) to at most about `area` pixels."""
+    scale = (area / (frame.shape[0] * frame.shape[1])) ** 0.5
+    size = max(round(frame.shape[1] * scale), 1), max(round(frame.shape[0] * scale), 1)
+    return cv2.resize(frame, size, interpolation=cv2.INTER_AREA) if scale < 1 else frame
+
+
+def local_deviation(image: np.ndarray, side: int) -> np.ndarray:
+    """Compute the standard deviation of an image (h, w) float32 in a square around each pixel."""
+    mean, squares = (cv2.blur(values, (side, side)) for values in (image, image * image))
+    return np.sqrt(np.maximum(squares - mean * mean, 0))
+
+
+def outline_ratio(blobs: np.ndarray, count: int, one: np.ndarray, other: np.ndarray) -> np.ndarray:
+    """Compare the edges of two images along the outline of each labelled blob (count,)."""
+    outlines = blobs * ~cv2.erode((blobs > 0).view(np.uint8), disc(2)).view(bool)
+    first, second = (mean_by(outlines, count, edge_strength(image)) for image in (one, other))
+    return (first + 1) / (second + 1)
+
+
+def label(mask: np.ndarray) -> tuple[int, np.ndarray]:
+    """Return the number of labels, 0 included, and the labels (h, w) of a mask's blobs."""
+    count, labels = cv2.connectedComponents(mask.view(np.uint8))
+    return count, np.asarray(labels, np.int32)
+
+
+def mean_by(labels: np.ndarray, count: int, values: np.ndarray) -> np.ndarray:
+    """Average values (h, w) over each of `count` labels; label 0 gets 0."""
+    inside = labels > 0
+    chosen = labels[inside]
+    return np.bincount(chosen, values[inside], count) / np.bincount(chosen, None, count).clip(1)
+
+
+def difference(one: np.ndarray, other: np.ndarray) -> np.ndarray:
+    """Compute the largest difference (h, w) uint8 among the channels of two images."""
+    return largest_channel(cv2.absdiff(one, other))
+
+
+def largest_channel(image: np.ndarray) -> np.ndarray:
+    """Take the maximum (h, w) over the channels of an image (h, w, 3)."""
+    red, green, blue = cv2.split(image)
+    return cv2.max(cv2.max(red, green), blue)
+
+
+def edge_strength(image: np.ndarray) -> np.ndarray:
+    """Estimate the gradient (h, w) of an image (h, w, 3) uint8, in grey levels per pixel."""
+    return largest_channel(cv2.morphologyEx(image, cv2.MORPH_GRADIENT, disc(1))) // 2
+
+
+def disc(radius: int) -> np.ndarray:
+    """Return a round structuring element."""
+    return cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * radius + 1,) * 2)
+
+
+def close(mask: np.ndarray, radius: int) -> np.ndarray:
+    """Close the narrow gaps of a mask (h, w) bool."""
+    return cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_CLOSE, disc(radius)).view(bool)
+
+
+def fill_holes(mask: np.ndarray) -> np.ndarray:
+    """Fill the holes of a mask (h, w) bool."""
+    outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return cv2.drawContours(np.zeros(mask.shape, np.uint8), outlines, -1, 1, cv2.FILLED).view(bool)
+
+
+def boxes_around(seeds: np.ndarray, mask: np.ndarray, margin: int) -> list[tuple[slice, slice]]:
+    """Find boxes that hold the regions of a mask (h, w) with a seed, and a margin around them.
+
+    No box cuts such a region.
+    """
+    count, regions, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
+    chosen = np.bincount(regions[seeds], minlength=count)[1:] > 0
+    canvas, boxes = np.zeros(mask.shape, np.uint8), stats[1:, :4][chosen]
+    boxes = (boxes + np.array([-1, -1, 2, 2]) * margin).tolist()
+    while True:  # boxes that overlap are joined, and may then overlap others
+        for box in boxes:
+            cv2.rectangle(canvas, box, 1, cv2.FILLED)
+        outlines, _ = cv2.findContours(canvas, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+        previous, boxes = len(boxes), [*map(cv2.boundingRect, outlines)]
+        if len(boxes) == previous:
+            return [(slice(y, y + height), slice(x, x + width)) for x, y, width, height in boxes]

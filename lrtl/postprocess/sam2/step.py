@@ -1,0 +1,209 @@
+"""The post-processing step in which motion finds objects, and SAM 2.1 segments and tracks them."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from lrtl.machine.device import device
+from lrtl.models.sam2 import FULL_SIDE, load_sam2
+from lrtl.postprocess.sam2.crops import Patch, interpolate
+from lrtl.postprocess.sam2.prompts import choose_prompts, link_objects
+from lrtl.postprocess.sam2.tracks import (
+    MIN_IOU,
+    PATIENCE,
+    SAME_OBJECT,
+    Follower,
+    Sighting,
+    Track,
+)
+from lrtl.postprocess.window import Runner, Window
+from lrtl.settings.stages import MergeConfig
+
+CPU_SIDE, CPU_STRIDE = 448, 3  # pixels of a crop, and frames between key frames, without a GPU
+MAX_TRACKS = 8  # that a window starts or continues; further objects keep their motion masks
+MAX_LOST = 8  # tracks that are remembered after their object has disappeared
+MAX_NUMBER = 255  # of a track, which an indexed PNG holds
+FRAGMENT = 0.05  # area of a motion object, relative to a track, below which it may be a part of it
+MIN_SUPPORT = 24  # frames that agree with the motion, before a further object is followed at rest
+
+
+class Tracked(NamedTuple):
+    """The result for a frame."""
+
+    foreground: np.ndarray  # (H, W) bool
+    identities: np.ndarray  # (H, W) uint8, the number of the track; 0 where there is none
+    fell_back: bool  # whether an object has its motion mask, because SAM 2.1 did not hold it
+
+
+class Sam2Tracking:
+    """Track the objects of successive windows. Memory does not grow with their number."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        on_cpu = device().type == "cpu"
+        self.sam = load_sam2(config.tracking_weights, CPU_SIDE if on_cpu else FULL_SIDE, device())
+        self.stride = CPU_STRIDE if on_cpu else 1
+        self.tracks: list[Track] = []
+        self.started = 0
+
+    def __call__(
+        self, window: Window, masks: Iterable[np.ndarray], fixed_camera: bool, runner: Runner
+    ) -> Iterator[Tracked]:
+        """Yield the result for each frame before the window's lookahead.
+
+        Args:
+            window: with the probabilities from motion alone, by which prompts are chosen.
+            masks: (H, W) bool for each of those frames, the motion masks.
+            fixed_camera: whether they come from a background model.
+            runner: executes the work.
+        """
+        if window.start == 0:
+            self.tracks, self.started = [], 0
+        objects = link_objects(window, masks, fixed_camera)
+        keys = sorted({*range(0, len(objects), self.stride), len(objects) - 1})
+        with runner.all_cores():
+            follower = Follower(self.sam, window, objects)
+            sightings, untracked = runner.timed("sam", self._track)(follower, keys)
+
+        def compose(t: int) -> Tracked:
+            tracked = _compose(window, objects[t], t, self.stride, sightings, untracked)
+            if not tracked.foreground.any():  # too brief to be an object, or the start of one
+                return tracked._replace(foreground=objects[t] > 0)
+            return tracked
+
+        return runner.map("sam", compose, range(len(objects)))
+
+    def _track(
+        self, follower: Follower, keys: list[int]
+    ) -> tuple[dict[int, dict[int, Sighting]], list[int]]:
+        """Return the sightings of each track, and the motion objects that have no track."""
+        ranked = choose_prompts(follower.objects, keys, follower.window.foreground)
+        prompts = {(source, t) for source, frames in ranked.items() for t in frames}
+        sightings, untracked = {}, []
+        for track in self.tracks:
+            track.source = track.seen = 0
+            if track.missed < PATIENCE:
+                sightings[track.number] = follower.follow(track, 0, keys, prompts)
+        for source, (best, *_) in ranked.items():
+            if _is_covered(source, follower.objects, keys, sightings):
+                continue
+            found = None
+            if len(sightings) < MAX_TRACKS and self.started < MAX_NUMBER:
+                found = self._add(follower, source, best, keys, prompts, sightings)
+            if not found:
+                untracked.append(source)
+        lost = [track for track in self.tracks if track.missed >= PATIENCE]
+        forgotten = {track.number for track in lost[:-MAX_LOST]}
+        self.tracks = [track for track in self.tracks if track.number not in forgotten]
+        return sightings, untracked
+
+    def _add(
+        self,
+        follower: Follower,
+        source: int,
+        best: int,
+        keys: list[int],
+        prompts: set[tuple[int, int]],
+        sightings: dict[int, dict[int, Sighting]],
+    ) -> bool:
+        """Track a motion object both ways from its best frame; tell whether SAM 2.1 holds it."""
+        track = Track(self.started + 1, source=source)
+        first = follower.start(track, best)
+        if first.patch is None:
+            return False
+        present = [t for t in keys if (follower.objects[t] == source).any()]
+        ends = [track.copy(), track]
+        seen = {best: first}
+        seen |= follower.follow(ends[0], best, [t for t in present[::-1] if t < best], prompts)
+        seen |= follower.follow(ends[1], best, [t for t in present if t > best], prompts)
+        agreements = np.array([seen[t].agreement for t in present])
+        if np.mean(agreements > MIN_IOU) < 0.5:
+            return False
+        if not sightings or np.count_nonzero(agreements > SAME_OBJECT) * self.stride >= MIN_SUPPORT:
+            before, after = (
+                [t for t in keys if t < present[0]],
+                [t for t in keys if t > present[-1]],
+            )
+            seen |= follower.follow(ends[0], present[0], before[::-1], prompts)
+            seen |= follower.follow(ends[1], present[-1], after, prompts)
+        elif present[-1] < keys[-1]:
+            track.missed = PATIENCE
+        visible = {t for t in keys if t in seen and seen[t].patch}
+
+        def coexists(other: Track) -> bool:  # two halves may show beside an occluder for a moment
+            own = sightings.get(other.number, {})
+            return sum(t in own and own[t].patch is not None for t in visible) > 1
+
+        lost = [other for other in self.tracks if not coexists(other)]
+        if same := follower.recognise(lost, source, best):
+            track.number = same.number
+            self.tracks = [other for other in self.tracks if other is not same]
+            earlier = sightings.get(same.number, {})
+            seen |= {t: one for t, one in earlier.items() if one.patch or t not in seen}
+        self.started = max(self.started, track.number)
+        self.tracks.append(track)
+        sightings[track.number] = seen
+        return True
+
+
+def _is_covered(
+    source: int,
+    objects: Sequence[np.ndarray],
+    keys: list[int],
+    sightings: dict[int, dict[int, Sighting]],
+) -> bool:
+    """Tell whether tracks account for a motion object in most of its key frames."""
+    covered = []
+    for t in keys:
+        if (mask := objects[t] == source).any():
+            seen = [one[t] for one in sightings.values() if t in one]
+            masks = [_reach(one.patch.in_frame(mask.shape), mask) for one in seen if one.patch]
+            followed = any(one.source == source and one.agreement > MIN_IOU for one in seen)
+            covered.append(followed or np.any(masks, 0).mean() > 0.5)
+    return bool(np.mean(covered) >= 0.5)
+
+
+def _reach(track: np.ndarray, mask: np.ndarray) -> np.ndarray:
+    """Tell which pixels of a motion mask belong to a track; a fragment need only be near it."""
+    area = np.count_nonzero(track)
+    if np.count_nonzero(mask) > FRAGMENT * area:
+        return track[mask]
+    return (
+        cv2.distanceTransform((~track).view(np.uint8), cv2.DIST_L2, 3)[mask]
+        < (FRAGMENT * area) ** 0.5
+    )
+
+
+def _compose(
+    window: Window,
+    objects: np.ndarray,
+    t: int,
+    stride: int,
+    sightings: dict[int, dict[int, Sighting]],
+    untracked: list[int],
+) -> Tracked:
+    """Draw every track in a frame; where two overlap, the more confident one wins."""
+    identities, strongest = np.zeros_like(objects), np.zeros(objects.shape, np.float32)
+    foreground = np.isin(objects, untracked)
+    fell_back, fallbacks = bool(foreground.any()), {}
+    for number, track in sightings.items():
+        near = [t] if t in track else range(t - stride + 1, t + stride)
+        seen = {key: track[key] for key in near if key in track}
+        moving = np.isin(objects, [one.source for one in seen.values() if one.source])
+        patches = {key: one.patch for key, one in seen.items() if one.patch}
+        if not patches:
+            fallbacks[number] = moving
+            continue
+        patch: Patch = patches.get(t) or interpolate(
+            window.frames[t],
+            [(window.frames[key], one, 1 / abs(key - t)) for key, one in patches.items()],
+            moving,
+        )
+        logits, box = patch.enlarged(), patch.crop.slices
+        identities[box][logits > strongest[box]] = number
+        strongest[box] = np.maximum(logits, strongest[box])
+    for number, moving in fallbacks.items():
+        if moving.any() and np.mean(identities[moving] > 0) < MIN_IOU:  # not hidden by another
+            identities[moving & (identities == 0)], fell_back = number, True
+    return Tracked(foreground | (identities > 0), identities, fell_back)

@@ -1,0 +1,68 @@
+"""What the post-processing steps found out about a clip, for linking and for messages."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.window import Mask
+
+SCENE_FILE = "scene.json"  # beside the workflow's masks
+TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
+FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
+
+
+class Scene:
+    """Collect the frames of a clip to which each of `FINDINGS` applies, and two measures."""
+
+    def __init__(self) -> None:
+        self.count, self.frames = 0, {finding: list[int]() for finding in FINDINGS}
+        self.overlaps = {"agreement": np.zeros(2, int), "continuity": np.zeros(2, int)}
+        self.previous: np.ndarray | None = None
+
+    def add(self, mask: Mask) -> None:
+        """Add the next frame."""
+        for finding, frames in self.frames.items():
+            if getattr(mask, finding):
+                frames.append(self.count)
+        self.count += 1
+        if mask.given is None:
+            return
+        small = cv2.resize(mask.soft, mask.given.shape[::-1]) > 0.5
+        overruled = mask.fixed_camera or mask.masked_view
+        others = {"agreement": None if overruled else mask.given > 0.5, "continuity": self.previous}
+        for name, other in others.items():
+            if other is not None:
+                self.overlaps[name] += np.count_nonzero([small & other, small | other], (1, 2))
+        self.previous = small
+
+    def summary(self) -> dict[str, Any]:
+        """Return the `spans` of each finding that applies to any frame, and the measures.
+
+        `agreement` is the IoU of the masks with those before post-processing. `continuity` is the
+        IoU of each mask with the next. Both are left out if there is no foreground to compare.
+        """
+        found = {finding: spans(frames) for finding, frames in self.frames.items() if frames}
+        sums = self.overlaps.items()
+        return found | {name: round(float(both / any_), 3) for name, (both, any_) in sums if any_}
+
+
+def spans(frames: Iterable[int]) -> list[list[int]]:
+    """Join rising frame numbers to spans [first, last].
+
+    >>> spans([0, 1, 2, 7])
+    [[0, 2], [7, 7]]
+    """
+    joined: list[list[int]] = []
+    for frame in frames:
+        if joined and joined[-1][1] == frame - 1:
+            joined[-1][1] = frame
+        else:
+            joined.append([frame, frame])
+    return joined
+
+
+def frames_of(scene: Mapping[str, Any], finding: str) -> set[int]:
+    """Return the frames to which a finding of `Scene.summary` applies."""
+    return {t for first, last in scene.get(finding, ()) for t in range(first, last + 1)}

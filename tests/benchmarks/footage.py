@@ -1,0 +1,140 @@
+"""Scores of `lrtl.segment` on footage that the DAVIS tables do not cover.
+
+python -m tests.benchmarks.footage fixed highway.zip      # a sequence of CDnet 2014
+python -m tests.benchmarks.footage crossing instant sam2  # id switches, by quality
+python -m tests.benchmarks.footage doubts DAVIS-data.zip  # the warning against real scores
+    python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
+"""
+
+import logging
+import time
+from collections import defaultdict
+from itertools import islice
+from pathlib import Path
+from unittest.mock import Mock
+from zipfile import ZipFile
+
+import cv2
+import numpy as np
+import pandas as pd
+from cyclopts import App
+
+import lrtl
+from lrtl.evaluate.metrics import jaccard
+from lrtl.figures.overlays import draw_segmentation, object_areas
+from lrtl.figures.sheets import spaced
+from lrtl.media.decoding import decode
+from lrtl.postprocess.pixels import shrink
+from tests import scenes
+
+ROOT = Path(__file__).parents[2]
+POOR = 60  # J below which masks deserve a warning
+BURSTS = {"whole": slice(None), "8 frames, 4 apart": slice(2, 34, 4), "3, 9 apart": slice(2, 29, 9)}
+
+app = App()
+
+
+def read_images(archive, part, flags):
+    """Read the images whose path has a folder `part`, by the folder that holds them."""
+    images = defaultdict(list)
+    with ZipFile(archive) as files:
+        for path in sorted(map(Path, files.namelist())):
+            if part in path.parts and path.suffix in (".jpg", ".png") and "1080p" not in path.parts:
+                content = np.frombuffer(files.read(str(path)), np.uint8)
+                images[path.parent.name].append(cv2.imdecode(content, flags))
+    return {name: np.stack(some) for name, some in images.items()}
+
+
+def subtracted(subtractor, frames):
+    """Run one of OpenCV's subtractors twice over a clip, and clean the second run's masks."""
+    masks = [subtractor.apply(frame) == 255 for frame in [*frames, *frames]][len(frames) :]
+    square = np.ones((5, 5), np.uint8)
+    closed = (cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_CLOSE, square) for mask in masks)
+    return np.stack([cv2.medianBlur(mask, 5) > 0 for mask in closed])
+
+
+@app.command
+def fixed(archive: Path):
+    """Give CDnet's F-measure of lrtl and of OpenCV's subtractors."""
+    (frames,) = read_images(archive, "input", cv2.IMREAD_COLOR_RGB).values()
+    (labels,) = read_images(archive, "groundtruth", cv2.IMREAD_GRAYSCALE).values()
+    scored, truth, rows = np.isin(labels, (0, 50, 255)), labels == 255, {}
+    methods = {
+        "lrtl": lambda: np.asarray(lrtl.segment(frames, cores=1).masks),
+        "KNN": lambda: subtracted(cv2.createBackgroundSubtractorKNN(), frames),
+        "MOG2": lambda: subtracted(cv2.createBackgroundSubtractorMOG2(), frames),
+    }
+    for name, method in methods.items():
+        start = time.process_time()
+        masks = method() & scored
+        hits, found = (masks & truth).sum(), masks.sum()
+        rows[name] = {
+            "F": 200 * hits / (found + truth.sum()),
+            "precision": 100 * hits / found,
+            "recall": 100 * hits / truth.sum(),
+            "CPU ms a frame": 1000 * (time.process_time() - start) / len(frames),
+        }
+    print(pd.DataFrame(rows).T.round(1))
+
+
+@app.command
+def crossing(*qualities: str, seeds: int = 2):
+    """Count id switches where two objects cross, before a fixed and a panning camera."""
+    rows = []
+    for camera in ("fixed", "panning"):
+        for seed, alike in np.ndindex(seeds, 2):
+            floor = scenes.panning(seed) if camera == "panning" else None
+            frames, truth = scenes.crossing(seed, floor, alike=bool(alike))
+            for quality in qualities:
+                found = np.asarray(lrtl.segment(frames, quality).objects)
+                switches = scenes.id_switches(found, truth)
+                rows.append((quality, camera, 2, len(np.unique(found)) - 1, switches))
+    table = pd.DataFrame(rows, columns=["quality", "camera", "objects", "ids", "switches"])
+    print(table.groupby(["quality", "camera"]).sum())
+
+
+@app.command
+def doubts(archive: Path):
+    """Count the warnings on DAVIS sequences, and on bursts of them, with poor and good masks."""
+    videos = read_images(archive, "JPEGImages", cv2.IMREAD_COLOR_RGB)
+    truths, rows = read_images(archive, "Annotations", cv2.IMREAD_GRAYSCALE), []
+    logging.getLogger("lrtl").addHandler(heard := Mock(level=logging.WARNING))
+    for name, frames in videos.items():
+        for burst, chosen in BURSTS.items():
+            heard.reset_mock()
+            masks = lrtl.segment(frames[chosen]).masks
+            score = 100 * np.mean([*map(jaccard, masks, truths[name][chosen] > 0)])
+            warned = heard.handle.called or not any(mask.any() for mask in masks)  # called empty
+            rows.append((name, "whole" if burst == "whole" else "bursts", score, warned))
+    table = pd.DataFrame(rows, columns=["sequence", "clip", "J", "warned"])
+    print(table.round(1).to_string(index=False))
+    groups = table.assign(poor=table["J"] < POOR).groupby(["clip", "poor"])
+    print(groups.agg(clips=("J", "size"), warned=("warned", "sum"), J=("J", "mean")).round(1))
+
+
+@app.command
+def gallery(folder: Path):
+    """Draw the objects of a fixed camera, of a masked lens, and of SAM 2.1 beside the default."""
+    box = np.stack([*islice(decode(ROOT / "lrtl/datasets/data/box.mp4"), 30)])
+    clips = {
+        "animals": (scenes.animals()[0], ["instant"]),
+        "aperture": (scenes.through("disc", frames=20)[0], ["instant"]),
+        "crossing": (scenes.crossing(0, scenes.panning())[0], ["instant", "sam2"]),
+        "box_sam2": (box, ["instant", "sam2"]),
+    }
+    for name, (frames, qualities) in clips.items():
+        rows = []
+        for result in (lrtl.segment(frames, quality) for quality in qualities):
+            shown = [
+                (frames[t], result.masks[t], result.objects[t].astype(np.uint8))
+                for t in spaced(len(frames), 5)
+            ]
+            rows.append(
+                np.hstack([draw_segmentation(*one, [*object_areas(one[2])]) for one in shown])
+            )
+        picture = shrink(np.vstack(rows), 1600 * 180 * len(rows))
+        cv2.imwrite(str(folder / f"{name}.jpg"), picture[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 80])
+
+
+if __name__ == "__main__":
+    app()

@@ -1,0 +1,35 @@
+"""The warning about doubtful masks."""
+
+import numpy as np
+import pytest
+
+import lrtl
+from lrtl.evaluate.metrics import jaccard
+from lrtl.postprocess.doubts import find_doubts
+from tests import scenes
+
+
+@pytest.mark.parametrize(
+    ("stability", "scene", "area", "named"),
+    [
+        (0.9, {"agreement": 0.8}, 0.1, []),
+        (None, {}, 0.0, []),
+        (0.2, {"agreement": 0.8}, 0.1, ["stability"]),
+        (0.9, {"continuity": 0.05}, 0.1, ["between frames"]),
+        (0.9, {"agreement": 0.3}, 0.6, ["agreement", "60%"]),
+        (0.2, {"agreement": 0.3, "fixed_camera": [[0, 8]]}, 0.1, []),
+    ],
+)
+def test_each_reason_is_named(stability, scene, area, named):
+    doubts = find_doubts(stability, scene, 10, area)
+    assert len(doubts) == len(named)
+    assert all(word in doubt for word, doubt in zip(named, doubts, strict=True))
+
+
+@pytest.mark.parametrize(("pan", "step"), [(0, 3), (3, 3), (0, 70), (25, 70)])
+def test_a_burst_is_called_doubtful_if_its_steps_are_large(pan, step, caplog):
+    path = np.column_stack([80 + step * np.arange(3), np.full(3, 100)])
+    skin = scenes.texture(5, 40, 255) * np.float32([1, 0.35, 0.2])
+    frames, truth = scenes.film(scenes.panning(speed=pan), [path], [skin], (26, 18))
+    masks = np.asarray(lrtl.segment(frames, cores=1).masks)
+    assert ("doubtful" in caplog.text) == (step == 70) == (jaccard(masks, truth > 0) < 0.8)

@@ -1,0 +1,139 @@
+"""The background model, given no motion masks or poor ones, and linking by prediction."""
+
+import numpy as np
+import pytest
+
+import lrtl
+from lrtl.evaluate.metrics import jaccard
+from lrtl.postprocess.fixed_camera.background import _quantile
+from lrtl.postprocess.fixed_camera.camera import match_exposure
+from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
+from lrtl.postprocess.linking import ObjectLinker
+from lrtl.postprocess.pixels import boxes_around
+from lrtl.postprocess.window import SERIAL, Window
+from lrtl.settings.stages import ObjectsConfig
+from tests import scenes
+
+NO_POINTS = np.zeros((1, 2, 0), int), np.zeros((1, 0), bool)
+
+
+def subtracted(frames, moving=None, step=None, start=0):
+    flows = np.zeros((len(frames) - 1, 2, 16, 32), np.float32)
+    window = Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows, start=start)
+    moving = np.zeros(frames.shape[:3]) if moving is None else moving
+    masks = (step or BackgroundSubtraction())(window, moving, SERIAL)
+    return masks and np.stack([*masks]) > 0.5
+
+
+def linked(masks):
+    linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components"))
+    linker.stability.add = lambda *_: None
+    for mask in masks:
+        linker.add(mask, NO_POINTS, fixed_camera=True)
+    return np.asarray(linker.objects())
+
+
+@pytest.mark.parametrize(
+    ("count", "floor", "colour", "axes"),
+    [
+        (16, 215, 40, (9, 4)),
+        (1, 180, 125, (9, 4)),  # grey on grey, like a shadow
+        (8, 40, 220, (5, 3)),
+        (4, (60, 140, 90), (200, 120, 30), (16, 9)),  # they never uncover parts of the floor
+        (8, scenes.texture(0), 25, (9, 4)),
+    ],
+)
+def test_like_animals_are_found_and_keep_their_ids(count, floor, colour, axes):
+    frames, truth = scenes.animals(count, floor, colour, axes)
+    masks = subtracted(frames)
+    assert jaccard(masks, truth > 0) > 0.8
+    ids = linked(masks)
+    assert ids.max() == count and scenes.id_switches(ids, truth) == 0
+
+
+def test_a_motion_mask_on_the_floor_of_a_tank_is_overruled():
+    tank = scenes.plain(60)
+    tank[8:172, 20:300] = 215
+    frames, truth = scenes.animals(16, tank)
+    assert jaccard(subtracted(frames, (tank[..., 0] > 100) & (truth == 0)), truth > 0) > 0.8
+
+
+@pytest.mark.parametrize("effect", ["flicker", "exposure", "cloud", "shadow", "shake"])
+def test_light_and_shake_are_not_objects(effect):
+    frames, truth = scenes.walker(getattr(scenes, effect), frames=12)
+    assert jaccard(subtracted(frames), truth > 0) > 0.8
+
+
+def test_noise_is_not_an_object():
+    assert not subtracted(scenes.walker(present=False, noise=10, frames=12)[0]).any()
+
+
+def test_swaying_leaves_are_not_objects_although_they_move():
+    frames, truth = scenes.walker(scenes.leaves)
+    result = lrtl.segment(frames, cores=1)
+    assert np.asarray(result.objects).max() == 1
+    assert jaccard(np.asarray(result.masks), truth > 0) > 0.9
+
+
+@pytest.mark.parametrize("rests", [range(6, 24), range(17)])
+def test_an_object_that_mostly_rests_neither_fades_nor_leaves_a_ghost(rests):
+    frames, truth = scenes.walker(rests=rests)
+    assert min(map(jaccard, subtracted(frames), truth > 0)) > 0.85
+
+
+def test_an_object_stays_through_windows_in_which_it_never_moves():
+    (frames, truth), step = scenes.walker(rests=range(8, 24)), BackgroundSubtraction()
+    parts = [subtracted(frames[t : t + 8], step=step, start=t) for t in (0, 8, 16)]
+    assert min(map(jaccard, np.concatenate(parts), truth > 0)) > 0.85
+    assert not subtracted(frames[16:], step=step).any()  # another clip starts afresh
+
+
+def test_the_motion_mask_decides_where_the_background_is_never_seen():
+    frames, truth = scenes.walker(rests=range(24), frames=8)
+    assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95
+
+
+@pytest.mark.parametrize("sky", [0, 130])
+@pytest.mark.parametrize(("speed", "count"), [(3, 12), (3, 3), (70, 3), (70, 8)])
+def test_a_panning_camera_is_left_to_the_proposer(sky, speed, count):
+    frames, _ = scenes.walker(floor=scenes.panning(speed=speed), frames=count)
+    frames[:, :sky] = 200
+    assert subtracted(frames) is None
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_like_objects_keep_their_ids_when_they_cross(seed):
+    _, truth = scenes.crossing(seed, scenes.plain(0), axes=(9, 4), alike=True)
+    ids = linked(truth > 0)
+    assert ids.max() == 2 and scenes.id_switches(ids, truth) == 0
+
+
+def test_a_distant_object_gets_an_id_beside_a_large_one():
+    masks = np.zeros((10, *scenes.SIZE), bool)
+    for t, mask in enumerate(masks):
+        mask[80:160, 20 + t : 140 + t] = mask[10:15, 200 + 6 * t : 205 + 6 * t] = True
+    assert [len(np.unique(ids)) for ids in linked(masks)] == [3] * 10
+
+
+def test_exposure_is_matched_despite_an_object():
+    reference = scenes.texture(0).astype(np.uint8)
+    frame = (0.7 * reference + 20).astype(np.uint8)
+    frame[:60] = 250
+    assert np.abs(match_exposure(frame, reference).astype(int) - reference)[60:].max() <= 3
+
+
+@pytest.mark.parametrize("level", [0.3, 0.5])
+def test_quantiles_are_numpy_s(level):
+    rng = np.random.default_rng(0)
+    values, ignored = rng.integers(0, 256, (24, 50), np.uint8), rng.random((24, 50)) < 0.4
+    expected = np.nanquantile(np.where(ignored, np.nan, values), level, 0, method="lower")
+    np.testing.assert_array_equal(_quantile(values, ignored, level), expected)
+
+
+def test_boxes_hold_each_seeded_region_once():
+    rng = np.random.default_rng(0)
+    mask = np.kron(rng.random((20, 30)) < 0.05, np.ones((3, 3), bool))
+    covered = np.zeros(mask.shape, int)
+    for box in boxes_around(mask, mask, 2):
+        covered[box] += 1
+    assert covered.max() == 1 and covered[mask].all() and not covered.all()

@@ -1,0 +1,196 @@
+"""The SAM 2.1 step. A stand-in that knows colours tests its logic; the real weights, its masks."""
+
+import sys
+from types import SimpleNamespace
+
+import cv2
+import numpy as np
+import pytest
+import torch
+
+import lrtl
+from lrtl.evaluate.metrics import jaccard
+from lrtl.files.cache import cached_weights
+from lrtl.models import sam2
+from lrtl.postprocess.linking import ObjectLinker
+from lrtl.postprocess.sam2 import prompts, step
+from lrtl.postprocess.window import SERIAL, Window
+from lrtl.settings.methods import WEIGHTS
+from tests import scenes
+from tests.conftest import merge_config
+
+RED, BLUE = (220, 30, 30), (30, 30, 220)
+
+
+class ByColour:
+    """Segments the commonest colour of its prompt, unless it is blind."""
+
+    side, blind = 64, False
+
+    def encode(self, image):
+        return image.astype(np.float32)
+
+    def prompt(self, image, mask, points):
+        return self._segment(image, np.median(image[mask], 0))
+
+    def remember(self, image, prediction, prompted):
+        return prediction.pointer
+
+    def follow(self, image, prompts, recent):
+        return self._segment(image, prompts[0])
+
+    def _segment(self, image, colour):
+        mask = (np.abs(image - colour).max(2) < 60) & (not self.blind)
+        logits = torch.from_numpy(20 * mask - 10.0)
+        return sam2.Prediction(logits, torch.ones(()), logits.max(), colour)
+
+
+@pytest.fixture
+def tracking(monkeypatch):
+    monkeypatch.setattr(step, "load_sam2", lambda *_: ByColour())
+    return step.Sam2Tracking(merge_config())
+
+
+def clip(*paths):
+    frames, truth = scenes.film(
+        scenes.plain(128), paths, [*map(scenes.plain, (RED, BLUE))], (20, 13)
+    )
+    wide = np.stack([cv2.dilate(ids, np.ones((7, 7))) > 0 for ids in truth])
+    return frames, truth, wide
+
+
+def line(start, end, frames=36):
+    return np.linspace(start, end, frames)
+
+
+def tracked(tracking, frames, masks, length=None):
+    results = []
+    for start in range(0, len(frames), length := length or len(frames)):
+        some, given = frames[start : start + length], masks[start : start + length]
+        flows = np.zeros((len(some) - 1, 2, 36, 64), np.float32)
+        soft = np.stack([cv2.resize(mask.astype(np.float32), (64, 36)) for mask in given])
+        results += tracking(Window(some, soft, flows, flows, start=start), given, True, SERIAL)
+    return SimpleNamespace(
+        foreground=np.stack([one.foreground for one in results]),
+        ids=np.stack([one.identities for one in results]),
+        fell_back=[one.fell_back for one in results],
+    )
+
+
+@pytest.mark.parametrize("length", [None, 12])
+def test_objects_that_cross_keep_their_ids_and_get_tight_masks(tracking, length):
+    frames, truth, wide = clip(line((70, 80), (250, 90)), line((250, 100), (70, 85)))
+    result = tracked(tracking, frames, wide, length)
+    assert jaccard(wide, truth > 0) < 0.75 < 0.9 < jaccard(result.foreground, truth > 0)
+    assert result.ids.max() == 2 and scenes.id_switches(result.ids, truth) == 0
+    assert not any(result.fell_back)
+
+
+def test_an_object_is_kept_while_it_rests_without_a_motion_mask(tracking):
+    frames, truth, wide = clip(np.minimum(line((70, 90), (250, 90)), 130))
+    wide[12:] = False
+    assert min(map(jaccard, tracked(tracking, frames, wide, 12).ids == 1, truth > 0)) > 0.85
+
+
+def test_an_object_that_enters_in_a_later_window_is_picked_up(tracking):
+    frames, truth, wide = clip(line((60, 50), (120, 50)), line((440, 130), (200, 130)))
+    assert not (truth[:12] == 2).any()
+    assert jaccard(tracked(tracking, frames, wide, 12).ids[24:] == 2, truth[24:] == 2) > 0.85
+
+
+def test_an_object_is_recognised_after_a_long_occlusion(tracking):
+    frames, truth, wide = clip(line((40, 90), (280, 90), 48))
+    frames[12:36], truth[12:36], wide[12:36] = 128, 0, False
+    result = tracked(tracking, frames, wide, 12)
+    assert jaccard(result.ids == 1, truth > 0) > 0.85 and not result.foreground[15:36].any()
+
+
+@pytest.mark.parametrize("first", [0, 12])
+def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first):
+    frames, _, wide = clip(line((70, 90), (130, 90), 24))
+    tracked(tracking, frames[:12], wide[:12])
+    tracking.sam.blind, flows = True, np.zeros((11, 2, 36, 64), np.float32)
+    window = Window(frames[12:], np.zeros((12, 36, 64), np.float32), flows, flows, start=first)
+    results = [*tracking(window, wide[12:], True, SERIAL)]
+    np.testing.assert_array_equal([one.foreground for one in results], wide[12:])
+    assert all(one.fell_back for one in results)
+
+
+def test_what_is_remembered_does_not_grow_with_the_clip(tracking, monkeypatch):
+    monkeypatch.setattr(prompts, "PROMPT_FRAMES", 3)
+    frames, _, wide = clip(line((70, 90), (250, 90)))
+    tracked(tracking, frames, wide, 12)
+    assert [(len(one.prompts), len(one.recent)) for one in tracking.tracks] == [(2, 2)]
+
+
+def test_tracked_and_other_foreground_get_separate_ids():
+    linker, ids = ObjectLinker(prompts.CANDIDATES), np.zeros((40, 60), np.uint8)
+    ids[5:15, 5:15], ids[5:15, 15:25], ids[25:35, 5:15] = 7, 3, 1
+    linker.stability.add = lambda *_: None
+    for _ in range(8):
+        linker.add(ids > 0, (), tracked=ids * (ids > 1), fixed_camera=True)
+    assert all(len({*zip(ids.flat, one.flat, strict=True)}) == 4 for one in linker.objects())
+    assert linker.objects()[0].max() == 3
+
+
+def test_a_missing_package_is_named_before_any_download(monkeypatch, nowhere):
+    monkeypatch.setitem(sys.modules, "transformers", None)
+    with pytest.raises(ValueError, match="pip install 'transformers"):
+        lrtl.segment(scenes.walker(frames=2)[0], "sam2", mirror=nowhere)
+
+
+def test_every_operation_stays_on_the_device_at_full_size():
+    pytest.importorskip("transformers")
+    with torch.device("meta"):
+        model = sam2.build_model(sam2.FULL_SIDE)
+    sam, side = sam2.Sam2(model, "float32"), sam2.FULL_SIDE
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(sam2, "autocast", lambda *_: torch.no_grad())  # meta has no autocast
+        features = sam.encode(np.zeros((side, side, 3), np.uint8))
+        prediction = sam.prompt(features, np.ones((side, side), bool), np.zeros((3, 2)))
+        memory = sam.remember(features, prediction, True)
+        logits = sam.follow(features, [memory], [memory]).logits
+    assert logits.is_meta and logits.shape == (side // 4, side // 4)
+
+
+@pytest.fixture(scope="module")
+def pretrained():
+    pytest.importorskip("transformers")
+    try:
+        return cached_weights(sam2.WEIGHTS, WEIGHTS[sam2.WEIGHTS], None)
+    except (OSError, ValueError) as error:
+        pytest.skip(f"SAM 2.1 cannot be fetched: {error}")
+
+
+def test_following_agrees_with_the_session_of_transformers(pretrained):
+    from transformers import Sam2VideoInferenceSession
+
+    sam = sam2.Sam2(sam2.load_sam2(pretrained, 128, torch.device("cpu")).model, "float32")
+    frames, truth = scenes.crossing(0, frames=12, axes=(40, 30))
+    images = [cv2.resize(frame, (128, 128)) for frame in frames[:3]] * 6  # 16 or more
+    video = torch.from_numpy((np.stack(images) - sam2.MEAN) / sam2.DEVIATION).permute(0, 3, 1, 2)
+    session = Sam2VideoInferenceSession(video, 128, 128, dtype=torch.float32)
+    mask = torch.from_numpy(cv2.resize(truth[0], (128, 128)) == 1).float()[None, None]
+    session.add_mask_inputs(session.obj_id_to_idx(1), 0, mask)
+    session.obj_with_new_inputs = [1]
+    expected = [sam.model(session, t).pred_masks[0, 0] for t in range(3)]
+    first = session.output_dict_per_obj[0]["cond_frame_outputs"][0]
+    parts = first["maskmem_features"].float(), first["maskmem_pos_enc"]
+    prompt, recent = sam2.Memory(*parts, first["object_pointer"].flatten()), []
+    for image, logits in zip(images[1:3], expected[1:], strict=True):
+        prediction = sam.follow(features := sam.encode(image), [prompt], recent)
+        recent.insert(0, sam.remember(features, prediction, False))
+        assert (logits > 0).any()
+        torch.testing.assert_close(prediction.logits, logits, atol=0.05, rtol=0.01)  # it rounds
+
+
+def test_the_pretrained_model_tightens_masks_and_separates_touching_objects(
+    pretrained, monkeypatch
+):
+    monkeypatch.setattr(step, "CPU_SIDE", 224)
+    frames, truth = scenes.crossing(0, frames=28)
+    frames, truth = frames[:16], truth[:16]
+    wide = np.stack([cv2.dilate(ids, np.ones((7, 7))) > 0 for ids in truth])
+    result = tracked(step.Sam2Tracking(merge_config(tracking_weights=pretrained)), frames, wide)
+    assert jaccard(wide, truth > 0) < 0.75 < 0.85 < jaccard(result.foreground, truth > 0)
+    assert result.ids.max() == 2 and scenes.id_switches(result.ids, truth) == 0
