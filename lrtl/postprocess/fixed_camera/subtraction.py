@@ -26,7 +26,9 @@ TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
 MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
-GHOST_FACTOR = 2.0  # by which the outline of a place that an object left is weaker in the frame
+# An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
+# is half the outline of a sliver, where an object that is in the background has moved a little.
+MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
 
 
@@ -74,7 +76,7 @@ def _clean(
     supported = mean_by(blobs, count, moving) > 0.5
     kept = np.bincount(blobs[seeds & changed], minlength=count) >= SEED_PIXELS
     if (kept & ~supported).any():
-        kept &= outline_ratio(blobs, count, background.image, frame) < GHOST_FACTOR
+        kept &= outline_ratio(blobs, count, background.image, frame) < MAX_OUTLINE_RATIO
     kept = (kept | supported) & (np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB)
     objects = kept[blobs] | moving & background.unknown
     objects |= moving & ~proved & fill_holes(close(objects, bridge))
