@@ -135,13 +135,15 @@ def through(aperture, colour=4, frames=10, present=True):
     return film(panning(), [path], [texture(3, 120, 255)] * present, (20, 20), mask)
 
 
-def id_switches(found, truth):
-    """Count how often the id on a true object changes, over the frames that show most of it."""
-    switches = 0
+def ids_on(found, truth):
+    """List the ids that cover each true object, in the frames that show most of it."""
     for number in range(1, truth.max() + 1):
         inside = truth == number
         areas = inside.sum((1, 2))
         shown = np.flatnonzero(areas > 0.7 * np.median(areas))
         ids = np.array([np.bincount(found[t][inside[t]]).argmax() for t in shown])
-        switches += np.count_nonzero(np.diff(ids[ids > 0]))
-    return switches
+        yield ids[ids > 0]
+
+
+def id_switches(found, truth):
+    return sum(np.count_nonzero(np.diff(ids)) for ids in ids_on(found, truth))

@@ -79,7 +79,7 @@ def fixed(archive: Path):
 
 @app.command
 def crossing(*qualities: str, seeds: int = 2):
-    """Count id switches where two objects cross, before a fixed and a panning camera."""
+    """Count id switches where two objects cross, and the objects that end with another id."""
     rows = []
     for camera in ("fixed", "panning"):
         for seed, alike in np.ndindex(seeds, 2):
@@ -88,8 +88,9 @@ def crossing(*qualities: str, seeds: int = 2):
             for quality in qualities:
                 found = np.asarray(lrtl.segment(frames, quality).objects)
                 switches = scenes.id_switches(found, truth)
-                rows.append((quality, camera, 2, len(np.unique(found)) - 1, switches))
-    table = pd.DataFrame(rows, columns=["quality", "camera", "objects", "ids", "switches"])
+                changed = sum(ids[0] != ids[-1] for ids in scenes.ids_on(found, truth))
+                rows.append((quality, camera, 2, switches, changed))
+    table = pd.DataFrame(rows, columns=["quality", "camera", "objects", "switches", "changed"])
     print(table.groupby(["quality", "camera"]).sum())
 
 
