@@ -33,7 +33,7 @@ QUALITIES = {
     "sam2": Quality(
         None,
         "the best masks and ids: SAM 2.1, which was trained on annotated masks, tracks the "
-        "objects. About a second a frame and object; downloads 244 MB.",
+        "objects. 1 to 2 s a frame and object; downloads 244 MB.",
     ),
     "sam": Quality(
         None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."
