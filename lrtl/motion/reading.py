@@ -188,11 +188,12 @@ def count_tracks(
 ) -> tuple[int, bool]:
     """How many tracks a frame is trained on, and whether it is short of them; reads visibility."""
     frames, window, sources = _frames_and_sources(store, frame, samples)
-    index, sets = int(frame - frames[0]), []
+    shown = frames if samples.window_survival else np.array([frame])
+    index, sets = int(frame - shown[0]), []
     for source in sources:
         visibility, stored = store.read_visibility(source)
         share = _share(store, source, visibility, stored, frames[window], use)
-        sets.append((visibility[_rows(store, source, stored, frames)], share))
+        sets.append((visibility[_rows(store, source, stored, shown)], share))
     visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
     if samples.window_survival:
         _, share = fit_window(visibility, index, samples)

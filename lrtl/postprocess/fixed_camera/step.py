@@ -46,7 +46,9 @@ class BackgroundSubtraction:
         if len(window) < MIN_FRAMES:
             return None
         align, aligned = runner.timed("background", self._align), None
-        if self.background or align([window.frames[t] for t in chosen[:: len(chosen) // FEW_FRAMES or 1]]):
+        if self.background or align(
+            [window.frames[t] for t in chosen[:: len(chosen) // FEW_FRAMES or 1]]
+        ):
             aligned = align([window.frames[t] for t in chosen])  # a few frames refute most clips
         if aligned is None:
             return None
