@@ -92,7 +92,7 @@ def is_fixed(frames: Sequence[np.ndarray]) -> bool:
     small = np.stack([cv2.GaussianBlur(one, (0, 0), 1) for one in small])
     changes = small - np.median(small, 0)
     details = changes - np.stack([cv2.blur(one, (15, 15)) for one in changes])
-    change, allowed = np.median(np.minimum(np.abs(changes), np.abs(details)), 0), MAX_RESTLESS
+    change, allowed = np.median(np.abs([changes, details]), 1).min(0), MAX_RESTLESS
     if len(frames) < FEW_FRAMES:  # their median is close to each, whatever the camera does
         change = np.minimum(np.ptp(changes, axis=0), np.ptp(details, axis=0))
         allowed *= len(frames)
