@@ -43,7 +43,7 @@ class Prediction(NamedTuple):
 
 
 class Memory(NamedTuple):
-    """What later images attend to of a prediction."""
+    """An encoded prediction, which later images attend to."""
 
     tokens: Tensor  # (n, 1, M)
     positions: Tensor  # (n, 1, M)

@@ -1,4 +1,4 @@
-"""What the post-processing steps found out about a clip, for linking and for messages."""
+"""The findings of the post-processing steps about a clip, for linking and for messages."""
 
 from collections.abc import Iterable, Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""What post-processing steps exchange: a window of frames, masks, and a runner for their work."""
+"""The input and output of post-processing steps, and a runner that executes their work."""
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
