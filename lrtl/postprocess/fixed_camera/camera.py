@@ -13,7 +13,7 @@ MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth 
 MIN_CORNERS = 12  # that agree on the camera's motion
 MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong to one object
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
-FEW_FRAMES = 8  # in fewer, a pan cannot be told from shaking, nor by the median from rest
+FEW_FRAMES = 8  # in fewer frames, a pan may look like shaking or like a fixed camera
 VISIBLE = 3.0  # grey levels, of contrast and of change
 
 

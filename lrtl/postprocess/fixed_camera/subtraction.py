@@ -46,7 +46,7 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
     novelty = largest_channel(outside)
     rim = cv2.convertScaleAbs(cv2.dilate(distance, disc(2)), alpha=BLURRED_RIM)
     changed = (distance > cv2.max(tolerance, rim)) & ~background.unknown
-    # Leaves, grass and their shadows take colours from nearby, so the difference alone needs more.
+    # Moving leaves and grass only shift nearby colours, so a change needs a new colour or motion.
     novel = cv2.dilate((novelty > tolerance).view(np.uint8), disc(1)).view(bool)
     changed &= novel | moving & ~background.misleading
     seeds = changed & (novelty // SEED_FACTOR > tolerance)
