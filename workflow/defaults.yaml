@@ -271,16 +271,21 @@ presets:
   cpu:
     seeds: [0]
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12}
-    tracks: {tracker: chained_flow, size: [240, 424], radius: 25}
-    # Tracks from chained flow end where a point is occluded, so they must be mostly visible.
-    samples: &small
-      quad_gaps: [1]
-      flow_size: [64, 128]
-      flow_centre: median
-      track_count: 1024
-      track_visibility: 0.7
-      track_floor: 0.3
-      neighbours: 0
+    tracks: {tracker: joint_flow, size: [240, 424], radius: 25}
+    samples:
+      <<:
+        # Tracks that follow flow are unreliable after an occlusion, so they must be mostly visible.
+        - &small
+          quad_gaps: [1]
+          flow_size: [64, 128]
+          flow_centre: median
+          track_count: 1024
+          track_visibility: 0.7
+          track_floor: 0.3
+          neighbours: 0
+        # These and `losses` adapt Eq. 4 to such tracks; see docs/reproduce.md.
+        - &fitted {window_survival: 0.7, window_sides: one, moving_share: 0.5}
+    losses: &levelled {track_scale: 12000.0, polynomial_basis: true}
     network: &narrow {network: unet, width: 16, input_size: [64, 128]}
     # The optimiser's settings are those of the papers' U-Net. The learning rate decays to zero.
     training:
@@ -297,28 +302,33 @@ presets:
     merge: &looks {affinity: proposals, steady: 5, outlines: appearance}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
-  fast: &fast
-    seeds: [0]
-    flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
-    tracks: {tracker: chained_flow, size: [270, 480], radius: 20, stride: 6}
-    samples: {<<: *small, context: 10}
-    network: *narrow
-    training: &brief
-      steps: 2000
-      decay_steps: 2000
-      learning_rate: 7.0e-4
-      weight_decay: 1.0e-4
-      gradient_clip: 5.0
-      warmup_steps: 50
-      ema_warmup: 100
-      ema_every: 1
-      workers: 0
-      precision: auto
-    merge: *looks
+  fast:
+    # The presets and datasets below build on this part.
+    <<: &light
+      seeds: [0]
+      flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
+      tracks: {tracker: chained_flow, size: [270, 480], radius: 20, stride: 6}
+      samples: {<<: *small, context: 10}
+      network: *narrow
+      training: &brief
+        steps: 2000
+        decay_steps: 2000
+        learning_rate: 7.0e-4
+        weight_decay: 1.0e-4
+        gradient_clip: 5.0
+        warmup_steps: 50
+        ema_warmup: 100
+        ema_every: 1
+        workers: 0
+        precision: auto
+      merge: *looks
+    tracks: {tracker: joint_flow, size: [270, 480], radius: 20, stride: 6}
+    samples: {<<: [*small, *fitted], context: 10}
+    losses: *levelled
 
   # Runs the tables of Guess What Moves in an hour on two CPU cores, without post-processing.
   short:
-    <<: *fast
+    <<: *light
     flow: &quick {estimator: dis_fast, size: [240, 424], gaps: [-1, 1], updates: 1, precision: float32}
     samples: {<<: *small, flow_size: [64, 96], context: 10}
     network: {network: unet, width: 16, input_size: [64, 96]}
@@ -327,26 +337,26 @@ presets:
 
   # The remaining presets are qualities of `lrtl segment`. This is its default, which trains nothing.
   instant:
-    <<: *fast
+    <<: *light
     flow: &instant {<<: *quick, size: [160, 288]}
     merge: &any_camera {<<: *looks, field_of_view: detect, fixed_camera: detect}
   # The same with RAFT-small in place of DIS.
   raft:
-    <<: *fast
+    <<: *light
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
     merge: *any_camera
   # Trains a U-Net with DINOv2 features on the flow of the clips.
   dino:
-    <<: *fast
+    <<: *light
     network: {network: unet_dino, width: 16, input_size: [256, 512]}
   # The default, with boundaries from Segment Anything.
   sam:
-    <<: *fast
+    <<: *light
     flow: *instant
     merge: {steady: 5, outlines: sam_base, field_of_view: detect}
   # The default with --refine finds the objects, and SAM 2.1 segments and tracks them.
   sam2:
-    <<: *fast
+    <<: *light
     flow: *instant
     merge: {<<: *any_camera, refinement: probe, tracking: sam2}
 
@@ -365,7 +375,9 @@ datasets:
     samples: {quad_gaps: [3]}
   # The demo and the sprites have the same settings at every preset.
   demo:
-    <<: *fast
+    <<: *light
+    samples: &whole {<<: *small, context: 10, window_survival: 0.0, window_sides: both, moving_share: 0.0}
+    losses: &published {track_scale: 0.0, polynomial_basis: false}
     flow: {<<: *quick, size: [180, 320]}
     tracks: &dense
       tracker: chained_flow
@@ -382,7 +394,12 @@ datasets:
       field_of_view: whole
       fixed_camera: ignore
       tracking: none
-  sprites: {<<: *fast, tracks: {<<: *dense, size: [270, 480]}, merge: *plain}
+  sprites:
+    <<: *light
+    tracks: {<<: *dense, size: [270, 480]}
+    samples: *whole
+    losses: *published
+    merge: *plain
   # These are a user's own videos.
   clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.

@@ -56,6 +56,7 @@ experiments:
   # an object also in frames where it rests. `lrtl segment --quality fast` trains this.
   taught:
     targets: proposals
+    tracks: chained_flow
     losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 0.3}
     merge: {affinity: proposals}
     presets: {cpu: {training: {steps: 2000, decay_steps: 2000}}}

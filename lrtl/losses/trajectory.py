@@ -23,6 +23,7 @@ from lrtl.losses.shapes import check_shapes
 RELEASED_TRACKS = 70_000  # tracks per image in the released code, the scale of its weight
 PERSPECTIVE_RANK = 4  # of W_t X diag(1/d), the cameras and the homogeneous points of Eq. 5
 MAX_GAIN = 10.0  # of `equalise_tracks`
+MONOMIAL_SCALE = 3e4  # px; far above any track, and well within the range of the Gram matrix
 
 
 def trajectory_loss(
@@ -115,6 +116,21 @@ def equalise_tracks(tracks: Tensor, rank: int, loss: float) -> Tensor:
     whole = excess_rank(torch.ones_like(tracks[:, 0, :1]), tracks.flatten(1, 2), rank)  # (B, 1)
     whole = whole * (RELEASED_TRACKS / tracks.shape[-1]) ** 0.5
     return tracks * (loss / whole.clamp(min=loss / MAX_GAIN))[..., None, None]
+
+
+def with_monomials(tracks: Tensor, points: Tensor, rank: int) -> Tensor:
+    """Append rows to tracks (B, T, 2, N) that take up the `rank` singular values which are free.
+
+    A low-rank loss leaves any `rank` components of a segment unpunished. In a compact segment they
+    can describe an object and its background at once, so masks become blobs. The new rows are the
+    first monomials of the query points (1, x, y, x^2, xy, y^2, ...), at a scale that makes them the
+    largest components. What remains is the motion that is no such polynomial of position. In a
+    segment of a few pixels the quadratic rows are too small for that.
+    """
+    x, y = points.unbind(1)
+    powers = [(degree - i, i) for degree in range(rank) for i in range(degree + 1)][:rank]
+    rows = [MONOMIAL_SCALE * x**a * y**b for a, b in powers] + [torch.zeros_like(x)] * (rank % 2)
+    return torch.cat([tracks, torch.stack(rows, 1).unflatten(1, (-1, 2))], 1)
 
 
 def _segments(masks: Tensor, points: Tensor, tracks: Tensor, convention: str) -> Tensor:

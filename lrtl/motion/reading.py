@@ -7,6 +7,7 @@ from typing import NamedTuple
 import numpy as np
 import torch
 
+from lrtl.motion.camera import camera_motion
 from lrtl.motion.following import follow
 from lrtl.motion.grids import resized_points
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
@@ -29,6 +30,7 @@ class Tracks(NamedTuple):
     usable: np.ndarray  # columns to train on, see `choose_tracks`; none if there are too few
     size: tuple[int, int]  # (h, w) of the frames in whose px they are stored
     times: np.ndarray | None = None  # (T,) fractional rows that `window` rounds, if it is fitted
+    speeds: np.ndarray | None = None  # (N,) see `own_speeds`, if tracks are sampled by them
 
     def positions(self, columns: np.ndarray) -> np.ndarray:
         """Positions (R, 2, n) int32 of some columns, in stores' fixed point."""
@@ -44,13 +46,14 @@ class Tracks(NamedTuple):
         """The window's part (T, 2, n), in reference pixels, of the average over `length` frames.
 
         It is taken before the window is cut: a frame has one position, wherever windows end. A
-        fitted window is resampled first, so that a short one is not averaged away.
+        fitted window is resampled first, so that a short one is not averaged away. It has half as
+        many positions as a whole one, and so has its average.
         """
         if self.times is not None:
             before = self.times.astype(int).clip(max=len(positions) - 2)
             share = (self.times - before).astype(np.float32)[:, None, None]
             resampled = positions[before] + share * (positions[before + 1] - positions[before])
-            return self.pixels(moving_average(resampled, length))
+            return self.pixels(moving_average(resampled, length // 2 | 1))
         return self.pixels(moving_average(positions, length)[self.window])
 
     def valid_steps(self, columns: np.ndarray) -> np.ndarray:
@@ -149,12 +152,22 @@ def read_tracks(
         sets.append((query, steps, visibility[rows], share))
     query, steps, visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
     times = None
-    if samples.window_survival:
+    if samples.fits_window:
         times, share = fit_window(visibility, index, samples)
         window = times.round().astype(int)
     usable, _ = choose_tracks(visibility[index], share, samples, use)
     size = about["height"], about["width"]
-    return Tracks(query, steps, visibility, index, window, usable, size, times)
+    speeds = own_speeds(query, steps, index) if samples.moving_share else None
+    return Tracks(query, steps, visibility, index, window, usable, size, times, speeds)
+
+
+def own_speeds(query: np.ndarray, steps: np.ndarray, index: int) -> np.ndarray:
+    """How fast tracks (N,) move against the camera, in the steps nearest to their frame."""
+    near = steps[max(index - MIN_REACH, 0) : index + MIN_REACH]
+    points, moves = (torch.from_numpy(x.astype(np.float32) * TRACK_SCALE) for x in (query, near))
+    centred, trust = points - points.mean(1, keepdim=True), torch.ones_like(moves[:, 0])
+    own = moves - camera_motion(centred, moves, trust, points.shape[1])
+    return own.square().sum((0, 1)).sqrt().numpy()
 
 
 def fit_window(
@@ -183,19 +196,34 @@ def fit_window(
     return times, visibility[index - behind : index + ahead + 1].mean(0)
 
 
+def one_side(tracks: Tracks, future: bool, samples: SamplesConfig) -> Tracks:
+    """Cut a fitted window at its frame, and choose the tracks for the side that remains.
+
+    A point next to a moving object is hidden on one side of its frame only. A window to both sides
+    drops such points, and then nothing tells the loss where the object ends. At an end of the
+    video, the only side remains.
+    """
+    index, first, last = tracks.query_index, tracks.window[0], tracks.window[-1]
+    if first < index < last:
+        first, last = (index, last) if future else (first, index)
+    times, visibility = np.linspace(first, last, len(tracks.window)), tracks.visibility
+    usable, _ = choose_tracks(visibility[index], visibility[first : last + 1].mean(0), samples)
+    return tracks._replace(times=times, window=times.round().astype(int), usable=usable)
+
+
 def count_tracks(
     store: TrackStore, frame: int, samples: SamplesConfig, use: str = "exact"
 ) -> tuple[int, bool]:
     """How many tracks a frame is trained on, and whether it is short of them; reads visibility."""
     frames, window, sources = _frames_and_sources(store, frame, samples)
-    shown = frames if samples.window_survival else np.array([frame])
+    shown = frames if samples.fits_window else np.array([frame])
     index, sets = int(frame - shown[0]), []
     for source in sources:
         visibility, stored = store.read_visibility(source)
         share = _share(store, source, visibility, stored, frames[window], use)
         sets.append((visibility[_rows(store, source, stored, shown)], share))
     visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
-    if samples.window_survival:
+    if samples.fits_window:
         _, share = fit_window(visibility, index, samples)
     usable, short = choose_tracks(visibility[index], share, samples, use)
     return len(usable), short

@@ -6,11 +6,12 @@ from typing import Any
 
 from lrtl.compat.records import migrate_run
 from lrtl.files.formats import same_store, without_release
-from lrtl.settings.stages import PACE, SECTIONS
+from lrtl.settings.stages import OF_FLOW, PACE, SECTIONS
 
 Record = Mapping[str, Any]
 TRAINED_BY = ("network", "samples", "losses", "training")
 UNORDERED = ("gaps", "quad_gaps")
+OF_TRACKS = ("window_survival", "window_sides", "moving_share", "track_scale", "polynomial_basis")
 
 # The settings that may be left out, with the value that they then have.
 DEFAULTS = {
@@ -51,6 +52,13 @@ def changed_settings(
     return changes
 
 
+def unread_settings(run: Record) -> tuple[str, ...]:
+    """Name the settings of tracks that had no effect on a stored run, as it read no tracks."""
+    losses = run.get("losses") or {}
+    weighted = {key for key, value in losses.items() if key.endswith("_weight") and value}
+    return () if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS
+
+
 def same_run(stored: Record, wanted: Record) -> bool:
     """Tell whether a checkpoint's settings are the wanted ones, whichever release wrote them."""
     stored = migrate_run(dict(stored))
@@ -58,7 +66,8 @@ def same_run(stored: Record, wanted: Record) -> bool:
         was = without_release(stored.get(key))
         if key in TRAINED_BY and was:
             weights = "backbone_weights"
-            same = not changed_settings(key, was, now) and was.get(weights) == now.get(weights)
+            changes = changed_settings(key, was, now, unread_settings(stored))
+            same = not changes and was.get(weights) == now.get(weights)
         elif key in ("flow", "tracks") and isinstance(was, dict):
             same = now is None or same_store(was, now)  # version 1 names tracks that it never read
         else:

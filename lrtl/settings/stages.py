@@ -124,7 +124,14 @@ class SamplesConfig:
     flows_per_image: Annotated[int, Field(ge=1, le=2)] = 1
     """With 2, the flow loss is averaged with that of a second gap, as the authors' code allows."""
     window_survival: Share = 0.0
-    """Above 0, a frame's window ends where fewer than this fraction of its tracks are visible."""
+    """Above 0, a frame's window ends where fewer than this fraction of its tracks are visible.
+
+    This and window_sides are ignored if losses.smoothness or losses.track_use is released.
+    """
+    window_sides: Literal["both", "one"] = "both"
+    """With one, each sample sees only the past or only the future of its frame."""
+    moving_share: Annotated[float, Field(ge=0, lt=1)] = 0.0
+    """Fraction of the tracks that are sampled in proportion to their speed against the camera."""
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility
@@ -139,6 +146,11 @@ class SamplesConfig:
         """
         window = self.context + max(self.neighbours, self.context * (self.boundary == "released"))
         return max(window + self.margin, RELEASED_REACH if track_use == "released" else 0)
+
+    @property
+    def fits_window(self) -> bool:
+        """Whether each sample has a window of its own length."""
+        return bool(self.window_survival) or self.window_sides == "one"
 
     @property
     def margin(self) -> int:
@@ -232,6 +244,8 @@ class LossConfig:
     """Steps over which the weight of pseudo-labels falls to zero; 0 keeps it constant."""
     track_scale: NonNegativeFloat = 0.0
     """Above 0, each image's tracks are scaled to this trajectory loss as one segment, in px."""
+    polynomial_basis: bool = False
+    """Whether the `rank` free components of Eq. 3 and 4 are fixed to polynomials of position."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}

@@ -17,7 +17,7 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.robust_flow import near_boundaries
-from lrtl.losses.trajectory import equalise_tracks
+from lrtl.losses.trajectory import equalise_tracks, with_monomials
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
@@ -36,10 +36,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     use = losses.track_use
     matrices = masks.shape[1] if losses.over_components == "sum" else 1
     terms = {}
-    if losses.track_scale and losses.reads_tracks:
-        batch = batch | {
-            "tracks": equalise_tracks(batch["tracks"], losses.rank, losses.track_scale)
-        }
+    batch, ranked = _prepared(batch, losses) if losses.reads_tracks else (batch, batch)
     if losses.flow_weight:
         value = flow_loss(masks, batch["flow"], losses.flow_model, losses.flow_loss)
         if "second_flow" in batch:
@@ -50,13 +47,13 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         value = robust_flow_loss(masks, batch["flow"], _trust(batch, losses), losses.dropped_pairs)
         terms["robust_flow"] = losses.robust_flow_weight, value
     if losses.trajectory_weight:
-        value = matrices * _of_tracks(trajectory_loss, masks, batch, losses.rank, use)
+        value = matrices * _of_tracks(trajectory_loss, masks, ranked, losses.rank, use)
         terms["trajectory"] = losses.trajectory_weight, value
     if losses.smoothness_weight:
         weight = losses.smoothness_weight * smoothness_ramp(step, losses.smoothness_ramp)
         terms["smoothness"] = weight, _smoothness(masks, batch, losses)
     if losses.reconstruction_weight:
-        value = matrices * _of_tracks(reconstruction_loss, masks, batch, losses.rank, use)
+        value = matrices * _of_tracks(reconstruction_loss, masks, ranked, losses.rank, use)
         terms["reconstruction"] = losses.reconstruction_weight, value
     if losses.perspective_weight:
         value = matrices * _of_tracks(perspective_loss, masks, batch, use)
@@ -73,6 +70,16 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         terms["target"] = left * losses.target_weight, value
     loss = sum(weight * value for weight, value in terms.values())
     return {"loss": loss} | {name: value for name, (_, value) in terms.items()}
+
+
+def _prepared(batch: dict[str, Tensor], losses: LossConfig) -> tuple[dict, dict]:
+    """The batch with its tracks scaled, and the same for the losses that have `losses.rank`."""
+    tracks, length = batch["tracks"], batch["tracks"].shape[1]
+    if losses.polynomial_basis:
+        tracks = with_monomials(tracks, batch["points"], losses.rank)
+    if losses.track_scale:
+        tracks = equalise_tracks(tracks, losses.rank, losses.track_scale)
+    return batch | {"tracks": tracks[:, :length]}, batch | {"tracks": tracks}
 
 
 def smoothness_ramp(step: int, steps: int) -> float:

@@ -5,7 +5,7 @@ of gap -g; F and F+d, and F+g and F+d+g, are compared by the smoothness loss.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
 
@@ -19,6 +19,7 @@ from lrtl.motion.reading import (
     REFERENCE,
     Tracks,
     normalise_points,
+    one_side,
     read_consistent,
     read_flow,
     read_tracks,
@@ -30,6 +31,7 @@ from lrtl.train.pseudo_labels import augment, smooth_targets
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
 PICTURES = ("frames", "targets", "consistent")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
+SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
 
 
@@ -117,6 +119,8 @@ class Quads:
         losses: LossConfig,
         workers: int = 0,
     ) -> None:
+        if "released" in (losses.smoothness, losses.track_use):  # defined on the whole window
+            samples = replace(samples, window_survival=0.0, window_sides="both")
         self.motions, self.samples, self.losses = motions, samples, losses
         self.gaps = [motion.gaps or samples.quad_gaps for motion in motions]
         self._check()
@@ -160,11 +164,6 @@ class Quads:
         if samples.augment and (losses.reads_flow or losses.reads_tracks):
             raise ValueError(
                 "samples.augment cannot transform motion; use it with target_weight alone"
-            )
-        if samples.window_survival and "released" in (losses.smoothness, losses.track_use):
-            raise ValueError(
-                "samples.window_survival does not apply to the released window; set it to 0, or "
-                "set losses.smoothness to paper and losses.track_use to exact"
             )
         look = samples.reach(losses.track_use)
         for motion, gaps in zip(self.motions, self.gaps, strict=True):
@@ -272,6 +271,8 @@ class Quads:
     def _tracks_of(self, rng, index: int, frame: int, offset: int) -> dict:
         """Tracks drawn of a frame; zeros, visible nowhere, where there are too few."""
         tracks, count = self._tracks(index, frame), self.samples.track_count
+        if self.samples.window_sides == "one":
+            tracks = one_side(tracks, rng.random() < 0.5, self.samples)
         if not len(tracks.usable):
             points = np.zeros((2, count), np.float32)
             return {
@@ -282,7 +283,11 @@ class Quads:
                 "later_points": points,
                 "visible": np.zeros(count, bool),
             }
-        columns = _draw(rng, tracks.usable, count)
+        if tracks.speeds is None:
+            columns = _draw(rng, tracks.usable, count)
+        else:
+            chances = favour_moving(tracks.speeds[tracks.usable], self.samples.moving_share)
+            columns = rng.choice(tracks.usable, count, p=chances)
         positions = tracks.positions(columns)  # (R, 2, N)
         smoothed = tracks.averaged(positions, self.samples.track_filter)
         if self.losses.smoothness == "released":
@@ -306,6 +311,16 @@ def _draw(rng: np.random.Generator, usable: np.ndarray, count: int) -> np.ndarra
     if len(usable) >= count:
         return rng.choice(usable, count, replace=False)
     return np.concatenate([usable, rng.choice(usable, count - len(usable))])
+
+
+def favour_moving(speeds: np.ndarray, share: float) -> np.ndarray:
+    """The probabilities of tracks: a share in proportion to their speeds, and the rest uniform.
+
+    A small object then has enough tracks to count. The fastest tracks are often wrong, so speeds
+    are capped.
+    """
+    capped = np.minimum(speeds, np.quantile(speeds, SPEED_CAP)).astype(float) + 1e-6
+    return share * capped / capped.sum() + (1 - share) / len(speeds)
 
 
 def _cached(read: Callable, entries: int, total: int) -> Callable:

@@ -17,7 +17,7 @@ from lrtl.datasets.layout import frames_sha256
 from lrtl.files.formats import OLDEST_REUSED, check_format, fingerprint, store_attributes
 from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import sha256_of, sha256_of_folder
-from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings
+from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
 from lrtl.settings.methods import FOLLOW_FLOW
 from lrtl.workflow.jobs import Command
 
@@ -86,6 +86,8 @@ def _store_changes(record: Record, command: Command, planned: Planned) -> list[s
         ignored += [] if "weights" in flags else ["updates", "precision"]
     elif command.value("tracker") in FOLLOW_FLOW:
         ignored += ["size", "auxiliary", "points_per_call", "precision"]
+    elif command.value("tracker") == "rendered":  # these tracks have the size of their scene
+        ignored += ["size"]
     if command.value("queries") == "every_frame":
         ignored += ["coverage"]
     found = changed_settings(command.verb, stored, flags, ignored)
@@ -106,7 +108,8 @@ def _run_changes(record: Record, command: Command, planned: Planned) -> list[str
         stored = record.get(section) or {}
         # `adapt` takes its network from the run that it starts with.
         inherited = stored if (command.verb, section) == ("adapt", "network") else {}
-        found += changed_settings(section, stored, inherited | flags) if stored else []
+        if stored:
+            found += changed_settings(section, stored, inherited | flags, unread_settings(record))
     if canonical(record["seed"]) != canonical(flags["seed"]):
         found.append("the seed has changed")
     found += _changed_file(record["network"]["backbone_weights"], command.value("backbone_weights"))

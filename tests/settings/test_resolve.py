@@ -133,7 +133,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     assert names["lrtl"] == {"flow": "raft_large", "tracks": "cotracker2"}
     unlike = {name: s["tracks"] for name, s in names.items() if s["tracks"] != "cotracker2"}
     by_flow = {name for name, tracks in unlike.items() if tracks == "chained_flow"}
-    assert by_flow == {  # they learn from no tracks
+    assert by_flow == {"taught"} | {  # they learn from no tracks
         name
         for name in names
         if resolve(config, "davis", name)["network"]["network"] in (*SEE_FLOW, *REFINE)

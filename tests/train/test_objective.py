@@ -135,3 +135,18 @@ def test_lrtl_ramps_its_smoothness_as_released(preset):
         for name in ("lrtl", "released", "unramped")
     )
     assert ours == released > without == 0
+
+
+@pytest.mark.parametrize("name", NAMES[1:])
+def test_the_polynomial_basis_changes_only_the_losses_that_have_a_rank(masks, batch, name):
+    losses = replace(LOSSES, **NONE | {f"{name}_weight": 1.0})
+    free, fixed = (
+        loss_terms(masks, batch, replace(losses, polynomial_basis=on))[name] for on in (False, True)
+    )
+    assert bool(fixed != free) == (name in ("trajectory", "reconstruction"))
+
+
+def test_one_segment_has_the_track_scale_as_its_loss(masks, batch):
+    losses = replace(LOSSES, polynomial_basis=True, track_scale=12000.0)
+    terms = loss_terms(torch.ones_like(masks[:, :1]), batch, losses)
+    assert terms["trajectory"].item() == pytest.approx(12000, rel=1e-3)

@@ -323,3 +323,12 @@ def test_images_of_a_quad_have_the_flow_of_their_pair(motions):
     for image, (frame, gap) in zip(images, places, strict=True):
         np.testing.assert_array_equal(image["frames"], motions[0].frames[frame])
         np.testing.assert_array_equal(image["flow"], read_flow(motions[0].flow, frame, gap, *about))
+
+
+def test_fitted_windows_are_reproducible_and_give_way_to_the_released_one(motions):
+    fitted = replace(SAMPLES, window_survival=0.7, window_sides="one", moving_share=0.5)
+    first, second = (Quads(motions, fitted, LOSSES).batch(0, 7)["tracks"] for _ in range(2))
+    np.testing.assert_array_equal(first, second)
+    assert first.shape[1] == SAMPLES.context + 1
+    released = Quads(motions, fitted, replace(LOSSES, smoothness="released")).batch(0, 7)
+    assert released["tracks"].shape[1] == 2 * SAMPLES.context + 1

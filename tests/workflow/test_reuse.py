@@ -9,9 +9,15 @@ import pytest
 import yaml
 
 from lrtl.commands.init import init
+from lrtl.datasets import sprites
+from lrtl.files.formats import FORMAT
 from lrtl.files.whole import write_sums
+from lrtl.motion.tracks import track_sequence
+from lrtl.settings.comparing import same_run
+from lrtl.workflow import records
+from lrtl.workflow.jobs import Command
 from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, unpack
-from tests.conftest import ROOT
+from tests.conftest import ROOT, tracks_config
 from tests.dry_runs import dry_run
 
 FLOW = "results/flow/demo/comet/dis_fast.zarr"
@@ -175,3 +181,19 @@ def test_a_later_format_is_not_replaced_and_a_raised_number_is(work, monkeypatch
         settings.write("format: 3\n")
     run = dry_run(work, *TARGETS)
     assert run.status and f"{RUN} has format version 3" in run.text
+
+
+@pytest.mark.parametrize("weight", [0.0, 5e-5])
+def test_settings_of_tracks_outdate_only_a_run_that_read_tracks(weight):
+    losses = {"flow_weight": 0.03, "trajectory_weight": weight}
+    stored = {"format": FORMAT, "samples": {"context": 20}, "losses": losses}
+    wanted = stored | {"samples": {"window_sides": "one"}, "losses": losses | {"track_scale": 9}}
+    assert same_run(stored, wanted) == (not weight)
+
+
+def test_rendered_tracks_are_up_to_date_at_any_size(tmp_path):
+    video, store = tmp_path / "sprites00", tmp_path / "rendered.zarr"
+    sprites.prepare("sprites00", None, video)
+    track_sequence(video, store, tracks_config(1, 90, tracker="rendered"))
+    words = f"tracks --source {video} --out {store} --tracker=rendered --size 270 480".split()
+    assert records.changes(Command.from_words(words), {}) == []

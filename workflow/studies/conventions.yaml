@@ -44,6 +44,7 @@ experiments:
       track_least: 1
       boundary: released
       context: 20
+      moving_share: 0.0
     network: {resize: released, decoder: released}
     losses:
       flow_loss: released
@@ -51,6 +52,8 @@ experiments:
       smoothness: released
       smoothness_ramp: 160000
       track_use: released
+      track_scale: 0.0
+      polynomial_basis: false
     training: {steps: 20000, decay_steps: 160000, ema_every: 0}
     merge: *released
 

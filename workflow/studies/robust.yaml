@@ -11,12 +11,21 @@ stores:
 experiments:
   # This loss filters tracks itself, so it also takes tracks that end early.
   robust_tracks: &robust
-    samples: {context: 10, track_filter: 1, track_visibility: 0.0, track_floor: 0.0}
-    losses: {flow_weight: 0.0, trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0}
+    samples:
+      context: 10
+      track_filter: 1
+      track_visibility: 0.0
+      track_floor: 0.0
+      window_survival: 0.0
+      window_sides: both
+      moving_share: 0.0
+    losses:
+      <<: &by_tracks {trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0, track_scale: 0.0}
+      flow_weight: 0.0
     presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
   flow_and_robust_tracks:
     <<: *robust
-    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, robust_track_weight: 1.0}
+    losses: *by_tracks
   # This loss down-weights flow that is not forward-backward consistent. Three ablations follow.
   robust_flow: &robust_flow
     losses: &trusting

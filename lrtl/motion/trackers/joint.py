@@ -16,6 +16,7 @@ import torch
 from torch import Tensor
 
 from lrtl.machine.device import device
+from lrtl.motion.camera import camera_motion
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore
 from lrtl.motion.trackers.chained import ChainedFlow
@@ -25,13 +26,9 @@ ANCHORS = 1600  # approximate number of tracks that the motions are fitted to
 BLOCK = 1024  # query points that are fitted together
 UNIT_AREA = 240 * 424  # lengths below are in pixels of a frame of this area
 RADIUS = 60.0  # at which a neighbour has a quarter of the weight
-SAME_SPEED = (
-    1.0,
-    0.05,
-)  # squared difference of steps that still agree, and its part relative to them
+SAME_SPEED = 1.0, 0.05  # squared difference of steps that still agree: absolute and relative
 RIDGE = 100.0  # squared pixels added to the spread of the neighbours, which damps the affine part
 FIRST_STEP = 0.3  # weight of a track's first step in each direction if it is not visible
-ROUNDS = 4  # of the robust fit of the camera's motion
 
 
 class JointFlow:
@@ -82,6 +79,7 @@ def smooth_jointly(positions: Tensor, visible: Tensor, query: int, anchors: int)
     seen = (visible[:-1] & visible[1:]).to(steps.dtype)
     trust, first = seen.clone(), slice(max(query - 1, 0), query + 1)
     trust[first] = trust[first].clamp(min=FIRST_STEP)
+    # With the camera's zoom and rotation, distant parts of the background would look unlike.
     own = steps - camera_motion(points, steps, trust, anchors)
     given = [part[..., :anchors] for part in (points, own, trust)]
     # A step that no anchor sees takes the mean of the steps that the anchors drift with.
@@ -93,21 +91,6 @@ def smooth_jointly(positions: Tensor, visible: Tensor, query: int, anchors: int)
         fitted.append(_affine_steps(block[0], moments @ affinities(given, block)))
     shifts = torch.nn.functional.pad(torch.cat(fitted, -1).cumsum(0), (0, 0, 0, 0, 1, 0))
     return shifts - shifts[query]
-
-
-def camera_motion(points: Tensor, steps: Tensor, trust: Tensor, anchors: int) -> Tensor:
-    """Fit the dominant affine motion of each step to the anchors, and return it (S, 2, M + N).
-
-    Without it, zoom and rotation would make distant parts of the background look unlike.
-    """
-    basis = torch.cat([torch.ones_like(points[:1]), points / 100])  # (3, M + N)
-    known, targets, prior = basis[:, :anchors], steps[..., :anchors], trust[:, :anchors]
-    weights, ridge = prior, 1e-3 * torch.eye(3, dtype=steps.dtype, device=steps.device)
-    for _ in range(ROUNDS):
-        weighted = known * weights[:, None]  # (S, 3, M)
-        affine = torch.linalg.solve_ex(weighted @ known.T + ridge, weighted @ targets.mT)[0].mT
-        weights = prior / ((targets - affine @ known).square().sum(1).sqrt() + 0.3)
-    return affine @ basis
 
 
 def affinities(anchors: list[Tensor], block: tuple[Tensor, ...]) -> Tensor:
