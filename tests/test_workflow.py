@@ -97,10 +97,16 @@ def test_every_table_of_a_paper_resolves(checkout):
     numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": {*range(1, 20)} - {16}}
     of_papers = {f"{paper}_table{n}" for paper, each in numbers.items() for n in each}
     assert set(names) == of_papers | own
-    for name in [*names, "lrtl_speed", "ar_speed"]:
+    for name in [*names.keys() - {"control"}, "lrtl_speed", "ar_speed"]:
         pages_alone = names.get(name, {}).get("each")
         for suffix in ("csv", "html") if pages_alone else ("csv", "md", "tex", "html"):
             assert f"results/tables/{name}.{suffix}" in run.stdout
+
+
+def test_the_control_needs_no_download_and_no_learned_tracker(checkout):
+    run = snakemake(checkout, "-n", "results/tables/control.csv", config=["paper_merge="])
+    assert run.returncode == 0, run.stderr
+    assert "rendered.zarr" in run.stdout and "fetch" not in jobs(run.stdout)
 
 
 def test_a_table_of_single_sequences_has_those_of_its_own_rows(checkout):

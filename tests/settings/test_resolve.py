@@ -142,11 +142,12 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     assert unlike == {
         **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
         **{"shared_tracks": "shared", "released": "released"},
+        **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
     }
     assert resolve(config, "davis", "context_30")["tracks"]["radius"] == 36
     assert resolve(config, "davis", "released")["tracks"]["auxiliary"] == "released"
     config["preset"] = "cpu"
-    assert stores_of(config, "davis", "lrtl") == {"flow": "raft_refined", "tracks": "chained_flow"}
+    assert stores_of(config, "davis", "lrtl") == {"flow": "raft_refined", "tracks": "joint_flow"}
     assert tracks_follow(config, "davis", "longer") == "raft_refined"
 
 

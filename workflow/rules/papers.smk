@@ -134,6 +134,7 @@ use rule paper_objects as paper_selection with:
 rule tables:
     """Every table of a paper that the config repeats, and the networks' speed."""
     input:
-        expand("results/tables/{table}.csv", table=config["paper_tables"]),
+        # The control has synthetic videos of its own, of which `sequences` would leave none.
+        [f"results/tables/{name}.csv" for name in config["paper_tables"] if name != "control"],
         expand("results/tables/{paper}_speed.csv", paper=TIMED),
     localrule: True

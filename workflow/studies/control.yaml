@@ -1,5 +1,5 @@
 # Side study: LRTL's Table 4 on synthetic videos, with ground-truth trajectories and estimated flow.
-# Status: with the published losses, exact tracks do not add to the flow loss; see docs/results.md.
+# Status: the paper's order of the rows appears only with the polynomial basis and the track scale.
 
 experiments:
   # The losses have their published settings, and the masks get no post-processing.
