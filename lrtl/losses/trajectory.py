@@ -121,10 +121,10 @@ def equalise_tracks(tracks: Tensor, rank: int, loss: float) -> Tensor:
 def with_monomials(tracks: Tensor, points: Tensor, rank: int) -> Tensor:
     """Append rows to tracks (B, T, 2, N) that take up the `rank` singular values which are free.
 
-    A low-rank loss leaves any `rank` components of a segment unpunished. In a compact segment they
+    A low-rank loss does not penalise `rank` singular vectors. In a compact segment they
     can describe an object and its background at once, so masks become blobs. The new rows are the
     first monomials of the query points (1, x, y, x^2, xy, y^2, ...), at a scale that makes them the
-    largest components. What remains is the motion that is no such polynomial of position. In a
+    largest. What remains is the motion that is no such polynomial of position. In a
     segment of a few pixels the quadratic rows are too small for that.
     """
     x, y = points.unbind(1)

@@ -47,7 +47,7 @@ class Tracks(NamedTuple):
 
         It is taken before the window is cut: a frame has one position, wherever windows end. A
         fitted window is resampled first, so that a short one is not averaged away. It has half as
-        many positions as a whole one, and so has its average.
+        many positions as a whole one, so the average is half as long, rounded to an odd length.
         """
         if self.times is not None:
             before = self.times.astype(int).clip(max=len(positions) - 2)

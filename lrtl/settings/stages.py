@@ -245,7 +245,7 @@ class LossConfig:
     track_scale: NonNegativeFloat = 0.0
     """Above 0, each image's tracks are scaled to this trajectory loss as one segment, in px."""
     polynomial_basis: bool = False
-    """Whether the `rank` free components of Eq. 3 and 4 are fixed to polynomials of position."""
+    """Whether the unpenalised singular vectors of Eq. 3 and 4 are polynomials of position."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}
