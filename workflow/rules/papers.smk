@@ -135,6 +135,10 @@ rule tables:
     """Every table of a paper that the config repeats, and the networks' speed."""
     input:
         # The control has synthetic videos of its own, of which `sequences` would leave none.
-        [f"results/tables/{name}.csv" for name in config["paper_tables"] if name != "control"],
+        [
+            f"results/tables/{name}.csv"
+            for name in config["paper_tables"]
+            if name != "control"
+        ],
         expand("results/tables/{paper}_speed.csv", paper=TIMED),
     localrule: True
