@@ -1,0 +1,19 @@
+# Side study: LRTL's Table 4 without the proposer and without post-processing.
+# Status: scored at preset=cpu.
+
+experiments:
+  flow_only_plain:
+    of: flow_only
+    merge: &plain {affinity: motion, steady: 0, outlines: components}
+  tracks_only_plain: {of: tracks_only, merge: *plain}
+  flow_and_tracks_plain: {of: flow_and_tracks, merge: *plain}
+  lrtl_plain: {of: lrtl, merge: *plain}
+
+paper_tables:
+  plain:
+    datasets: [davis]
+    rows:
+      L_f: flow_only_plain
+      L_t: tracks_only_plain
+      L_f + L_t: flow_and_tracks_plain
+      L_f + L_t + L_tau: lrtl_plain
