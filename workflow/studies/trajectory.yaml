@@ -1,5 +1,5 @@
 # Side study: LRTL's Table 4 without the proposer and without post-processing.
-# Status: seed 0 was scored at preset=cpu.
+# Status: scored at preset=cpu.
 
 experiments:
   flow_only_plain:
