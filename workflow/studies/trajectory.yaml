@@ -1,4 +1,4 @@
-# Side study: LRTL's Table 4 without the proposer and without post-processing.
+# Side study: LRTL's Tables 3 and 4 without the proposer and without post-processing.
 # Status: scored at preset=cpu.
 
 experiments:
@@ -8,6 +8,10 @@ experiments:
   tracks_only_plain: {of: tracks_only, merge: *plain}
   flow_and_tracks_plain: {of: flow_and_tracks, merge: *plain}
   lrtl_plain: {of: lrtl, merge: *plain}
+  rec3_plain: {of: rec3, merge: *plain}
+  perspective_plain: {of: perspective, merge: *plain}
+  rec5_plain: {of: rec5, merge: *plain}
+  tracks_as_flow_plain: {of: tracks_as_flow, merge: *plain}
 
 paper_tables:
   plain:
