@@ -1,22 +1,19 @@
 """Half precision: where it is fast, and running a network in it.
 
-A GPU says by its generation whether it has tensor cores for it. A CPU is timed: what it can do
-depends on maker, system, torch's build and variables as ONEDNN_MAX_CPU_ISA, and avx512_bf16, which
-halves a step on AMD's processors, makes Intel's longer. A convolution in bfloat16 took 0.4 times as
-long as in float32 with AMX, 1.6 with Intel's avx512_bf16, 4 with AVX-512 alone and 11 with AVX2: no
-machine is near the bound, so that a busy one answers alike whenever it is asked.
+The hardware's features decide, so a busy machine gives the same answer as an idle one. A GPU needs
+tensor cores. A CPU needs AMX, or AMD's avx512_bf16, which halves the time of a training step. A
+convolution in bfloat16 takes 0.4 times as long as in float32 with AMX, 1.6 times with Intel's
+avx512_bf16, 4 times with AVX-512 alone and 11 times with AVX2.
 """
 
-import time
+import os
 from contextlib import AbstractContextManager
 from functools import cache
 
 import torch
-import torch.nn.functional as F
 
 CAPABILITY = {"bfloat16": (8, 0), "float16": (7, 0)}  # of the first GPUs with tensor cores for it
-GAIN = 0.8  # of float32's time, at most, for half precision to be worth its rounding
-ROUNDS = 6
+ISA_LIMITS = ("ONEDNN_MAX_CPU_ISA", "DNNL_MAX_CPU_ISA")  # variables that restrict torch's kernels
 
 
 def resolve_precision(precision: str, device: torch.device) -> str:
@@ -35,30 +32,24 @@ def is_fast(precision: str, device: torch.device) -> bool:
         return True
     if device.type == "cuda":
         return torch.cuda.get_device_capability(device) >= CAPABILITY[precision]
-    return precision == "bfloat16" and bfloat16_time() <= GAIN
+    return precision == "bfloat16" and device.type == "cpu" and has_fast_bfloat16()
 
 
-@cache
-def bfloat16_time() -> float:
-    """CPU time of a convolution's forward and backward pass in bfloat16, that in float32 being 1.
-
-    The least of a few in turn, about 0.3 s together. CPU time counts no waiting for other jobs.
-    """
-    taken: dict[bool, list[float]] = {False: [], True: []}
-    with torch.inference_mode(False), torch.enable_grad():
-        frames = torch.ones(2, 32, 48, 80).to(memory_format=torch.channels_last).requires_grad_()
-        kernel = torch.full((32, 32, 3, 3), 0.01).requires_grad_()
-        for _ in range(ROUNDS):
-            for reduced, seconds in taken.items():
-                start = time.process_time()
-                with torch.autocast("cpu", torch.bfloat16, reduced):
-                    F.conv2d(frames, kernel, padding=1).sum().backward()
-                seconds.append(time.process_time() - start)
-    return min(taken[True]) / min(taken[False])
+def has_fast_bfloat16() -> bool:
+    """Tell whether this CPU has fast bfloat16 instructions that torch may use."""
+    limit = next(filter(None, map(os.environ.get, ISA_LIMITS)), "ALL").upper()
+    allows_amx = limit in ("ALL", "DEFAULT") or "AMX" in limit
+    features = torch.cpu.get_capabilities()
+    if features.get("amx_bf16"):
+        return allows_amx and torch.cpu._init_amx()  # the operating system may refuse AMX
+    allows_bf16 = allows_amx or any(name in limit for name in ("BF16", "FP16", "AVX10"))
+    is_amd = features.get("sse4a")  # no other maker has these instructions
+    return bool(allows_bf16 and is_amd and features.get("avx512_bf16"))
 
 
 def autocast(device: torch.device, precision: str) -> AbstractContextManager:
-    """Run a model's matrix products and convolutions in float32, bfloat16 or float16."""
+    """Run a model's matrix products and convolutions in float32, bfloat16, float16 or auto."""
+    precision = resolve_precision(precision, device)
     if not is_fast(precision, device):
         _warn(precision, device)
     reduced = precision != "float32"

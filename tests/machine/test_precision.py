@@ -1,47 +1,44 @@
 """Half precision: where it is fast, and a warning where it is not."""
 
-import os
-import subprocess
-import sys
-from pathlib import Path
-
 import pytest
 import torch
 
 from lrtl.machine import precision
-from lrtl.machine.precision import autocast, bfloat16_time, is_fast, resolve_precision
+from lrtl.machine.precision import autocast, is_fast, resolve_precision
 
 CPU, GPU = torch.device("cpu"), torch.device("cuda", 0)
-ASK = """
-import torch
-from lrtl.machine.precision import bfloat16_time, resolve_precision
-torch.set_num_threads(1)
-with torch.inference_mode():
-    print(resolve_precision("auto", torch.device("cpu")), bfloat16_time())
-"""
+AMD, INTEL = {"sse4a": True, "avx512_bf16": True}, {"avx512_bf16": True}
+AMX = INTEL | {"amx_bf16": True}
 
 
-def asked(**environment) -> list[str]:
-    """What `auto` is in a process of its own, as oneDNN reads its variable once."""
-    free = {name: value for name, value in os.environ.items() if "MAX_CPU_ISA" not in name}
-    command, environment = [sys.executable, "-c", ASK], free | environment
-    return subprocess.check_output(command, env=environment, text=True).split()
-
-
-@pytest.mark.skipif(
-    "amx_bf16" not in Path("/proc/cpuinfo").read_text().split(), reason="needs a CPU with AMX"
+@pytest.mark.parametrize(
+    ("features", "limit", "auto"),
+    [
+        (AMX, "", "bfloat16"),
+        (AMX, "avx512_core_amx", "bfloat16"),
+        (AMX, "AVX512_CORE_BF16", "float32"),
+        (AMX | {"refused": True}, "", "float32"),
+        (AMD, "", "bfloat16"),
+        (AMD, "AVX512_CORE_BF16", "bfloat16"),
+        (AMD, "AVX512_CORE", "float32"),
+        (AMD, "AVX2", "float32"),
+        (INTEL, "", "float32"),
+        ({"sse4a": True, "avx2": True}, "", "float32"),
+        ({"architecture": "arm64", "bf16": True}, "", "float32"),
+    ],
 )
-def test_auto_is_bfloat16_with_amx_and_float32_where_amx_may_not_be_used():
-    assert asked()[0] == "bfloat16"
-    assert asked(ONEDNN_MAX_CPU_ISA="AVX512_CORE_BF16")[0] == "float32"
+def test_auto_follows_the_instructions_that_torch_may_use(monkeypatch, features, limit, auto):
+    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: features)
+    monkeypatch.setattr(torch.cpu, "_init_amx", lambda: "refused" not in features)
+    for name in precision.ISA_LIMITS:
+        monkeypatch.setenv(name, limit)
+    assert resolve_precision("auto", CPU) == auto
+    assert resolve_precision("auto", torch.device("mps")) == "float32"
 
 
-@pytest.mark.parametrize("limit", ["AVX512_CORE", "AVX2"])
-def test_auto_is_float32_without_any_half_precision(limit):
-    """Far from the bound, that a busy machine answers alike."""
-    name, ratio = asked(ONEDNN_MAX_CPU_ISA=limit)
-    assert name == "float32"
-    assert float(ratio) > 1.5
+def test_torch_names_the_features_as_expected():
+    features = torch.cpu.get_capabilities()
+    assert features["architecture"] != "x86_64" or {*AMD, *AMX} <= {*features}
 
 
 @pytest.mark.parametrize(
@@ -60,7 +57,6 @@ def test_gpus_are_fast_where_they_have_tensor_cores(monkeypatch, capability, aut
 
 
 def test_asking_leaves_random_numbers_and_gradients_alone():
-    bfloat16_time.cache_clear()
     torch.manual_seed(0)
     with torch.no_grad():
         resolve_precision("auto", CPU)
@@ -70,7 +66,7 @@ def test_asking_leaves_random_numbers_and_gradients_alone():
 
 
 def test_a_choice_stays_and_a_slow_one_is_named_once(monkeypatch, capsys):
-    monkeypatch.setattr(precision, "bfloat16_time", lambda: 2.3)
+    monkeypatch.setattr(precision, "has_fast_bfloat16", lambda: False)
     precision._warn.cache_clear()
     image, weight = torch.ones(1, 1, 4, 4), torch.ones(1, 1, 3, 3)
     for name in ("float32", "bfloat16", "bfloat16"):

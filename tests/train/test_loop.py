@@ -205,7 +205,7 @@ def test_a_run_by_auto_goes_on_on_another_kind_of_machine(motions, tmp_path, mon
 
 
 def test_what_auto_was_is_printed_and_recorded(motions, undisturbed, tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(precision, "bfloat16_time", lambda: 2.3)
+    monkeypatch.setattr(precision, "has_fast_bfloat16", lambda: False)
     training = replace(TRAINING, precision="auto")
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, tmp_path / "seed0")
     assert "Training in float32" in capsys.readouterr().out
