@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator
 from fractions import Fraction
 from itertools import chain
 from pathlib import Path
+from typing import Any
 
 import av
 import numpy as np
@@ -94,7 +95,9 @@ def _open(path: Path, options: dict[str, str] = BOUNDED) -> av.container.InputCo
     """Open a video; its absolute path keeps a colon in its name from being read as a protocol."""
     check_there(path)
     check_frames(stated_frames(path), path)  # FFmpeg would first allocate an index of all frames
-    return av.open(path.absolute(), options=options, metadata_errors="replace")
+    # PyAV 18 needs this for metadata that is not UTF-8. Later versions have no such argument.
+    lenient: dict[str, Any] = {"metadata_errors": "replace"} if av.__version__[:3] == "18." else {}
+    return av.open(path.absolute(), "r", options=options, **lenient)
 
 
 def _check_limits(
