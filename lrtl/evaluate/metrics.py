@@ -34,6 +34,11 @@ def boundary_measure(prediction: np.ndarray, truth: np.ndarray) -> float:
 def similarities(predictions: np.ndarray, truths: np.ndarray) -> np.ndarray:
     """J and F (2, P, N) of every pair of masks (P, H, W) bool and (N, H, W) bool."""
     radius = int(np.ceil(BOUND * np.hypot(*truths.shape[1:])))
+    # All boundaries lie within a pixel of the box around the masks.
+    covered = np.asarray(predictions.any(0) | truths.any(0), np.uint8)
+    x, y, width, height = cv2.boundingRect(covered)
+    box = np.s_[:, max(y - 1, 0) : y + height + 1, max(x - 1, 0) : x + width + 1]
+    predictions, truths = predictions[box], truths[box]
     offsets = np.arange(-radius, radius + 1) ** 2
     disk = (offsets[:, None] + offsets <= radius**2).astype(np.uint8)
     found, wanted = ([boundary(mask) for mask in masks] for masks in (predictions, truths))

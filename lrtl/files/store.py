@@ -120,9 +120,10 @@ class Store:
     def _put(self, unit: tuple[int, ...], **arrays) -> None:
         """Store a unit of some arrays, and that it is done."""
         try:
+            done = array_of(self._group, "done")  # opened anew, to notice a removed store
             for name, values in arrays.items():
-                array_of(self._group, name)[unit] = values
-            array_of(self._group, "done")[unit] = True
+                self._array(name)[unit] = values
+            done[unit] = True
         except (FileNotFoundError, KeyError) as error:
             raise _removed(self.path) from error
         self._done[unit] = True
@@ -177,12 +178,17 @@ class Store:
                 shard = [self._read(name, (*first, frame)) for frame in range(start, stop)]
                 target[(*first, slice(start, stop))] = np.stack(shard)
 
-    def _read(self, name: str, unit: tuple) -> np.ndarray:
-        """Read one unit of an array, whose last index is the frame, or all of it for ()."""
+    def _array(self, name: str) -> zarr.Array:
+        """Open an array once, since parsing its metadata takes as long as writing a chunk."""
         if name not in self._arrays:
             self._arrays[name] = array_of(self._group, name)
+        return self._arrays[name]
+
+    def _read(self, name: str, unit: tuple) -> np.ndarray:
+        """Read one unit of an array, whose last index is the frame, or all of it for ()."""
+        array = self._array(name)
         try:
-            return np.asarray(self._arrays[name][unit])
+            return np.asarray(array[unit])
         except (ValueError, RuntimeError, OSError) as error:
             folder = cast(LocalStore, self._group.store).root
             where = f"{folder}: array {name}, frame {unit[-1] if unit else 'any'} (chunk {unit})"
@@ -205,7 +211,7 @@ def _create(group, name, array: dict, chunks: tuple, shards: tuple | None = None
         chunks=chunks,
         shards=shards,  # their index is under crc32c by default
         dtype=dtype,
-        compressors=[codec, Crc32cCodec()],
+        compressors=[codec, Crc32cCodec()] if array.get("compressed", True) else [Crc32cCodec()],
         fill_value=MISSING if dtype == "int16" else 0,
         dimension_names=array["dimensions"],
         attributes=array.get("attributes"),

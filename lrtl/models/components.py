@@ -56,7 +56,12 @@ class ComponentStore(Store):
 
     def labels(self, name: str, size: tuple[int, int]) -> np.ndarray:
         """The largest component (H, W) uint8 of every pixel of a frame, at the frame's size."""
-        return self.enlarged(name, size).argmax(0).astype(np.uint8)
+        best, *others = self.enlarged(name, size)
+        labels = np.zeros(size, np.uint8)
+        for index, soft in enumerate(others, 1):  # much faster than argmax over the first axis
+            labels[soft > best] = index
+            np.maximum(best, soft, out=best)
+        return labels
 
     def enlarged(self, name: str, size: tuple[int, int]) -> np.ndarray:
         """The components (K, H, W) of a frame, at the frame's size.

@@ -6,7 +6,7 @@ from typing import Self
 
 import numpy as np
 
-from lrtl.files.store import MISSING, Store, array_of, fixed_point, quantise, saturate
+from lrtl.files.store import MISSING, Store, fixed_point, quantise, saturate
 
 FLOW_SCALE = 1 / 64  # px
 TRACK_SCALE = 1 / 32  # px
@@ -102,7 +102,7 @@ class TrackStore(Store):
         """
         where = f"tracks of frame {frame} for {self.path}"
         fixed = quantise(positions, TRACK_SCALE, where, np.int32)  # (T, 2, N)
-        count, columns = positions.shape[-1], array_of(self._group, "query").shape[-1]
+        count, columns = positions.shape[-1], self._array("query").shape[-1]
         pad = [(0, 0), (0, 0), (0, columns - count)]
         steps = _steps(fixed, query_index, where)
         steps = np.pad(steps, pad, constant_values=MISSING)

@@ -20,7 +20,9 @@ class Correlations:
         batch, channels, height, width = first.shape
         self.size, self.radius = (height, width), radius
         sources = first.float().flatten(2).transpose(1, 2) / channels**0.5  # (B, hw, C)
-        self.targets = second.float().flatten(2)  # (B, C, hw)
+        self.targets = [second.float()]
+        for _ in range(LEVELS - 1):  # correlation is linear, so pooling the features pools it
+            self.targets.append(F.avg_pool2d(self.targets[-1], 2))
         self.block = max(BLOCK_BYTES // (batch * pyramid_bytes(height * width)), 1)
         self.sources = sources.split(self.block, 1)
         hold = budget // (self.block * batch * pyramid_bytes(height * width))
@@ -44,27 +46,28 @@ class Correlations:
             held = index < len(self.held)
             pyramid = self.held[index] if held else self._pyramid(self.sources[index])
             found.append(self._look_up(pyramid, block))
-        return torch.cat(found, 1).transpose(1, 2).unflatten(2, self.size).contiguous()
+        return torch.cat(found, 1).unflatten(1, self.size).permute(0, 3, 1, 2)  # channels last
 
     def _pyramid(self, sources: Tensor) -> list[Tensor]:
         """Correlations of sources (B, n, C) with all targets, and their averages over 2x2."""
         with torch.autocast(sources.device.type, enabled=False):  # float32, as published
-            volume = (sources @ self.targets).reshape(-1, 1, *self.size)  # (B n, 1, h, w)
-        pyramid = [volume]
-        for _ in range(LEVELS - 1):
-            pyramid.append(F.avg_pool2d(pyramid[-1], 2))
-        return pyramid
+            return [
+                (sources @ level.flatten(2)).reshape(-1, 1, *level.shape[2:])  # (B n, 1, h, w)
+                for level in self.targets
+            ]
 
     def _look_up(self, pyramid: list[Tensor], targets: Tensor) -> Tensor:
         """Sample the pyramid of n sources around their targets (B, n, 2)."""
         offset = torch.arange(-self.radius, self.radius + 1).to(targets)
-        window = torch.stack(torch.meshgrid(offset, offset, indexing="ij"), -1)  # [i, j] = (x, y)
         samples = []
         for level, volume in enumerate(pyramid):
-            size = torch.tensor([volume.shape[-1], volume.shape[-2]], device=volume.device)
-            points = targets.reshape(-1, 1, 1, 2) / 2**level + window  # (B n, 2r+1, 2r+1, 2)
-            # A one-pixel axis has no extent to normalise by; RAFT's clamp is ours too.
-            points = 2 * points / (size - 1).clamp(min=1) - 1
+            # Each axis is normalised before the two are broadcast to a window of (x, y). A
+            # one-pixel axis has no extent to normalise by; RAFT's clamp is ours too.
+            x, y = (
+                2 * (axis.reshape(-1, 1) / 2**level + offset) / max(side - 1, 1) - 1
+                for axis, side in zip(targets.unbind(-1), volume.shape[:1:-1], strict=True)
+            )
+            points = torch.stack(torch.broadcast_tensors(x[:, :, None], y[:, None]), -1)
             sample = F.grid_sample(volume, points, align_corners=True)
             samples.append(sample.reshape(*targets.shape[:2], -1))
         return torch.cat(samples, -1)  # (B, n, levels (2r+1)^2)

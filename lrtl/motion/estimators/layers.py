@@ -91,7 +91,7 @@ class LargeMotionEncoder(nn.Module):
         """Map flow (B, 2, h, w) and correlation to (B, 128, h, w)."""
         c = F.relu(self.convc2(F.relu(self.convc1(correlation))))
         f = F.relu(self.convf2(F.relu(self.convf1(flow))))
-        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow], 1)
+        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
 
 
 class SmallMotionEncoder(nn.Module):
@@ -108,7 +108,7 @@ class SmallMotionEncoder(nn.Module):
         """Map flow (B, 2, h, w) and correlation to (B, 82, h, w)."""
         c = F.relu(self.convc1(correlation))
         f = F.relu(self.convf2(F.relu(self.convf1(flow))))
-        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow], 1)
+        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
 
 
 class GatedPass(NamedTuple):
@@ -146,7 +146,8 @@ class GRU(nn.Module):
             hidden, of_context, motion = weight.split(self.splits, 1)
             share = F.conv2d(context, of_context, bias, padding=(size[0] // 2, size[1] // 2))
             halves = [2 * self.splits[0], self.splits[0]]
-            kernels = torch.cat([hidden, motion], 1).split(halves)
+            kernels = torch.cat([hidden, motion], 1).to(share.dtype)
+            kernels = kernels.contiguous(memory_format=torch.channels_last).split(halves)
             prepared.append(GatedPass(*kernels, share.split(halves, 1)))
         return prepared
 

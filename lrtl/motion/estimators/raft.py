@@ -72,9 +72,13 @@ class Raft(nn.Module):
             (B, 2, H, W) float32, (x, y) displacement in pixels.
         """
         correlations = Correlations(first.features, second.features, self.radius, budget)
-        hidden, context = first.context.split([self.hidden, self.context], 1)
+        hidden, context = (  # maps of one layout are concatenated and convolved without reordering
+            part.contiguous(memory_format=torch.channels_last)
+            for part in first.context.split([self.hidden, self.context], 1)
+        )
         hidden, passes = torch.tanh(hidden), self.update_block.gru.prepare(F.relu(context))
         flow = hidden.new_zeros(len(hidden), 2, *hidden.shape[2:], dtype=torch.float32)
+        flow = flow.contiguous(memory_format=torch.channels_last)
         for _ in range(updates):
             hidden, delta = self.update_block(hidden, passes, correlations.around(flow), flow)
             flow = flow + delta.float()
@@ -111,13 +115,13 @@ def _padding(height: int, width: int) -> tuple[int, int, int, int]:
 def upsample_convex(flow: Tensor, weights: Tensor) -> Tensor:
     """Upsample flow (B, 2, h, w) by 8 as learned convex combinations of 3x3 neighbours."""
     batch, _, height, width = flow.shape
-    weights = weights.view(batch, 1, 9, 8, 8, height, width).softmax(2)
+    weights = weights.reshape(batch, 1, 9, 8, 8, height, width).softmax(2)
     patches = F.unfold(8 * flow, 3, padding=1).view(batch, 2, 9, 1, 1, height, width)
     full = (weights * patches).sum(2)  # (B, 2, 8, 8, h, w)
     return full.permute(0, 1, 4, 2, 5, 3).reshape(batch, 2, 8 * height, 8 * width)
 
 
-BATCH = 8  # pairs at once, at most: more are no faster
+BATCH = 8  # pairs at once on a GPU, at most; a CPU is fastest with one, which fits its cache
 
 
 class RaftFlow:
@@ -131,7 +135,8 @@ class RaftFlow:
         free = torch.cuda.mem_get_info(self.device)[0] // 2 if on_gpu else HELD_BYTES
         pixels = math.ceil(self.size[0] / 8) * math.ceil(self.size[1] / 8)
         self.budget, pair = free, pixels * pyramid_bytes(pixels)
-        self.batch = min(max(free // (4 * pair), 1), BATCH)  # leaves room for activations
+        most = BATCH if on_gpu else 1
+        self.batch = min(max(free // (4 * pair), 1), most)  # leaves room for activations
 
     @torch.inference_mode()
     def encode(self, frame: np.ndarray) -> Encoding:

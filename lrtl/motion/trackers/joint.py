@@ -23,7 +23,7 @@ from lrtl.motion.trackers.chained import ChainedFlow
 from lrtl.settings.stages import TracksConfig
 
 ANCHORS = 1600  # approximate number of tracks that the motions are fitted to
-BLOCK = 1024  # query points that are fitted together
+BLOCK = 256  # query points that are fitted together; their affinities fit a CPU's cache
 UNIT_AREA = 240 * 424  # lengths below are in pixels of a frame of this area
 RADIUS = 60.0  # at which a neighbour has a quarter of the weight
 SAME_SPEED = 1.0, 0.05  # squared difference of steps that still agree: absolute and relative
