@@ -4,6 +4,7 @@
 #   results/datasets/{dataset}/{sequence}/                      frames, masks
 #   results/flow/{dataset}/{sequence}/{flow}.zarr                             rules/motion.smk
 #   results/tracks/{dataset}/{sequence}/{tracks}.zarr
+#   results/features/{dataset}/{sequence}/{features}.zarr                     rules/features.smk
 #   results/runs/{dataset}/{experiment}/seed{seed}/             a network     rules/train.smk
 #                                                  adapted to a data set      rules/adapt.smk
 #   results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr      rules/masks.smk
@@ -18,7 +19,7 @@
 #   results/movi/...                             videos with exact tracks     rules/exact.smk
 from snakemake.utils import min_version
 
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import DATASETS  # for rules that users add
 from lrtl.workflow.setup import configure
 
 min_version("9.27")
@@ -43,6 +44,7 @@ rule all:
 include: "workflow/rules/common.smk"
 include: "workflow/rules/data.smk"
 include: "workflow/rules/motion.smk"
+include: "workflow/rules/features.smk"
 include: "workflow/rules/train.smk"
 include: "workflow/rules/adapt.smk"
 include: "workflow/rules/masks.smk"
@@ -57,7 +59,8 @@ include: "workflow/rules/exact.smk"
 include: "workflow/rules/compat.smk"
 
 
-for name in (*DATASETS, *RIGID):
+# A target for everything of a dataset. A folder that is named like a rule has none.
+for name in [n for n in (*paths.datasets, *RIGID) if not workflow.is_rule(n)]:
 
     rule:
         name:

@@ -49,6 +49,7 @@ RULES = {
     "prepare": "lrtl.datasets.registry:prepare",
     "flow": "lrtl.motion.flow:estimate_flow",
     "tracks": "lrtl.motion.tracks:track_sequence",
+    "features": "lrtl.models.feature_store:write_features",
     "train": "lrtl.train.segmenter:train_segmenter",
     "train-synthetic": "lrtl.train.synthetic:train_synthetic",
     "adapt": "lrtl.train.adaptation:adapt_network",
@@ -159,7 +160,8 @@ def _call(words: Sequence[str], threads: int | None) -> int:
     gc.freeze()
     gc.enable()
     if "threads" in signature(function).parameters:
-        given.arguments["threads"] = threads or usable_cores()
+        # After the subcommand, the flag is parsed as the subcommand's own.
+        given.arguments["threads"] = given.arguments.get("threads") or threads or usable_cores()
     try:
         with timed_job(words, given.arguments.get("out")):
             if os.environ.get(GPU_REQUIRED):

@@ -16,6 +16,7 @@ set-resources:
     # gpu_model: a100,
     # slurm_partition: gpu,
   }
+  features: *gpu
   components: *gpu
   # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
   # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.

@@ -264,15 +264,21 @@ def published(tmp_path_factory) -> dict[str, Path]:
 
 
 @pytest.fixture
-def tiny_backbones(published, tmp_path, monkeypatch) -> dict[str, Path]:
+def tiny_dinov2(tmp_path, monkeypatch) -> Path:
+    """Random weights of a DINOv2 with one block of 16 channels."""
+    tiny = dino.ARCHITECTURES["dinov2_vits14"]._replace(channels=16, heads=2, depth=1)
+    monkeypatch.setitem(dino.ARCHITECTURES, "dinov2_vits14", tiny)
+    dinov2(channels=16, depth=1).save_pretrained(tmp_path)  # under the published names
+    return tmp_path / "model.safetensors"
+
+
+@pytest.fixture
+def tiny_backbones(published, tiny_dinov2, tmp_path, monkeypatch) -> dict[str, Path]:
     """The file of weights of every network that has one; both DINOs have 16 channels."""
     tiny = dino.ARCHITECTURES["dino_vitb8"]._replace(channels=16, heads=2)
     monkeypatch.setitem(dino.ARCHITECTURES, "dino_vitb8", tiny)
     torch.save(dino.DinoKeys("dino_vitb8").state_dict(), tmp_path / tiny.weights)
-    second = dino.ARCHITECTURES["dinov2_vits14"]._replace(channels=16, heads=2, depth=1)
-    monkeypatch.setitem(dino.ARCHITECTURES, "dinov2_vits14", second)
-    dinov2(channels=16, depth=1).save_pretrained(tmp_path)  # under the published names
-    own = {"maskformer_dino": tiny.weights, "unet_dino": "model.safetensors"}
+    own = {"maskformer_dino": tiny.weights, "unet_dino": tiny_dinov2.name}
     return published | {network: tmp_path / name for network, name in own.items()}
 
 

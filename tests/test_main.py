@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sys
+from functools import wraps
 from inspect import signature
 
 import pytest
@@ -46,6 +47,20 @@ def test_other_errors_that_speak_of_memory_keep_their_traceback(monkeypatch):
     monkeypatch.setattr(command_line, "parse", lambda _: (fail, signature(fail).bind()))
     with pytest.raises(RuntimeError, match="illegal memory access"):
         command_line._run("flow")
+
+
+@pytest.mark.parametrize("line", ["segment a -o b --threads 3", "--threads 3 segment a -o b"])
+def test_threads_reach_the_subcommand_from_either_place(monkeypatch, line):
+    seen, real = {}, command_line.parse
+
+    def parse(words):
+        function, given = real(words)
+        return wraps(function)(lambda *_, **__: seen.update(given.arguments)), given
+
+    monkeypatch.setattr(command_line, "parse", parse)
+    monkeypatch.setattr(command_line, "usable_cores", lambda: 64)
+    assert command_line.app.meta(line.split(), result_action="return_value") == 0
+    assert seen["threads"] == 3
 
 
 def test_settings_out_of_range_are_named(comet, tmp_path):

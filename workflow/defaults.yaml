@@ -301,6 +301,29 @@ presets:
       precision: auto
     merge: &looks {affinity: proposals, steady: 5, outlines: appearance}
 
+  # The papers' design without a GPU: a small decoder on DINOv2 features that are computed once.
+  laptop:
+    seeds: [0]
+    like: cpu
+    flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
+    tracks: {tracker: joint_flow, size: [320, 568], radius: 25, stride: 8}
+    samples: {<<: [*small, *fitted], flow_size: [80, 144]}
+    losses: {<<: *levelled, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    network: {network: dino_decoder, width: 16, input_size: [160, 288]}
+    training:
+      steps: 600
+      decay_steps: 600
+      optimizer: muon
+      learning_rate: 1.0e-2
+      weight_decay: 0.05
+      gradient_clip: 5.0
+      warmup_steps: 20
+      ema_warmup: 0
+      ema_every: 1
+      workers: 0
+      precision: auto
+    merge: {<<: *looks, steady: 0}
+
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:
     # The presets and datasets below build on this part.

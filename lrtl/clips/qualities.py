@@ -7,6 +7,7 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.resolve import resolve
@@ -182,6 +183,8 @@ def read_user_config(folder: Path) -> Config:
         logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
         return {}
     logger.info(f"Read settings from {path}")
+    for name, dataset in folders_of(config).items():  # training runs in another folder
+        config["datasets"][name]["folder"] = str((folder / dataset).absolute())
     return _changes(config, load_config())
 
 

@@ -7,9 +7,15 @@ from pydantic import NonNegativeInt, PositiveInt
 import lrtl
 from lrtl.datasets import layout
 from lrtl.files.whole import sha256_of, sha256_of_folder
-from lrtl.inference.components import FlipAveraged, predict, predict_from_flow
+from lrtl.inference.components import (
+    FlipAveraged,
+    predict,
+    predict_from_features,
+    predict_from_flow,
+)
 from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
+from lrtl.models.feature_store import FeatureStore
 from lrtl.models.flow_unet import input_size
 from lrtl.models.refiner import Refiner
 from lrtl.motion.store import FlowStore
@@ -26,6 +32,7 @@ def write_components(
     adapt: NonNegativeInt = 0,
     masks: Path | None = None,
     mirrored: bool = False,
+    features: Path | None = None,
 ) -> None:
     """Predict the components of a sequence, once for all ways of merging them.
 
@@ -39,13 +46,14 @@ def write_components(
         adapt: steps of test-time adaptation, to the masks for a refiner and to the flow otherwise.
         masks: the folder of the sequence's objects, if the network refines them.
         mirrored: average the predictions for each frame and its mirror image; RGB networks only.
+        features: the store of the sequence's features, which spares running the backbone.
 
     Raises:
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
     """
     frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
     takes_flow = network.network in SEE_FLOW
-    size = input_size(network, frames.size) if takes_flow else network.input_size
+    size = input_size(network, frames.size) if takes_flow else network.output_size
     adapts_to_flow = adapt and not isinstance(model, Refiner)
     if (takes_flow or adapts_to_flow) and flow is None:
         raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
@@ -67,7 +75,7 @@ def write_components(
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import
 
-        model = adapted(weights, network, sequence, flow, adapt)
+        model = adapted(weights, network, sequence, flow, adapt, features)
     store = ComponentStore.build(out, frames.frames, network.components, size, about)
     todo = [frame for frame in range(len(frames.frames)) if not store.is_done(frame)]
     if isinstance(model, Refiner) and masks:
@@ -77,6 +85,9 @@ def write_components(
         predicted = (components for t, components in found if t in todo)
     elif flow and takes_flow:
         predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)
+    elif features and not mirrored:
+        stored = FeatureStore.open_for(features, frames, network)
+        predicted = predict_from_features(model, stored, todo)
     else:
         predicted = predict(FlipAveraged(model) if mirrored else model, frames, network, todo)
     for frame, components in zip(todo, predicted, strict=True):

@@ -12,6 +12,7 @@ WORKFLOW_STEPS = {
     "prepare": "Unpack the frames and ground truth of a sequence.",
     "flow": "Estimate the optical flow of a sequence.",
     "tracks": "Track a grid of points through a sequence.",
+    "features": "Compute the DINOv2 features of a sequence.",
     "train": "Train a segmenter on flow and tracks.",
     "train-synthetic": "Pretrain a network on synthetic videos.",
     "adapt": "Fine-tune a pretrained network on pseudo-labels.",

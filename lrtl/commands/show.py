@@ -9,6 +9,7 @@ from matplotlib.figure import Figure
 
 from lrtl.datasets.layout import Sequence
 from lrtl.figures import charts
+from lrtl.figures.features import feature_sheet
 from lrtl.figures.motion import flow_sheet, track_sheet
 from lrtl.figures.recording import (
     component_layers,
@@ -24,6 +25,7 @@ from lrtl.files.images import natural
 from lrtl.files.tables import read_csv
 from lrtl.files.whole import checked
 from lrtl.models.components import ComponentStore
+from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.types import require
 
@@ -44,9 +46,9 @@ CHARTS = [
 ]
 METRICS = "metrics.csv"  # of a run
 SHOWN = (
-    "a prepared sequence; a store of flow, tracks or components; a folder of masks or objects; a "
-    "run or its metrics.csv; a CSV file of scores, of a table, per sequence, of differences, of a "
-    "landscape or of speeds"
+    "a prepared sequence; a store of flow, tracks, features or components; a folder of masks or "
+    "objects; a run or its metrics.csv; a CSV file of scores, of a table, per sequence, of "
+    "differences, of a landscape or of speeds"
 )
 
 
@@ -109,6 +111,8 @@ def _show_folder(path: Path, sequence: Sequence | None, out: Path) -> None:
         flow_sheet(FlowStore.open(path), sequence, name, out)
     elif (path / "steps/zarr.json").exists():
         track_sheet(TrackStore.open(path), sequence, name, out)
+    elif (path / "tokens/zarr.json").exists():
+        feature_sheet(FeatureStore.open(path), name, out)
     elif (path / "components/zarr.json").exists():
         component_sheet(ComponentStore.open(path), sequence, path.resolve().stem, out)
     elif path.is_dir() and any(path.glob("*.png")):

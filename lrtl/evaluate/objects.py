@@ -10,7 +10,7 @@ import numpy as np
 import pandas as pd
 
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import scored_sequences
 from lrtl.evaluate.metrics import similarities
 from lrtl.evaluate.score import check_sequences
 from lrtl.evaluate.tables import whole_numbers
@@ -44,10 +44,9 @@ def score_objects(
         experiment: which the objects are of, for tables.
         seed: of its run.
     """
-    if dataset not in DATASETS:
-        raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
-    known = DATASETS[dataset].SCORED
-    chosen, data = names.split(",") if names else known, data or Path("results/datasets") / dataset
+    data = data or Path("results/datasets") / dataset
+    known = scored_sequences(dataset, data)
+    chosen = names.split(",") if names else known
     check_sequences(chosen, known, {data: "", objects: ""})
     scored = (score_sequence(Sequence.open(data / name), objects / name) for name in chosen)
     rows = pd.concat(scored).round(6)

@@ -77,7 +77,7 @@ def _measured(runs: pd.DataFrame) -> pd.DataFrame:
     sequences = over_seeds(runs, [*keys, "sequence"]).groupby(keys)["J"]
     table = table.join(pd.Series(sequences.agg(bootstrap_interval), name="interval"), on=keys)
     table["J_low"], table["J_high"] = table["interval"].str[0], table["interval"].str[1]
-    by_frame = table["dataset"].map({name: data.OVER_FRAMES for name, data in DATASETS.items()})
+    by_frame = table["dataset"].isin([name for name, data in DATASETS.items() if data.OVER_FRAMES])
     released = "J_gt_choice_released"
     table["J_as_paper"] = table[f"{released}_frames"].where(by_frame, table[released])
     return table

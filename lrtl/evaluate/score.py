@@ -9,8 +9,9 @@ import pandas as pd
 from cyclopts import Parameter
 from PIL import Image
 
+from lrtl.datasets.folder import Folder
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import DATASETS, scored_sequences
 from lrtl.evaluate.crf import scores_after_crf
 from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard
 from lrtl.evaluate.tables import summary
@@ -46,10 +47,9 @@ def score_masks(
         network: of its run.
         crf: gwm adds the column J_crf, the score after a dense CRF.
     """
-    if dataset not in DATASETS:
-        raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
-    known = DATASETS[dataset].SCORED
-    chosen, data = names.split(",") if names else known, data or Path("results/datasets") / dataset
+    data = data or Path("results/datasets") / dataset
+    known = scored_sequences(dataset, data)
+    chosen = names.split(",") if names else known
     if not data.is_dir():
         remedy = f"make it with `snakemake {data}/SEQUENCE ...`, or pass another with --data"
         raise ValueError(f"there is no folder {data} of prepared sequences; {remedy}")
@@ -133,7 +133,7 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
     checked_masks(masks, sequence)
     store = ComponentStore.open(components) if components else None
     size, last = sequence.size, len(sequence.frames) - 1
-    counts, rows, found = DATASETS[sequence.dataset].counts, [], set()
+    counts, rows, found = DATASETS.get(sequence.dataset, Folder).counts, [], set()
     for index, stem in enumerate(sequence.frames):
         ids = sequence.mask(index)
         if ids is None:
@@ -142,7 +142,7 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
         if not any(protocols.values()) and not (masks / f"{stem}.png").exists():
             continue
         predicted, seen, truth = _ids(masks / f"{stem}.png", size), ids != VOID, any_object(ids)
-        found.update(np.unique(predicted).tolist())
+        found.update(np.flatnonzero(np.bincount(predicted[predicted > 0])).tolist())
         mask = (predicted > 0) & seen
         value, complement = jaccard(mask, truth), jaccard(~mask & seen, truth)
         row = {

@@ -20,7 +20,7 @@ TABLE = [
     *("J", "J_std", "J_gt_choice", "J_oracle", "J_recall", "J_decay"),
     *("J_released", "J_gt_choice_released", "J_oracle_released"),
     *("J_frames", "F", "F_recall", "F_decay"),
-    *("sequences", "frames", "source"),
+    *("sequences", "frames", "source", "origin"),
 ]
 SEQUENCES = [
     *("experiment", "sequence", "network", "seeds"),
@@ -37,7 +37,12 @@ _NAMES = {"sequence": str, "frame": str}  # columns that may look like numbers a
 
 
 def write_tables(
-    dataset: str, scores: list[Path], table: Path, sequences: Path, differences: Path
+    dataset: str,
+    scores: list[Path],
+    table: Path,
+    sequences: Path,
+    differences: Path,
+    origins: list[str] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -54,14 +59,24 @@ def write_tables(
 
     Args:
         dataset: its name.
-        scores: of every run, as `lrtl.evaluate.score` writes them.
+        scores: of every run, as `lrtl.evaluate.score` writes them. Without any, as for a dataset
+            without ground truth, the tables have no rows.
         table, sequences, differences: the three CSV files to write.
+        origins: EXPERIMENT=TEXT for the column `origin`, which marks our additions.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
     """
+    if not scores:
+        print(f"{dataset} has no ground truth, so {table} has no rows; see results/masks/{dataset}")
+        for csv, columns in ((table, TABLE), (sequences, SEQUENCES), (differences, DIFFERENCES)):
+            write_csv(pd.DataFrame(columns=columns), csv)
+            write_page(csv)
+        return
     measured = read_runs(scores)
     by_experiment = over_seeds(over_sequences(measured), ["experiment"])
+    stated = dict(one.partition("=")[::2] for one in origins or [])
+    by_experiment["origin"] = by_experiment["experiment"].map(stated)
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
     write_csv(_with_published(by_experiment, "tables.csv", dataset, TABLE), table)
     published = _with_published(by_sequence, "sequences.csv", dataset, SEQUENCES)

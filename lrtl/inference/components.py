@@ -12,6 +12,7 @@ from lrtl.datasets import layout
 from lrtl.inference.layers import predict_layers
 from lrtl.inference.proposer import propose
 from lrtl.machine.device import device
+from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around
@@ -33,7 +34,7 @@ class FlipAveraged(nn.Sequential):
 def predict(
     model: nn.Module, sequence: layout.Sequence, network: NetworkConfig, frames: Sequence[int]
 ) -> Iterator[Tensor]:
-    """Yield the components (K, h, w) of some frames of a sequence, at the network's input size."""
+    """Yield the components (K, h, w) of some frames of a sequence, at the network's output size."""
     for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
         batch = [sequence.frame(frame) for frame in frames[start : start + BATCH]]
         yield from soft_masks(model, batch, network)
@@ -42,9 +43,20 @@ def predict(
 @torch.inference_mode()
 def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfig) -> Tensor:
     """Predict components (B, K, h, w) of RGB frames (H, W, 3) uint8, at the network's size."""
-    images = network_input(frames, network.input_size, network.resize)
+    images = network_input(frames, network.frame_size, network.resize)
     where = device()
     return model.to(where)(images.to(where)).softmax(1).cpu()
+
+
+@torch.inference_mode()
+def predict_from_features(
+    model: nn.Module, features: FeatureStore, frames: Sequence[int]
+) -> Iterator[Tensor]:
+    """Yield the components (K, h, w) of some frames, from their stored features."""
+    model = model.to(device())
+    for frame in tqdm(frames, f"components {features.path.parent.name}"):
+        inputs = (torch.tensor(part, device=device())[None] for part in features.read(frame))
+        yield model(*inputs)[0].softmax(0).cpu()
 
 
 def predict_from_flow(

@@ -12,6 +12,7 @@ from lrtl.losses.shapes import check_shapes
 
 MODELS = {"constant": 1, "affine": 3, "quadratic": 6}  # leading polynomials of the basis
 CONVENTIONS = ("released", "paper", "gwm_paper")
+MAX_GAIN = 10.0  # of `equalise_flow`
 RIDGE = 1e-9  # of normal equations: an empty segment has a model too
 
 
@@ -53,6 +54,19 @@ def flow_loss(
     images = zip(masks, flow, strict=True)
     total = sum((_separate(*image, basis, power) for image in images), flow.new_zeros(()))
     return total / flow.numel()
+
+
+@torch.no_grad()
+def equalise_flow(flow: Tensor, model: str, loss: float) -> Tensor:
+    """Scale each image's flow (B, 2, H, W) to a given `flow_loss` as one segment.
+
+    This weighs all images equally. Without it, the few fastest videos decide what is learned. Flow
+    grows by at most `MAX_GAIN`, so that the noise of a still image does not become a signal.
+    """
+    basis = quadratic_basis(*flow.shape[-2:], flow.device)[: MODELS[model]].to(flow.dtype)
+    values = flow.flatten(2)
+    whole = (values - values @ basis.T @ basis / basis.shape[1]).square().mean((1, 2))
+    return flow * (loss / whole).sqrt().clamp(max=MAX_GAIN)[:, None, None, None]
 
 
 def _upsample(masks: Tensor, size: tuple[int, ...]) -> Tensor:

@@ -11,8 +11,15 @@ from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
-from lrtl.masks.merge import extents, like_proposals, merge_components, overlaps
+from lrtl.masks.merge import (
+    drop_background_lookalikes,
+    extents,
+    like_proposals,
+    merge_components,
+    overlaps,
+)
 from lrtl.models.components import ComponentStore
+from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
@@ -23,6 +30,7 @@ from lrtl.settings.stages import MergeConfig
 logger = logging.getLogger(__name__)
 
 BLOCK = 64  # frames whose components and flow are held together
+APPEARANCE_FRAMES = 16  # evenly spaced frames, at most, in which components' features are compared
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -35,11 +43,30 @@ def select_foreground(
     Trailing frames without an affinity follow the last decision.
     """
     decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
+    if config.features and config.affinity == "proposals":
+        appearance = _mean_appearance(components, FeatureStore.open(config.features))
+        decisions = drop_background_lookalikes(decisions, *appearance)
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
     chosen = ", ".join(shares)
     logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
     count = len(sequence.frames)
     return torch.cat([_sum_of(components, block, decisions) for block in blocks(count)])
+
+
+def _mean_appearance(components: ComponentStore, features: FeatureStore) -> tuple[Tensor, Tensor]:
+    """Average the components' feature affinity (K, K) and border share (K,) over some frames.
+
+    Raises:
+        ValueError: the two stores are of different frames.
+    """
+    if features.attributes["content"] != components.attributes.get("content"):
+        remedy = "pass the features of the same sequence"
+        raise ValueError(f"{features.path} is not of the frames of {components.path}; {remedy}")
+    frames = range(0, len(features), -(-len(features) // APPEARANCE_FRAMES))
+    masks = torch.from_numpy(components.read_frames(frames))
+    tokens = torch.from_numpy(np.stack([features.read(t)[1] for t in frames])).float()
+    coarse = F.interpolate(masks, tokens.shape[-2:], mode="area")
+    return appearance_affinity(coarse, tokens, 0).mean(0), extents(masks)[0].mean(0)
 
 
 def blocks(count: int) -> list[range]:
@@ -123,7 +150,7 @@ def compare_motion(masks: Tensor, flows: Tensor, config: MergeConfig) -> tuple[T
     """
     masks = masks[: len(flows)]
     if config.decision == "video":
-        masks = torch.zeros_like(masks).scatter_(1, masks.argmax(1, keepdim=True), 1)
+        masks = torch.zeros_like(masks).scatter_(1, masks.max(1, keepdim=True).indices, 1)
     return motion_affinity(masks, flows), *extents(masks)
 
 

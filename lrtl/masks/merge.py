@@ -90,6 +90,23 @@ def like_proposals(shared: Tensor, areas: Tensor, total: Tensor, decision: str) 
     return (order.argsort(1) < count[:, None]).numpy()
 
 
+def drop_background_lookalikes(chosen: np.ndarray, affinity: Tensor, share: Tensor) -> np.ndarray:
+    """Drop the chosen components that look more like the background than like the object.
+
+    Ripples, smoke and reflections move, so motion chooses them. The background is the component
+    with the most of the frame's border, and the object is the chosen one that is least like it.
+
+    Args:
+        chosen: (n, K) bool, n decisions on the foreground.
+        affinity: (K, K) similarity of the components' appearance.
+        share: (K,) each component's share of the frame's border.
+    """
+    alike = affinity.numpy()
+    to_background = alike[int(share.argmax())]
+    objects = np.where(chosen, to_background, np.inf).argmin(1)
+    return chosen & ((alike[objects] > to_background) | (np.arange(len(alike)) == objects[:, None]))
+
+
 def correlation_clustering(affinity: np.ndarray, share: np.ndarray, area: np.ndarray) -> np.ndarray:
     """Foreground (K,) of the lowest cost, a price for each of its components added.
 

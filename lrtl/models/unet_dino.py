@@ -6,7 +6,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from lrtl.models.dino import DinoKeys, load_dino
+from lrtl.models.dino import DinoKeys
+from lrtl.models.dino_decoder import FeatureEncoder
 from lrtl.models.inputs import Normalise
 from lrtl.models.unet import UNet
 from lrtl.settings.stages import NetworkConfig
@@ -63,5 +64,5 @@ class DinoUNet(nn.Module):
 
 def build_unet_dino(config: NetworkConfig) -> DinoUNet:
     """Build it on DINOv2's ViT-S/14; see `NETWORKS` in lrtl/settings/methods.py."""
-    dino = load_dino("dinov2_vits14", config.backbone_weights, stride=14)
+    dino = FeatureEncoder(config.backbone_weights).dino
     return DinoUNet(dino, config.components, config.width)

@@ -23,10 +23,10 @@ from pydantic import (
 )
 
 from lrtl.compat.config import expand_merges, without_merges
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import DATASETS, folders_of
 from lrtl.datasets.stills import BENCHMARKS
 from lrtl.settings.layers import CONFIG, layered
-from lrtl.settings.methods import RIGID
+from lrtl.settings.methods import RIGID, SYNTHETIC
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import run_of
 from lrtl.settings.stages import SECTIONS
@@ -37,7 +37,8 @@ Names = Annotated[list[str], Field(min_length=1)]
 Name = Annotated[str, Field(pattern="^[a-z0-9_]+$")]
 Seeds = Annotated[list[NonNegativeInt], Field(min_length=1)]
 OneOfStills = Annotated[str, OneOf(BENCHMARKS)]
-OneOfDatasets = Annotated[str, OneOf(DATASETS)]
+DatasetName = Annotated[str, Field(pattern="^[A-Za-z0-9][A-Za-z0-9_-]*$")]
+FOLDER_ROWS = ("proposals", "lrtl")  # of the table of a folder, unless `tables` states others
 UNTRAINED = (
     "network",
     "losses",
@@ -90,6 +91,8 @@ class Dataset(Sections):
     """The settings in which a dataset differs."""
 
     seeds: Seeds | None = None
+    folder: str | None = None
+    """The folder of a dataset of your own, with `JPEGImages/` and optionally `Annotations/`."""
 
 
 class AtPreset(Learnt):
@@ -105,7 +108,7 @@ class Experiment(Learnt):
     """The experiment whose trained networks it reuses; it then trains none."""
     trained_on: str | None = None
     """The dataset that its networks are trained on, if that is another one."""
-    joint_with: list[OneOfDatasets] = []
+    joint_with: list[str] = []
     """Further datasets that it is trained on, each at its own gaps."""
     unseen: bool = False
     """Whether the scored sequences are held out of training."""
@@ -186,8 +189,8 @@ class Config(Sections):
     """The paper's merging, with which its tables are also scored; null skips that."""
     presets: dict[str, Preset]
     """Presets by name. Each states how it differs from the top-level sections."""
-    datasets: dict[Annotated[str, OneOf((*DATASETS, *RIGID))], Dataset]
-    """The settings in which each dataset differs from the preset."""
+    datasets: dict[DatasetName, Dataset]
+    """The settings in which each dataset differs from the preset, and the `folder` of your own."""
     tables: dict[str, Names]
     """Maps each dataset to the experiments that are the rows of its table, in order."""
     paper_tables: dict[Name, PaperTable]
@@ -223,6 +226,7 @@ def check(config: dict) -> None:
         quotes = "; to pass it as text, quote it twice: KEY='\"TEXT\"'"
         remedy = quotes if fault["type"] == "string_type" else ""
         raise ValueError(f"config.{explain(error)}{remedy}") from error
+    _check_datasets(config)
     aliases = expand_merges(config)
     for where, section, overlay in _overlays(config):
         follows = ["flow"] if where.startswith("stores.tracks.") else []
@@ -256,6 +260,24 @@ def check(config: dict) -> None:
             require(False, where, table["datasets"], expected)
         for dataset, experiment in product(table["datasets"], table["rows"].values()):
             run_of(config, dataset, experiment)
+
+
+def _check_datasets(config: dict) -> None:
+    """Stop at a dataset that is neither built in nor a folder, and give each folder a table."""
+    folders, built_in = folders_of(config), (*DATASETS, *RIGID)
+    for name in config["datasets"]:
+        where = f"config.datasets.{name}"
+        if name in folders and name in (*built_in, SYNTHETIC):
+            raise ValueError(f"{where} is a built-in dataset; give your folder another name")
+        expected = f"a dataset with a `folder`, or one of {', '.join(built_in)}"
+        require(name in (*folders, *built_in), where, name, expected)
+    known = [*DATASETS, *folders]
+    for name, stated in config["experiments"].items():
+        for index, other in enumerate(stated.get("joint_with", [])):
+            where = f"config.experiments.{name}.joint_with.{index}"
+            require(other in known, where, other, f"one of {', '.join(known)}")
+    for name in folders:
+        config["tables"].setdefault(name, [*FOLDER_ROWS])
 
 
 def _converted(section: str, key: str, value: Any) -> Any:

@@ -69,6 +69,7 @@ _REFINER = "lrtl.models.refiner:build_published_refiner"
 NETWORKS = {
     "unet": Method("lrtl.models.unet:build_unet"),
     "unet_dino": Method("lrtl.models.unet_dino:build_unet_dino", "dinov2_small.safetensors"),
+    "dino_decoder": Method("lrtl.models.dino_decoder:DinoDecoder", "dinov2_small.safetensors"),
     "flow_unet": Method("lrtl.models.flow_unet:build_flow_unet"),
     "layered": Method("lrtl.models.layered:build_layered"),
     "layered_released": Method("lrtl.models.layered:build_layered_released"),
@@ -89,6 +90,8 @@ NETWORKS = {
     "spectral_colour": Method(_CLUSTERS),
 }
 
+# They are trained on stored features, see lrtl/models/feature_store.py.
+READ_FEATURES = ("dino_decoder",)
 # They see the flow at a frame, see lrtl/models/flow_unet.py.
 SEE_FLOW = ("flow_unet", "layered", "layered_released")
 # They see masks of another experiment beside frames.

@@ -11,9 +11,18 @@ from typing import Any
 
 from snakemake.io import expand, local
 
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.settings.flags import flag, to_flags
-from lrtl.settings.methods import MERGING, NETWORKS, REFINE, SEE_FLOW, SYNTHETIC, TELL_APART, Method
+from lrtl.settings.methods import (
+    MERGING,
+    NETWORKS,
+    READ_FEATURES,
+    REFINE,
+    SEE_FLOW,
+    SYNTHETIC,
+    TELL_APART,
+    Method,
+)
 from lrtl.settings.params import PerJob
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import (
@@ -30,27 +39,39 @@ from lrtl.settings.resolve import (
     stores_of,
     tracks_follow,
 )
-from lrtl.settings.stages import PACE, LossConfig
+from lrtl.settings.stages import PACE, LossConfig, NetworkConfig
 
 
 class Paths:
     """Paths and flags of the jobs that a config asks for."""
 
     def __init__(self, config: dict) -> None:
-        self.config = config
+        self.config, self.datasets = config, datasets_of(config)
         self.checked: set[tuple[str, str]] = set()  # data sets and experiments
 
     def sequences(self, dataset: str, scored: bool = False) -> list[str]:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
-        available = self.config["clips"] if dataset == "clips" else DATASETS[dataset].SEQUENCES
+        available = self.config["clips"] if dataset == "clips" else self.datasets[dataset].SEQUENCES
         names = sequence_names(self.config, tuple(available))
         if scored:
-            names = [name for name in names if name in DATASETS[dataset].SCORED]
+            names = [name for name in names if name in self.datasets[dataset].SCORED]
+            if not names and dataset in folders_of(self.config):
+                expected = self.datasets[dataset].annotations
+                raise ValueError(f"scores of {dataset} need ground truth in {expected}/SEQUENCE/")
             if not names:
-                scored_on = ", ".join(DATASETS[dataset].SCORED)
+                scored_on = ", ".join(self.datasets[dataset].SCORED)
                 remedy = f"add one of {scored_on} to config.sequences"
                 raise ValueError(f"none of the chosen sequences of {dataset} is scored; {remedy}")
         return names
+
+    def is_folder(self, job: Any) -> bool:
+        """Whether a job's dataset is a user's folder."""
+        return job.dataset in folders_of(self.config)
+
+    def has_scores(self, job: Any) -> bool:
+        """Whether a job's table has scores. Only that of a folder may do without."""
+        annotated = {*self.datasets[job.dataset].SCORED} & {*self.sequences(job.dataset)}
+        return bool(annotated) or not self.is_folder(job)
 
     def settings(self, job: Any) -> dict[str, dict]:
         """The settings of a job: of its data set, its experiment and the store it makes."""
@@ -135,7 +156,7 @@ class Paths:
         for name in (wildcards.dataset, *stated.get("joint_with", [])):
             learnt[name] = self.sequences(name)
             if stated.get("unseen"):
-                learnt[name] = [n for n in learnt[name] if n not in DATASETS[name].SCORED]
+                learnt[name] = [n for n in learnt[name] if n not in self.datasets[name].SCORED]
                 if not learnt[name]:
                     raise ValueError(
                         f"{experiment} needs a sequence of {name} that is not scored; add one"
@@ -153,6 +174,19 @@ class Paths:
     def reads_tracks(self, wildcards: Any) -> bool:
         """Whether a training has losses of tracks."""
         return LossConfig(**self.settings(wildcards)["losses"]).reads_tracks
+
+    def features(self, pattern: str, learnt: bool = False) -> PerJob:
+        """Input: `every` store of features that a job's network reads, if it reads any."""
+
+        def of(wildcards: Any) -> list[str]:
+            run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+            network = resolve(self.config, *run)["network"]
+            if network["network"] not in READ_FEATURES:
+                return []
+            name = "dinov2-{}x{}".format(*NetworkConfig(**network).frame_size)
+            return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
+
+        return of
 
     def targets(self, pattern: str) -> PerJob:
         """Input: the masks that a training learns from, of the first seed or of a `consensus`."""
@@ -298,7 +332,7 @@ class Paths:
 
     def archive(self, wildcards: Any) -> str | list:
         """Input: what a sequence is published in; nothing if the data set makes it itself."""
-        return DATASETS[wildcards.dataset].archive_of(wildcards.sequence) or []
+        return self.datasets[wildcards.dataset].archive_of(wildcards.sequence) or []
 
     def method(self, section: str, wildcards: Any) -> Method:
         """What does a job's work: its estimator, tracker or network, or a part of its merging."""

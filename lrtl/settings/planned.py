@@ -4,7 +4,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from lrtl.settings.methods import REFINE, SEE_FLOW, SYNTHETIC, TELL_APART
+from lrtl.settings.methods import READ_FEATURES, REFINE, SEE_FLOW, SYNTHETIC, TELL_APART
 from lrtl.settings.resolve import components_of, resolve, run_of, stores_of, tracks_follow
 from lrtl.settings.stages import CLUSTERED, SECTIONS
 from lrtl.settings.types import explain, require
@@ -32,6 +32,18 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         f"config.samples.track_count of {where}",
         samples.track_count,
         "more than losses.rank",
+    )
+    require(
+        not (samples.augment and network.network in READ_FEATURES),
+        f"config.samples.augment of {where}",
+        samples.augment,
+        f"false, because {network.network} is trained on stored features",
+    )
+    require(
+        network.resize == "area" or network.network not in READ_FEATURES,
+        f"config.network.resize of {where}",
+        network.resize,
+        "area, with which the stored features are computed",
     )
     merge = stages["merge"]
     compared = merge.grouping == "correlation_clustering" and merge.affinity != "proposals"

@@ -8,11 +8,13 @@ from pathlib import Path
 
 import yaml
 
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import DATASETS, datasets_of
 from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, RIGID, SHIPPED, SYNTHETIC, TRACKERS
 from lrtl.settings.stages import PACE, SECTIONS
 
 METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
+# These train networks of their own, which the decoder's losses and optimiser were not tuned for.
+WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
 AS_PAPER = "_as_paper"
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored")  # keys that change them
 
@@ -31,7 +33,10 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
     Raises:
         ValueError: an unknown preset, data set, experiment or store; the known ones are listed.
     """
-    layers = [config, _look_up(config, "presets", config["preset"]), _of_dataset(config, dataset)]
+    preset = config["preset"]
+    if preset == "laptop" and dataset in WITHOUT_FEATURES:
+        preset = "cpu"
+    layers = [config, _look_up(config, "presets", preset), _of_dataset(config, dataset)]
     layers += _layers_of(config, experiment) if experiment else []
     return {
         name: {key: value for layer in layers for key, value in (layer.get(name) or {}).items()}
@@ -178,7 +183,7 @@ def sequence_names(config: dict, available: tuple[str, ...]) -> list[str]:
     if wanted is None:
         return list(available)
     wanted = [name.strip() for name in wanted.split(",")] if isinstance(wanted, str) else wanted
-    known = set(available).union(*(data.SEQUENCES for data in DATASETS.values()))
+    known = set(available).union(*(data.SEQUENCES for data in datasets_of(config).values()))
     left = [name for name in available if name in wanted]
     unknown = [name for name in wanted if name not in known]
     if unknown or not left:
@@ -190,7 +195,7 @@ def sequence_names(config: dict, available: tuple[str, ...]) -> list[str]:
 
 def _of_dataset(config: dict, name: str) -> dict:
     """The settings in which a data set differs."""
-    known = (*DATASETS, *RIGID, SYNTHETIC)
+    known = dict.fromkeys([*DATASETS, *RIGID, SYNTHETIC, *config["datasets"]])
     if name not in known:
         raise ValueError(f"unknown dataset {name!r} in the config; one of {', '.join(known)}")
     return config["datasets"].get(name) or {}

@@ -16,6 +16,7 @@ from lrtl.settings.methods import (
     ESTIMATORS,
     NETWORKS,
     OUTLINES,
+    READ_FEATURES,
     REFINEMENTS,
     TRACKERS,
     TRACKING,
@@ -28,6 +29,7 @@ RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three t
 RELEASED_REACH = 50  # frames either way that the released code tracks
 OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
 MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
+PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
 
 
 @dataclass(frozen=True, config=STRICT)
@@ -42,8 +44,8 @@ class FlowConfig:
     """Frame gaps at which flow is estimated; negative gaps give backward flow."""
     updates: PositiveInt
     """Number of RAFT's recurrent updates."""
-    precision: Precision
-    """Precision of RAFT's networks; correlations and flow stay in float32."""
+    precision: Literal[Precision, "auto"]
+    """Precision of RAFT's networks; auto uses bfloat16 where it is faster. Flow is float32."""
     weights: Path | None = None
     """The estimator's pretrained weights, if it has any."""
 
@@ -195,6 +197,20 @@ class NetworkConfig:
         fits = all(side % multiple == 0 for side in self.input_size)
         require(fits, "input_size", self.input_size, f"multiples of {multiple} px")
 
+    @property
+    def frame_size(self) -> tuple[int, int]:
+        """The size to which frames are resized. A frozen DINOv2 takes more than its decoder."""
+        height, width = self.input_size
+        if self.network in READ_FEATURES:
+            return height // CELL * PATCH, width // CELL * PATCH
+        return height, width
+
+    @property
+    def output_size(self) -> tuple[int, int]:
+        """The size of the predicted components."""
+        height, width = self.input_size
+        return (height // 2, width // 2) if self.network in READ_FEATURES else (height, width)
+
 
 @dataclass(frozen=True, config=STRICT)
 class LossConfig:
@@ -246,6 +262,8 @@ class LossConfig:
     """Above 0, each image's tracks are scaled to this trajectory loss as one segment, in px."""
     polynomial_basis: bool = False
     """Whether the unpenalised singular vectors of Eq. 3 and 4 are polynomials of position."""
+    flow_scale: NonNegativeFloat = 0.0
+    """Above 0, each image's flow is scaled to this flow loss as one segment, in px^2."""
 
     def __post_init__(self) -> None:
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}
@@ -346,6 +364,8 @@ class MergeConfig:
     """sam2 segments and tracks each object with SAM 2.1, which was trained on annotated masks."""
     tracking_weights: Path | None = None
     """SAM 2.1's pretrained weights, if it tracks the objects."""
+    features: Path | None = None
+    """Stored features. With them, proposals choose nothing that looks like background."""
 
 
 @dataclass(frozen=True, config=STRICT)

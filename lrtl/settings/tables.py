@@ -4,9 +4,9 @@ from typing import Any
 
 from snakemake.io import expand
 
-from lrtl.datasets.registry import DATASETS
 from lrtl.settings.methods import REFINE, RIGID, SEE_FLOW, SYNTHETIC
-from lrtl.settings.params import PerJob, folder_of
+from lrtl.settings.origin import origin
+from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import as_paper, resolve, run_of, run_seeds, stores_of
 
@@ -77,6 +77,11 @@ class Tables:
             return [*self.config["paper_tables"][name]["rows"].values()]
         return self.config["tables"][wildcards.dataset]
 
+    def origins(self, wildcards: Any) -> str:
+        """Params: which of a table's rows follow the papers, and which are our additions."""
+        dataset, names = self.of_dataset(wildcards), self.order(wildcards)
+        return each_of("origins", (f"{n}={origin(self.config, dataset, n)}" for n in names))
+
     def first_runs(self, wildcards: Any, input: Any) -> list[str]:
         """Params: the folders, among those of the input, of masks of the first seed."""
         seed = run_seeds(self.config, wildcards.dataset)[0]
@@ -140,7 +145,7 @@ class Tables:
             products += expand(curves, dataset=on, experiment=of, seed=seeds)
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"
         products += expand(sheets, sequence=sequences, dataset=dataset)
-        if DATASETS[dataset].SCORED:
+        if self.paths.datasets[dataset].SCORED:
             tables = ["{}_table.csv", "pictures/{}_comparison.png"]
             tables += ["{}_landscape.csv"] if dataset == "demo" else []
             products += [f"results/{name.format(dataset)}" for name in tables]

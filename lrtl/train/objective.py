@@ -16,6 +16,7 @@ from lrtl.losses import (
     track_flow_loss,
     trajectory_loss,
 )
+from lrtl.losses.flow import equalise_flow
 from lrtl.losses.robust_flow import near_boundaries
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
 from lrtl.settings.stages import LossConfig
@@ -38,11 +39,11 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     terms = {}
     batch, ranked = _prepared(batch, losses) if losses.reads_tracks else (batch, batch)
     if losses.flow_weight:
-        value = flow_loss(masks, batch["flow"], losses.flow_model, losses.flow_loss)
-        if "second_flow" in batch:
-            second = flow_loss(masks, batch["second_flow"], losses.flow_model, losses.flow_loss)
-            value = (value + second) / 2
-        terms["flow"] = losses.flow_weight, value
+        flows = [batch[name] for name in ("flow", "second_flow") if name in batch]
+        if losses.flow_scale:
+            flows = [equalise_flow(flow, losses.flow_model, losses.flow_scale) for flow in flows]
+        values = [flow_loss(masks, flow, losses.flow_model, losses.flow_loss) for flow in flows]
+        terms["flow"] = losses.flow_weight, sum(values) / len(values)
     if losses.robust_flow_weight:
         value = robust_flow_loss(masks, batch["flow"], _trust(batch, losses), losses.dropped_pairs)
         terms["robust_flow"] = losses.robust_flow_weight, value

@@ -14,6 +14,7 @@ import numpy as np
 
 from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
+from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
 from lrtl.motion.reading import (
     REFERENCE,
@@ -29,7 +30,7 @@ from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
 from lrtl.train.pseudo_labels import augment, smooth_targets
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
-PICTURES = ("frames", "targets", "consistent")  # of a batch, what is mirrored as it is
+PICTURES = ("frames", "tokens", "targets", "consistent")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
 SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
@@ -40,7 +41,7 @@ class Motion:
     """A sequence's frames at network size with its flow and track stores."""
 
     name: str  # of the sequence
-    frames: np.ndarray  # (F, 3, h, w) uint8
+    frames: np.ndarray | FeatureStore  # (F, 3, h, w) uint8, or their stored features
     flow: FlowStore
     tracks: TrackStore | None  # where a loss reads them
     targets: np.ndarray | None = None  # (F, h, w) uint8, the share of foreground in 255, likewise
@@ -59,6 +60,12 @@ class Motion:
             )
         return self.tracks
 
+    def inputs(self, frame: int) -> dict[str, np.ndarray]:
+        """Read the network's input for a frame: `frames`, and `tokens` if features are stored."""
+        if isinstance(self.frames, FeatureStore):
+            return dict(zip(("frames", "tokens"), self.frames.read(frame), strict=True))
+        return {"frames": self.frames[frame]}
+
     @classmethod
     def load(
         cls,
@@ -68,6 +75,7 @@ class Motion:
         network: NetworkConfig,
         targets: list[Path] | None = None,
         gaps: tuple[int, ...] | None = None,
+        features: Path | None = None,
     ) -> "Motion":
         """Read all frames of a sequence, and the mean of its masks, as a network learns them."""
         count = len(sequence.frames)
@@ -82,9 +90,12 @@ class Motion:
                 raise ValueError(
                     f"{store.path} was made from other frames than {sequence.name}; {remedy}"
                 )
-        frames = np.empty((count, 3, *network.input_size), np.uint8)
-        for i in range(count):
-            frames[i] = training_frame(sequence.frame(i), network.input_size, network.resize)
+        if features:
+            frames = FeatureStore.open_for(features, sequence, network)
+        else:
+            frames = np.empty((count, 3, *network.frame_size), np.uint8)
+            for i in range(count):
+                frames[i] = training_frame(sequence.frame(i), network.frame_size, network.resize)
         each = [read_targets(folder, sequence, network) for folder in targets or []]
         known = np.rint(np.mean(each, 0)).astype(np.uint8) if each else None
         return cls(sequence.name, frames, flow, tracks, known, gaps)
@@ -100,7 +111,7 @@ def read_targets(folder: Path, sequence: Sequence, network: NetworkConfig) -> np
     """The foreground (F, h, w) of a folder of masks at a network's size, its share in 255."""
     checked_masks(folder, sequence)
     masks = [read_mask(folder / f"{name}.png", sequence.size) > 0 for name in sequence.frames]
-    size = network.input_size[::-1]
+    size = network.output_size[::-1]
     return np.stack(
         [
             cv2.resize(255 * mask.astype(np.uint8), size, interpolation=cv2.INTER_AREA)
@@ -205,6 +216,7 @@ class Quads:
 
         Returns:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
+            tokens (B, C, h / 8, w / 8) int8, if features are stored;
             consistent (B, H, W) bool, see `read_consistent`, if a loss reads it;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
             2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points
@@ -255,7 +267,7 @@ class Quads:
 
     def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
         motion = self.motions[index]
-        image = {"frames": motion.frames[frame], "flow": self._flow(index, frame, gap)}
+        image = motion.inputs(frame) | {"flow": self._flow(index, frame, gap)}
         if self.samples.flows_per_image == 2:
             stored, count = motion.flow.attributes["gaps"], len(motion.frames)
             others = [other for other in stored if other != gap and 0 <= frame + other < count]

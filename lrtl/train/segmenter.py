@@ -17,10 +17,11 @@ import lrtl
 from lrtl.compat.records import migrate_run
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, fingerprint
-from lrtl.files.whole import checked, sha256_of
+from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
+from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.motion.store import FlowStore, TrackStore
-from lrtl.settings.methods import NETWORKS
+from lrtl.settings.methods import NETWORKS, READ_FEATURES
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.loop import Forward, fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
@@ -42,6 +43,7 @@ def train_segmenter(
     start: Path | None = None,
     targets: list[Path] | None = None,
     gaps: list[str] | None = None,
+    features: list[Path] | None = None,
 ) -> None:
     """Train a segmenter on the motion of its sequences; SIGTERM saves a checkpoint and ends it.
 
@@ -59,7 +61,13 @@ def train_segmenter(
         targets: a folder of masks for each, if a loss reads them; then those of further teachers,
             of which the mean is learnt.
         gaps: frame gaps for each, as 1,2, where they are not `samples.quad_gaps` for all.
+        features: a store for each, if the network is trained on stored features.
     """
+    if network.network in READ_FEATURES and len(features or []) != len(sequences):
+        raise ValueError(
+            f"{network.network} is trained on stored features; pass --features, with a store of "
+            "`lrtl features` for each sequence"
+        )
     followed = [TrackStore.open(path) for path in tracks] if tracks else [None] * len(flow)
     if len(targets := targets or []) % len(flow):
         raise ValueError(
@@ -68,12 +76,14 @@ def train_segmenter(
     masks = [targets[index :: len(flow)] for index in range(len(flow))]
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
     motions = [
-        Motion.load(Sequence.open(sequence), FlowStore.open(path), store, network, folder, at)
-        for sequence, path, store, folder, at in zip(
-            sequences, flow, followed, masks, own, strict=True
+        Motion.load(
+            Sequence.open(sequence), FlowStore.open(path), store, network, folder, at, stored
+        )
+        for sequence, path, store, folder, at, stored in zip(
+            sequences, flow, followed, masks, own, features or [None] * len(flow), strict=True
         )
     ]
-    inputs = fingerprint([*flow, *(tracks or [])], targets)
+    inputs = fingerprint([*flow, *(tracks or []), *(features or [])], targets)
     train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start, inputs)
 
 
@@ -120,14 +130,20 @@ def train(
         print(line, flush=True)
 
     def objective(forward: Forward, batch: dict[str, torch.Tensor], step: int) -> dict:
-        masks = forward(batch["frames"].float()).float().softmax(1)  # (B, K, h, w)
+        tokens = [batch["tokens"]] if "tokens" in batch else []
+        masks = forward(batch["frames"].float(), *tokens).float().softmax(1)  # (B, K, h, w)
         return loss_terms(masks, batch, losses, step)
 
     fit(model, quads.batch, objective, training, seed, settings_text(settings), out, stop)
 
 
 def adapted(
-    weights: Path, network: NetworkConfig, sequence: Path, flow: Path, steps: int
+    weights: Path,
+    network: NetworkConfig,
+    sequence: Path,
+    flow: Path,
+    steps: int,
+    features: Path | None = None,
 ) -> nn.Module:
     """A run's network after some steps on one video that it may not have seen (GWM, C.1).
 
@@ -139,6 +155,7 @@ def adapted(
         sequence: the prepared sequence.
         flow: its store.
         steps: of this training.
+        features: their store, if the network reads them; by default they are computed.
 
     Raises:
         ValueError: the run was not trained on motion here, and does not say how to go on.
@@ -156,8 +173,11 @@ def adapted(
     constant = {"steps": steps, "warmup_steps": 0, "decay_steps": steps, "decay_power": 0.0}
     training = settings["training"] | constant | {"ema_every": 0}
     pace = {"checkpoint_every": steps, "workers": 0}
-    motion = Motion.load(Sequence.open(sequence), store, None, network)
     with TemporaryDirectory() as folder:
+        if network.network in READ_FEATURES and network.backbone_weights and not features:
+            features = Path(folder) / "features.zarr"
+            write_features(sequence, features, network.backbone_weights, network.frame_size)
+        motion = Motion.load(Sequence.open(sequence), store, None, network, features=features)
         run = Path(folder) / "run"
         stages = (
             SamplesConfig(**samples),
@@ -172,7 +192,10 @@ def adapted(
 def _content(motions: list[Motion], reads_tracks: bool) -> Iterator[bytes]:
     """All by which motion is told from other motion of the same names."""
     for motion in motions:
-        yield motion.frames.tobytes()
+        if isinstance(motion.frames, FeatureStore):
+            yield sha256_of_folder(motion.frames.path).encode()
+        else:
+            yield motion.frames.tobytes()
         for store in (motion.flow, *([motion.followed] if reads_tracks else [])):
             yield json.dumps(store.attributes).encode()
 

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.datasets import clips
+from lrtl.datasets.folder import Folder
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.timings import Timing
 from lrtl.settings.params import PerJob
@@ -42,6 +43,7 @@ PER_JOB_FLAGS = (
     *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
     *(
         "components",
+        "features",
         "masks",
         "proposals",
         "targets",
@@ -158,6 +160,8 @@ def amount(job: Job, folder: Path = Path()) -> float:
     match command.verb:
         case "flow":
             return share * _frames(job, folder) * len(command.flags["gaps"]) * load(command)
+        case "features":
+            return _frames(job, folder) * load(command)
         case "tracks":
             window = 2 * command.number("radius") + 1
             return share * _frames(job, folder) * _points(command) * window / 1e6
@@ -176,7 +180,7 @@ def amount(job: Job, folder: Path = Path()) -> float:
 def load(command: Command) -> float:
     """Measure what a job holds at once: megapixels of a frame or batch, or thousands of points."""
     match command.verb:
-        case "flow":
+        case "flow" | "features":
             return _pixels(command, "size") / 1e6
         case "tracks":
             return min(_points(command), int(command.value("points_per_call", "32768"))) / 1e3
@@ -202,7 +206,7 @@ def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
         return len(json.loads(about.read_text())["frames"])
     if dataset == clips.NAME:
         return clips.Shot.open(folder / clips.archive_of(name)).length
-    return DATASETS[dataset].LENGTH
+    return DATASETS.get(dataset, Folder).LENGTH
 
 
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:

@@ -113,7 +113,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     )
     fix = (
         f"{gpu.gpu_remedy(cards)}\n"
-        "or run the small setting with `--config preset=cpu`,\n"
+        "or run the setting for CPUs with `--config preset=laptop`,\n"
         "or submit the jobs to a cluster with `--profile slurm`,\n"
         f"or set {CHOSEN_DEVICE}=cpu to run them on this CPU anyway."
     )

@@ -13,6 +13,7 @@ from typing import Any
 import yaml
 
 from lrtl.compat.records import migrate_run
+from lrtl.datasets.folder import FRAMES, folder_changes
 from lrtl.datasets.layout import frames_sha256
 from lrtl.files.formats import OLDEST_REUSED, check_format, fingerprint, store_attributes
 from lrtl.files.sources import recorded_sha256
@@ -26,7 +27,7 @@ Planned = Mapping[str, Command]  # the command that makes each path of the workf
 
 TRAINING = ("train", "train-synthetic", "adapt")
 SOURCES = ("fetch", "prepare")
-COMPUTED = ("flow", "tracks", *TRAINING)
+COMPUTED = ("flow", "tracks", "features", *TRAINING)
 
 
 def changes(command: Command, planned: Planned) -> list[str]:
@@ -45,6 +46,8 @@ def changes(command: Command, planned: Planned) -> list[str]:
         record, compare = json.loads((out / "sequence.json").read_text()), _sequence_changes
     elif command.verb in TRAINING:
         record, compare = read_run(out), _run_changes
+    elif command.verb == "features":
+        record, compare = store_attributes(out), _feature_changes
     else:
         record, compare = store_attributes(out), _store_changes
     version = check_format(record, out)
@@ -63,6 +66,8 @@ def read_run(run: Path) -> dict[str, Any]:
 
 def _sequence_changes(record: Record, command: Command, _planned: Planned) -> list[str]:
     source, changed = record["source"], []
+    if FRAMES in source:
+        return folder_changes(source, *map(Path, command.flags["archive"]))
     for archive in filter(Path.exists, map(Path, command.flags.get("archive", []))):
         if archive.suffix == ".json":  # the description of a user's clip, which may have moved
             shot = json.loads(archive.read_text())
@@ -74,6 +79,11 @@ def _sequence_changes(record: Record, command: Command, _planned: Planned) -> li
             same = not was or not now or was == now
         changed += [] if same else [f"{archive} has changed"]
     return changed
+
+
+def _feature_changes(record: Record, command: Command, _planned: Planned) -> list[str]:
+    found = _changed_file(record["weights_sha256"], command.value("weights"))
+    return found + _changed_frames(record["content"], Path(command.value("sequence")))
 
 
 def _store_changes(record: Record, command: Command, planned: Planned) -> list[str]:
@@ -132,7 +142,7 @@ def _training_inputs(record: Record, command: Command, planned: Planned) -> list
             found += _store_changes(record[kind], planned[command.value(kind)], planned)
     if [",".join(map(str, gaps)) for gaps in record.get("gaps", [])] != flags.get("gaps", []):
         found.append("the gaps of its datasets have changed")
-    stores = [*map(Path, [*flags["flow"], *flags.get("tracks", [])])]
+    stores = [*map(Path, [*flags["flow"], *flags.get("tracks", []), *flags.get("features", [])])]
     masks = [*map(Path, flags.get("targets", []))]
     if found or not all(path.exists() for path in (*stores, *masks)):
         return list(dict.fromkeys(found))

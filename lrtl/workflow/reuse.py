@@ -20,6 +20,7 @@ from snakemake.jobs import Job
 from snakemake.persistence import ParamsChange
 from snakemake.settings.types import RerunTrigger
 
+from lrtl.datasets.folder import NEW_ANNOTATIONS
 from lrtl.files.formats import LaterFormatError
 from lrtl.files.whole import sha256_of
 from lrtl.workflow.jobs import Command, portable
@@ -87,7 +88,8 @@ class Reuse:
             if reasons == []:
                 self.reused.add(job)
             elif reasons and RerunTrigger.PARAMS in dag.workflow.rerun_triggers:
-                self.outdated[job] = reasons
+                if reasons != [NEW_ANNOTATIONS]:  # which no expensive job reads
+                    self.outdated[job] = reasons
                 if is_finished(job):
                     files = set(job.output)
                     dag.reason(job).params_changed = ParamsChange(set(), set(reasons), files)

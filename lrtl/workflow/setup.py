@@ -11,6 +11,7 @@ from snakemake.exceptions import WorkflowError
 from snakemake.settings.types import DeploymentMethod
 
 from lrtl.compat.commands import upgrade_rule_names
+from lrtl.datasets.registry import datasets_of
 from lrtl.machine.cores import FETCH_MIRROR, GPU_REQUIRED
 from lrtl.machine.timings import FOLDER, TIMINGS
 from lrtl.settings.config import check
@@ -43,6 +44,7 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     try:
         stated = layered(root, files, given.config)
         check(stated)
+        datasets_of(stated)  # checks the layout of users' folders
     except ValueError as error:
         raise WorkflowError(str(error)) from None
     stated["experiments"] |= merged_as_papers(stated)

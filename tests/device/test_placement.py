@@ -8,13 +8,17 @@ import torch
 from torch import Tensor
 
 from lrtl import losses
+from lrtl.losses.flow import equalise_flow
 from lrtl.masks.affinity import appearance_affinity, motion_affinity
 from lrtl.models.coarse_corrector import CoarseCorrector
+from lrtl.models.dino import DinoKeys
+from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.label_propagation import Exemplars
 from lrtl.models.patch_features import Descriptors
 from lrtl.models.unet import UNet
 from lrtl.motion.estimators.raft import Raft
 from lrtl.postprocess.static_scene import background_residual
+from lrtl.settings.stages import NetworkConfig
 
 
 @pytest.fixture(autouse=True)
@@ -32,6 +36,7 @@ def rand(*shape: int) -> Tensor:
 MASKS, POINTS, TRACKS = (2, 4, 24, 40), (2, 2, 100), (2, 5, 2, 100)
 LOSSES = {
     "flow": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50)),
+    "flow_scaled": lambda m: losses.flow_loss(m, equalise_flow(rand(2, 2, 30, 50), "affine", 4)),
     "flow_paper": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50), convention="paper"),
     "robust_flow": lambda m: losses.robust_flow_loss(m, rand(2, 2, 30, 50), rand(2, 30, 50)),
     "trajectory": lambda m: losses.trajectory_loss(m, rand(*POINTS), rand(*TRACKS), 5),
@@ -57,6 +62,13 @@ def test_losses_and_their_gradients_stay_where_the_masks_are(name):
 def test_the_u_net_and_its_gradient_stay_where_the_frames_are():
     model = UNet(4, 4).to("meta", memory_format=torch.channels_last)
     model(rand(2, 3, 32, 48)).square().mean().backward()
+    assert all(p.grad.device.type == "meta" for p in model.parameters())
+
+
+def test_the_decoder_and_its_backbone_stay_where_the_frames_are():
+    model = DinoDecoder(NetworkConfig("dino_decoder", 4, 3, (32, 48), "area", "paper")).to("meta")
+    model.features.dino = DinoKeys("dinov2_vits14", 14)
+    model(rand(2, 3, 56, 84)).square().mean().backward()
     assert all(p.grad.device.type == "meta" for p in model.parameters())
 
 

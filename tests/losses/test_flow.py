@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from lrtl.losses import flow_loss
-from lrtl.losses.flow import CONVENTIONS, MODELS
+from lrtl.losses.flow import CONVENTIONS, MAX_GAIN, MODELS, equalise_flow
 
 TERMS = {"constant": [5], "affine": [0, 1, 5], "quadratic": [0, 1, 2, 3, 4, 5]}  # of the reference
 
@@ -84,3 +84,13 @@ def test_an_empty_segment_is_no_error(convention):
     value.backward()
     assert torch.isfinite(value)
     assert torch.isfinite(masks.grad).all()
+
+
+@pytest.mark.parametrize("model", ["constant", "affine", "quadratic"])
+def test_equalised_images_have_one_loss_unless_they_are_still(model):
+    noise = torch.randn(4, 2, 12, 20, generator=torch.Generator().manual_seed(0))
+    flow = (noise + torch.linspace(0, 9, 20)) * torch.tensor([1, 30, 1e-3, 0])[:, None, None, None]
+    scaled = equalise_flow(flow, model, 4.0)
+    for image in scaled[:2]:
+        assert flow_loss(torch.ones(1, 1, 12, 20), image[None], model) == pytest.approx(4, 1e-4)
+    torch.testing.assert_close(scaled[2:], MAX_GAIN * flow[2:])

@@ -13,6 +13,7 @@ from lrtl.datasets import demo
 from lrtl.masks.affinity import ALIKE, motion_affinity
 from lrtl.masks.merge import (
     GROUPINGS,
+    drop_background_lookalikes,
     extents,
     grouping_costs,
     like_proposals,
@@ -209,3 +210,12 @@ def test_a_decision_for_every_frame_follows_it(grouping):
     for t in range(3):
         alone = merge_components(affinity[t : t + 1], *extents(masks[t : t + 1]), grouping, "video")
         assert alone[0].tolist() == frames[t].tolist()
+
+
+def test_ripples_are_dropped_and_parts_of_the_object_stay():
+    # The components are water, ripples, a body and its head.
+    angles = torch.tensor([0.0, 0.3, 1.5, 1.1])
+    affinity, border = (angles[:, None] - angles).cos(), torch.tensor([0.9, 0.1, 0, 0])
+    chosen = np.array([[0, 1, 1, 1], [0, 1, 0, 0], [1, 0, 0, 0], [0, 0, 0, 0]], bool)
+    kept = drop_background_lookalikes(chosen, affinity, border)
+    assert kept.tolist() == [[0, 0, 1, 1], *chosen[1:].tolist()]

@@ -29,16 +29,13 @@ ON_GPU = config["presets"][config["preset"]].get("gpu", False)
 
 paths = Paths(config)
 tables = Tables(paths)
+SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 
 
 wildcard_constraints:
     file="|".join(ARCHIVES | WEIGHTS),
-    dataset="|".join(DATASETS),
-    sequence="|".join(
-        sorted(
-            {*chain(*(data.SEQUENCES for data in DATASETS.values())), *config["clips"]}
-        )
-    ),
+    dataset="|".join(paths.datasets),
+    sequence="|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]}))),
     flow="|".join(ESTIMATORS | config["stores"]["flow"]),
     tracks="|".join(
         [*(f"{name}(?:-[0-9]+)?" for name in TRACKERS), *config["stores"]["tracks"]]

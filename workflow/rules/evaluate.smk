@@ -38,7 +38,7 @@ rule score:
             --seed {wildcards.seed} \
             --network {params.network} \
             --data {params.data:q} \
-            --names {params.names} \
+            --names {params.names:q} \
             --components {params.components:q} \
             --out {output:q} \
             {params.crf} \

@@ -9,6 +9,7 @@ rule components:
         unpack(paths.network),
         sequence="results/datasets/{dataset}/{sequence}",
         backbone_weights=paths.weights("network"),
+        features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
         flow=paths.every(
             "results/flow/{dataset}/{sequence}/{flow}.zarr", needed=paths.sees_flow
         ),
@@ -28,7 +29,7 @@ rule components:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime=time_limit("components", paths.adapt, ON_GPU),
     params:
-        read=given("backbone_weights", "flow", "masks"),
+        read=given("backbone_weights", "features", "flow", "masks"),
         gap=paths.gap,
         adapt=paths.adapt,
         mirrored=paths.mirrored,
@@ -60,6 +61,7 @@ rule merge:
         outline_weights=paths.weights("outlines"),
         tracking_weights=paths.weights("tracking"),
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
+        features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
     output:
         directory("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
     log:
@@ -81,6 +83,7 @@ rule merge:
             "outline_weights",
             "tracking_weights",
             "proposals",
+            "features",
         ),
     shell:
         r"""

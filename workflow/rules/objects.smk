@@ -30,7 +30,7 @@ rule score_objects:
             --experiment {wildcards.experiment} \
             --seed {wildcards.seed} \
             --data {params.data:q} \
-            --names {params.names} \
+            --names {params.names:q} \
             --out {output:q} \
             2>&1 | tee {log:q}
         """
@@ -72,7 +72,7 @@ rule score_selection:
             --experiment {wildcards.experiment} \
             --seed {wildcards.seed} \
             --data {params.data:q} \
-            --names {params.names} \
+            --names {params.names:q} \
             --out {output:q} \
             --threads {threads} \
             {params.published} \

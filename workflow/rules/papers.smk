@@ -49,7 +49,7 @@ rule paper_table:
 use rule table as paper_sequences with:
     # Repeat a table of single sequences; what a row has of all of them stands beside.
     input:
-        tables.rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        scores=tables.rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
     output:
         table="results/tables/{table}_means.csv",
         sequences="results/tables/{table}.csv",

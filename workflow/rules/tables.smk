@@ -4,7 +4,15 @@
 rule table:
     """Average a dataset's scores over seeds, beside the papers' figures."""
     input:
-        paths.every("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        scores=paths.every(
+            "results/scores/{dataset}/{experiment}/seed{seed}.csv",
+            needed=paths.has_scores,
+        ),
+        # A user's folder gets masks for the sequences without ground truth too.
+        masks=paths.every(
+            "results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
+            needed=paths.is_folder,
+        ),
     output:
         table="results/{dataset}_table.csv",
         sequences="results/{dataset}_sequences.csv",
@@ -42,14 +50,16 @@ rule table:
     params:
         dataset=tables.of_dataset,
         order=tables.order,
+        origins=tables.origins,
     shell:
         r"""
         lrtl table \
             --dataset {params.dataset} \
-            --scores {input:q} \
+            --scores {input.scores:q} \
             --table {output.table:q} \
             --sequences {output.sequences:q} \
             --differences {output.differences:q} \
+            {params.origins} \
             2>&1 | tee {log:q}
         """
 

@@ -11,6 +11,9 @@ rule train:
             learnt=True,
             needed=paths.reads_tracks,
         ),
+        features=paths.features(
+            "results/features/{dataset}/{sequence}/{features}.zarr", learnt=True
+        ),
         backbone_weights=paths.weights("network"),
         start=paths.start,
         targets=paths.targets("results/masks/{dataset}/{targets}/seed{seed}/{sequence}"),
@@ -54,7 +57,7 @@ rule train:
         settings=paths.flags("samples", "network", "losses", "training"),
         pace=paths.pace,
         gaps=paths.gaps,
-        read=given("tracks", "backbone_weights", "start", "targets"),
+        read=given("tracks", "features", "backbone_weights", "start", "targets"),
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""

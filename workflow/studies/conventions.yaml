@@ -46,12 +46,14 @@ experiments:
       context: 20
       moving_share: 0.0
     network: {resize: released, decoder: released}
+    presets: {laptop: {network: {resize: area}}}
     losses:
       flow_loss: released
       over_components: mean
       smoothness: released
       smoothness_ramp: 160000
       track_use: released
+      flow_scale: 0.0
       track_scale: 0.0
       polynomial_basis: false
     training: {steps: 20000, decay_steps: 160000, ema_every: 0}

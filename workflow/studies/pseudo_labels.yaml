@@ -27,6 +27,7 @@ experiments:
     targets: distilled
     consensus: [0, 1, 2]
     samples: {batches: frames, augment: true}
+    presets: {<<: *quickly, laptop: {samples: {augment: false}}}
 
 paper_tables:
   teaching:

@@ -1,5 +1,5 @@
 # Side study: LRTL's Tables 3 and 4 without the proposer and without post-processing.
-# Status: scored at preset=cpu.
+# Status: scored at the presets cpu and laptop.
 
 experiments:
   flow_only_plain:
@@ -12,6 +12,9 @@ experiments:
   perspective_plain: {of: perspective, merge: *plain}
   rec5_plain: {of: rec5, merge: *plain}
   tracks_as_flow_plain: {of: tracks_as_flow, merge: *plain}
+  # Eq. 4 as published, without the polynomial basis and the scale that small presets give it.
+  tracks_unmodified:
+    losses: {flow_weight: 0.0, smoothness_weight: 0.0, polynomial_basis: false, track_scale: 0.0}
 
 paper_tables:
   plain:

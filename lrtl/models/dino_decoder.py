@@ -1,0 +1,106 @@
+"""A small decoder on the tokens of a frozen DINOv2.
+
+The papers train a decoder on frozen DINO features. This network has the same design at a size that
+a CPU can train, because `lrtl.models.feature_store` computes the features only once.
+"""
+
+from functools import cached_property
+from pathlib import Path
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from lrtl.machine.precision import autocast
+from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
+from lrtl.settings.stages import CELL, PATCH, NetworkConfig
+
+BACKBONE = "dinov2_vits14"
+TOKEN_SCALE = 0.25  # step of int8 tokens, a tenth of their standard deviation
+DROPOUT = 0.4  # of token channels
+GUIDE_CHANNELS = 8  # of the learned embedding of colours
+
+
+class FeatureEncoder:
+    """The frozen part of the network. It is no module, so it is not trained, averaged or saved."""
+
+    def __init__(self, weights: Path | None) -> None:
+        self.weights, self.channels = weights, ARCHITECTURES[BACKBONE].channels
+
+    @cached_property
+    def dino(self) -> DinoKeys:
+        """Load the backbone, which a job that reads stored features never needs."""
+        return load_dino(BACKBONE, self.weights, stride=PATCH)
+
+    def __call__(self, frames: Tensor) -> tuple[Tensor, Tensor]:
+        """Encode RGB frames (B, 3, 14h, 14w) in 0..255.
+
+        Returns:
+            Colours (B, 3, 8h, 8w) uint8, and tokens (B, C, h, w) int8 in units of `TOKEN_SCALE`.
+        """
+        with autocast(frames.device, "auto"):
+            tokens = self.dino.to(frames.device).tokens(frames).float()
+        size = [CELL * side for side in tokens.shape[-2:]]
+        colours = F.interpolate(frames, size, mode="bilinear", antialias=True)
+        return colours.round().byte(), (tokens / TOKEN_SCALE).round().clamp(-127, 127).char()
+
+
+class DinoDecoder(nn.Module):
+    """A perceptron classifies each token, and the frame's colours guide the upsampling.
+
+    Estimated flow spills over the boundary of an object. A convolutional decoder learns to copy
+    that halo. This one can only move a boundary to where the colour changes.
+    """
+
+    def __init__(self, config: NetworkConfig) -> None:
+        super().__init__()
+        self.features = FeatureEncoder(config.backbone_weights)
+        self.classify = _perceptron(self.features.channels, 4 * config.width, config.components)
+        self.embed = _perceptron(3 * 2 * 2, config.width, GUIDE_CHANNELS)
+        self.log_locality = nn.Parameter(torch.zeros(()))
+
+    def forward(self, frames: Tensor, tokens: Tensor | None = None) -> Tensor:
+        """Predict logits (B, K, 4h, 4w) from frames, or from their stored features.
+
+        Args:
+            frames: RGB in 0..255, (B, 3, 14h, 14w); with `tokens`, the colours (B, 3, 8h, 8w).
+            tokens: (B, C, h, w) int8; see `FeatureEncoder`.
+        """
+        if tokens is None:
+            frames, tokens = self.features(frames)
+        guide = self.embed(F.pixel_unshuffle(frames / 64 - 2, 2))
+        scales = guide.new_full((*tokens.shape[:2], 1, 1), TOKEN_SCALE)
+        logits = self.classify(tokens.to(guide.dtype) * F.dropout(scales, DROPOUT, self.training))
+        with autocast(logits.device, "float32"):
+            return bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
+
+
+def bilateral_upsample(values: Tensor, guide: Tensor, locality: Tensor) -> Tensor:
+    """Upsample values (B, K, h, w) to the size of a guide (B, D, rh, rw), along its edges.
+
+    This is joint bilateral upsampling. Each pixel averages the 3 x 3 cells around its own. A cell
+    has the weight exp(-|g - m|^2 - locality d^2), where g is the pixel's guide, m is the cell's
+    mean guide, and d is their distance in cells. Cells are replicated beyond the border.
+    """
+    batch, _, rows, columns = values.shape
+    ratio = guide.shape[-1] // columns
+
+    def neighbours(cells: Tensor) -> Tensor:
+        windows = F.unfold(F.pad(cells, [1] * 4, mode="replicate"), 3)
+        return windows.mT.unflatten(2, (-1, 9)).contiguous()  # (B, hw, channels, 9)
+
+    means = neighbours(F.avg_pool2d(guide, ratio)).mT
+    pixels = guide.reshape(batch, -1, rows, ratio, columns, ratio).permute(0, 2, 4, 1, 3, 5)
+    pixels = pixels.reshape(batch, rows * columns, -1, ratio**2)
+    within = (torch.arange(ratio).to(guide) + 0.5) / ratio - 0.5
+    along = (torch.arange(-1, 2).to(guide)[:, None] - within).square()  # (3, r)
+    distances = (along[:, None, :, None] + along[None, :, None, :]).reshape(9, ratio**2)
+    # |g|^2 is the same for all cells, so the softmax cancels it.
+    scores = 2 * means @ pixels - means.square().sum(3, keepdim=True) - locality * distances
+    fine = neighbours(values) @ scores.softmax(2)  # (B, hw, K, r^2)
+    return F.pixel_shuffle(fine.flatten(2).mT.unflatten(2, (rows, columns)), ratio).contiguous()
+
+
+def _perceptron(inputs: int, hidden: int, outputs: int) -> nn.Module:
+    first, last = nn.Conv2d(inputs, hidden, 1, bias=False), nn.Conv2d(hidden, outputs, 1)
+    return nn.Sequential(first, nn.BatchNorm2d(hidden), nn.ReLU(inplace=True), last)

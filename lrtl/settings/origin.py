@@ -1,0 +1,27 @@
+"""Tell the rows of a table that follow the papers from those that are this project's additions."""
+
+from typing import Any
+
+from lrtl.settings.methods import REFINE, SEE_FLOW
+from lrtl.settings.resolve import resolve
+from lrtl.settings.stages import LossConfig, MergeConfig
+
+PAPERS, MODIFIED, OURS = "papers' losses", "papers' losses (modified)", "our addition"
+
+
+def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
+    """Say where an experiment's masks come from, judging by its settings.
+
+    The network's size, the choice of foreground components and the boundary step do not count.
+    """
+    settings = resolve(config, dataset, experiment)
+    network = settings["network"]["network"]
+    losses, merge = LossConfig(**settings["losses"]), MergeConfig(**settings["merge"])
+    if network == "flow_unet" or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
+        return OURS
+    if network in (*SEE_FLOW, *REFINE):
+        return PAPERS
+    if losses.target_weight or losses.robust_flow_weight or losses.robust_track_weight:
+        return OURS
+    changes_tracks = losses.reads_tracks and (losses.track_scale or losses.polynomial_basis)
+    return MODIFIED if changes_tracks or (losses.flow_weight and losses.flow_scale) else PAPERS

@@ -1,0 +1,80 @@
+"""The preset `laptop` on a user's folder, in a project of `lrtl init`."""
+
+import cv2
+import pytest
+import yaml
+
+from lrtl.commands.init import init
+from lrtl.commands.predict import predict_paths
+from lrtl.files.images import read_mask, write_mask
+from lrtl.files.tables import read_csv
+from lrtl.settings.origin import MODIFIED, OURS, PAPERS, origin
+from lrtl.settings.planned import check_run
+from tests.conftest import snakemake
+from tests.models.published import dinov2
+from tests.small import read_config
+
+SIZES = {"Tom's cat (1)": (180, 320), "007": (150, 100)}
+SMALL = {
+    "flow": {"estimator": "dis_fast", "size": [90, 160]},
+    "network": {"width": 4, "input_size": [32, 48]},
+    "training": {"steps": 4},
+}
+
+
+@pytest.mark.long
+def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_path):
+    def table():
+        targets = "results/mine_table.csv", "results/foreground/mine/lrtl/seed0.csv"
+        run = snakemake(project, *targets, config=["preset=laptop"])
+        assert run.returncode == 0, run.stdout + run.stderr
+        return read_csv(project / targets[0]).set_index("experiment")
+
+    project, data = tmp_path / "project", tmp_path / "my data"
+    init(project)
+    config = {"datasets": {"mine": {"folder": "../my data", **SMALL}}}
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
+    weights = project / "resources/weights"
+    dinov2(channels=384, depth=12).save_pretrained(weights)
+    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+    for name, size in SIZES.items():
+        (data / "JPEGImages" / name).mkdir(parents=True)
+        for t in range(8):
+            frame = cv2.resize(comet.frame(t)[..., ::-1], size[::-1])
+            cv2.imwrite(data / "JPEGImages" / name / f"{t}.jpg", frame)
+
+    assert table().empty
+    for name, size in SIZES.items():
+        assert read_mask(project / "results/masks/mine/lrtl/seed0" / name / "7.png").shape == size
+    run = project / "results/runs/mine/lrtl/seed0"
+    trained = (run / "weights.safetensors").stat().st_mtime_ns
+
+    annotation = data / "Annotations" / next(iter(SIZES)) / "3.png"
+    write_mask(annotation, comet.mask(3))
+    scores = table()
+    assert scores["origin"].to_dict() == {"proposals": OURS, "lrtl": MODIFIED}
+    assert scores.loc["proposals", "J"] > 80
+    cv2.imwrite(annotation, 1 - comet.mask(3))  # in place, so its folder keeps its date
+    assert table().loc["proposals", "J"] < 5
+    assert (run / "weights.safetensors").stat().st_mtime_ns == trained
+
+    predict_paths(run, [data / "JPEGImages/007"], tmp_path / "out")
+    assert read_mask(tmp_path / "out/007/0.png").shape == SIZES["007"]
+
+
+def test_every_row_of_every_table_has_valid_settings():
+    config = read_config(preset="laptop")
+    for dataset, names in config["tables"].items():
+        for name in names:
+            check_run(config, dataset, name)
+    for table in config["paper_tables"].values():
+        for name in table["rows"].values():
+            check_run(config, table["datasets"][0], name)
+
+
+@pytest.mark.parametrize(("preset", "trained"), [("paper", PAPERS), ("laptop", MODIFIED)])
+def test_the_table_marks_our_additions(preset, trained):
+    config = read_config(preset=preset)
+    for name in (*config["tables"]["davis"], "taught"):
+        of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
+        assert origin(config, "davis", name) == (trained if of_paper else OURS)
