@@ -1,5 +1,6 @@
 """Dry runs of Snakemake in a forked process, which saves the seconds of its imports."""
 
+import gc
 import logging
 import os
 import re
@@ -43,6 +44,8 @@ def forked(folder, words, together=False):
     """Call Snakemake in a folder. With `together`, standard error goes to standard output."""
     with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
         if (child := os.fork()) == 0:
+            # Finalisers of the parent's garbage may wait for threads that a fork lacks.
+            gc.freeze()
             status = 1
             try:
                 os.chdir(folder)
