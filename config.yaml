@@ -1,7 +1,7 @@
 # Your settings. State only what differs: workflow/defaults.yaml of lrtl lies under this file, and
 # lists every key. `snakemake --config KEY=VALUE` overrides a top-level key for one call.
 
-# The scale of a run: paper (as published), gpu (one GPU for a day), cpu or fast (two CPU cores).
+# The scale of a run: paper (as published), gpu (one GPU for a day) or laptop (needs no GPU).
 preset: paper
 
 # A folder or URL that holds archives and weights under their published names. It is searched first.
@@ -21,6 +21,12 @@ objects:
   smallest: 0.002
   # Objects that appear in fewer frames are merged into another object or dropped.
   shortest: 8
+
+# A folder with JPEGImages/SEQUENCE/, and optionally Annotations/SEQUENCE/, is a dataset. This one
+# gets results/mine_table.csv:
+#
+# datasets:
+#   mine: {folder: /data/my-videos}
 
 # An experiment of your own states how it differs from `lrtl`, and becomes a row of a table:
 #

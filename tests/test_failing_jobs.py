@@ -20,6 +20,7 @@ TARGETS = {
     "flow": "results/flow/fbms59/cars1/raft_refined.zarr",
     "tracks_part": "results/tracks/fbms59/cars2/chained_flow.part1",
     "tracks": "results/tracks/fbms59/cars3/chained_flow.zarr",
+    "features": "results/features/fbms59/cars4/dinov2-280x504.zarr",
     "landscape": "results/landscape/fbms59/cats01.csv",
     "motion_sheet": "results/pictures/fbms59/motion/cats03.png",
     "train": "results/runs/demo/rank_3/seed0/weights.safetensors",

@@ -88,13 +88,15 @@ samples:
 
 network:
   # The papers use maskformer_dino, MaskFormer on a frozen DINO ViT-B/8. Others are maskformer_swin,
-  # maskformer_swin_moby, maskformer_swin_scratch, maskformer_resnet, unet and unet_dino.
+  # maskformer_swin_moby, maskformer_swin_scratch, maskformer_resnet, unet, unet_dino and
+  # dino_decoder, which is trained on stored DINOv2 features.
   network: maskformer_dino
   # A U-Net of width 64 has the papers' 13.4 M parameters. MaskFormer ignores the width.
   width: 64
   # The network predicts this many components (K in the paper).
   components: 4
-  # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer.
+  # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer. dino_decoder has one token
+  # per 8 x 8 of these pixels, and predicts at half this size.
   input_size: [192, 352]
   # area averages pixels. released uses bicubic filters, which differ for training and inference.
   resize: area

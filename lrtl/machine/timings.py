@@ -28,6 +28,7 @@ class Timing(NamedTuple):
     seconds: float
     memory_gb: float
     gpu_memory_gb: float | None
+    cpu_seconds: float | None = None  # of the process, with its imports and without its workers
 
 
 def processor() -> str:
@@ -64,7 +65,9 @@ def timed_job(arguments: Sequence[str], out: Path | None) -> Generator[None]:
     if device.startswith("cuda"):
         on_gpu = sys.modules["torch"].cuda.max_memory_reserved(device) / 2**30
     kind, seconds = "CPU" if device == "cpu" else "GPU", time.monotonic() - start
-    timing = Timing([*arguments], kind, _announced[device], seconds, memory, on_gpu)
+    timing = Timing(
+        [*arguments], kind, _announced[device], seconds, memory, on_gpu, time.process_time()
+    )
     name = hashlib.sha256(json.dumps([timing.arguments, timing.model]).encode()).hexdigest()
     with suppress(OSError):  # the job's output is complete, and a plan can do without the record
         Path(folder).mkdir(parents=True, exist_ok=True)

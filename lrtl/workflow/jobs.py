@@ -10,7 +10,8 @@ from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
-WITHOUT_EFFECT = ("threads", "mirror", *PACE)  # flags that leave the output the same
+# Flags that leave the output the same. A table's origins change only together with its scores.
+WITHOUT_EFFECT = ("threads", "mirror", "origins", *PACE)
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 
