@@ -59,7 +59,12 @@ def test_one_message_lists_all_that_is_missing_before_any_job(
     run = dry_run(tmp_path, TABLE, *FEW, really=True)
     assert run.status and "jobs would start" not in run.text
     assert run.text.count("The preflight check") == 1
-    fixes = (TRACKER_CODE["cotracker"].install, "preset=laptop", "--profile slurm", "LRTL_DEVICE=cpu")
+    fixes = (
+        TRACKER_CODE["cotracker"].install,
+        "preset=laptop",
+        "--profile slurm",
+        "LRTL_DEVICE=cpu",
+    )
     for text in (*fixes, "not for commercial use", "--directory"):
         assert text in run.text
     for flags in ([], ["preflight=false"]):
