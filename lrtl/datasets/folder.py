@@ -63,7 +63,7 @@ class Folder:
         return {"benchmark": True, "released": True}
 
 
-def prepare(
+def prepare_folder(
     dataset: str, sequence: str, out: Path, frames: Path, annotations: Path | None = None
 ) -> None:
     """Lay out a sequence from the folders of its frames and annotations.
@@ -84,7 +84,7 @@ def prepare(
 def folder_changes(
     source: Mapping[str, Any], frames: Path, annotations: Path | None = None
 ) -> list[str]:
-    """List how two folders differ from the `source` that `prepare` recorded of them."""
+    """List how two folders differ from the `source` that `prepare_folder` recorded of them."""
 
     def differs(kind: str, folder: Path | None) -> bool:
         was, paths = source[kind], _images(folder)

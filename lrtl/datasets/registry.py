@@ -14,17 +14,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from lrtl.datasets import (
-    clips,
-    davis,
-    davis17m,
-    demo,
-    fbms59,
-    folder,
-    segtrackv2,
-    sprites,
-    ytvos18m,
-)
+from lrtl.datasets import clips, davis, davis17m, demo, fbms59, segtrackv2, sprites, ytvos18m
+from lrtl.datasets.folder import Folder, prepare_folder
 from lrtl.datasets.stills import BENCHMARKS
 
 MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, clips)
@@ -32,7 +23,7 @@ DATASETS: dict[str, ModuleType] = {module.NAME: module for module in MODULES}
 ARCHIVES = {name: at for module in MODULES for name, at in module.ARCHIVES.items()}
 ARCHIVES |= {name: at for images in BENCHMARKS.values() for name, at in images.archives.items()}
 
-_listed = cache(folder.Folder)
+_listed = cache(Folder)
 
 
 def folders_of(config: dict[str, Any]) -> dict[str, Path]:
@@ -75,7 +66,7 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
             dataset, the folder of the frames and then that of any annotations.
     """
     if dataset not in DATASETS and archive and archive[0].is_dir():
-        return folder.prepare(dataset, sequence, out, *archive)
+        return prepare_folder(dataset, sequence, out, *archive)
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
     if not archive and (names := getattr(DATASETS[dataset], "ARCHIVES", None)):
