@@ -17,6 +17,7 @@ from lrtl.models.inputs import network_input
 from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
+from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import NetworkConfig
 
 BATCH = 8
@@ -43,7 +44,8 @@ def predict(
 @torch.inference_mode()
 def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfig) -> Tensor:
     """Predict components (B, K, h, w) of RGB frames (H, W, 3) uint8, at the network's size."""
-    images = network_input(frames, network.frame_size, network.resize)
+    resize = "area" if network.network in READ_FEATURES else network.resize  # as they are stored
+    images = network_input(frames, network.frame_size, resize)
     where = device()
     return model.to(where)(images.to(where)).softmax(1).cpu()
 

@@ -39,12 +39,6 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         samples.augment,
         f"false, because {network.network} is trained on stored features",
     )
-    require(
-        network.resize == "area" or network.network not in READ_FEATURES,
-        f"config.network.resize of {where}",
-        network.resize,
-        "area, with which the stored features are computed",
-    )
     merge = stages["merge"]
     compared = merge.grouping == "correlation_clustering" and merge.affinity != "proposals"
     require(

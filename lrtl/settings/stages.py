@@ -173,7 +173,7 @@ class NetworkConfig:
     input_size: Size
     """Height and width in px of the network's input."""
     resize: Literal["area", "released"]
-    """How images are resized to that size."""
+    """How images are resized to that size. dino_decoder always uses area."""
     decoder: Literal["paper", "released"]
     """MaskFormer's upsampling layers: as in the paper, or as in the authors' code."""
     backbone_weights: Path | None = None

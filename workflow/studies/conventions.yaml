@@ -46,7 +46,6 @@ experiments:
       context: 20
       moving_share: 0.0
     network: {resize: released, decoder: released}
-    presets: {laptop: {network: {resize: area}}}
     losses:
       flow_loss: released
       over_components: mean
