@@ -17,7 +17,12 @@ def usable_cores() -> int:
     Slurm grants cores, and control groups, by which containers are limited, time on them.
     """
     granted = [int(text) for text in map(os.environ.get, SLURM) if text and text.isdigit()][:1]
-    return max(1, min([len(os.sched_getaffinity(0)), *granted, *_quotas()]))
+    return max(1, min([bound_cores(), *granted, *_quotas()]))
+
+
+def bound_cores() -> int:
+    """Count the cores that this process is bound to. Only Linux tells; elsewhere, count all."""
+    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
 
 
 def _quotas() -> list[int]:

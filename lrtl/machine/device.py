@@ -1,20 +1,33 @@
 """Choose the device that tensors are computed on."""
 
-import fcntl
+import logging
 import os
+import platform
 import tempfile
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
 from functools import cache
 from pathlib import Path
+from threading import Lock
 
 import torch
+from filelock import BaseFileLock, FileLock
 
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED
-from lrtl.machine.gpu import gpu_remedy, list_cards
+from lrtl.machine.gpu import gpu_remedy, list_cards, run_kernels
 from lrtl.machine.timings import announce_device
+
+logger = logging.getLogger(__name__)
+
+_claims: list[BaseFileLock] = []  # a lock ends when nothing refers to it
+_in_use: list[str] = []  # the device of each open `using_device` block
+_choosing = Lock()
 
 
 def device() -> torch.device:
     """Find the device that was chosen, else a GPU if there is one, else the CPU.
+
+    A GPU becomes the current one of the calling thread, and TF32 convolutions are turned off.
 
     Raises:
         ValueError: that device does not work here, or a GPU job of a cluster has no GPU.
@@ -25,26 +38,78 @@ def device() -> torch.device:
     if not name and os.environ.get(GPU_REQUIRED):
         raise ValueError(
             f"this job asked for a GPU, and torch {torch.__version__} finds none on "
-            f"{os.uname().nodename}; {gpu_remedy(list_cards())}, or set {CHOSEN_DEVICE}=cpu"
+            f"{platform.node()}; {gpu_remedy(list_cards())}, or set {CHOSEN_DEVICE}=cpu"
         )
-    return _opened(name or "cpu")
+    opened = _opened(name or "cpu")
+    if opened.type == "cuda":
+        torch.cuda.set_device(opened)  # else pinned memory creates a context on the first GPU
+        torch.backends.cudnn.allow_tf32 = False  # so that float32 is the same on every card
+    return opened
+
+
+@contextmanager
+def using_device(name: str | torch.device | None = None) -> Generator[torch.device]:
+    """Compute on a device inside a block, and restore the state of the process afterwards.
+
+    The choice holds for `device()` in every thread, and for the processes that the block starts.
+    `lrtl.machine.state.preserved_state` lists what is restored.
+
+    Args:
+        name: a device such as `cpu` or `cuda:1`. The default is `--device` or `LRTL_DEVICE`, else
+            a GPU if there is one. If that GPU is too old or full, a warning is logged and the CPU
+            is used.
+
+    Raises:
+        ValueError: a device that the user chose does not work, or another thread is inside a
+            block with another device.
+    """
+    from lrtl.machine.state import preserved_state  # imports OpenCV, which training does not need
+
+    with preserved_state():
+        with _choosing:
+            if name is not None:
+                if _in_use and _in_use[0] != str(_opened(str(name))):
+                    raise ValueError(
+                        f"device {name} cannot be used while another call in this process uses "
+                        f"{_in_use[0]}; wait for that call, or use a process for each device"
+                    )
+                os.environ[CHOSEN_DEVICE] = str(name)
+            chosen = _device_or_cpu()
+            _in_use.append(str(chosen))
+        try:
+            yield chosen
+        finally:
+            with _choosing:
+                _in_use.remove(str(chosen))
+
+
+def _device_or_cpu() -> torch.device:
+    """Call `device`, but choose the CPU if a GPU that nobody asked for does not work."""
+    try:
+        return device()
+    except ValueError as error:
+        if os.environ.get(CHOSEN_DEVICE) or os.environ.get(GPU_REQUIRED):
+            raise
+        logger.warning("Using the CPU, because %s", error)
+    os.environ[CHOSEN_DEVICE] = "cpu"
+    return device()
 
 
 @cache
 def _opened(name: str) -> torch.device:
-    """Run a first kernel on a device, and make it the current one."""
+    """Check that kernels run on a device."""
     try:
         opened = torch.ones(1, device=name).add_(1).device
-    except (RuntimeError, AssertionError) as error:
-        reason = str(error).splitlines()[0]
-        remedy = f"{gpu_remedy(list_cards())}, or use" if name.startswith("cuda") else "use"
-        raise ValueError(f"device {name} cannot be used ({reason}); {remedy} cpu") from error
-    if opened.type == "cuda":
-        torch.cuda.set_device(opened)  # else pinned memory creates a context on the first GPU
-        torch.backends.cudnn.allow_tf32 = False  # so that float32 is the same on every card
-        announce_device(str(opened), torch.cuda.get_device_name(opened))
-    else:
-        announce_device(str(opened))
+        if opened.type == "cuda":
+            run_kernels(str(opened))
+    except (RuntimeError, AssertionError, ImportError) as error:
+        reason = str(error).strip().partition("\n")[0]
+        remedy = f"{gpu_remedy(list_cards(), reason)}, or " if name.startswith("cuda") else ""
+        raise ValueError(
+            f"device {name} cannot be used ({reason}); {remedy}pass --device cpu"
+        ) from error
+    model = torch.cuda.get_device_name(opened) if opened.type == "cuda" else None
+    announce_device(str(opened), model)
     return opened
 
 
@@ -55,14 +120,18 @@ def free_gpu() -> int:
     The claim lasts as long as this process. If all GPUs are claimed, process ids share them out.
     """
     count = torch.cuda.device_count()
-    uuids = [str(torch.cuda.get_device_properties(index).uuid) for index in range(count)]
+    try:
+        uuids = [str(torch.cuda.get_device_properties(index).uuid) for index in range(count)]
+    except RuntimeError:  # CUDA does not start; the first kernel will report why
+        return 0
     free = {card.uuid.removeprefix("GPU-"): card.free_gb for card in list_cards()}
+    user = os.getuid() if hasattr(os, "getuid") else "user"  # Windows has a folder for each user
     for index in sorted(range(count), key=lambda i: -free.get(uuids[i].removeprefix("GPU-"), 0)):
-        name = f"lrtl-{os.getuid()}-{uuids[index]}"
-        lock = os.open(Path(tempfile.gettempdir()) / name, os.O_CREAT | os.O_WRONLY)
-        try:
-            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        lock = FileLock(
+            Path(tempfile.gettempdir(), f"lrtl-{user}-{uuids[index]}"), thread_local=False
+        )
+        with suppress(OSError):  # claimed, or the folder is read-only
+            lock.acquire(blocking=False)
+            _claims.append(lock)
             return index
-        except BlockingIOError:
-            os.close(lock)
     return os.getpid() % count

@@ -1,14 +1,17 @@
 """Inspect the GPUs of this machine and the build of torch, without importing torch.
 
-Only the standard library is used, so that `make paper` can run this before anything is installed.
-`python -m lrtl.machine.gpu [BUILD]` prints the command that installs a CUDA build of torch.
+Only the standard library is imported, so that `make paper` can run this before anything else is
+installed. `python -m lrtl.machine.gpu [BUILD]` prints the commands that install a CUDA build of
+torch into the environment of that Python.
 """
 
 import json
 import os
+import re
 import runpy
 import subprocess
 import sys
+from importlib import import_module, metadata
 from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
@@ -18,16 +21,19 @@ INDEX = "https://download.pytorch.org/whl"
 MIN_DRIVER = {"cu130": 580, "cu126": 525}  # the first driver series that runs each build
 # CUDA 13 has no kernels for cards before Turing, and CUDA 12.6 has none for Blackwell.
 CAPABILITIES = {"cu130": (7.5, 99.0), "cu126": (5.0, 9.0)}
+CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
 PROBE_SECONDS = 20
 PROBE = """
-import json, sys, torch
+import json, runpy, sys, torch
 try:
-    torch.ones(8, 8, device=sys.argv[1]).square().sum().item()
+    runpy.run_path(sys.argv[1])["run_kernels"](sys.argv[2])
     cards = map(torch.cuda.get_device_properties, range(torch.cuda.device_count()))
     print(json.dumps({"memory": [card.total_memory for card in cards]}))
 except Exception as error:
     print(json.dumps({"error": str(error).strip().splitlines()[0]}))
 """
+# What torch, cuBLAS and cuDNN report on a card whose memory is taken.
+IS_FULL = re.compile("out of memory|ALLOC_FAILED|busy or unavailable")
 
 
 class Card(NamedTuple):
@@ -80,16 +86,30 @@ def suitable_build(cards: list[Card]) -> str | None:
     """
     if not cards:
         return "cu126"
-    for build, (low, high) in CAPABILITIES.items():
-        has_kernels = all(low <= (card.capability or low) <= high for card in cards)
-        if has_kernels and cards[0].driver >= MIN_DRIVER[build]:
-            return build
-    return None
+    return next((one for one in _builds_for(cards) if cards[0].driver >= MIN_DRIVER[one]), None)
+
+
+def _builds_for(cards: list[Card]) -> list[str]:
+    """List the builds that have kernels for all cards, whatever the driver."""
+    return [
+        build
+        for build, (low, high) in CAPABILITIES.items()
+        if all(low <= (card.capability or low) <= high for card in cards)
+    ]
 
 
 def install_command(build: str) -> str:
-    """Give the command that installs a CUDA build of torch over any other."""
-    return f"pip install 'torch=={TORCH}+{build}' --index-url {INDEX}/{build}"
+    """Give the shell command that installs a CUDA build of torch in place of this Python's build.
+
+    The libraries of CUDA 12 and 13 are different packages that write the same files. pip would
+    keep one of them although the other has overwritten it, so all are uninstalled first.
+    """
+    install = f"pip install 'torch=={TORCH}+{build}' --index-url {INDEX}/{build}"
+    installed = {one.name.lower().replace("_", "-") for one in metadata.distributions() if one.name}
+    libraries = sorted(filter(CUDA_LIBRARY.match, installed))
+    if not libraries or torch_build()[0] == f"{TORCH}+{build}":
+        return install
+    return f"pip uninstall --yes torch {' '.join(libraries)} && {install}"
 
 
 def torch_build() -> tuple[str, bool]:
@@ -101,14 +121,22 @@ def torch_build() -> tuple[str, bool]:
     return build["__version__"], bool(build.get("cuda") or build.get("hip"))
 
 
+def run_kernels(device: str) -> None:
+    """Run a small operation of torch itself, cuDNN, cuBLAS and cuSOLVER, and wait for it."""
+    torch = import_module("torch")
+    image = torch.ones(1, 8, 8, 8, device=device, dtype=torch.float32)
+    matrix = torch.nn.functional.conv2d(image, image[..., :3, :3])[0, 0]
+    torch.linalg.svdvals((matrix @ matrix).float()).sum().item()
+
+
 def probe(device: str = "cuda") -> tuple[str | None, list[float]]:
-    """Run a kernel in a process of its own, so that this one holds no GPU memory afterwards.
+    """Run kernels in a process of its own, so that this one holds no GPU memory afterwards.
 
     Returns:
-        The error if the kernel failed, and the memory of each GPU in GB. Both are empty if there
+        The error if a kernel failed, and the memory of each GPU in GB. Both are empty if there
         was no answer in time, which happens when torch loads from a slow file system.
     """
-    command = [sys.executable, "-W", "ignore", "-P", "-c", PROBE, device]
+    command = [sys.executable, "-W", "ignore", "-P", "-c", PROBE, __file__, device]
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=PROBE_SECONDS)
     except subprocess.TimeoutExpired:
@@ -119,18 +147,27 @@ def probe(device: str = "cuda") -> tuple[str | None, list[float]]:
     return answer.get("error"), [size / 2**30 for size in answer.get("memory", [])]
 
 
-def gpu_remedy(cards: list[Card]) -> str:
-    """Say how to make torch use the GPUs of this machine."""
-    build = suitable_build(cards)
+def gpu_remedy(cards: list[Card], error: str = "") -> str:
+    """Say how to make torch use the GPUs of this machine, given its error if there was one."""
+    if IS_FULL.search(error):
+        return "wait for the programs that `nvidia-smi` lists on that GPU"
     if not cards:
         return "install an NVIDIA driver if this machine has a GPU, then run `make paper`"
-    if build is None:
-        needed = f"driver {MIN_DRIVER['cu130']} or later and a card from 2014 or later"
-        return f"torch {TORCH} needs {needed}; this is {cards[0].name} on driver {cards[0].driver}"
-    return install_command(build)
+    if build := suitable_build(cards):
+        return install_command(build)
+    names = " and ".join(dict.fromkeys(card.name for card in cards))
+    if builds := _builds_for(cards):
+        needed = min(MIN_DRIVER[build] for build in builds)
+        return f"update the driver from {cards[0].driver} to {needed} or later for {names}"
+    if any(_builds_for([card]) for card in cards):
+        return f"no build of torch runs on all of {names}, so select cards by CUDA_VISIBLE_DEVICES"
+    oldest = min(low for low, _ in CAPABILITIES.values())
+    return f"torch {TORCH} has no kernels for {names}, so use a card of capability {oldest} or more"
 
 
 if __name__ == "__main__":
     found = list_cards()
     wanted = sys.argv[1] if sys.argv[1:] else suitable_build(found)
+    if wanted and wanted not in MIN_DRIVER:
+        sys.exit(f"CUDA={wanted} names no build of torch; use {' or '.join(MIN_DRIVER)}")
     print(install_command(wanted or sys.exit(gpu_remedy(found))))

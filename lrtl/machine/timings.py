@@ -5,7 +5,6 @@ import json
 import os
 import platform
 import re
-import resource
 import sys
 import time
 from collections.abc import Generator, Sequence
@@ -60,7 +59,7 @@ def timed_job(arguments: Sequence[str], out: Path | None) -> Generator[None]:
     if not folder or resumed or arguments[0] == "fetch":  # a mirror's URL may hold a password
         return
     device = next((name for name in _announced if name != "cpu"), "cpu")
-    memory = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1e6
+    memory = _peak_memory_gb()
     on_gpu = None
     if device.startswith("cuda"):
         on_gpu = sys.modules["torch"].cuda.max_memory_reserved(device) / 2**30
@@ -72,6 +71,19 @@ def timed_job(arguments: Sequence[str], out: Path | None) -> Generator[None]:
     with suppress(OSError):  # the job's output is complete, and a plan can do without the record
         Path(folder).mkdir(parents=True, exist_ok=True)
         Path(folder, f"{name[:16]}.json").write_text(json.dumps(timing._asdict()))
+
+
+def _peak_memory_gb() -> float:
+    """Give the most memory that this process has held."""
+    try:
+        import resource
+    except ImportError:  # Windows
+        import psutil
+
+        memory = psutil.Process().memory_info()
+        return getattr(memory, "peak_wset", memory.rss) / 1e9
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak / (1e9 if sys.platform == "darwin" else 1e6)  # bytes there, else kB
 
 
 def read_timings(folder: Path) -> list[Timing]:

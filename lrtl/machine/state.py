@@ -1,0 +1,73 @@
+"""Save and restore the settings of a process that a library call must leave as they were."""
+
+import os
+import random
+from collections.abc import Generator
+from contextlib import ExitStack, contextmanager
+from threading import Lock
+
+import cv2
+import numpy as np
+import torch
+from threadpoolctl import threadpool_limits
+
+from lrtl.machine.cores import CHOSEN_DEVICE
+
+_lock = Lock()
+_open_blocks = 0
+_restore = ExitStack()
+
+
+@contextmanager
+def preserved_state() -> Generator[None]:
+    """Restore random generators, thread counts, TF32 and the choice of device after a block.
+
+    These belong to the whole process. If blocks overlap in several threads, the first one saves
+    them and the last one restores them. The current GPU belongs to a thread, so every block
+    restores its own.
+    """
+    global _open_blocks
+    gpu = torch.cuda.current_device() if torch.cuda.is_initialized() else 0
+    with _lock:
+        if not _open_blocks:
+            _save(_restore)
+        _open_blocks += 1
+    try:
+        yield
+    finally:
+        with _lock:
+            _open_blocks -= 1
+            if not _open_blocks:
+                _restore.close()
+        if torch.cuda.is_initialized() and torch.cuda.current_device() != gpu:
+            torch.cuda.set_device(gpu)
+
+
+def _save(restore: ExitStack) -> None:
+    """Add callbacks that bring back the present state. They run in reverse order."""
+    restore.callback(random.setstate, random.getstate())
+    restore.callback(np.random.set_state, np.random.get_state(legacy=False))
+    restore.callback(torch.set_rng_state, torch.get_rng_state())
+    if torch.cuda.is_initialized():
+        restore.callback(torch.cuda.set_rng_state_all, torch.cuda.get_rng_state_all())
+
+    torch_threads = torch.get_num_threads()  # the first call sets OpenMP's count
+    restore.enter_context(threadpool_limits(None))
+    restore.callback(torch.set_num_threads, torch_threads)
+    restore.callback(cv2.setNumThreads, cv2.getNumThreads())
+
+    # The older switch overwrites the newer ones, and cannot be read while they disagree with it.
+    cudnn = torch.backends.cudnn
+    for name in ("conv", "rnn"):
+        operation = getattr(cudnn, name)
+        restore.callback(setattr, operation, "fp32_precision", operation.fp32_precision)
+    try:
+        allows_tf32 = cudnn.allow_tf32
+    except RuntimeError:
+        allows_tf32 = True
+    restore.callback(setattr, cudnn, "allow_tf32", allows_tf32)
+
+    if CHOSEN_DEVICE in os.environ:
+        restore.callback(os.environ.update, {CHOSEN_DEVICE: os.environ[CHOSEN_DEVICE]})
+    else:
+        restore.callback(os.environ.pop, CHOSEN_DEVICE, None)
