@@ -10,24 +10,40 @@ default-resources:
   # - slurm_partition=PARTITION
 
 set-resources:
-  # These are the rules of the papers' tables that use a GPU. Remove the # of what your site needs.
-  # Leave out `flow` or `tracks` if your settings compute them on a CPU (dis, chained_flow).
-  flow: &gpu {
+  # These are all rules that use a GPU. Remove the # of what your site needs, in all three blocks.
+  components: &gpu {
     # gpu_model: a100,
     # slurm_partition: gpu,
   }
   features: *gpu
-  components: *gpu
+  refinement_sheet: *gpu
+  score_selection: *gpu
+  speed: *gpu
+  stills: *gpu
+  # Only some jobs of these rules use a GPU. None sends the others to the cluster's default partition.
+  flow: &pretrained {
+    # gpu_model: "'a100' if 'resources/weights/' in str(input) else None",
+    # slurm_partition: "'gpu' if 'resources/weights/' in str(input) else None",
+  }
+  flow_part: *pretrained
+  merge: *pretrained
+  exact_segment: {
+    # gpu_model: "'a100' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
+    # slurm_partition: "'gpu' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
+  }
   # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
   # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.
-  tracks: &long {
-    <<: *gpu,
+  tracks: &tracks {
+    <<: *pretrained,
     # runtime: 240,
   }
-  flow_part: *gpu
-  tracks_part: *long
+  tracks_part: *tracks
   # Two minutes before its time is up, training saves a checkpoint and fails.
-  train: &training {<<: *long, slurm_extra: "'--signal=TERM@120'"}
+  train: &training {
+    <<: *gpu,
+    slurm_extra: "'--signal=TERM@120'",
+    # runtime: 240,
+  }
   train_synthetic: *training
   adapt: *training
 
