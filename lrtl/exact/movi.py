@@ -5,6 +5,7 @@ videos. Traps: depth is 16 bit over a range of its own; at 256 and 128 px, depth
 are samples of the 512 px render beside the pixels' centres, while colours are averages around them.
 """
 
+import logging
 import zlib
 from dataclasses import asdict
 from io import BytesIO
@@ -23,6 +24,8 @@ from lrtl.settings.methods import RIGID
 
 RENDERED = 512  # px, the side MOVi-F was rendered at
 MAX_FRAMES = 256  # of a video in a record, whose frames are all held in memory; MOVi-F has 24
+logger = logging.getLogger(__name__)
+
 REMEDY = (
     "copy some files of gs://kubric-public/tfds/movi_f/{128x128,256x256,512x512}/1.0.0/ to a "
     "folder and set movi_source to it; the public bucket refuses anonymous access at times, then "
@@ -89,10 +92,17 @@ def find_video(source: Path | None, index: int) -> RigidVideo:
     files = sorted(path for path in Path(source).iterdir() if ".tfrecord" in path.name)
     if index < len(exported):
         return read_video(exported[index])
+    if all(any(f"-{split}." in path.name for path in files) for split in ("train", "validation")):
+        logger.warning(
+            "%s holds two splits, and the training videos come first; "
+            "to use the validation split, give a folder with its files alone",
+            source,
+        )
     left = index - len(exported)
     for path in files:
         for record in read_records(path):
             if left == 0:
+                logger.info("Video %d is from %s", index, path.name)
                 return parse_video(record, f"{path}")
             left -= 1
     raise ValueError(f"{source} has {index - left} videos, number {index} is asked for; {REMEDY}")

@@ -137,6 +137,16 @@ def test_smaller_videos_are_sampled_beside_their_pixels(video, tmp_path, monkeyp
         assert np.abs(positions - expected).max(1)[near].max() < 0.05
 
 
+def test_a_folder_with_two_splits_says_which_is_read(video, tmp_path, caplog):
+    caplog.set_level("INFO", "lrtl")
+    for split in ("validation", "train"):
+        name = f"movi_f-{split}.tfrecord-00000-of-00001"
+        (tmp_path / name).write_bytes(record(example(video, step=4)))
+        caplog.clear()
+        find_video(tmp_path, 0)
+        assert name in caplog.text and ("WARNING" in caplog.text) == (split == "train")
+
+
 def test_exported_videos_are_the_same(video, tmp_path):
     write_video(video, tmp_path / "a.npz")
     again = asdict(find_video(tmp_path, 0))
