@@ -26,6 +26,7 @@ from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
+from lrtl.machine.system import require_linux
 from lrtl.machine.timings import timed_job
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.types import explain
@@ -77,6 +78,7 @@ RULES = {
     "exact-table": "lrtl.exact.table:write_exact_table",
     "feasibility": "lrtl.exact.feasibility:write_feasibility",
 }
+LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
 WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name what a verb makes
 LESS = {  # what takes the most memory of a verb
     "flow": "lower flow.size",
@@ -150,6 +152,8 @@ def _call(words: Sequence[str], threads: int | None) -> int:
     """Run one subcommand and return its exit status."""
     name = f"lrtl {words[0]}" if words else "lrtl"
     try:
+        if words and words[0] in LINUX_ONLY and not {"-h", "--help"} & {*words}:
+            require_linux("this subcommand")
         function, given = parse(words)
     except CycloptsError as error:
         print(f"{name}: {error} See {name} --help", file=sys.stderr)

@@ -98,13 +98,18 @@ def _builds_for(cards: list[Card]) -> list[str]:
     ]
 
 
+def pip_install(build: str) -> str:
+    """Give the command that installs a CUDA build of torch into a new environment."""
+    return f"pip install 'torch=={TORCH}+{build}' --index-url {INDEX}/{build}"
+
+
 def install_command(build: str) -> str:
     """Give the shell command that installs a CUDA build of torch in place of this Python's build.
 
     The libraries of CUDA 12 and 13 are different packages that write the same files. pip would
     keep one of them although the other has overwritten it, so all are uninstalled first.
     """
-    install = f"pip install 'torch=={TORCH}+{build}' --index-url {INDEX}/{build}"
+    install = pip_install(build)
     installed = {one.name.lower().replace("_", "-") for one in metadata.distributions() if one.name}
     libraries = sorted(filter(CUDA_LIBRARY.match, installed))
     if not libraries or torch_build()[0] == f"{TORCH}+{build}":

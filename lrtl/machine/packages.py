@@ -68,5 +68,5 @@ TRACKER_CODE = {
         "MIT",
     ),
 }
-TRANSFORMERS = Package("transformers", "pip install 'transformers>=5.23'", "Apache 2.0")
+TRANSFORMERS = Package("transformers", "pip install 'transformers>=5.23,<6'", "Apache 2.0")
 DENSE_CRF = Package("pydensecrf", "pip install pydensecrf2", "MIT")

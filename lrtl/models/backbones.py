@@ -13,7 +13,7 @@ from lrtl.machine.packages import optional
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import Normalise
 
-TRANSFORMERS = "pip install 'transformers>=5.23'"
+TRANSFORMERS = "pip install 'transformers>=5.23,<6'"
 STAGES: dict[str, Any] = {"out_features": ["stage1", "stage2", "stage3", "stage4"]}
 DINO_BLOCKS = (5, 7, 9, 11)  # from 0
 

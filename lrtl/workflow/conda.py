@@ -7,10 +7,10 @@ wheel, in any working folder, and the jobs always run the code that planned them
 import shlex
 import subprocess
 import sys
-from importlib.metadata import requires
+from importlib.metadata import requires, version
 from pathlib import Path
 
-from lrtl.machine.gpu import install_command, list_cards, suitable_build
+from lrtl.machine.gpu import MIN_DRIVER, Card, list_cards, pip_install, suitable_build
 from lrtl.settings.layers import PACKAGE, ROOT
 
 
@@ -18,12 +18,23 @@ def install(prefix: Path) -> None:
     """Install the pinned dependencies into an environment, and link lrtl and its command there."""
     python = prefix / "bin/python"
     cards = list_cards()
-    if cards and (build := suitable_build(cards)):
-        subprocess.run([python, "-m", *shlex.split(install_command(build))], check=True)
+    if build := torch_build_for(cards):
+        command = [python, "-m", *shlex.split(pip_install(build))]
+        if subprocess.run(command, check=bool(cards)).returncode:  # a CPU runs any build
+            print(f"The build {build} of torch is not available; using PyPI's", file=sys.stderr)
     needed = [line for line in requires("lrtl") or [] if "extra ==" not in line]
     pinned = ["--constraint", ROOT / "envs/constraints.txt"]
     subprocess.run([python, "-m", "pip", "install", *pinned, *needed], check=True)
     link(python)
+
+
+def torch_build_for(cards: list[Card]) -> str | None:
+    """Choose the CUDA build of torch as `make paper` does.
+
+    A login node has no card to ask. There, an earlier `make paper CUDA=...` decides.
+    """
+    chosen = version("torch").partition("+")[2]  # PyPI's build has no such suffix
+    return chosen if not cards and chosen in MIN_DRIVER else suitable_build(cards)
 
 
 def link(python: Path) -> None:
