@@ -8,6 +8,7 @@ from lrtl.figures.sheets import outline_width
 from lrtl.files.images import PALETTE
 
 Colour = tuple[int, ...]
+Box = tuple[slice, slice]
 
 FOREGROUND = (255, 64, 64)
 TRUTH = (0, 230, 255)
@@ -17,16 +18,43 @@ LABEL_WIDTH = 1400  # px of a frame on which an id has OpenCV's unit font size
 
 
 def object_colour(number: int) -> Colour:
-    """Return the RGB colour of an object id, which is its colour in the palette of mask files."""
-    return tuple(PALETTE[3 * number : 3 * number + 3])
+    """Return the RGB colour of an id in the palette of mask files, which repeats after 255."""
+    entry = number and (number - 1) % 255 + 1
+    return tuple(PALETTE[3 * entry : 3 * entry + 3])
 
 
 def object_areas(ids: np.ndarray) -> dict[int, int]:
-    """Count the pixels of each object in a map of ids (H, W) below 256, where 0 is none."""
-    ids = np.ascontiguousarray(ids, np.uint8)
-    x, y, width, height = cv2.boundingRect(ids)
-    counts = np.bincount(ids[y : y + height, x : x + width].ravel())
-    return {int(number): int(counts[number]) for number in np.flatnonzero(counts[1:]) + 1}
+    """Count the pixels of each object in a map of ids (H, W), where 0 is none."""
+    inside = ids[_bounds(ids)]
+    numbers, counts = np.unique(inside[inside > 0], return_counts=True)
+    return dict(zip(map(int, numbers), counts.tolist(), strict=True))
+
+
+def object_boxes(ids: np.ndarray) -> dict[int, Box]:
+    """Map each id in (H, W), in ascending order, to the rows and columns that enclose it."""
+    rows, columns = _bounds(ids)
+    inside = ids[rows, columns]
+    if not inside.size:
+        return {}
+    is_start = np.ones(inside.shape, bool)  # of a run of equal ids within a row
+    np.not_equal(inside[:, 1:], inside[:, :-1], out=is_start[:, 1:])
+    starts = np.flatnonzero(is_start)
+    y, x = np.divmod(starts, inside.shape[1])
+    order = np.argsort(inside[y, x], kind="stable")
+    numbers, firsts = np.unique(inside[y, x][order], return_index=True)
+    ends = x + np.diff(starts, append=inside.size)
+    top, left = (np.minimum.reduceat(low[order], firsts) for low in (y, x))
+    bottom, right = (np.maximum.reduceat(high[order], firsts) for high in (y + 1, ends))
+    corners = np.stack([top, bottom, left, right], 1) + np.repeat([rows.start, columns.start], 2)
+    pairs = zip(map(int, numbers), corners.tolist(), strict=True)
+    return {number: np.s_[a:b, c:d] for number, (a, b, c, d) in pairs if number}
+
+
+def _bounds(ids: np.ndarray) -> Box:
+    """Return the rows and columns that enclose all nonzero pixels."""
+    narrow = ids if ids.dtype in (np.bool_, np.uint8) else ids > 0
+    x, y, width, height = cv2.boundingRect(np.ascontiguousarray(narrow).view(np.uint8))
+    return np.s_[y : y + height, x : x + width]
 
 
 def overlay_line(width: int) -> int:
@@ -56,8 +84,8 @@ def draw_foreground(
 def draw_objects(frame: np.ndarray, ids: np.ndarray) -> np.ndarray:
     """Colour and outline the objects (H, W) on a frame (H, W, 3) for a contact sheet."""
     picture = frame.copy()
-    for number in object_areas(ids):
-        _draw_object(picture, ids == number, number, outline_width(frame))
+    for number, box in object_boxes(ids).items():
+        _draw_object(picture, ids, number, box, outline_width(frame))
     return picture
 
 
@@ -73,9 +101,12 @@ def draw_segmentation(
         numbers: the ids that occur in this frame.
     """
     picture, line = frame.copy(), overlay_line(frame.shape[1])
-    _tint(picture, mask & (ids == 0), WHITE, FOREGROUND_OPACITY)
-    boxes = [_draw_object(picture, ids == number, number, line) for number in numbers]
-    for number, (_, top, *_) in zip(numbers, boxes, strict=True):
+    inside, boxes = _bounds(mask), object_boxes(ids)
+    _tint(picture[inside], (mask[inside] > 0) & (ids[inside] == 0), WHITE, FOREGROUND_OPACITY)
+    for number in numbers:
+        _draw_object(picture, ids, number, boxes[number], line)
+    for number in numbers:
+        top = boxes[number][0].start
         _draw_id(picture, number, int(np.argmax(ids[top] == number)), top)
     return picture
 
@@ -86,22 +117,22 @@ def draw_outline(picture: np.ndarray, mask: np.ndarray, colour: Colour, width: i
     cv2.drawContours(picture, contours, -1, colour, width, cv2.LINE_AA)
 
 
-def _draw_object(picture: np.ndarray, mask: np.ndarray, number: int, line: int) -> cv2.typing.Rect:
-    box = _tint(picture, mask, object_colour(number), OBJECT_OPACITY)
-    draw_outline(picture, mask, WHITE, line)
-    return box
+def _draw_object(picture: np.ndarray, ids: np.ndarray, number: int, box: Box, line: int) -> None:
+    mask, corner = (ids[box] == number).view(np.uint8), (box[1].start, box[0].start)
+    _tint(picture[box], mask, object_colour(number), OBJECT_OPACITY)
+    contours, _ = cv2.findContours(mask, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE, offset=corner)
+    cv2.drawContours(picture, contours, -1, WHITE, line, cv2.LINE_AA)
 
 
-def _tint(picture: np.ndarray, mask: np.ndarray, colour: Colour, opacity: float) -> cv2.typing.Rect:
-    """Blend a colour into the pixels of a mask in place, and return the mask's bounding box."""
+def _tint(picture: np.ndarray, mask: np.ndarray, colour: Colour, opacity: float) -> None:
+    """Blend a colour into the pixels of a mask in place."""
     mask = mask.astype(np.uint8)
-    x, y, width, height = box = cv2.boundingRect(mask)
+    x, y, width, height = cv2.boundingRect(mask)
     if width:
         inside = np.s_[y : y + height, x : x + width]
         table = (1 - opacity) * np.arange(256)[None, :, None] + opacity * np.array(colour)
         tinted = cv2.LUT(picture[inside], table.round().astype(np.uint8))
         picture[inside] = cv2.copyTo(tinted, mask[inside], picture[inside].copy())
-    return box
 
 
 def _draw_id(picture: np.ndarray, number: int, x: int, y: int) -> None:

@@ -4,17 +4,21 @@ import re
 import traceback
 import warnings
 import zlib
+from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
 from typing import BinaryIO
 
 import cv2
 import numpy as np
-from PIL import Image, ImageFile, UnidentifiedImageError
+from PIL import Image, ImageFile, PngImagePlugin, UnidentifiedImageError
 
 from lrtl.files.limits import check_pixels
 from lrtl.files.whole import whole_file
 
 JPEG_QUALITY = 95
+WIDE_IDS = "lrtl ids"  # the text key that tells a PNG of 24-bit ids from a colour picture
+DIGITS = np.array([1, 2**8, 2**16], np.int32)  # the values of R, G and B in such an id
 # What Pillow raises for a damaged file. The last three come from the later pages of one.
 UNREADABLE = (OSError, SyntaxError, Image.DecompressionBombError, EOFError, KeyError, TypeError)
 
@@ -76,16 +80,48 @@ def read_image(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
 
 
 def read_mask(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
-    """Read an indexed or grey PNG as ids (H, W) uint8, checked against `size` = (H, W)."""
+    """Read an indexed or grey PNG of 8 bits as ids (H, W) uint8, checked against `size` (H, W)."""
     return read_pixels(path, None, size, str(path), "write it again")
 
 
+def read_ids(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
+    """Read any file of `write_mask` as ids (H, W): uint8, or a wider type if the file has one."""
+    with suppress(*UNREADABLE), open_image(path) as image:  # `read_mask` reports the errors
+        is_wide = image.mode.startswith("I") or (image.mode == "RGB" and WIDE_IDS in image.info)
+        if is_wide and image.format == "PNG":
+            ids = np.array(image)
+            _check_size(ids, size, str(path))
+            return ids.astype(np.uint16) if ids.ndim == 2 else ids @ DIGITS
+    return read_mask(path, size)
+
+
 def write_mask(path: Path, ids: np.ndarray) -> None:
-    """Write ids (H, W) as an indexed PNG with DAVIS's palette."""
-    image = Image.fromarray(np.ascontiguousarray(ids, np.uint8), "P")
-    image.putpalette(PALETTE)
+    """Write ids (H, W) atomically, in the format of `encode_mask`."""
     with whole_file(path, record=False) as temporary:
-        image.save(temporary, compress_type=zlib.Z_RLE)  # as small as the default, and faster
+        temporary.write_bytes(encode_mask(ids))
+
+
+def encode_mask(ids: np.ndarray) -> bytes:
+    """Encode ids (H, W) as the smallest kind of PNG that holds the largest of them.
+
+    That is an indexed PNG with DAVIS's palette up to 255, and 16-bit grey up to 65,535. Beyond that
+    it is RGB, with id = R + 256 G + 65,536 B as in COCO's panoptic format.
+    """
+    largest = 0 if ids.dtype in (np.bool_, np.uint8) else int(ids.max(initial=0))
+    file, text = BytesIO(), PngImagePlugin.PngInfo()
+    if largest < 2**8:
+        image = Image.fromarray(np.ascontiguousarray(ids, np.uint8), "P")
+        image.putpalette(PALETTE)
+    elif largest < 2**16:
+        image = Image.fromarray(np.ascontiguousarray(ids, np.uint16))
+    elif largest < 2**24:
+        image = Image.fromarray((ids[..., None] // DIGITS).astype(np.uint8))
+        text.add_text(WIDE_IDS, "R + 256 G + 65536 B")
+    else:
+        raise ValueError(f"the id {largest:,} does not fit into a PNG; split the clip")
+    # Run lengths are as small as the default compression, and faster.
+    image.save(file, "PNG", compress_type=zlib.Z_RLE, pnginfo=text)
+    return file.getvalue()
 
 
 def encode_jpeg(frame: np.ndarray) -> bytes:
@@ -110,9 +146,13 @@ def read_pixels(file, mode: str | None, size, what: str, remedy: str) -> np.ndar
     except UNREADABLE as error:
         reason = "unknown format" if isinstance(error, UnidentifiedImageError) else error
         raise ValueError(f"{what} cannot be read as an image ({reason}); {remedy}") from error
+    _check_size(pixels, size, what)
+    return pixels
+
+
+def _check_size(pixels: np.ndarray, size: tuple[int, int] | None, what: str) -> None:
     if size is not None and pixels.shape[:2] != tuple(size):
         raise ValueError(f"{what} is {pixels.shape[:2]} px (H, W), expected {tuple(size)}")
-    return pixels
 
 
 def with_aspect(size: tuple[int, int], frame: tuple[int, int], multiple: int) -> tuple[int, int]:

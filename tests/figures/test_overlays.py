@@ -6,10 +6,16 @@ import pytest
 from PIL import Image
 
 from lrtl.figures import text
-from lrtl.figures.overlays import draw_objects, draw_segmentation, object_areas
+from lrtl.figures.overlays import (
+    draw_objects,
+    draw_segmentation,
+    object_areas,
+    object_boxes,
+    object_colour,
+)
 from lrtl.figures.sheets import write_sheet
 from lrtl.figures.videos import write_video
-from lrtl.files.images import write_mask
+from lrtl.files.images import read_ids, write_mask
 
 
 def test_objects_have_the_colours_of_their_mask_file(tmp_path):
@@ -53,3 +59,16 @@ def test_transparent_videos_keep_odd_sizes(tmp_path):
     write_video([np.zeros((61, 81, 4), np.uint8)] * 2, tmp_path / "a.webm", 25)
     with av.open(tmp_path / "a.webm") as video:
         assert (video.streams.video[0].height, video.streams.video[0].width) == (61, 81)
+
+
+@pytest.mark.parametrize("largest", [255, 256, 65_535, 70_000])
+def test_ids_of_any_size_are_stored_measured_and_drawn(tmp_path, largest):
+    ids = np.zeros((40, 60), np.int32)
+    ids[5:9, 50:], ids[20:30, 10:30], ids[35, 0], ids[9, :3] = largest, 7, 7, largest
+    write_mask(tmp_path / "0.png", ids)
+    np.testing.assert_array_equal(read_ids(tmp_path / "0.png", (40, 60)), ids)
+    assert (Image.open(tmp_path / "0.png").mode == "P") == (largest == 255)
+    assert object_areas(ids) == {7: 201, largest: 43}
+    assert object_boxes(ids) == {7: np.s_[20:36, 0:30], largest: np.s_[5:10, 0:60]}
+    picture = draw_segmentation(np.zeros((40, 60, 3), np.uint8), ids > 0, ids, [7, largest])
+    assert picture[7, 55].any() and len(object_colour(largest)) == 3
