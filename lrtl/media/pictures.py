@@ -6,7 +6,8 @@ one range, that of all its pages, so that brightness does not flicker.
 
 import struct
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
+from itertools import accumulate
 from pathlib import Path
 
 import cv2
@@ -16,7 +17,8 @@ from PIL import Image, ImageOps, TiffImagePlugin, UnidentifiedImageError
 from lrtl.files.images import UNREADABLE, open_image
 from lrtl.files.limits import TooLarge, check_frames, check_pixels
 from lrtl.media.contents import check_there, remedy_of
-from lrtl.media.videos import Say, on_grey
+from lrtl.media.streams import Say
+from lrtl.media.videos import ArrayPixels, Stored, on_grey
 
 SUFFIXES = (
     *(".jpg", ".jpeg", ".jpe", ".jfif", ".png", ".apng", ".bmp", ".dib", ".tif", ".tiff", ".webp"),
@@ -67,17 +69,24 @@ def others_of(path: Path) -> int:
         return 0
 
 
-def page_rate(path: Path) -> float | None:
-    """Pages a second of an animation, their mean; None of other files."""
-    total, pages = 0.0, pages_of(path)
+def page_times(path: Path) -> list[float] | None:
+    """List when each page of an animation begins and when the last ends, in seconds.
+
+    Returns:
+        None for other files.
+    """
+    durations, pages = [], pages_of(path)
     if len(pages) == 1:
         return None
-    with open_image(path) as image:
-        for page in pages:
+    with suppress(*UNREADABLE, ValueError), open_image(path) as image:  # reading it reports damage
+        for page in pages if image.format != "TIFF" else ():
             image.seek(page)
             image.load()
-            total += image.info.get("duration") or 0  # ms
-    return 1000 * len(pages) / total if total else None
+            durations.append(image.info.get("duration") or 0)  # ms
+    if not any(durations):
+        return None
+    durations += durations[-1:] * (len(pages) - len(durations))
+    return [round(total / 1000, 6) for total in accumulate(durations, initial=0)]
 
 
 def is_plain(path: Path, size: tuple[int, int]) -> bool:
@@ -117,36 +126,66 @@ def _tiff_sizes(path: Path) -> Iterator[tuple[int, int]]:
 
 
 def read_pictures(paths: list[Path], say: Say = print) -> Iterator[np.ndarray]:
-    """All pages of image files as RGB (H, W, 3) uint8.
+    """Yield all pages of image files as RGB (H, W, 3) uint8.
 
     Raises:
-        ValueError: a file is missing or damaged, or has values that are no numbers; it is named.
+        ValueError: a file is missing or damaged, or has NaN values; the message names it.
+        TooLarge: a ValueError too; a file exceeds a limit. It is not decoded.
+    """
+    for one in stored_pictures(paths, say):
+        if one.pixels is None:
+            raise ValueError(one.damage)
+        yield one.pixels.rgb()
+
+
+def stored_pictures(paths: list[Path], say: Say, first: int = 0) -> Iterator[Stored]:
+    """Yield the pages of one file, or the frames of a folder, from the number `first` on.
+
+    Raises:
+        ValueError: a file is missing, or has NaN values.
         TooLarge: a ValueError too; a file exceeds a limit. It is not decoded.
     """
     deep_files = set(filter(_is_deep, paths))  # also checks the size of each file's first page
-    deep = [_ends(values, path) for path in sorted(deep_files) for values in _pages(path, True)]
+    deep = [
+        _ends(values, path)
+        for path in sorted(deep_files)
+        for values in _pages(path, True)
+        if not isinstance(values, str)
+    ]
     clip = paths[0] if len(paths) == 1 else paths[0].parent
     ends = _range(np.array(deep), clip, say) if deep else (0, FULL)
-    for path in paths:
-        for pixels in _pages(path, path in deep_files):
-            yield pixels if pixels.dtype == np.uint8 else _shown(pixels, *ends)
+    times, skipped = (page_times(clip), 0) if len(paths) == 1 else (None, first)
+    pages = (
+        page
+        for path in paths[skipped:]
+        for page in _pages(path, path in deep_files, first - skipped)
+    )
+    for number, page in enumerate(pages, first):
+        time = times[number] if times else None
+        if isinstance(page, str):
+            yield Stored(number, time, None, page)
+        else:
+            yield Stored(number, time, ArrayPixels(_shown(page, *ends)))
 
 
-def _pages(path: Path, deep: bool) -> Iterator[np.ndarray]:
-    """Pages of a file: RGB (H, W, 3) uint8, or deep values (H, W) or (H, W, C) as they are."""
+def _pages(path: Path, deep: bool, first: int = 0) -> Iterator[np.ndarray | str]:
+    """Yield the pages of a file, or for a damaged page the message that describes it.
+
+    A page is RGB (H, W, 3) uint8, or deep values (H, W) or (H, W, C) as they are stored.
+    """
     check_limits(path)
-    pages = pages_of(path)
-    try:
-        if deep and not _grey_mode(path):
-            yield from (_deep_colours(path, page) for page in pages)
-            return
-        with open_image(path) as image:  # once, as to seek a page takes all before it
-            for page in pages:
+    with ExitStack() as stack:
+        image = None  # opened once, because seeking a page of an animation decodes all before it
+        for page in pages_of(path)[first:]:
+            try:
+                if deep and not _grey_mode(path):
+                    yield _deep_colours(path, page)
+                    continue
+                image = image or stack.enter_context(open_image(path))
                 yield _deep_grey(image, page) if deep else _page(image, page)
-    except (*UNREADABLE, ValueError) as error:
-        check_there(path)
-        remedy = remedy_of(path, "replace it")
-        raise ValueError(f"{path} is not a readable image ({error}); {remedy}") from error
+            except (*UNREADABLE, ValueError) as error:
+                check_there(path)
+                yield f"{path} is not a readable image ({error}); {remedy_of(path, 'replace it')}"
 
 
 def _page(image: Image.Image, page: int) -> np.ndarray:
@@ -184,6 +223,8 @@ def _upright(image: Image.Image, page: int) -> Image.Image:
 
 def _shown(values: np.ndarray, low: float, high: float) -> np.ndarray:
     """Deep values as RGB (H, W, 3) uint8: `low` is black and `high` white."""
+    if values.dtype == np.uint8:
+        return values
     if (low, high) == (0, FULL) and values.dtype.kind == "u":
         grey = (values // 257).astype(np.uint8)
     else:

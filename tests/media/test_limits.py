@@ -86,11 +86,8 @@ def test_a_stated_number_of_frames_is_refused(tmp_path):
     data = bytearray(write(tmp_path / "a.avi", codec="mpeg4").read_bytes())
     struct.pack_into("<I", data, data.index(b"strh") + 40, MAX_FRAMES + 1)
     (tmp_path / "a.avi").write_bytes(data)
-    data = bytearray(write(tmp_path / "a.mkv").read_bytes())
-    struct.pack_into(">d", data, data.index(b"\x44\x89\x88") + 3, 40 * (MAX_FRAMES + 1))  # ms
-    (tmp_path / "a.mkv").write_bytes(data)
     (tmp_path / "a.png").write_bytes(png(4, more=chunk(b"acTL", struct.pack(">II", MAX_FRAMES, 0))))
-    for name in ("a.avi", "a.mkv", "a.png"):
+    for name in ("a.avi", "a.png"):
         with pytest.raises(TooLarge, match=rf"{name}: 3,000,001 frames"):
             next(decode(tmp_path / name))
 
@@ -106,6 +103,7 @@ def test_ffmpeg_does_not_get_to_index_too_many_frames(tmp_path, monkeypatch):
 
 def test_frames_are_counted_where_no_header_states_them(tmp_path, monkeypatch):
     write(tmp_path / "a.ts")
+    write(tmp_path / "a.mkv")
     (tmp_path / "frames").mkdir()
     for t, frame in enumerate(FRAMES):
         Image.fromarray(frame).save(tmp_path / f"frames/{t}.png")
@@ -114,6 +112,7 @@ def test_frames_are_counted_where_no_header_states_them(tmp_path, monkeypatch):
     monkeypatch.setattr(limits, "MAX_FRAMES", len(FRAMES) - 1)
     for read in (
         lambda: list(decode(tmp_path / "a.ts")),
+        lambda: next(decode(tmp_path / "a.mkv")),
         lambda: next(decode(tmp_path / "frames")),
         lambda: as_frames(FRAMES),
     ):
