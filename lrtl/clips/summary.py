@@ -11,10 +11,11 @@ from typing import Any
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import TIMELINES, OutputFolder
 from lrtl.clips.records import read_json, write_json
-from lrtl.clips.timeline import Timeline
+from lrtl.clips.timeline import BRIEF_HINT, Timeline
 from lrtl.figures.overlays import object_areas, object_colour
-from lrtl.files.images import natural, read_mask
+from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
+from lrtl.media.decoding import name_frames
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.linking import OBJECTS_FILE
 from lrtl.postprocess.scene import frames_of
@@ -23,6 +24,7 @@ from lrtl.postprocess.stability import MIN_STABILITY
 Summary = dict[str, Any]
 
 VIEWER = "index.html"
+MIN_BRIEF_FRAMES = 3  # with foreground that has no id, from which on the user is told
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
@@ -71,6 +73,11 @@ def summarise(out: OutputFolder, name: str) -> Summary:
         for finding, note in NOTES.items()
         if (frames := frames_of(scene, finding))
     ]
+    if damaged := about.get("damaged"):
+        numbers = [number for first, last in damaged for number in range(first, last + 1)]
+        notes.append(f"Skipped because of damage: {name_frames(numbers)}.")
+    if summary["objects"] and (count := summary.get("unlabelled_frames", 0)) >= MIN_BRIEF_FRAMES:
+        notes.append(f"In {count} frames some foreground has no object id. {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
 
 
@@ -90,7 +97,7 @@ def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
         summary | {"source": os.path.relpath(sources[summary["name"]], root)}
         for summary in sorted(summaries, key=lambda summary: natural(summary["name"]))
     ]
-    colours = {one["id"]: object_colour(one["id"]) for s in summaries for one in s["objects"]}
+    colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
     data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
@@ -104,7 +111,7 @@ def _read_timeline(masks: Path, objects: Path) -> Summary:
         raise ValueError(f"{objects} has no masks; remove it to have it made again")
     timeline = Timeline()
     for file in (f"{name}.png" for name in names):
-        ids = read_mask(objects / file)
+        ids = read_ids(objects / file)
         timeline.add(read_mask(masks / file) if (masks / file).exists() else ids, object_areas(ids))
     return timeline.summary(names)
 
@@ -116,7 +123,7 @@ def _remark(summary: Summary, scene: Summary, motion: dict[str, Any]) -> tuple[s
         return "empty", f"The masks are empty: nothing was found that moves independently. {HINTS}"
     if not summary["objects"]:
         some = f"{summary['foreground_frames']} of {frames} frames have some foreground"
-        return "empty", f"{some}, but it is too brief or too small to be an object. {HINTS}"
+        return "empty", f"{some}, but it is too brief or too small to be an object. {BRIEF_HINT}"
     if doubts := find_doubts(stability, scene, frames, median(summary["area"])):
         return "doubtful", f"The masks are doubtful: {'; '.join(doubts)}."
     if motion and 2 * motion["frames"] < motion["of"]:

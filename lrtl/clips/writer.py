@@ -1,9 +1,11 @@
 """Write the outputs of a shot: masks, objects, overlay video and sheets."""
 
-import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from itertools import chain, count
+from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
@@ -14,21 +16,53 @@ from lrtl.clips.timeline import Timeline
 from lrtl.datasets.clips import Shot
 from lrtl.figures.overlays import draw_segmentation, object_areas
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
-from lrtl.figures.videos import PREVIEW, write_video
-from lrtl.files.images import resize_frame, write_mask
+from lrtl.figures.videos import PREVIEW, Picture, VideoKind, fits, matrix_of, write_video
+from lrtl.files.images import encode_mask, resize_frame
 from lrtl.files.whole import whole_file, whole_folder
 from lrtl.inference.threads import in_order
+from lrtl.media.decoding import Frame
+from lrtl.media.videos import VideoPixels
 from lrtl.postprocess.linking import OBJECTS_FILE
-
-Drawn = tuple[np.ndarray, np.ndarray, np.ndarray, dict[int, int]]  # frame, overlay, mask, areas
 
 FRAMES_AHEAD = 2  # that are drawn while the video is encoded
 
 
+class Encoded(NamedTuple):
+    """The masks of a frame, as arrays (H, W) and as PNG files."""
+
+    mask: np.ndarray
+    ids: np.ndarray
+    files: tuple[bytes, bytes]
+    areas: dict[int, int]  # pixels of each object
+    is_empty: bool
+
+
+class MaskWriter:
+    """Write the foreground and the ids of frames. A repeated pair of masks is encoded once."""
+
+    def __init__(self, result: Segmentation, folders: Sequence[Path], names: list[str]) -> None:
+        self.result, self.folders, self.names = result, folders, names
+        self.last: Encoded | None = None
+
+    def write(self, t: int) -> Encoded:
+        """Write the files of a frame; several threads may do so at once."""
+        mask, ids, last = self.result.masks[t], self.result.objects[t], self.last
+        if last is None or not (_same(mask, last.mask) and _same(ids, last.ids)):
+            self.last = last = _encode(mask, ids)
+        unrefined = [encode_mask(self.result.unrefined[t])] if self.result.unrefined else []
+        for folder, data in zip(self.folders, [*last.files, *unrefined], strict=True):
+            (folder / f"{self.names[t]}.png").write_bytes(data)
+        return last
+
+
 def write_shot(
-    shot: Shot, result: Segmentation, frames: Iterable[np.ndarray], out: OutputFolder, cores: int
+    shot: Shot,
+    result: Segmentation,
+    frames: Iterable[Frame | np.ndarray],
+    out: OutputFolder,
+    cores: int,
 ) -> None:
-    """Write the outputs of a shot, given its frames (H, W, 3) uint8.
+    """Write the outputs of a shot, given its frames; arrays (H, W, 3) uint8 have no times.
 
     The overlay is drawn after segmentation, because only then are the ids of objects known. Earlier
     masks stay until all new ones are written.
@@ -37,32 +71,30 @@ def write_shot(
     unrefined_folder = out.path / UNREFINED / shot.name
     names, timeline = shot.names(), Timeline()
     chosen, rows = spaced(shot.length, SHEET_FRAMES), {"frame": [], "objects": []}
+    given = (Frame.of(t, f) if isinstance(f, np.ndarray) else f for t, f in enumerate(frames))
+    first = next(given)
+    kind = PREVIEW
+    if isinstance(first.pixels, VideoPixels):
+        kind = kind._replace(matrix=matrix_of(first.pixels.frame))
 
-    def write_frame(numbered: tuple[int, np.ndarray]) -> Drawn:
-        t, frame = numbered
-        mask, ids, file = result.masks[t], result.objects[t], f"{names[t]}.png"
-        write_mask(masks / file, mask)
-        if np.array_equal(mask, ids):  # one object, as is common
-            shutil.copyfile(masks / file, objects / file)
-        else:
-            write_mask(objects / file, ids)
-        if unrefined:
-            write_mask(unrefined / file, result.unrefined[t])
-        areas = object_areas(ids)
-        return frame, draw_segmentation(frame, mask, ids, [*areas]), mask, areas
+    def overlays(writer: MaskWriter, pool: ThreadPoolExecutor) -> Iterator[Picture]:
+        def write_frame(numbered: tuple[int, Frame]) -> tuple[Frame, Encoded, Picture]:
+            t, frame = numbered
+            return frame, (encoded := writer.write(t)), _overlay(frame, encoded, kind)
 
-    def overlays(pool: ThreadPoolExecutor) -> Iterator[np.ndarray]:
-        items = enumerate(frames)
+        items = enumerate(chain([first], given))
         done = (
             in_order(pool, FRAMES_AHEAD, write_frame, items)
             if cores > 1
             else map(write_frame, items)
         )
-        for t, (frame, overlay, mask, areas) in enumerate(done):
-            timeline.add(mask, areas)
+        for t, (frame, encoded, overlay) in enumerate(done):
+            timeline.add(encoded.mask, encoded.areas, frame.time)
             if t in chosen:
-                rows["frame"].append(_small(frame))
-                rows["objects"].append(_small(overlay))
+                rows["frame"].append(small := _small(frame.picture))
+                rows["objects"].append(
+                    _small(overlay) if isinstance(overlay, np.ndarray) else small
+                )
             yield overlay
 
     remove(unrefined_folder)
@@ -73,12 +105,13 @@ def write_shot(
         whole_folder(unrefined_folder) if result.unrefined else nullcontext() as unrefined,
         ThreadPoolExecutor(cores) as pool,
     ):
-        write_video(overlays(pool), file, shot.rate, shot.aspect, PREVIEW)
+        writer = MaskWriter(result, [masks, objects, *filter(None, [unrefined])], names)
+        times = (timeline.times[t] if timeline.times else None for t in count())
+        write_video(overlays(writer, pool), file, shot.rate, shot.aspect, kind, times)
         found = timeline.found(names)
         about = {"objects": max(found, default=0), "stability": result.stability, "found": found}
-        write_json(
-            objects / OBJECTS_FILE, about | ({"scene": result.scene} if result.scene else {})
-        )
+        optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
+        write_json(objects / OBJECTS_FILE, about | {key: v for key, v in optional.items() if v})
         for name, content in result.notes.items():
             (masks / name).write_bytes(content)
         out.check_unedited(shot.name)  # the user may have worked on them in the meantime
@@ -86,6 +119,29 @@ def write_shot(
     write_json(out.path / TIMELINES / f"{shot.name}.json", timeline.summary(names))
     write_sheet(shot.name, [names[t] for t in chosen], rows, [], sheet, shot.aspect, record=False)
     result.write_motion_sheet(motion_sheet)
+
+
+def _same(one: np.ndarray, other: np.ndarray) -> bool:
+    return one is other or np.array_equal(one, other)
+
+
+def _encode(mask: np.ndarray, ids: np.ndarray) -> Encoded:
+    """Encode the masks of a frame. The type of `ids` decides, so a shot's files are of one kind."""
+    largest = {1: 0, 2: 2**8}.get(ids.itemsize, 2**16)
+    foreground, areas = encode_mask(mask), object_areas(ids)
+    is_single = not largest and areas.keys() <= {1} and np.array_equal(mask, ids)
+    files = foreground, foreground if is_single else encode_mask(ids, largest)
+    return Encoded(mask, ids, files, areas, not (areas or mask.any()))
+
+
+def _overlay(frame: Frame, encoded: Encoded, kind: VideoKind) -> Picture:
+    """Draw the masks on a frame. A frame without any is passed on as it was decoded, if it fits."""
+    if not encoded.is_empty:
+        return draw_segmentation(frame.picture, encoded.mask, encoded.ids, [*encoded.areas])
+    pixels = frame.pixels
+    if isinstance(pixels, VideoPixels) and pixels.is_plain and fits(pixels.frame, kind):
+        return pixels.frame
+    return frame.picture
 
 
 def _small(frame: np.ndarray) -> np.ndarray:

@@ -2,20 +2,25 @@
 
 from collections.abc import Iterable, Iterator
 from fractions import Fraction
-from itertools import chain, count, pairwise
+from itertools import chain, repeat
 from pathlib import Path
 from typing import Literal, NamedTuple
 
 import av
 import numpy as np
+from av.video.frame import PictureType
 
 from lrtl.media.videos import convert
 
-BT601 = 6  # FFmpeg's number for the matrix that converts RGB to YUV
+BT601, BT709 = 6, 1  # FFmpeg's numbers for the matrices that convert RGB to YUV
+AS_BT601 = (2, 5, 6)  # the tags that FFmpeg reads so, of which 2 is "unspecified"
+FULL_RANGE = 2  # FFmpeg's number for luma from 0 to 255
 FRAME_RATE = 12  # frames per second of an overlay where the clip's own are not known
 MAX_TIME_ERROR = 0.0011  # seconds by which times may differ from a constant rate, as in Matroska
-TICKS = (90_000, 1000, 100, 10)  # per second; the first is used with which all gaps fit
-MAX_GAP_TICKS = 2**28  # between two frames, beyond which readers of MP4 take a gap for an error
+MIN_TICKS = 1000  # per second, in a video with timestamps
+MAX_GAP_TICKS = 2**30  # between two frames in MP4; at least 9 hours at ordinary rates
+
+Picture = np.ndarray | av.VideoFrame
 
 
 class VideoKind(NamedTuple):
@@ -26,88 +31,110 @@ class VideoKind(NamedTuple):
     pixels: str
     given: str  # the format of pictures
     options: dict[str, str]
+    matrix: int = BT601
 
 
 # mbtree's vector code reads memory that nothing has set: bytes would differ between runs. The
 # preset takes a third of the usual one's time, for files as large.
 X264: dict[str, str] = {"preset": "veryfast", "crf": "20", "threads": "1", "mbtree": "0"}
 OPAQUE = VideoKind("mp4", "libx264", "yuv420p", "rgb24", X264)
-# A third of that time again, for larger files; frequent key frames let the viewer seek quickly.
-PREVIEW = OPAQUE._replace(options=X264 | {"preset": "ultrafast", "crf": "24", "g": "50"})
+# Faster again, for larger files. A constant quantiser spares the analysis that rate control needs,
+# and frequent key frames let the viewer seek quickly.
+PREVIEW = OPAQUE._replace(options={"preset": "ultrafast", "qp": "25", "threads": "1", "g": "50"})
 # libvpx cannot encode alpha together with alternate reference frames.
 VPX: dict[str, str] = {"crf": "24", "b": "0", "cpu-used": "4", "auto-alt-ref": "0"}
 TRANSPARENT = VideoKind("webm", "libvpx-vp9", "yuva420p", "rgba", VPX)
 
 
 def write_video(
-    pictures: Iterable[np.ndarray],
+    pictures: Iterable[Picture],
     out: Path,
     rate: float | None,
     aspect: float = 1.0,
     kind: VideoKind = OPAQUE,
-    times: Iterable[float] | None = None,
+    times: Iterable[float | None] = (),
 ) -> None:
     """Encode pictures as they come, so that memory does not grow with their number.
 
     Args:
         pictures: (H, W, 3) uint8 give H.264 in MP4, which drops the last pixel of an odd side.
-            (H, W, 4) give VP9 with alpha in WebM, which keeps odd sizes.
+            (H, W, 4) give VP9 with alpha in WebM, which keeps odd sizes. A decoded frame for which
+            `fits` holds is encoded without a conversion.
         out: the file.
         rate: mean frames per second, or None for 12.
         aspect: the displayed width of a pixel divided by its height.
         kind: the encoding of opaque pictures.
-        times: of each picture in seconds; the video begins at the first. By default, pictures
-            follow each other at `rate`.
+        times: in seconds, each of which is taken after its picture. The video begins at the first.
+            Without them, pictures follow each other at `rate`.
 
     Raises:
         ValueError: the codec does not support the size of the pictures.
     """
     first = next(pictures := iter(pictures))
-    kind, multiple = (TRANSPARENT, 1) if first.shape[2] == 4 else (kind, 2)
-    height, width = (side - side % multiple for side in first.shape[:2])
+    shape = first.shape if isinstance(first, np.ndarray) else (first.height, first.width, 3)
+    kind, multiple = (TRANSPARENT, 1) if shape[2] == 4 else (kind, 2)
+    height, width = (side - side % multiple for side in shape[:2])
     shown = Fraction(rate or FRAME_RATE).limit_denominator(1001) or Fraction(1, 1001)
-    unit, ticks = _ticks(times, shown)
-    is_timed = kind.container == "mp4" and unit != 1 / shown  # the muxer would refine the time base
-    options = {"video_track_timescale": str(unit.denominator)} if is_timed else {}
+    step = shown.denominator * -(-MIN_TICKS // shown.numerator)  # ticks of a frame at that rate
+    unit = 1 / (shown * step)
+    options = {"video_track_timescale": str(unit.denominator)} if kind.container == "mp4" else {}
     with av.open(out.absolute(), "w", kind.container, container_options=options) as video:
         stream = video.add_stream(kind.codec, rate=shown, options=kind.options)
-        codec = stream.codec_context
+        codec, lengths = stream.codec_context, {}  # of the frames in the encoder, by their start
         codec.pix_fmt, codec.height, codec.width = kind.pixels, height, width
-        codec.colorspace = BT601  # players assume another for large pictures
+        codec.colorspace = kind.matrix  # without it, players guess by the size
         codec.sample_aspect_ratio = Fraction(aspect).limit_denominator(1000)
         stream.time_base = codec.time_base = unit
 
-        def mux(packets: list[av.Packet]) -> None:
-            for packet in packets:
-                packet.duration = lengths.pop(packet.pts, 0)
+        def encode(frame: av.VideoFrame | None) -> None:
+            for packet in stream.encode(frame):
+                packet.duration = lengths.pop(packet.pts, step)
                 video.mux(packet)
 
-        lengths: dict[int | None, int] = {}  # of the frames that are in the encoder, by their start
-        for picture, (start, end) in zip(chain([first], pictures), pairwise(ticks), strict=False):
+        ticks = _ticks(times, float(unit), step)
+        for picture, (start, length) in zip(chain([first], pictures), ticks, strict=False):
             try:
-                even = np.ascontiguousarray(picture[:height, :width])
-                frame = convert(av.VideoFrame.from_ndarray(even, kind.given), kind.pixels)
-                frame.pts, frame.time_base, lengths[start] = start, unit, end - start
-                mux(stream.encode(frame))
+                frame = _to_frame(picture, height, width, kind)
+                frame.pts, frame.time_base, lengths[start] = start, unit, length
+                encode(frame)
             except (av.error.ExternalError, IndexError) as error:  # the second: 1 px high
-                size = f"{first.shape[1]} x {first.shape[0]} px"
+                size = f"{shape[1]} x {shape[0]} px"
                 raise ValueError(
                     f"frames of {size} cannot be encoded as video; resize them"
                 ) from error
-        mux(stream.encode())
+        encode(None)
 
 
-def _ticks(times: Iterable[float] | None, rate: Fraction) -> tuple[Fraction, Iterator[int]]:
-    """Return a time base, and the start of each frame in it. More starts follow without end."""
-    seconds = np.fromiter(() if times is None else times, float)
-    seconds -= seconds[:1].sum()
-    steady = np.arange(len(seconds)) / float(rate)
-    if np.abs(seconds - steady).max(initial=0) < MAX_TIME_ERROR:
-        return 1 / rate, count()
-    per_second = next((n for n in TICKS if np.diff(seconds).max() * n < MAX_GAP_TICKS), 1)
-    order = np.arange(len(seconds))  # frames of one time are moved apart by a tick
-    starts = np.maximum.accumulate((seconds * per_second).round().astype(int) - order) + order
-    last_step = int(np.median(np.diff(starts)[-3:]))
-    return Fraction(1, per_second), chain(
-        map(int, starts), count(int(starts[-1]) + last_step, last_step)
-    )
+def matrix_of(frame: av.VideoFrame) -> int:
+    """Return the value of `VideoKind.matrix` that suits a decoded frame best."""
+    return BT709 if frame.colorspace == BT709 else BT601
+
+
+def fits(frame: av.VideoFrame, kind: VideoKind) -> bool:
+    """Tell whether a decoded frame has the pixel format and the colours of a kind of video."""
+    same_matrix = frame.colorspace in (AS_BT601 if kind.matrix == BT601 else [kind.matrix])
+    is_even, is_limited = not (frame.height % 2 or frame.width % 2), frame.color_range != FULL_RANGE
+    return frame.format.name == kind.pixels and same_matrix and is_even and is_limited
+
+
+def _to_frame(picture: Picture, height: int, width: int, kind: VideoKind) -> av.VideoFrame:
+    if not isinstance(picture, np.ndarray):
+        picture.pict_type = PictureType.NONE  # or the encoder would follow the source's types
+        return picture
+    frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(picture[:height, :width]), kind.given)
+    return convert(frame, kind.pixels, dst_colorspace="ITU709" if kind.matrix == BT709 else None)
+
+
+def _ticks(times: Iterable[float | None], unit: float, step: int) -> Iterator[tuple[int, int]]:
+    """Yield the start of each frame in ticks, and its length if it were the last; without end."""
+    origin, start = None, -step
+    for time in chain(times, repeat(None)):
+        wanted = start + step
+        if time is not None:
+            origin = time - wanted * unit if origin is None else origin
+            exact = (time - origin) / unit
+            steady = step * round(exact / step)
+            wanted = steady if abs(steady - exact) * unit < MAX_TIME_ERROR else round(exact)
+            origin += max(wanted - start - MAX_GAP_TICKS, 0) * unit
+        gap = min(max(wanted - start, 1), MAX_GAP_TICKS)
+        yield (start := start + gap), min(gap, step)

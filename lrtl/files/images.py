@@ -101,13 +101,14 @@ def write_mask(path: Path, ids: np.ndarray) -> None:
         temporary.write_bytes(encode_mask(ids))
 
 
-def encode_mask(ids: np.ndarray) -> bytes:
-    """Encode ids (H, W) as the smallest kind of PNG that holds the largest of them.
+def encode_mask(ids: np.ndarray, largest: int = 0) -> bytes:
+    """Encode ids (H, W) as the smallest kind of PNG that holds them, and the id `largest`.
 
     That is an indexed PNG with DAVIS's palette up to 255, and 16-bit grey up to 65,535. Beyond that
     it is RGB, with id = R + 256 G + 65,536 B as in COCO's panoptic format.
     """
-    largest = 0 if ids.dtype in (np.bool_, np.uint8) else int(ids.max(initial=0))
+    if ids.dtype not in (np.bool_, np.uint8):
+        largest = max(largest, int(ids.max(initial=0)))
     file, text = BytesIO(), PngImagePlugin.PngInfo()
     if largest < 2**8:
         image = Image.fromarray(np.ascontiguousarray(ids, np.uint8), "P")

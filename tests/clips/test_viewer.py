@@ -2,8 +2,10 @@
 
 import json
 import shlex
+from dataclasses import replace
 from pathlib import Path
 
+import cv2
 import numpy as np
 import pytest
 from PIL import Image
@@ -14,7 +16,9 @@ from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.summary import describe, summarise, write_viewer
 from lrtl.clips.writer import write_shot
 from lrtl.datasets.clips import Shot
+from lrtl.figures.videos import write_video
 from lrtl.files.images import write_mask
+from lrtl.media.decoding import read_frames
 
 NAME, SOURCE = "बिल्ली_猫", "</script><img src=x onerror=alert(1)> {{data}}"
 FRAMES, SIZE = 20, (72, 96)
@@ -150,7 +154,7 @@ def test_many_clips_start_with_an_overview(visit, pages):
     ("masks", "objects", "stability", "motion", "status", "said"),
     [
         (0, 0, None, {"frames": 0, "of": 39}, "empty", "--every"),
-        (1, 0, None, None, "empty", "2 of 2 frames"),
+        (1, 0, None, None, "empty", "objects.shortest"),
         (1, 0, 0.0, None, "empty", "2 of 2 frames"),
         (1, 1, 0.1, None, "doubtful", "0.10"),
         (1, 1, 0.9, {"frames": 19, "of": 39}, "", "19 of 39"),
@@ -175,3 +179,55 @@ def test_a_timeline_is_read_from_masks_where_none_is_stored(tmp_path):
     assert summary["doubtful"] == [[17, 17]]
     next(Path(out.work).glob("*.timelines/a.json")).unlink()
     assert summarise(out, "a") == summary
+
+
+def test_a_brief_region_beside_an_object_gets_a_remark(tmp_path):
+    ids = two_objects()
+    ids[:, 15:45, 20:50] = 0
+    summary = deliver(OutputFolder(tmp_path / "out"), "a", ids * (ids == 1), masks=ids > 0)
+    assert "10 frames" in summary["remark"] and "objects.shortest" in summary["remark"]
+
+
+TIMES = [100 + t / 25 for t in range(10)] + [101 + t for t in range(10)]
+
+
+@pytest.fixture(scope="module")
+def crowd(tmp_path_factory):
+    """A video whose rate drops. Each frame but the first three has 20 new objects."""
+    out = OutputFolder(tmp_path_factory.mktemp("crowd") / "out")
+    greys = (np.full((*SIZE, 3), 40 + 10 * t, np.uint8) for t in range(FRAMES))
+    write_video(greys, clip := out.path.with_name("a.mp4"), 2, times=TIMES)
+    ids = np.zeros((FRAMES, *SIZE), np.uint16)
+    ids[3:, 60, 0:80:4] = np.arange(1, 341).reshape(17, 20)
+    shot = Shot("a", str(clip), "12ab", 0, FRAMES - 1, *SIZE, 1.0, 2.0)
+    frames = (replace(frame, time=frame.time + 100) for frame in read_frames(clip))
+    out.claim([shot])
+    write_shot(shot, Segmentation(ids > 0, ids, 0.9, lambda path: None), frames, out, 1)
+    write_viewer(out, [summarise(out, "a")])
+    return out.path, ids
+
+
+def test_outputs_keep_the_times_and_all_ids(crowd):
+    out, ids = crowd
+    overlay = list(read_frames(out / "a.mp4"))
+    assert [100 + frame.time for frame in overlay] == pytest.approx(TIMES)
+    assert [frame.picture[5, 5, 1] for frame in overlay] == pytest.approx(range(40, 240, 10), abs=3)
+    files = sorted(out.glob("a_objects/*.png"))
+    np.testing.assert_array_equal([cv2.imread(str(f), cv2.IMREAD_UNCHANGED) for f in files], ids)
+    last = json.loads((out / "a_objects/objects.json").read_text())["found"]["340"]
+    assert (last["first"], last["first_time"], last["last_time"]) == ("00019", 110, 110)
+
+
+def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
+    page = visit(crowd[0], reduced_motion="reduce")
+    page.wait_for_function("document.querySelector('video').readyState > 1")
+    assert page.locator("#object-rows .track").count() == 1
+    for _ in range(3):
+        count = page.locator("tbody tr").count()
+        page.locator("tbody tr").last.scroll_into_view_if_needed()
+        page.wait_for_function(f"document.querySelector('tbody').children.length > {count}")
+    assert page.locator("tbody tr").count() == 340
+    (first := page.locator("tbody tr").nth(200).get_by_role("button").first).click()
+    assert (first.inner_text(), page.inner_text("output")) == ("1:44.00", "00013")
+    assert 4 < page.evaluate("document.querySelector('video').currentTime") < 5
+    assert page.evaluate("[0.05, 0.9, 4.2].map(time => frameAt(time, shot))") == [1, 9, 13]
