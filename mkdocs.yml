@@ -21,6 +21,7 @@ nav:
       - export.md
       - reproduce.md
       - cluster.md
+      - caching.md
       - extending.md
       - upgrading.md
   - how-it-works.md

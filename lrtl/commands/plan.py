@@ -1,11 +1,12 @@
 """`lrtl plan`: the time, disk space and memory of each rule, before anything runs.
 
-A dry run of Snakemake lists the jobs and their commands, and `lrtl.workflow.costs` estimates them.
+A dry run of Snakemake writes its jobs to a file, and `lrtl.workflow.costs` estimates them.
 """
 
+import json
 import logging
-import re
 import subprocess
+import tempfile
 from pathlib import Path
 
 import pandas as pd
@@ -14,15 +15,11 @@ from lrtl.commands.jobs import SNAKEMAKE, environment
 from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.workflow.costs import estimate_job, measured, read_costs
-from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.jobs import PLAN_FILE, Command, Job
 
 SUMMED = ["jobs", "hours", "disk_gb"]
 LARGEST = ["memory_gb", "gpu_memory_gb"]
 COLUMNS = ["rule", "device", *SUMMED, *LARGEST, "known_from"]
-NOTICE = re.compile(
-    r"^(?:The preflight check|This call would replace).*?(?=\n\n)|^[^\n]* earlier release [^\n]*",
-    re.MULTILINE | re.DOTALL,
-)
 
 logger = logging.getLogger(__name__)
 
@@ -132,28 +129,20 @@ def read_dry_run(arguments: list[str], folder: Path) -> tuple[list[Job], list[st
             "there is no Snakefile here; run it in a checkout of the project, or "
             "in a folder made by `lrtl init`"
         )
-    command = [*SNAKEMAKE, "--dry-run", "--printshellcmds", "--nocolor", *arguments]
-    run = subprocess.run(command, capture_output=True, text=True, env=environment(folder))
-    if run.returncode:
-        lines = [*run.stdout.splitlines(), *run.stderr.splitlines()]
-        said = [line for line in lines if not line.startswith(("  File ", "Traceback:"))]
-        start = next((i for i, line in enumerate(said) if line.startswith("Error:")), -5)
-        text = "\n".join(said[start:])
-        raise ValueError(f"snakemake cannot plan {' '.join(arguments)}:\n{text}")
-    blocks = re.split(r"^ *(?:local)?rule (\w+):\n", run.stdout, flags=re.MULTILINE)[1:]
-    jobs = [read_job(*block) for block in zip(blocks[::2], blocks[1::2], strict=True)]
-    return [job for job in jobs if job], NOTICE.findall(run.stderr)
-
-
-def read_job(rule: str, block: str) -> Job | None:
-    """Read what a dry run prints about a job, if the job calls `lrtl`."""
-    lines = dict(re.findall(r"^ +(wildcards|resources): (.*)$", block, re.MULTILINE))
-    shell = re.search(r"^ +lrtl .*?2>&1 \| tee ", block, re.MULTILINE | re.DOTALL)
-    command = Command.from_shell(shell and shell[0])
-    wildcards, resources = (_pairs(lines.get(name, "")) for name in ("wildcards", "resources"))
-    return command and Job(rule, wildcards, resources, command)
-
-
-def _pairs(text: str) -> dict[str, str]:
-    """Read `name=value, name=value`."""
-    return dict(part.split("=", 1) for part in text.split(", ") if "=" in part)
+    command = [*SNAKEMAKE, "--dry-run", "--quiet", "rules", "progress", "--nocolor", *arguments]
+    with tempfile.TemporaryDirectory() as temporary:
+        path = Path(temporary, "plan.json")
+        variables = environment(folder) | {PLAN_FILE: str(path)}
+        run = subprocess.run(command, capture_output=True, text=True, env=variables)
+        if run.returncode or not path.exists():
+            lines = [*run.stdout.splitlines(), *run.stderr.splitlines()]
+            said = [line for line in lines if not line.startswith(("  File ", "Traceback:"))]
+            start = next((i for i, line in enumerate(said) if line.startswith("Error:")), -5)
+            text = "\n".join(said[start:]) if run.returncode else "its Snakefile is not lrtl's"
+            raise ValueError(f"snakemake cannot plan {' '.join(arguments)}:\n{text}")
+        planned = json.loads(path.read_text())
+    jobs = [
+        Job(rule, wildcards, resources, Command(*command), tuple(inputs), tuple(outputs))
+        for rule, wildcards, resources, command, inputs, outputs in planned["jobs"]
+    ]
+    return jobs, planned["notices"]

@@ -22,7 +22,6 @@ SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp")
 JPEG_START = b"\xff\xd8"
 # Commas separate names in flags, braces are Snakemake's wildcards, and a hyphen starts a flag.
 UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $")
-NEW_ANNOTATIONS = "its annotations have changed"
 
 
 class Folder:
@@ -73,9 +72,7 @@ def prepare_folder(
     """
     _check_sequence(frames, annotations)
     files = {FRAMES: _images(frames), ANNOTATIONS: _images(annotations)}
-    source = {
-        kind: {"stamp": _stamp(paths), "sha256": _digest(paths)} for kind, paths in files.items()
-    }
+    source = {kind: {"sha256": _digest(paths)} for kind, paths in files.items()}
     height, width, _ = next(read_pictures(files[FRAMES][:1])).shape
     masks = read_annotations(files[ANNOTATIONS], (height, width))
     write_sequence(out, dataset, sequence, _jpegs(files[FRAMES], (height, width)), masks, source)
@@ -85,14 +82,12 @@ def folder_changes(
     source: Mapping[str, Any], frames: Path, annotations: Path | None = None
 ) -> list[str]:
     """List how two folders differ from the `source` that `prepare_folder` recorded of them."""
-
-    def differs(kind: str, folder: Path | None) -> bool:
-        was, paths = source[kind], _images(folder)
-        return was["stamp"] != _stamp(paths) and was["sha256"] != _digest(paths)
-
-    if differs(FRAMES, frames):
-        return [f"{frames} has changed"]
-    return [NEW_ANNOTATIONS] if differs(ANNOTATIONS, annotations) else []
+    folders = {FRAMES: frames, ANNOTATIONS: annotations}
+    return [
+        f"{folder or kind} has changed"
+        for kind, folder in folders.items()
+        if source[kind]["sha256"] != _digest(_images(folder))
+    ]
 
 
 def _check_sequence(frames: Path, annotations: Path | None) -> None:
@@ -152,15 +147,6 @@ def _images(folder: Path | None) -> list[Path]:
     return [path for path in _entries(folder) if path.suffix.lower() in SUFFIXES]
 
 
-def _stamp(paths: list[Path]) -> str:
-    """Hash the sizes and dates of files. While they stay the same, no file is read again."""
-    stats = {path.name: path.stat() for path in paths}
-    return _sha256({name: [s.st_size, s.st_mtime_ns, s.st_ctime_ns] for name, s in stats.items()})
-
-
 def _digest(paths: list[Path]) -> str:
-    return _sha256({path.name: sha256_of(path) for path in paths})
-
-
-def _sha256(values: dict[str, Any]) -> str:
-    return hashlib.sha256(json.dumps(values).encode()).hexdigest()
+    sums = {path.name: sha256_of(path) for path in paths}
+    return hashlib.sha256(json.dumps(sums).encode()).hexdigest()

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from lrtl.compat.records import migrate_store, unnumbered_format
+from lrtl.files.digests import digest_of, hash_values
 from lrtl.files.whole import sha256_of_folder
 
 FORMAT = 2  # written under the key "format"; docs/upgrading.md lists the versions
@@ -54,7 +55,12 @@ def store_attributes(store: Path) -> dict[str, Any]:
 
 
 def fingerprint(stores: Iterable[Path], folders: Iterable[Path] = ()) -> str:
-    """Hash the inputs of a training run: what made its stores, and the files of its masks."""
+    """Hash the inputs of a training run as 0.2.0 did: the attributes of stores, and masks."""
     parts = [without_release(store_attributes(store)) for store in stores]
     parts += [sha256_of_folder(folder) for folder in folders]
     return hashlib.sha256(json.dumps(parts, sort_keys=True).encode()).hexdigest()
+
+
+def data_digest(paths: Iterable[Path]) -> str:
+    """Hash the data in the stores and folders that a training run reads."""
+    return hash_values([digest and digest.data for digest in map(digest_of, paths)])

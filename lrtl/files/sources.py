@@ -5,6 +5,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import NamedTuple
 
+from lrtl.files.digests import digest_of
 from lrtl.files.whole import sha256_of
 
 
@@ -45,15 +46,12 @@ def recorded(path: Path) -> dict:
 
 
 def recorded_sha256(path: Path) -> str | None:
-    """The sha256 of a fetched file as its record says; None of one that was put there by hand.
+    """Find the sha256 to record of a source file. The result is None if the file does not exist.
 
-    The file itself, which may have many GB, is read only where the record is not as it was written.
+    In a working folder, a file of many GB is read only once while its size and dates stay the same.
     """
-    about = recorded(path)
-    if not about:
-        return None
-    stated = about.pop("record_sha256", None)
-    return about["sha256"] if stated == sum_of_record(about) else checked_sha256(path)
+    digest = digest_of(path)
+    return digest.data if digest else None
 
 
 def sum_of_record(about: dict) -> str:
@@ -73,6 +71,6 @@ def checked_sha256(path: Path | None) -> str | None:
     if expected not in (None, digest):
         raise ValueError(
             f"{path} is damaged: its sha256 is {digest}, recorded is {expected}; delete it and "
-            "fetch it again"
+            f"fetch it again, or delete {path}.json if you replaced it on purpose"
         )
     return digest

@@ -10,7 +10,6 @@ which zarr-python and xarray read and other readers of Zarr 3 may ignore: its fo
 listed, where other files are beside arrays.
 """
 
-import fcntl
 import json
 import shutil
 import tempfile
@@ -238,7 +237,9 @@ def _alone_with(store: Path) -> Generator[bool]:
     """Wait for other processes that hold a store, where its file system has locks; is it there?"""
     metadata = store / "zarr.json"
     with ExitStack() as stack:
-        with suppress(OSError):  # it is gone, or there are no locks
+        with suppress(OSError, ImportError):  # it is gone, or there are no locks
+            import fcntl
+
             fcntl.flock(stack.enter_context(open(metadata, "r+b")), fcntl.LOCK_EX)
         yield metadata.exists()
 

@@ -17,6 +17,7 @@ SUMS = "SHA256SUMS"
 LONGEST_NAME = 228  # bytes of what a product is called after: 255 less what is put around it
 PARTIAL = ".partial"  # behind the name of a folder that is being written
 STAMP = ".snakemake_timestamp"  # Snakemake leaves it in the folders it tracks
+RECORD = ".record.json"  # the workflow's record of what made an output
 
 
 @contextmanager
@@ -33,7 +34,7 @@ def whole_file(path: Path, record: bool = True) -> Generator[Path]:
     try:
         yield temporary
         if record:
-            new_sum.write_text(_line(temporary, path.name))
+            new_sum.write_bytes(_line(temporary, path.name).encode(errors="surrogateescape"))
             sum_of(path).unlink(missing_ok=True)
         os.replace(temporary, path)
         if record:
@@ -82,7 +83,7 @@ def sum_of(path: Path) -> Path:
 
 def write_sums(folder: Path) -> None:
     """Record the checksums of all files of a folder in it."""
-    (folder / SUMS).write_text(_sums(folder))
+    (folder / SUMS).write_bytes(_sums(folder).encode(errors="surrogateescape"))
 
 
 def sha256_of_folder(folder: Path) -> str:
@@ -95,7 +96,7 @@ def sha256_of_folder(folder: Path) -> str:
 
 def _sums(folder: Path) -> str:
     paths = {path.relative_to(folder).as_posix(): path for path in folder.rglob("*")}
-    files = {name for name, path in paths.items() if path.is_file()} - {SUMS, STAMP}
+    files = {name for name, path in paths.items() if path.is_file()} - {SUMS, STAMP, RECORD}
     return "".join(_line(paths[name], name) for name in sorted(files))
 
 
@@ -103,7 +104,8 @@ def copy_product(path: Path, copy: Path) -> None:
     """Copy a folder that is as it was recorded; the copy has a record of its own."""
     with whole_folder(copy) as folder:
         shutil.copytree(checked(path), folder, dirs_exist_ok=True)
-        (folder / STAMP).unlink(missing_ok=True)
+        for name in (STAMP, RECORD):
+            (folder / name).unlink(missing_ok=True)
 
 
 def check_record(record: Path, names: str = "*") -> Iterator[tuple[Path, str | None]]:
@@ -118,7 +120,7 @@ def check_record(record: Path, names: str = "*") -> Iterator[tuple[Path, str | N
         is itself damaged or missing.
     """
     try:
-        lines = record.read_text().split("\n")
+        lines = record.read_text("utf-8").split("\n")
     except (FileNotFoundError, UnicodeDecodeError) as error:
         yield record, "missing" if isinstance(error, FileNotFoundError) else "damaged"
         return

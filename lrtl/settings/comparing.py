@@ -71,7 +71,7 @@ def same_run(stored: Record, wanted: Record) -> bool:
         elif key in ("flow", "tracks") and isinstance(was, dict):
             same = now is None or same_store(was, now)  # version 1 names tracks that it never read
         else:
-            same = was == now or (key in ("content", "inputs") and key not in stored)
+            same = was == now or (key in ("content", "data") and key not in stored)
         if not same:
             return False
     return stored.get("gaps") == wanted.get("gaps")

@@ -71,7 +71,7 @@ def shipped_run(config: dict, experiment: str, seed: str) -> Path | None:
     run, stated = SHIPPED / experiment / f"seed{seed}", _look_up(config, "experiments", experiment)
     if not run.exists():
         return None
-    made = yaml.safe_load((run / "config.yaml").read_text())
+    made = yaml.safe_load((run / "config.yaml").read_text("utf-8"))
     parts = ((made[part], stated[part]) for part in ("network", "training"))
     alike = all(was.get(k, own[k]) == own[k] for was, own in parts for k in own if k not in PACE)
     return run if alike else None

@@ -18,7 +18,7 @@ from torch import Tensor
 
 import lrtl
 from lrtl.datasets.layout import Sequence
-from lrtl.files.formats import FORMAT
+from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.inference.layers import CLIP_FRAMES
 from lrtl.inference.refiner import correct, has_enough_frames, read_objects, read_parts, refine
@@ -82,6 +82,7 @@ def adapt_network(
         "sequences": {video.name: video.content for video in videos},
         "masks": [sha256_of_folder(folder) for folder in masks],
         "flow": [gap, stores[0].attributes] if stores else None,
+        "data": data_digest([*(flow or []), *masks]),
     }
     if isinstance(model, Refiner):
         sample, objective = exemplar_sampler(model, videos, masks, network), exemplar_objective

@@ -4,6 +4,7 @@ The first line of the file is the sha256 of what follows. A record beside it cou
 by a kill between the two, and hours of training would be lost.
 """
 
+import glob
 import hashlib
 import io
 import pickle
@@ -12,8 +13,9 @@ from pathlib import Path
 import torch
 import yaml
 
+from lrtl.files.code import Code, edited_files
 from lrtl.files.formats import check_format
-from lrtl.files.whole import whole_file
+from lrtl.files.whole import sha256_of, whole_file
 from lrtl.settings.comparing import same_run
 
 
@@ -27,24 +29,40 @@ def save_checkpoint(path: Path, state: dict) -> None:
         file.write(buffer.getbuffer())
 
 
-def load_checkpoint(path: Path, settings: str) -> dict | None:
-    """The state of an interrupted run with the same settings and motion, if there is one."""
-    if not path.exists():
-        return None
+def load_checkpoint(path: Path, settings: str, code: Code | None = None) -> dict | None:
+    """Load the state of an interrupted run with the same settings, data and code, if there is one.
+
+    The checkpoint of another run is not overwritten. It gets a name of its own beside `path`, and
+    is found there when that run is asked for again.
+    """
+    aside = sorted(path.parent.glob(f"{glob.escape(path.stem)}.{'[0-9a-f]' * 8}{path.suffix}"))
+    for candidate in filter(Path.exists, [path, *aside]):
+        if (state := _read(candidate)) is None:
+            continue
+        edited = edited_files(state.get("code"), code) if code else []
+        if not edited and _same_settings(state["settings"], settings, candidate):
+            candidate.replace(path)
+            print(f"resuming from step {state['step']} of {path}")
+            if code and state.get("code") != code:
+                print("another version of lrtl wrote it; delete it to train with this one alone")
+            return {"precisions": []} | state  # format version 1 recorded none
+        if candidate == path:
+            kept = path.rename(path.with_suffix(f".{sha256_of(path)[:8]}{path.suffix}"))
+            why = f"predates an edit of {', '.join(edited)}" if edited else "has other settings"
+            print(f"{path} {why}; starting again, and keeping it as {kept.name}")
+    return None
+
+
+def _read(path: Path) -> dict | None:
     digest, _, data = path.read_bytes().partition(b"\n")
     if hashlib.sha256(data).hexdigest().encode() != digest:
         print(f"{path} is damaged; starting again")
         return None
     try:
-        state = torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
+        return torch.load(io.BytesIO(data), map_location="cpu", weights_only=True)
     except (pickle.UnpicklingError, RuntimeError, EOFError) as error:
         print(f"{path} cannot be read ({error}); starting again")
         return None
-    if not _same_settings(state["settings"], settings, path):
-        print(f"{path} has other settings; starting again")
-        return None
-    print(f"resuming from step {state['step']} of {path}")
-    return {"precisions": []} | state  # format version 1 recorded none
 
 
 def _same_settings(stored: str, wanted: str, path: Path) -> bool:

@@ -16,10 +16,11 @@ from torch import Tensor, nn
 from torch.optim import AdamW
 from tqdm import tqdm
 
+from lrtl.files.code import code_of
 from lrtl.files.tables import write_csv
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
-from lrtl.machine.precision import autocast, resolve_precision
+from lrtl.machine.precision import autocast, is_fast, resolve_precision
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
 from lrtl.train.loader import Batch, Steps, read_ahead
@@ -74,7 +75,10 @@ def fit(
         InterruptedError: it was told to stop; the step it goes on from is named.
     """
     where = device()
-    on_gpu, precision = where.type == "cuda", resolve_precision(training.precision, where)
+    checkpoint = Path(f"{out}.checkpoint")
+    code = code_of(getattr(part, "__module__", "") for part in (fit, model, batch, objective))
+    state = load_checkpoint(checkpoint, settings, code)
+    on_gpu, precision = where.type == "cuda", _precision(training.precision, where, state)
     if on_gpu:
         torch.cuda.set_device(where)  # else pinned memory opens a context on the first GPU
     model.train().to(where)
@@ -85,9 +89,8 @@ def fit(
     optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
     parts = {"model": model, "average": average, "optimizer": optimizer}
 
-    checkpoint = Path(f"{out}.checkpoint")
     start, metrics, unread, precisions = 0, [], [], []
-    if (state := load_checkpoint(checkpoint, settings)) is not None:
+    if state is not None:
         for name, part in parts.items():
             part.load_state_dict(state[name])
         start, metrics, precisions = state["step"], state["metrics"], state["precisions"]
@@ -103,7 +106,7 @@ def fit(
 
     def save(step: int) -> None:
         state = {name: part.state_dict() for name, part in parts.items()}
-        about = {"metrics": metrics, "precisions": precisions, "step": step}
+        about = {"metrics": metrics, "precisions": precisions, "step": step, "code": code}
         save_checkpoint(checkpoint, {**state, **about, "settings": settings})
 
     step, steps = start, range(start, training.steps)  # `step` is the next one to take
@@ -147,6 +150,15 @@ def fit(
     write_csv(pd.DataFrame(metrics), out / "metrics.csv")
     save_run(out, average, settings + settings_text({"computed_in": precisions}))
     checkpoint.unlink(missing_ok=True)
+
+
+def _precision(wanted: str, where: torch.device, state: dict | None) -> str:
+    """Resolve a precision. A resumed `auto` run keeps its own, unless that is slow here."""
+    if wanted == "auto" and state and state["precisions"]:
+        before = state["precisions"][-1]
+        if is_fast(before, where):
+            return before
+    return resolve_precision(wanted, where)
 
 
 def _explain(error: Exception, where: str, outputs: list[Any], batch: dict[str, Tensor]) -> None:

@@ -16,7 +16,7 @@ from torch import nn
 import lrtl
 from lrtl.compat.records import migrate_run
 from lrtl.datasets.layout import Sequence
-from lrtl.files.formats import FORMAT, fingerprint
+from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.models.feature_store import FeatureStore, write_features
@@ -83,8 +83,8 @@ def train_segmenter(
             sequences, flow, followed, masks, own, features or [None] * len(flow), strict=True
         )
     ]
-    inputs = fingerprint([*flow, *(tracks or []), *(features or [])], targets)
-    train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start, inputs)
+    data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
+    train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start, data)
 
 
 def train(
@@ -97,11 +97,11 @@ def train(
     out: Path,
     stop: Event | None = None,
     start: Path | None = None,
-    inputs: str | None = None,
+    data: str | None = None,
 ) -> None:
     """Train a segmenter on motion that is open; see `fit` for what it writes and raises.
 
-    `inputs` is the `fingerprint` by which the workflow tells whether the run is up to date.
+    `data` is the `data_digest` of its stores and masks. No checkpoint of other data is resumed.
     """
     settings = {
         "network": network_settings(network),
@@ -112,7 +112,7 @@ def train(
         "start": start and sha256_of(start),
         "version": lrtl.__version__,
         "format": FORMAT,
-        "inputs": inputs,
+        "data": data,
         "sequences": [motion.name for motion in motions],
         "content": _sha256(_content(motions, losses.reads_tracks)),
         "flow": motions[0].flow.attributes,

@@ -200,7 +200,7 @@ def _points(command: Command) -> float:
 
 def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
     """Count the frames of a sequence if it is prepared or a user's clip, else take the average."""
-    dataset, name = job.wildcards["dataset"], sequence or job.wildcards["sequence"]
+    dataset, name = job.wildcards.get("dataset", ""), sequence or job.wildcards.get("sequence", "")
     about = folder / "results/datasets" / dataset / name / "sequence.json"
     if about.exists():
         return len(json.loads(about.read_text())["frames"])

@@ -4,15 +4,25 @@ import re
 import shlex
 from collections.abc import Iterable, Mapping
 from itertools import takewhile
+from pathlib import Path
 from typing import Any, NamedTuple, Self
 
 from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
-# Flags that leave the output the same. A table's origins change only together with its scores.
-WITHOUT_EFFECT = ("threads", "mirror", "origins", *PACE)
+WITHOUT_EFFECT = ("threads", "mirror", "part", *PACE)  # flags that leave the output the same
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
+
+PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
+
+# Kinds of subcommands.
+SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
+TRAINING = ("train", "train-synthetic", "adapt")
+EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
+SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
+RESUMABLE = (*EXPENSIVE, "components")
+IGNORE_ANNOTATIONS = (*RESUMABLE, "merge", "objects", "speed")  # they read only frames
 
 
 class Command(NamedTuple):
@@ -72,12 +82,24 @@ class Command(NamedTuple):
 
 
 class Job(NamedTuple):
-    """A job that Snakemake plans."""
+    """A job of the workflow. Its paths are relative to the working folder, or absolute."""
 
     rule: str
     wildcards: Mapping[str, str]
     resources: Mapping[str, Any]
     command: Command
+    inputs: tuple[str, ...] = ()
+    outputs: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        """The main output, which identifies the job."""
+        return self.outputs[0]
+
+    @property
+    def home(self) -> Path:
+        """The main output, or for a training run the folder of all outputs."""
+        return Path(self.name).parent if self.command.verb in TRAINING else Path(self.name)
 
     @property
     def uses_gpu(self) -> bool:
@@ -87,4 +109,4 @@ class Job(NamedTuple):
 
 def portable(path: str) -> str:
     """Cut the place of the installation off a path inside the bundled runs."""
-    return SHIPPED_RUN.sub("", path)
+    return SHIPPED_RUN.sub("", path) if "/shipped/" in path else path

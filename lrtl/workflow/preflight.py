@@ -11,14 +11,16 @@ from typing import NamedTuple
 import numpy as np
 from threadpoolctl import threadpool_limits
 
+from lrtl.files.sources import recorded, recorded_sha256
 from lrtl.machine import gpu
-from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
+from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
 from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
 from lrtl.settings.methods import TRACKERS
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
-from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.jobs import TRAINING, Command, Job
 
 MAX_CPU_HOURS = 48
+BFLOAT16_CAPABILITY = 8.0  # Ampere
 NETWORK_EFFICIENCY = 0.5  # the speed of a network relative to a large matrix product
 CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced tensors
 LOWER = {  # the setting that saves the most GPU memory
@@ -47,7 +49,7 @@ def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False
     findings = [] if conda else [*_missing_packages(jobs)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
-    return [*findings, *_check_disk(jobs)]
+    return [*findings, *_check_weights(jobs), *_check_disk(jobs)]
 
 
 def report(findings: Sequence[Finding]) -> str:
@@ -81,6 +83,15 @@ def _packages(command: Command) -> Iterator[tuple[str, Package]]:
         yield "The dense CRF", DENSE_CRF
 
 
+def _check_weights(jobs: Sequence[Job]) -> Iterator[Finding]:
+    """Find fetched weights that have been overwritten or damaged. The jobs would refuse them."""
+    read = {path for job in jobs for path in job.inputs if path.startswith("resources/weights/")}
+    for path in map(Path, sorted(read - {path for job in jobs for path in job.outputs})):
+        if path.exists() and recorded(path).get("sha256") not in (None, recorded_sha256(path)):
+            fix = f"delete {path}.json to use it as it is, or delete {path} to fetch it again"
+            yield Finding(f"{path} is not the file that was fetched.", fix)
+
+
 def _check_cluster_build(conda: bool) -> Iterator[Finding]:
     version, has_cuda = gpu.torch_build()
     if not (has_cuda or conda or os.environ.get(CHOSEN_DEVICE)):
@@ -104,6 +115,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
         error = "it is a build without CUDA"
     if error is None:
         yield from _check_gpu_memory(jobs, memory, cards)
+        yield from _check_bfloat16(jobs, cards)
         return
     has = f"{cards[0].name} (driver {cards[0].driver})" if cards else "a GPU"
     hours = _cpu_hours(jobs)
@@ -112,7 +124,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
         f"On this CPU they would take about {_duration(hours)}."
     )
     fix = (
-        f"{gpu.gpu_remedy(cards)}\n"
+        f"{gpu.gpu_remedy(cards, error)}\n"
         "or run the setting for CPUs with `--config preset=laptop`,\n"
         "or submit the jobs to a cluster with `--profile slurm`,\n"
         f"or set {CHOSEN_DEVICE}=cpu to run them on this CPU anyway."
@@ -139,6 +151,14 @@ def _check_gpu_memory(
         yield Finding(problem, "end the programs that `nvidia-smi` lists", fatal=False)
 
 
+def _check_bfloat16(jobs: Sequence[Job], cards: list[gpu.Card]) -> Iterator[Finding]:
+    verbs = {job.command.verb for job in jobs if job.command.value("precision") == "bfloat16"}
+    if verbs and cards and all(0 < (c.capability or 0) < BFLOAT16_CAPABILITY for c in cards):
+        keys = sorted({f"{'training' if verb in TRAINING else verb}.precision" for verb in verbs})
+        fix = f"set {' and '.join(keys)} to float32 now; a later change computes the results again"
+        yield Finding(f"{cards[0].name} only emulates bfloat16, which is slow.", fix, fatal=False)
+
+
 def _cpu_hours(jobs: Sequence[Job]) -> float:
     """Estimate the time of GPU jobs on this CPU. They run one after another."""
     matrix, seconds = np.ones((512, 512), np.float32), []
@@ -148,7 +168,7 @@ def _cpu_hours(jobs: Sequence[Job]) -> float:
             matrix @ matrix
             seconds.append(time.perf_counter() - start)
     gflops = NETWORK_EFFICIENCY * 2 * 512**3 / min(seconds) / 1e9
-    cores = len(os.sched_getaffinity(0))
+    cores = bound_cores()
     threads = [min(int(job.command.value("threads", "1")), cores) for job in jobs]
     return sum(hours_without_gpu(job, gflops, n) for job, n in zip(jobs, threads, strict=True))
 

@@ -9,7 +9,7 @@ import pytest
 import yaml
 from PIL import Image
 
-from lrtl.datasets.folder import NEW_ANNOTATIONS, Folder, folder_changes
+from lrtl.datasets.folder import Folder, folder_changes
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import prepare
 from lrtl.evaluate.score import score_masks
@@ -110,7 +110,7 @@ def test_content_decides_what_has_changed(root):
     folders = root / "JPEGImages/a", root / "Annotations/a"
     os.utime(folders[0] / "1.jpg", (0, 0))
     assert folder_changes(source, *folders) == []
-    assert folder_changes(source, folders[0]) == [NEW_ANNOTATIONS]
+    assert folder_changes(source, folders[0]) == ["Annotations has changed"]
     save(folders[0] / "1.jpg", 50 * IDS)
     assert str(folders[0]) in folder_changes(source, *folders)[0]
 

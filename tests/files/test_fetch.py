@@ -1,5 +1,6 @@
 """Source files from mirrors, archives and the official address; a full disk."""
 
+import hashlib
 import io
 import os
 import subprocess
@@ -38,17 +39,17 @@ def test_a_member_is_taken_out_of_its_archive(server, nowhere, monkeypatch, tmp_
         checked_sha256(out)
 
 
-def test_a_file_is_read_again_only_if_its_record_was_harmed(server, monkeypatch, tmp_path):
+def test_the_sum_of_a_source_is_that_of_its_data_whatever_was_fetched(
+    server, monkeypatch, tmp_path
+):
     server.files["/data.bin"] = CONTENT
     publish(monkeypatch, f"{server.url}/data.bin", SHA256)
-    out, record = tmp_path / "data.bin", tmp_path / "data.bin.json"
+    out = tmp_path / "data.bin"
     assert recorded_sha256(out) is None
     fetch("data.bin", out)
-    out.write_bytes(b"many GB")
     assert recorded_sha256(out) == SHA256
-    record.write_text(record.read_text().replace(SHA256, SHA256[::-1]))
-    with pytest.raises(ValueError, match=r"data\.bin is damaged"):
-        recorded_sha256(out)
+    out.write_bytes(b"other")
+    assert recorded_sha256(out) == hashlib.sha256(b"other").hexdigest()
 
 
 def test_a_damaged_archive_around_a_member_is_not_kept(server, monkeypatch, tmp_path):

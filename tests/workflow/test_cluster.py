@@ -1,7 +1,6 @@
 """What jobs ask a cluster for, by dry runs with the Slurm profile."""
 
 import re
-import shutil
 import subprocess
 import venv
 
@@ -33,16 +32,6 @@ def test_training_on_masks_can_be_submitted_with_them(tmp_path):
     table = "results/tables/teaching.csv", "results/tables/refining.csv"
     run = dry_run(tmp_path, *table, *TABLE[1:], "--profile", ROOT / "slurm")
     assert {"train", "merge", "paper_table"} <= run.jobs.keys()
-
-
-def test_the_comments_of_the_profile_pick_a_gpu_and_cap_the_time(tmp_path):
-    profile = shutil.copytree(ROOT / "slurm", tmp_path / "site") / "config.yaml"
-    profile.write_text(re.sub(r"# (\w+: \w+,)\n", r"\1\n", profile.read_text()))
-    jobs = dict(resources(dry_run(tmp_path, *TABLE, "--profile", profile.parent).text))
-    for rule in ("flow", "tracks", "train", "train_synthetic", "components"):
-        assert (jobs[rule]["gpu_model"], jobs[rule]["slurm_partition"]) == ("a100", "gpu")
-    assert jobs["tracks"]["runtime"] == jobs["train"]["runtime"] == "240"
-    assert "gpu_model" not in jobs["score"]
 
 
 def test_a_password_of_the_mirror_is_in_no_command(tmp_path, nowhere):

@@ -5,30 +5,19 @@ import json
 import pytest
 
 from lrtl.__main__ import PEOPLE, RULES
-from lrtl.commands.plan import as_text, estimate, read_job, tabulate
+from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
 from lrtl.datasets import davis
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.machine import timings
 from lrtl.machine.gpu import Card
+from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
 from lrtl.workflow.costs import Cost, amount, estimate_job, measured, read_costs, time_limit
 from lrtl.workflow.jobs import Command, Job
 
-FLOW = """    input: results/datasets/davis/dog, resources/weights/raft-small.pth
-    output: results/flow/davis/dog/raft_small.zarr
-    jobid: 6
-    wildcards: dataset=davis, sequence=dog, flow=raft_small
-    resources: tmpdir=/tmp, gpu={gpu}, runtime=120, mem_mb=8000, mem=8 GB, mem_mib=7630
-Shell command:{space}
-        lrtl flow {part} \\
-            --sequence results/datasets/davis/dog \\
-            --out results/flow/davis/dog/raft_small.zarr \\
-            --estimator=raft_small --size 240 424 --gaps -2 -1 1 2 --updates=12 \\
-            --precision float32 \\
-             \\
-            2>&1 | tee logs/flow/davis/dog/raft_small.log
-
-"""
+FLOW = "flow {part} --sequence results/datasets/davis/dog --estimator=raft_small --size 240 424"
+FLOW += " --out results/flow/davis/dog/raft_small.zarr --gaps -2 -1 1 2 --updates=12"
+FLOW += " --precision float32"
 TRACKS = "tracks --size 240 424 --radius=20 --stride=4"
 SCORE = "score masks --names dog,goat"
 FRAMES = davis.LENGTH
@@ -49,7 +38,8 @@ def empty(tmp_path, monkeypatch):
 
 
 def flow_job(gpu=0, part=""):
-    return read_job("flow", FLOW.format(gpu=gpu, part=part, space=" "))
+    job = job_of(FLOW.format(part=part), gpu)
+    return job._replace(resources=job.resources | {"mem_mb": 8000})
 
 
 def job_of(text, gpu=0):
@@ -64,14 +54,15 @@ def prepare(folder, sequence, frames):
     path.write_text(json.dumps({"frames": [*range(frames)]}))
 
 
-def test_a_job_is_read_with_its_flags():
-    job = flow_job()
-    assert job.rule == "flow" and job.command.verb == "flow"
+def test_jobs_arrive_as_data_whatever_snakemake_prints(tmp_path):
+    store = "results/flow/davis/dog/raft_small.zarr"
+    where = ["--snakefile", str(ROOT / "Snakefile"), "--directory", str(tmp_path)]
+    jobs = {job.rule: job for job in dry_run([store, *where, "--quiet", "all"], tmp_path)}
+    job = jobs["flow"]
+    assert jobs.keys() == {"fetch", "prepare", "flow"} and job.outputs == (store,)
     assert job.wildcards == {"dataset": "davis", "sequence": "dog", "flow": "raft_small"}
-    assert job.resources["mem_mb"] == "8000" and not job.uses_gpu
-    flags = job.command.flags
-    assert flags["gaps"] == ["-2", "-1", "1", "2"] and flags["size"] == ["240", "424"]
-    assert flags["estimator"] == ["raft_small"] and flags["precision"] == ["float32"]
+    assert job.resources["mem_mb"] == 8000 and job.uses_gpu and jobs["prepare"].name in job.inputs
+    assert job.command.flags["gaps"] == ["-2", "-1", "1", "2"]
 
 
 def test_work_by_hand():

@@ -1,7 +1,5 @@
 """What a change makes the workflow compute again, in a working folder of format version 2."""
 
-import json
-import os
 import shutil
 import time
 
@@ -11,13 +9,14 @@ import yaml
 from lrtl.commands.init import init
 from lrtl.datasets import sprites
 from lrtl.files.formats import FORMAT
-from lrtl.files.whole import write_sums
+from lrtl.files.whole import RECORD, write_sums
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.comparing import same_run
-from lrtl.workflow import records
+from lrtl.settings.methods import SHIPPED
+from lrtl.workflow import adoption
 from lrtl.workflow.jobs import Command
 from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, unpack
-from tests.conftest import ROOT, tracks_config
+from tests.conftest import tracks_config
 from tests.dry_runs import dry_run
 
 FLOW = "results/flow/demo/comet/dis_fast.zarr"
@@ -88,19 +87,16 @@ def test_a_copy_without_dates_and_metadata_redoes_nothing_expensive(work, tmp_pa
     assert run.jobs.keys() == AFTER_TRAINING | {"landscape"}
 
 
-def test_a_reinstall_redoes_no_proposals(work):
+def test_a_reinstall_redoes_no_proposals(work, tmp_path, monkeypatch):
     """The bundled run has another path and a later date, and then other weights."""
     store = "results/components/demo/proposals/seed0/comet.zarr"
     assert dry_run(work, store, really=True).jobs == {"components": 1}
-    for record in (work / ".snakemake/metadata").iterdir():
-        record.write_text(record.read_text().replace(str(ROOT), "/another/environment"))
-    for output in (work / "results").rglob("*"):
-        os.utime(output, (1e9, 1e9))
+    shipped = shutil.copytree(SHIPPED, tmp_path / "lrtl/models/shipped", copy_function=shutil.copy)
+    monkeypatch.setattr("lrtl.settings.resolve.SHIPPED", shipped)
     assert not dry_run(work, store).jobs
-    for record in (work / ".snakemake/metadata").iterdir():
-        about = json.loads(record.read_text())
-        about["input_checksums"] = dict.fromkeys(about["input_checksums"], "other")
-        record.write_text(json.dumps(about))
+    (work / store / RECORD).unlink()  # as an earlier release left it
+    assert not dry_run(work, store).jobs and not dry_run(work, store, really=True).jobs
+    (shipped / "proposals/seed0/weights.safetensors").write_text("other weights")
     assert dry_run(work, store).jobs == {"components": 1}
 
 
@@ -150,32 +146,34 @@ def test_other_frames_redo_the_flow(work):
     assert dry_run(work, *TARGETS).expensive == {"flow", "tracks", "train"}
 
 
-def test_frames_that_come_out_otherwise_stop_the_run(work):
+def test_frames_that_come_out_otherwise_redo_the_flow_in_the_same_call(work):
     """Today's `comet` is longer than that of the fixture."""
     shutil.rmtree(work / SEQUENCE)
     run = dry_run(work, SEQUENCE, FLOW, really=True)
-    assert run.status and f"{FLOW} has become out of date" in run.text
-    assert dry_run(work, SEQUENCE, FLOW).jobs == {"flow": 1}
+    assert run.jobs == {"prepare": 1, "flow": 1} and "2 of 2 steps" in run.text
+    assert run.text.index("replaces") < run.text.index("rule flow")
+    assert not dry_run(work, SEQUENCE, FLOW).jobs
 
 
-def test_replaced_tracks_are_kept_and_can_be_put_back(work):
+def test_replaced_tracks_are_kept_and_come_back(work):
     before = (work / TRACKS / "SHA256SUMS").read_text()
-    change_config(work, of_demo(tracks={"stride": 8}))
+    change_config(work, {"split": 2} | of_demo(tracks={"stride": 8}))
     run = dry_run(work, TRACKS, really=True)
-    assert run.jobs == {"tracks": 1} and run.text.index("replaces") < run.text.index("rule tracks")
+    assert run.jobs == {"tracks_part": 2, "tracks": 1}
+    assert run.text.index("replaces") < run.text.index("rule tracks")
     assert (work / TRACKS / "SHA256SUMS").read_text() != before
     assert "Device: cpu" in (work / "logs/tracks/demo/comet/chained_flow.log").read_text()
     assert dry_run(work, f"{RUN}/config.yaml").expensive == {"train"}
     change_config(work, of_demo(tracks={"stride": 4}))
-    shutil.rmtree(work / TRACKS)
-    (work / TRACKS.replace("results", "results/replaced")).rename(work / TRACKS)
+    run = dry_run(work, *TARGETS, really=True)
+    assert not run.expensive and TRACKS in run.text.partition("restores")[2]
     assert (work / TRACKS / "SHA256SUMS").read_text() == before
-    assert not dry_run(work, *TARGETS).expensive
+    assert not dry_run(work, *TARGETS).jobs
 
 
 def test_a_later_format_is_not_replaced_and_a_raised_number_is(work, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr("lrtl.workflow.records.OLDEST_REUSED", 3)
+        patch.setattr("lrtl.workflow.adoption.OLDEST_REUSED", 3)
         assert dry_run(work, *TARGETS).expensive == {"prepare", "flow", "tracks", "train"}
     with open(work / RUN / "config.yaml", "a") as settings:
         settings.write("format: 3\n")
@@ -196,4 +194,4 @@ def test_rendered_tracks_are_up_to_date_at_any_size(tmp_path):
     sprites.prepare("sprites00", None, video)
     track_sequence(video, store, tracks_config(1, 90, tracker="rendered"))
     words = f"tracks --source {video} --out {store} --tracker=rendered --size 270 480".split()
-    assert records.changes(Command.from_words(words), {}) == []
+    assert adoption.changes(Command.from_words(words), {}) == []

@@ -11,6 +11,7 @@ from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHT
 from lrtl.settings.params import each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
+from lrtl.workflow import adapter
 from lrtl.workflow.costs import time_limit
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
@@ -48,10 +49,9 @@ wildcard_constraints:
     video="[0-9]+",
 
 
-# To hold a limit of jobs a second, Snakemake 9.27 starts one more timer with every job that ends, and
-# each goes off every second for good: after 200 jobs that took 42 % of a core. No option lifts its
-# default of 100 a second, so it is dropped here; another limit that is asked for stays.
 onstart:
-    limit = workflow.scheduling_settings.max_jobs_per_timespan
-    if limit and (limit.max_jobs, limit.timespan) == (100, 1):
-        workflow.scheduler.job_rate_limiter = None
+    adapter.on_start(workflow)
+
+
+onsuccess:
+    adapter.on_success(workflow)

@@ -1,0 +1,66 @@
+"""Digests of lrtl's own source code, which tell whether a result predates an edit."""
+
+import ast
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+import lrtl
+from lrtl.files.digests import hash_values, remembered, stamp_of
+
+ROOT = Path(lrtl.__file__).parents[1]
+# These subpackages compute results. The others read, write and configure.
+COMPUTING = tuple(
+    f"lrtl.{name}."
+    for name in (
+        *("evaluate", "exact", "inference", "losses", "masks", "models", "motion"),
+        *("postprocess", "synthetic", "train"),
+    )
+)
+DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+
+Code = Mapping[str, Any]  # "version" of lrtl, and "files" with the digest of each
+
+
+def code_of(modules: Iterable[str]) -> dict[str, Any]:
+    """Hash modules and the computing modules that they import, without importing any.
+
+    Comments, docstrings and formatting do not count.
+    """
+    files: dict[str, str] = {}
+    waiting, seen = [*modules], set()
+    while waiting:
+        module = waiting.pop()
+        name = f"{module.replace('.', '/')}.py"
+        if module in seen or not module.startswith(COMPUTING) or not (ROOT / name).is_file():
+            continue
+        seen.add(module)
+        stamp = stamp_of([str(ROOT / name)])
+        files[name], imported = remembered(f"code {name}", stamp, lambda n=name: _read(ROOT / n))
+        waiting += imported
+    return {"version": lrtl.__version__, "files": dict(sorted(files.items()))}
+
+
+def edited_files(before: Code | None, now: Code) -> list[str]:
+    """Name the files that differ. Differences between two versions of lrtl are not edits."""
+    if not before or before["version"] != now["version"]:
+        return []
+    return [name for name, was in before["files"].items() if now["files"].get(name, was) != was]
+
+
+def _read(path: Path) -> tuple[str, list[str]]:
+    """Hash the statements of a file, and list the names that it imports."""
+    source = path.read_text("utf-8", "replace")
+    try:
+        tree = ast.parse(source)
+    except SyntaxError:  # the job that imports it reports that
+        return hash_values(source)[:16], []
+    imported = []
+    for node in ast.walk(tree):
+        if isinstance(node, DEFINITIONS) and ast.get_docstring(node) is not None:
+            del node.body[0]
+        elif isinstance(node, ast.Import):
+            imported += [alias.name for alias in node.names]
+        elif isinstance(node, ast.ImportFrom) and node.module:
+            imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
+    return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith(COMPUTING)]

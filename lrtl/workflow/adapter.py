@@ -1,0 +1,391 @@
+"""The only module that touches Snakemake's internals. It makes Snakemake follow the cache.
+
+No public mechanism can do that. `ancient()` misses changed data, `update()` copies every output
+and queues an empty job for it, and the rerun triggers apply to all rules alike. So this module
+turns Snakemake's jobs into data, and wraps these methods of its DAG:
+
+- `update_needrun` chooses the jobs to run. Snakemake decides only on the rules of users.
+- `postprocess` is the first step under the folder's lock. Kept outputs are restored there.
+- `register_running` and `finish` come before and after each job.
+- `clean` is `--delete-all-output`.
+
+The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
+"""
+
+import logging
+import os
+import re
+from collections.abc import Callable, Generator, Iterable
+from contextlib import contextmanager
+from functools import partial
+from operator import attrgetter
+from pathlib import Path
+from typing import Any
+
+import snakemake
+from snakemake.exceptions import WorkflowError
+
+from lrtl.compat.commands import upgrade_rule_names
+from lrtl.files.formats import LaterFormatError
+from lrtl.machine.cores import GPU_REQUIRED
+from lrtl.settings.layers import ROOT
+from lrtl.workflow.adoption import LastRun
+from lrtl.workflow.cache import Cache, remove_records
+from lrtl.workflow.call import Call, before_jobs
+from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.verdicts import Verdicts
+
+TESTED_VERSION = "9.27"
+SOLE_CALL = re.compile(r"(\s*#.*\n)*\s*lrtl (\\\n|[^;&|\n])*2>&1 \| tee \S+\s*")
+WORKFLOW_INTERNALS = ("_prepare_dag", "_build_dag", "dag_settings", "is_main_process")
+DAG_INTERNALS = (
+    *("update_needrun", "postprocess", "register_running", "finish", "clean", "toposorted"),
+    *("_dependencies", "depending", "_finished", "_needrun", "_ready_jobs", "_running", "_reason"),
+    *("_len", "forcerules", "forcefiles", "targetrules", "targetfiles"),
+    *("workflow.persistence.metadata", "workflow.persistence.cleanup"),
+)
+
+logger = logging.getLogger(__name__)
+
+
+def attach(workflow: Any) -> None:
+    """Put an adapter between a workflow and its DAG, unless there is one.
+
+    Raises:
+        WorkflowError: this is not the Snakemake that the adapter was written for.
+    """
+    if "lrtl_adapter" in vars(workflow):
+        return
+    if not snakemake.__version__.startswith(f"{TESTED_VERSION}."):
+        raise _unsupported("is not the tested version")
+    _require(workflow, WORKFLOW_INTERNALS)
+    workflow.lrtl_adapter = adapter = Adapter(workflow)
+    _wrap(workflow, "_prepare_dag", adapter.prepare_dag)
+    _wrap(workflow, "_build_dag", adapter.build_dag)
+
+
+def on_start(workflow: Any) -> None:
+    """Check that the cache has chosen the jobs. The workflow's `onstart` calls this."""
+    if workflow.is_main_process and not workflow.lrtl_adapter.has_begun:
+        raise _unsupported("has bypassed lrtl's choice of jobs")
+    # To hold a limit of jobs a second, Snakemake starts one more timer with every job that ends.
+    # After 200 jobs they took 42 % of a core. No option lifts the default limit, so this does.
+    limit = workflow.scheduling_settings.max_jobs_per_timespan
+    if limit and (limit.max_jobs, limit.timespan) == (100, 1):
+        workflow.scheduler.job_rate_limiter = None
+
+
+def on_success(workflow: Any) -> None:
+    """Check that every job was recorded. The workflow's `onsuccess` calls this."""
+    submits_only = workflow.remote_execution_settings.immediate_submit
+    if workflow.lrtl_adapter.running and not submits_only:
+        raise _unsupported("has finished jobs without lrtl recording them")
+
+
+class Adapter:
+    """The wrappers. Each takes the method that it wraps as its first argument.
+
+    A `node` is one of Snakemake's jobs, and a `job` is one of lrtl's.
+    """
+
+    def __init__(self, workflow: Any) -> None:
+        self.workflow = workflow
+        self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
+        self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
+        self.cache = Cache(Verdicts([]))
+        self.running: set[Any] = set()
+        self.has_judged = self.has_begun = self.is_draining = False
+
+    @property
+    def dag(self) -> Any:
+        """Snakemake's graph of jobs."""
+        return self.workflow.dag
+
+    @property
+    def writes(self) -> bool:
+        """Whether this call really runs jobs."""
+        workflow = self.workflow
+        return workflow.executor_plugin is not None and not (workflow.dryrun or workflow.touch)
+
+    def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
+        """Translate the rule names of earlier releases."""
+        settings, rules = self.workflow.dag_settings, {rule.name for rule in self.workflow.rules}
+        for option in ("forcerun", "until", "omit_from", "allowed_rules"):
+            if names := getattr(settings, option):
+                setattr(settings, option, upgrade_rule_names(names, rules))
+        prepare(*arguments, **options)
+
+    def build_dag(self, build: Callable[[], None]) -> None:
+        """Wrap the DAG of the main process. A cluster's job only runs what it was given."""
+        workflow, dag = self.workflow, self.dag
+        if not workflow.is_main_process:
+            build()
+            if workflow.remote_exec and any(node.resources.get("gpu") for node in dag.targetjobs):
+                os.environ[GPU_REQUIRED] = "1"
+            return
+        _require(dag, DAG_INTERNALS)
+        for name in ("update_needrun", "postprocess", "register_running", "finish", "clean"):
+            _wrap(dag, name, getattr(self, name))
+        build()
+        if not self.has_judged:
+            raise _unsupported("has bypassed lrtl's choice of jobs")
+
+    async def update_needrun(self, update: Callable[..., Any], **options: Any) -> None:
+        """Let the cache choose among lrtl's jobs, and Snakemake among the others."""
+        dag, verdicts = self.dag, self._read_dag()
+        others = [node for node in dag.jobs if node not in self.cached and not dag.finished(node)]
+        wanted = {*map(str, dag.targetfiles)}
+        wanted |= {str(f) for n in dag.targetjobs if n.rule in dag.targetrules for f in n.output}
+        running = {node for node in others if node in dag.targetjobs and not _is_on_disk(node)}
+        while True:  # a user's job that runs needs its inputs, and changes its outputs
+            try:
+                planned = self._plan(wanted, others, running)
+            except LaterFormatError as error:
+                raise WorkflowError(str(error)) from None
+            idle = {n for n, job in self.cached.items() if job.name not in planned}
+            with _hidden(dag, {node for node in idle if not dag.finished(node)}):
+                await update(**options)
+            found = {node for node in others if dag.needrun(node)}
+            if found <= running:
+                break
+            running |= found
+        verdicts.changing &= {str(file) for node in found for file in node.output}
+        self.has_judged = True
+
+    async def postprocess(self, process: Callable[..., Any], *args: Any, **options: Any) -> None:
+        """Check the machine, give notice, and restore kept outputs."""
+        workflow, dag = self.workflow, self.dag
+        await process(*args, **options)
+        if workflow.executor_plugin is not None and not workflow.touch:
+            nodes = [
+                node for node in self.described if dag.needrun(node) and not dag.finished(node)
+            ]
+            jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
+            planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
+            try:
+                before_jobs(self._call(), jobs, self.cache, [*planned.values()])
+            except ValueError as error:
+                raise WorkflowError(str(error)) from None
+        if self.writes:
+            self._forget_replaced(self.cached)
+            self.cache.settle()
+        self.has_begun = True
+
+    def register_running(self, register: Callable[[Any], None], batch: Any) -> None:
+        """Keep the outputs that Snakemake is about to delete."""
+        if not self.has_begun:
+            raise _unsupported("has bypassed lrtl's choice of jobs")
+        for node in self._members(batch) if self.writes else ():
+            self.running.add(node)
+            if node in self.cached:
+                self.cache.start(self.cached[node])
+        register(batch)
+
+    async def finish(self, finish: Callable[..., Any], done: Any, **options: Any) -> bool:
+        """Record a job, skip the jobs that it has spared, and plan again after a surprise."""
+        if not self.writes or self.workflow.remote_execution_settings.immediate_submit:
+            return await finish(done, **options)
+        dag, cache, outdated = self.dag, self.cache, []
+        for node in self._members([done]):
+            if node not in self.running:
+                raise _unsupported("has started a job without lrtl keeping what it replaces")
+            self.running.remove(node)
+            if node not in self.cached:
+                paths = [*map(str, node.output)]
+                cache.verdicts.changing -= {*paths}
+                outdated += cache.outdated_among(cache.verdicts.forget(paths))
+            elif not self._is_part(node):
+                outdated += cache.finish(self.cached[node])
+        before = set(dag._ready_jobs)
+        await finish(done, **options)
+        if outdated and not self.is_draining:
+            logger.warning(f"{outdated[0].home} has become out of date. The plan is made again.")
+            self.is_draining = True
+        if self.is_draining:
+            await self._plan_again()
+            return True
+        while fresh := dag._ready_jobs - before:
+            before |= fresh
+            for ready in fresh:
+                await self._skip_if_spared(ready, finish)
+        return True
+
+    async def clean(self, clean: Callable[..., Any], **options: Any) -> None:
+        """Delete records with their outputs."""
+        await clean(**options)
+        for job in () if options.get("dryrun") else self.cached.values():
+            remove_records(job)
+
+    def _read_dag(self) -> Verdicts:
+        """Turn Snakemake's jobs into data."""
+        dag, rules = self.dag, _own_rules(self.workflow)
+        dag.update_jobids()  # a command cannot be formatted without
+        self.described, self.cached, nodes = {}, {}, {}
+        for node in (node for level in dag.toposorted() for node in level):
+            if node.rule.name in rules and (command := Command.from_shell(node.shellcmd)):
+                inputs = tuple(str(file) for file in node.input if not _is_mark(file))
+                outputs = tuple(map(str, node.output))
+                if "part" in command.flags:
+                    outputs = (command.value("out"),)
+                job = Job(node.rule.name, node.wildcards_dict or {}, {}, command, inputs, outputs)
+                self.described[node] = job
+                if outputs and not any(file.is_storage for file in (*node.output, *node.input)):
+                    nodes[job.name] = node  # the job that finishes a store comes after its parts
+        for node, job in self.described.items():
+            if job.outputs and job.name in nodes:
+                self.cached[node] = self.described[nodes[job.name]]
+        forced = [job.name for n, job in self.cached.items() if self._is_forced(n)]
+        by_dates = "params" not in {
+            trigger.name.lower() for trigger in self.workflow.rerun_triggers
+        }
+        history = lambda job: self._last_run(nodes[job.name])  # noqa: E731
+        self.cache = Cache(Verdicts(self.cached.values(), forced, history, by_dates))
+        return self.cache.verdicts
+
+    def _plan(self, wanted: set[str], others: list[Any], running: set[Any]) -> dict[str, Job]:
+        """Ask the cache for the jobs to run, and tell Snakemake their reasons."""
+        dag, verdicts = self.dag, self.cache.verdicts
+        changing = {str(file) for node in running for file in node.output} - verdicts.changing
+        verdicts.changing |= changing
+        verdicts.forget(changing)
+        read = {
+            path
+            for node in others
+            for path in map(str, node.input)
+            if node in running or Path(path).exists() or verdicts.is_pending(path)
+        }
+        planned = self.cache.needed(wanted | read)
+        restored = {path for job in self.cache.restorable() for path in job.outputs}
+        for node in filter(_is_on_disk, others):
+            dag.reason(node).updated_input_run.update(f for f in node.input if f in restored)
+        for node, job in self.cached.items():
+            if job.name in planned and not dag.finished(node):
+                verdict, reason = verdicts.of(job), dag.reason(node)
+                reason.missing_output.update(f for f in node.output if not Path(f).exists())
+                reason.updated_input_run.update(f for f in node.input if f in verdict.waits_for)
+                if _is_on_disk(node) and not verdict.waits_for:
+                    reason.params_changed = _Reasons(verdict.reasons or ["an output is damaged"])
+        return planned
+
+    async def _skip_if_spared(self, ready: Any, finish: Callable[..., Any]) -> None:
+        nodes = self._members([ready])
+        if all(node in self.cached and self.cache.is_spared(self.cached[node]) for node in nodes):
+            self._forget_replaced(nodes)
+            for node in nodes:
+                self.cache.spare(self.cached[node])
+            self.dag._running.add(ready)
+            self.dag._len -= len(nodes)
+            await finish(ready)
+
+    def _forget_replaced(self, nodes: Iterable[Any]) -> None:
+        """Drop Snakemake's metadata where outputs are restored. It may call them incomplete."""
+        for node in nodes:
+            if self.cache.verdicts.of(self.cached[node]).kept:
+                self.workflow.persistence.cleanup(node)
+
+    async def _plan_again(self) -> None:
+        """Start no more jobs. When none is running, judge all of them again."""
+        dag, scheduler = self.dag, self.workflow.scheduler
+        dag._ready_jobs.clear()
+        if scheduler.running or scheduler.failed:
+            return
+        self.is_draining = False
+        dag.forcefiles = {f for node in dag.jobs if self._is_forced(node) for f in node.output}
+        dag.forcerules = set()
+        for state in (dag._finished, dag._running, dag._reason):
+            state.clear()
+        await dag.postprocess()
+        dag._len += scheduler.finished_jobs
+
+    def _is_forced(self, node: Any) -> bool:
+        dag = self.dag
+        is_named = node.rule in dag.forcerules or not dag.forcefiles.isdisjoint(node.output)
+        return is_named and not dag.finished(node)
+
+    def _is_part(self, node: Any) -> bool:
+        return "part" in self.described[node].command.flags
+
+    def _members(self, batch: Iterable[Any]) -> list[Any]:
+        """List the nodes of single jobs and of groups, each after those that it depends on."""
+        nodes = {node for one in batch for node in (one.jobs if one.is_group() else [one])}
+        return [node for level in self.dag.toposorted(nodes) for node in level]
+
+    def _last_run(self, node: Any) -> LastRun | None:
+        metadata = self.workflow.persistence.metadata(node.output[0])
+        if metadata and (command := Command.from_shell(metadata.shellcmd)):
+            return LastRun(command, metadata.input or [], metadata.input_checksums or {})
+        return None
+
+    def _call(self) -> Call:
+        workflow = self.workflow
+        # A dry run does not know its executor, and takes `--jobs` for a cluster.
+        has_nodes = workflow.resource_settings.nodes is not None
+        methods = workflow.deployment_settings.deployment_method
+        return Call(
+            dry_run=workflow.dryrun,
+            on_cluster=has_nodes if workflow.dryrun else workflow.non_local_exec,
+            conda="conda" in {method.name.lower() for method in methods},
+            preflight=workflow.config.get("preflight", True),
+        )
+
+
+class _Reasons(tuple[str, ...]):
+    """Takes the place of Snakemake's `ParamsChange`, which is printed as the reason of a job."""
+
+    def __str__(self) -> str:
+        return "; ".join(self)
+
+
+@contextmanager
+def _hidden(dag: Any, nodes: set[Any]) -> Generator[None]:
+    """Make jobs look finished, and independent of their inputs, while Snakemake decides."""
+    cut = {node: dict(dag._dependencies[node]) for node in nodes}
+    depending = [(one, node, dag.depending[one].pop(node)) for node in nodes for one in cut[node]]
+    for node in nodes:
+        dag._dependencies[node].clear()
+    dag._finished |= nodes
+    try:
+        yield
+    finally:
+        dag._finished -= nodes
+        dag._len = len(dag._finished | dag._needrun)
+        for node in nodes:
+            dag._dependencies[node].update(cut[node])
+        for one, node, files in depending:
+            dag.depending[one][node] = files
+
+
+def _own_rules(workflow: Any) -> set[str]:
+    """Name lrtl's rules, or a project's copies of them, unless a user has added to the command."""
+    texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
+    shipped = re.findall(r"^(?:use rule \w+ as|rule) (\w+)", "\n".join(texts), re.MULTILINE)
+    commands = {rule.name: rule.shellcmd or "" for rule in workflow.rules if rule.name in shipped}
+    return {name for name, text in commands.items() if SOLE_CALL.fullmatch(text)}
+
+
+def _is_mark(file: str) -> bool:
+    """Tell whether a file only marks that a part of a store is done."""
+    return bool(re.search(r"\.part\d+$", file))
+
+
+def _is_on_disk(node: Any) -> bool:
+    return bool(node.output) and all(Path(file).exists() for file in node.output)
+
+
+def _wrap(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:
+    setattr(owner, name, partial(wrapper, getattr(owner, name)))
+
+
+def _require(owner: Any, names: Iterable[str]) -> None:
+    for name in names:
+        try:
+            attrgetter(name)(owner)
+        except AttributeError:
+            raise _unsupported(f"lacks {type(owner).__name__}.{name}") from None
+
+
+def _unsupported(problem: str) -> WorkflowError:
+    return WorkflowError(
+        f"Snakemake {snakemake.__version__} {problem}, so finished results would not be safe. "
+        f"Install the tested version: pip install 'snakemake=={TESTED_VERSION}.*'"
+    )

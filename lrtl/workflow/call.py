@@ -1,0 +1,68 @@
+"""The steps before the first job of a call: the preflight check, notices, and the plan as data."""
+
+import json
+import logging
+import os
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from lrtl.workflow.cache import Cache
+from lrtl.workflow.jobs import PLAN_FILE, Job
+from lrtl.workflow.notices import notices
+from lrtl.workflow.preflight import preflight, report
+
+logger = logging.getLogger(__name__)
+
+
+class Call(NamedTuple):
+    """How Snakemake was called."""
+
+    dry_run: bool
+    on_cluster: bool
+    conda: bool
+    preflight: bool  # whether a fatal finding stops the call
+
+
+class Warnings(logging.Handler):
+    """Collects lrtl's warnings for `lrtl plan`."""
+
+    def __init__(self) -> None:
+        super().__init__(logging.WARNING)
+        self.texts: list[str] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        """Keep the text of a warning."""
+        self.texts.append(record.getMessage().strip())
+
+
+WARNINGS = Warnings()
+
+
+def collect_warnings() -> None:
+    """Collect lrtl's warnings from now on, if `lrtl plan` has started this call."""
+    if PLAN_FILE in os.environ:
+        logging.getLogger("lrtl").addHandler(WARNINGS)
+
+
+def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence[Job]) -> None:
+    """Check the machine and give notice.
+
+    Args:
+        call: how Snakemake was called.
+        jobs: all of lrtl's jobs that are to run, with their resources.
+        cache: the results in the working folder.
+        planned: the jobs of the cache among them.
+
+    Raises:
+        ValueError: the jobs cannot run here.
+    """
+    findings = preflight(jobs, call.on_cluster, call.conda)
+    if any(finding.fatal for finding in findings) and call.preflight and not call.dry_run:
+        ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
+        raise ValueError(f"{report(findings)}\n{ending}")
+    for text in [report(findings)] * bool(findings) + notices(cache, planned, call.dry_run):
+        logger.warning(f"{text}\n")
+    if path := os.environ.get(PLAN_FILE):
+        plan = {"jobs": jobs, "notices": WARNINGS.texts}
+        Path(path).write_text(json.dumps(plan, default=str))

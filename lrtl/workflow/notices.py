@@ -1,0 +1,103 @@
+"""Tell the user what a call replaces and restores, and which results predate an edit."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from functools import cache as memoised
+from pathlib import Path
+
+from lrtl.files.code import code_of, edited_files
+from lrtl.workflow import adoption
+from lrtl.workflow.cache import Cache
+from lrtl.workflow.edits import modules_of
+from lrtl.workflow.jobs import Job
+from lrtl.workflow.replacing import REPLACED
+from lrtl.workflow.verdicts import Verdicts
+
+MAX_LISTED = 5  # stores and other outputs per reason; trained networks are all named
+
+
+def notices(cache: Cache, planned: Collection[Job], dry_run: bool) -> list[str]:
+    """Write the messages that come before the first job."""
+    texts = (
+        _restored(cache, dry_run),
+        _replaced(cache, planned, dry_run),
+        _damaged(cache, planned),
+        _edited(cache, planned),
+    )
+    return ["\n".join(lines) for text in texts if (lines := [*text])]
+
+
+def _restored(cache: Cache, dry_run: bool) -> Iterator[str]:
+    if jobs := cache.restorable():
+        verb = "would restore" if dry_run else "restores"
+        yield f"This call {verb} these outputs from {REPLACED}, as their records match:"
+        yield from _listed(job.home for job in jobs)
+        if swapped := [job.home for job in jobs if cache.is_kept(job)]:
+            yield f"  The {len(swapped)} that they take the place of are kept in that folder."
+
+
+def _replaced(cache: Cache, planned: Collection[Job], dry_run: bool) -> Iterator[str]:
+    groups: dict[tuple[str, ...], list[Path]] = defaultdict(list)
+    for job in sorted(filter(cache.is_kept, planned), key=lambda job: job.name):
+        groups[_explain(cache.verdicts, job)].append(job.home)
+    if not groups:
+        return
+    yield f"This call {'would replace' if dry_run else 'replaces'} finished outputs:"
+    for reasons, paths in groups.items():
+        yield f"- Because {'; '.join(reasons)}:"
+        yield from _listed(paths)
+    yield "  An output stays if its inputs come out as they were. To keep them all, restore the"
+    yield "  earlier settings. `snakemake --rerun-triggers mtime` uses them as they are. If you go"
+    yield "  on, the old ones are kept in this folder, and come back with their settings:"
+    yield f"    {REPLACED.absolute()}"
+
+
+def _explain(verdicts: Verdicts, job: Job) -> tuple[str, ...]:
+    """List every setting that differs for a job or for its inputs, and the data that does."""
+    verdict = verdicts.of(job)
+    reasons = [] if verdict.unsettled else adoption.changed_description(job, verdicts.producers)
+    data = [reason for reason in verdict.reasons if not reasons or " was " not in reason]
+    for path in verdict.waits_for:
+        if producer := verdicts.producers.get(path):
+            reasons += _explain(verdicts, producer)
+    if len(data) > MAX_LISTED and all(reason.endswith(" has changed") for reason in data):
+        data = [f"{data[0]}, like {len(data) - 1} other inputs"]
+    reasons = [*dict.fromkeys([*reasons, *data])]
+    if not reasons and Path(job.name).exists():
+        missing = [path for path in job.outputs if path not in verdict.usable]
+        reasons = [f"{(verdict.waits_for or missing or job.outputs)[0]} has to be computed"]
+    return tuple(reasons)
+
+
+def _damaged(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
+    verdicts, names = cache.verdicts, {job.name for job in planned}
+    unplanned = [job for name, job in verdicts.jobs.items() if name not in names]
+    if paths := [j.home for j in unplanned if (v := verdicts.of(j)).altered and not v.record]:
+        yield "These outputs were changed or damaged after they were written:"
+        yield from _listed(paths)
+        yield "  No result follows that change. They are computed again when a job needs them."
+
+
+def _edited(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
+    current_code, names = memoised(code_of), {job.name for job in planned}
+    groups: dict[tuple[str, str], list[Path]] = defaultdict(list)
+    for name, job in sorted(cache.verdicts.jobs.items()):
+        record = cache.verdicts.of(job).record
+        if record and name not in names:
+            files = edited_files(record.code, current_code(modules_of(job)))
+            groups[job.rule, ", ".join(files)] += [job.home] if files else []
+    edited = {key: paths for key, paths in groups.items() if paths}
+    if edited:
+        yield "The code has changed since these results were computed. They are used as they are."
+    for (rule, files), paths in edited.items():
+        yield f"- After your edit of {files}, `--forcerun {rule}` computes these again:"
+        yield from _listed(paths)
+
+
+def _listed(paths: Iterable[Path]) -> Iterator[str]:
+    runs, others = [], []
+    for path in paths:
+        (runs if "runs" in path.parts[1:2] else others).append(path)
+    yield from (f"    {path}" for path in (*runs, *others[:MAX_LISTED]))
+    if len(others) > MAX_LISTED:
+        yield f"    and {len(others) - MAX_LISTED} more"

@@ -1,0 +1,259 @@
+"""The cache's one rule, without Snakemake."""
+
+import contextlib
+import json
+import os
+import random
+import shutil
+from pathlib import Path
+
+import pytest
+
+from lrtl.files.digests import digest_of
+from lrtl.files.formats import LaterFormatError
+from lrtl.workflow.jobs import EXPENSIVE
+from lrtl.workflow.records import record_path
+from tests.workflow import toy
+from tests.workflow.toy import (
+    ARCHIVE,
+    COMPONENTS,
+    FLOW,
+    MASKS,
+    METRICS,
+    NETWORK,
+    RUN,
+    SEQUENCES,
+    TABLE,
+    TRACKS,
+    Killed,
+    Toy,
+    delete,
+    read,
+    write_archive,
+    write_weights,
+)
+
+AFTER_TRAINING = {"components", "merge", "score"}
+OUTPUTS = [*SEQUENCES, *FLOW, *TRACKS, RUN, *COMPONENTS, *MASKS]
+
+
+@pytest.fixture
+def work(tmp_path, monkeypatch):
+    (tmp_path / "work/.snakemake").mkdir(parents=True)
+    monkeypatch.chdir(tmp_path / "work")
+    monkeypatch.setattr("lrtl.workflow.preview.prepare", toy.prepare)
+    monkeypatch.setattr("lrtl.workflow.cache.code_of_job", lambda _job: None)
+    write_archive()
+    write_weights()
+    work = Toy()
+    work.make()
+    return work
+
+
+def from_an_empty_folder(settings, target):
+    shutil.rmtree("../empty", ignore_errors=True)
+    shutil.copytree("resources", "../empty/resources")
+    with contextlib.chdir("../empty"):
+        for job in toy.jobs_of(settings):
+            toy.compute(job)
+        return read(target, annotations=True)
+
+
+class History:
+    """Random things that happen to a working folder."""
+
+    def __init__(self, work, seed):
+        self.work, self.rng, self.stashes, self.forced = work, random.Random(seed), [], set()
+        # The recipes of expensive results that the cache has no excuse to compute again.
+        self.safe = {self.recipe(job) for job in toy.jobs_of(work.settings)}
+        work.on_compute = self.check_need
+
+    def recipe(self, job):
+        return str(job.home), str(toy.recipe(job))
+
+    def check_need(self, job):
+        if job.rule in EXPENSIVE:
+            assert self.recipe(job) not in self.safe or job.rule in self.forced, job.name
+            self.safe.add(self.recipe(job))
+
+    def victim(self):
+        home = self.rng.choice(OUTPUTS)
+        self.safe = {recipe for recipe in self.safe if recipe[0] != home}
+        return Path(home)
+
+    def edit_setting(self):
+        self.work.settings[self.rng.choice([*toy.SETTINGS])] = self.rng.randrange(1, 4)
+
+    def edit_sources(self):
+        frames = self.rng.choice([(0, 0), (0, 0), (0, 1)])
+        write_archive(frames, self.rng.choices(range(2), k=2))
+        write_weights(int(self.rng.random() < 0.2))
+
+    def delete_output(self):
+        delete(self.victim())
+
+    def delete_record(self):
+        record_path(self.victim()).unlink(missing_ok=True)
+
+    def damage(self):
+        home = self.victim()
+        if (path := home / ("weights.safetensors" if home == Path(RUN) else "data")).exists():
+            path.write_text("damaged")
+
+    def stash(self):
+        if (home := Path(self.rng.choice(OUTPUTS))).exists():
+            self.stashes.append((home, shutil.copytree(home, f"../stash{len(self.stashes)}")))
+
+    def move_back(self):
+        if self.stashes:
+            home, copy = self.rng.choice(self.stashes)
+            self.safe = {recipe for recipe in self.safe if recipe[0] != str(home)}
+            delete(home)
+            shutil.copytree(copy, home)  # with its dates
+
+    def scramble_dates(self):
+        for path in Path().rglob("*"):
+            os.utime(path, (0, self.rng.randrange(10**9)))
+        shutil.rmtree(".snakemake/lrtl", ignore_errors=True)
+
+    def interrupt(self):
+        force = self.rng.choice([(), (), ("prepare",), ("tracks",), ("train",)])
+        self.forced |= {*force}
+        with contextlib.suppress(Killed):
+            self.work.make(force=force, kill=lambda _job: self.rng.random() < 0.3)
+
+    def make(self):
+        target = self.rng.choice([TABLE, TABLE, TABLE, NETWORK, *OUTPUTS[:6], *MASKS])
+        self.work.make(target)
+        assert read(target, annotations=True) == from_an_empty_folder(self.work.settings, target)
+        assert not self.work.plan(target)
+
+
+EVENTS = [
+    *("edit_setting", "edit_setting", "edit_sources", "delete_output", "delete_record", "damage"),
+    *("stash", "move_back", "scramble_dates", "interrupt", "make", "make", "make"),
+]
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_any_history_gives_the_results_of_an_empty_folder_without_needless_work(work, seed):
+    history = History(work, seed)
+    for event in history.rng.choices(EVENTS, k=30):
+        getattr(history, event)()
+    history.make()
+
+
+def test_new_data_reaches_the_network_and_identical_data_does_not(work):
+    assert work.rules(force=["tracks"]) == {"tracks"}
+    work.noise["tracks"] = "edited"
+    assert work.rules(TRACKS[0], force=["tracks"]) == {"tracks"}
+    assert work.plan() == {"train", *AFTER_TRAINING} and TRACKS[0] in work.said
+
+
+def test_corrected_annotations_are_only_scored(work):
+    write_archive(annotations=(0, 1))
+    assert work.plan() == work.rules() == {"prepare", "score"} and not work.said
+
+
+def test_other_frames_redo_their_own_flow_alone(work):
+    write_archive(frames=(0, 1))
+    assert work.plan() > {"flow", "train"} and FLOW[1] in work.said and FLOW[0] not in work.said
+    assert {job.name for job in work.make()} & {*FLOW, *TRACKS} == {FLOW[1], TRACKS[1]}
+
+
+def test_deleted_inputs_outdate_nothing_until_their_own_inputs_change(work):
+    for path in (*SEQUENCES, *FLOW, *TRACKS, *COMPONENTS, ARCHIVE):
+        delete(path)
+    assert not work.plan()
+    write_weights(1)
+    assert "train" in work.plan(NETWORK)
+    write_weights(0)
+    work.settings["stride"] = 2
+    assert "train" in work.plan(NETWORK)
+
+
+def test_an_input_that_comes_out_otherwise_outdates_its_readers_in_the_same_call(work):
+    delete(FLOW[0])
+    work.noise["flow"], work.settings["steady"] = "a GPU", 2
+    assert work.plan() == {"flow", "merge", "score"}
+    assert work.expensive() == {"flow", "tracks", "train"} and not work.plan()
+
+
+def test_every_network_comes_back_with_its_settings(work):
+    tables = {}
+    for steps in (1, 2, 3):
+        work.settings["steps"] = steps
+        work.make()
+        tables[steps] = read(TABLE)
+    for steps in (1, 2, 1, 3):
+        work.settings["steps"] = steps
+        assert work.plan() == AFTER_TRAINING and "restore" in work.said and RUN in work.said
+        assert not work.expensive() and read(TABLE) == tables[steps]
+    assert len([*Path("results/replaced/runs/toy/lrtl").iterdir()]) == 2
+
+
+def test_a_run_without_its_metrics_serves_and_is_kept(work):
+    first = read(NETWORK)
+    delete(METRICS)
+    assert not work.expensive(force=["components"]) and work.plan(METRICS) == {"train"}
+    work.settings["steps"] = 2
+    assert "train" in work.plan() and RUN in work.said
+    work.make()
+    assert read(NETWORK.replace("results", "results/replaced")) == first
+
+
+def test_an_unfinished_forced_run_outdates_its_table(work):
+    with pytest.raises(Killed):
+        work.make(force=["train"], kill=lambda job: job.rule == "train")
+    assert work.plan() == {"train", *AFTER_TRAINING}
+    assert work.rules() == {"train"} and not work.plan()
+
+
+def test_unfinished_work_is_continued_only_from_the_same_data(work):
+    partial = Path(f"{TRACKS[0]}.partial")
+    work.settings["stride"] = 2
+    for noise, is_continued in (("", True), ("", True), ("other flow", False)):
+        work.noise["flow"] = noise
+        partial.mkdir(exist_ok=True)
+        with pytest.raises(Killed):
+            work.make(force=["flow"], kill=lambda job: job.rule == "tracks")
+        assert partial.exists() == is_continued
+
+
+def test_a_changed_output_is_named_and_kept_before_it_is_replaced(work):
+    Path(MASKS[0], "data").write_text("painted")
+    assert not work.plan() and MASKS[0] in work.said
+    assert work.rules(MASKS[0]) == {"merge"}
+    assert read(MASKS[0].replace("results", "results/replaced")) == "painted"
+
+
+def test_an_edit_without_its_checksums_is_the_users_and_is_followed(work):
+    Path(MASKS[0], "data").write_text("painted")
+    Path(MASKS[0], "SHA256SUMS").unlink()
+    assert work.rules() == {"score"} and read(MASKS[0]) == "painted" and not work.plan()
+
+
+def test_going_by_dates_waives_settings_but_settles_nothing(work):
+    work.settings["stride"] = 2
+    assert not work.rules(by_dates=True)
+    assert "train" in work.plan()
+
+
+def test_a_record_of_a_later_format_is_refused(work):
+    path = record_path(Path(RUN))
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"format": 3}))
+    with pytest.raises(LaterFormatError, match=RUN):
+        work.plan()
+
+
+def test_a_file_that_keeps_its_size_and_date_is_still_hashed_again(work, monkeypatch):
+    monkeypatch.setattr("lrtl.files.digests.time.time_ns", lambda: 0)  # so it is remembered
+    path = Path(ARCHIVE)
+    before, stat = digest_of(path), path.stat()
+    with monkeypatch.context() as patch:
+        patch.setattr("lrtl.files.digests.sha256_of", None)
+        assert digest_of(path) == before
+    while path.stat().st_ctime_ns == stat.st_ctime_ns:
+        write_archive(frames=(1, 0))
+        os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
+    assert digest_of(path) != before
