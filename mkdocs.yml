@@ -6,7 +6,6 @@ theme:
   highlightjs: false          # it loads from a CDN, and the site must work offline
   locale: en
 hooks: [docs/hooks.py]        # adds README.md as the first page, and generates the reference
-markdown_extensions: [md_in_html]
 validation:
   anchors: warn
   unrecognized_links: warn

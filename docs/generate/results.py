@@ -1,7 +1,6 @@
 """Tables of results, from a CSV file with one figure per line.
 
-A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end -->`. With
-`<!-- figures: NAME sources -->`, the table is followed by the source of each figure.
+A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end -->`.
 """
 
 import csv
@@ -11,8 +10,7 @@ from pathlib import Path
 from .markdown import table
 
 Figure = dict[str, str]
-PLACE = re.compile(r"(<!-- figures: (\w+)( sources)? -->\n).*?(<!-- end -->)", re.DOTALL)
-SOURCE = ("seeds", "hardware", "commit", "command")
+PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 
 
 def read_figures(path: Path) -> list[Figure]:
@@ -42,12 +40,11 @@ def fill(page: str, figures: list[Figure]) -> str:
     """
 
     def replace(place: re.Match[str]) -> str:
-        start, name, with_sources, end = place.groups()
+        start, name, end = place.groups()
         chosen = [figure for figure in figures if figure["table"] == name]
         if not chosen:
             raise ValueError(f"results.csv has no figures for the table {name}")
-        parts = [_values(chosen), *([_sources(chosen)] if with_sources else [])]
-        return start + "\n" + "\n\n".join(parts) + "\n\n" + end
+        return f"{start}\n{_values(chosen)}\n\n{end}"
 
     return PLACE.sub(replace, page)
 
@@ -62,21 +59,3 @@ def _values(figures: list[Figure]) -> str:
     columns = _distinct(figures, "column")
     rows = ([r, *(cells.get((r, c), "") for c in columns)] for r in _distinct(figures, "row"))
     return table(["", *columns], rows)
-
-
-def _sources(figures: list[Figure]) -> str:
-    """List each distinct source with the rows and columns that it covers, in a folded block."""
-    groups: dict[tuple[str, ...], list[Figure]] = {}
-    for figure in figures:
-        groups.setdefault(tuple(figure[key] for key in SOURCE), []).append(figure)
-    rows = []
-    for source, group in groups.items():
-        named = [
-            "; ".join(_distinct(group, key))
-            for key in ("row", "column")
-            if _distinct(group, key) != _distinct(figures, key)
-        ]
-        rows.append([": ".join(named) or "All", *source])
-    listed = table(["Figures", *map(str.capitalize, SOURCE)], rows)
-    summary = "<summary>Seeds, hardware, commits and commands</summary>"
-    return f'<details markdown="1">\n{summary}\n\n{listed}\n\n</details>'

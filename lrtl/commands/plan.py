@@ -114,7 +114,7 @@ def as_text(table: pd.DataFrame) -> str:
     total.append(f"{table['disk_gb'].sum():.1f} GB on disk")
     unknown = table.loc[table["hours"].isna(), "rule"].unique()
     without = f", without the time of {', '.join(unknown)}" if len(unknown) else ""
-    return f"{text}\ntogether {', '.join(total)}{without}"
+    return f"In total: {', '.join(total)}{without}\n\n{text}"
 
 
 def dry_run(arguments: list[str], folder: Path) -> list[Job]:
