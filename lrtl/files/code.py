@@ -31,10 +31,13 @@ def code_of(modules: Iterable[str]) -> dict[str, Any]:
     waiting, seen = [*modules], set()
     while waiting:
         module = waiting.pop()
-        name = f"{module.replace('.', '/')}.py"
-        if module in seen or not module.startswith(COMPUTING) or not (ROOT / name).is_file():
+        if module in seen or not f"{module}.".startswith(COMPUTING):
             continue
         seen.add(module)
+        stem = module.replace(".", "/")
+        name = f"{stem}/__init__.py" if (ROOT / stem).is_dir() else f"{stem}.py"
+        if not (ROOT / name).is_file():  # it is a name inside a module
+            continue
         stamp = stamp_of([str(ROOT / name)])
         files[name], imported = remembered(f"code {name}", stamp, lambda n=name: _read(ROOT / n))
         waiting += imported
@@ -63,4 +66,4 @@ def _read(path: Path) -> tuple[str, list[str]]:
             imported += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
             imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
-    return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith(COMPUTING)]
+    return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith("lrtl.")]

@@ -65,6 +65,8 @@ def products(folder: Path, editable: bool = False) -> Iterator[Path]:
     for path in sorted(folder.iterdir()):
         if path.name.endswith(UNFINISHED) or path.name.startswith("."):  # as Snakemake's own
             continue
+        if (folder.name, path.name) == ("results", "replaced"):  # damaged outputs are kept there
+            continue
         if path.is_dir():
             yield from products(path, editable and path.name != "results")
         elif path.suffix != ".sha256":

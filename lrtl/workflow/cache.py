@@ -91,7 +91,8 @@ class Cache:
         if before and (before.get("key") != key or edited_files(before.get("code"), code)):
             remove(Path(f"{job.home}.partial"))  # a checkpoint tells by itself whether it fits
         record, digest = read_record(job.home), verdicts.digest(job.name)
-        first = record.first if record else before.get("first") or (digest and digest.data)
+        unrecorded = digest.data if digest and digest.intact is not False else None
+        first = record.first if record else before.get("first") or unrecorded
         begun = {"key": key, "code": code, "first": first, "forced": verdicts.of(job).unsettled}
         write_json(begun_path(job), begun)
 

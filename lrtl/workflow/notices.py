@@ -38,8 +38,9 @@ def _restored(cache: Cache, dry_run: bool) -> Iterator[str]:
 
 def _replaced(cache: Cache, planned: Collection[Job], dry_run: bool) -> Iterator[str]:
     groups: dict[tuple[str, ...], list[Path]] = defaultdict(list)
+    explained: dict[str, tuple[str, ...]] = {}
     for job in sorted(filter(cache.is_kept, planned), key=lambda job: job.name):
-        groups[_explain(cache.verdicts, job)].append(job.home)
+        groups[_explain(cache.verdicts, job, explained)].append(job.home)
     if not groups:
         return
     yield f"This call {'would replace' if dry_run else 'replaces'} finished outputs:"
@@ -52,21 +53,23 @@ def _replaced(cache: Cache, planned: Collection[Job], dry_run: bool) -> Iterator
     yield f"    {REPLACED.absolute()}"
 
 
-def _explain(verdicts: Verdicts, job: Job) -> tuple[str, ...]:
+def _explain(verdicts: Verdicts, job: Job, known: dict[str, tuple[str, ...]]) -> tuple[str, ...]:
     """List every setting that differs for a job or for its inputs, and the data that does."""
+    if job.name in known:
+        return known[job.name]
     verdict = verdicts.of(job)
     reasons = [] if verdict.unsettled else adoption.changed_description(job, verdicts.producers)
     data = [reason for reason in verdict.reasons if not reasons or " was " not in reason]
     for path in verdict.waits_for:
         if producer := verdicts.producers.get(path):
-            reasons += _explain(verdicts, producer)
+            reasons += _explain(verdicts, producer, known)
     if len(data) > MAX_LISTED and all(reason.endswith(" has changed") for reason in data):
         data = [f"{data[0]}, like {len(data) - 1} other inputs"]
     reasons = [*dict.fromkeys([*reasons, *data])]
     if not reasons and Path(job.name).exists():
         missing = [path for path in job.outputs if path not in verdict.usable]
         reasons = [f"{(verdict.waits_for or missing or job.outputs)[0]} has to be computed"]
-    return tuple(reasons)
+    return known.setdefault(job.name, tuple(reasons))
 
 
 def _damaged(cache: Cache, planned: Collection[Job]) -> Iterator[str]:

@@ -170,11 +170,11 @@ def test_edited_code_is_named_with_its_results_and_an_upgrade_is_not(work, tmp_p
     append("losses/flow.py", "# a comment\n")
     append("motion/trackers/joint.py", "UNUSED_HERE = 1\n")
     assert "--forcerun" not in dry_run(work, *TARGETS).text
-    for name in ("losses/flow.py", "models/unet.py", "motion/trackers/chained.py"):
+    for name in ("losses/smoothness.py", "models/unet.py", "motion/trackers/chained.py"):
         append(name, "EDITED = 1\n")
     run = dry_run(work, *TARGETS)
     assert not run.jobs and RUN in run.text and TRACKS in run.text
-    assert "flow.py, lrtl/models/unet.py, `--forcerun train`" in run.text
+    assert "smoothness.py, lrtl/models/unet.py, `--forcerun train`" in run.text
     assert "chained.py, `--forcerun tracks`" in run.text
     monkeypatch.setattr("lrtl.__version__", "9.0")
     run = dry_run(work, *TARGETS)

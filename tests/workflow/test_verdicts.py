@@ -11,6 +11,7 @@ import pytest
 
 from lrtl.files.digests import digest_of
 from lrtl.files.formats import LaterFormatError
+from lrtl.files.verify import verify
 from lrtl.workflow.jobs import EXPENSIVE
 from lrtl.workflow.records import record_path
 from tests.workflow import toy
@@ -225,6 +226,7 @@ def test_a_changed_output_is_named_and_kept_before_it_is_replaced(work):
     assert not work.plan() and MASKS[0] in work.said
     assert work.rules(MASKS[0]) == {"merge"}
     assert read(MASKS[0].replace("results", "results/replaced")) == "painted"
+    assert not verify(Path("results"))["damaged"]
 
 
 def test_an_edit_without_its_checksums_is_the_users_and_is_followed(work):
