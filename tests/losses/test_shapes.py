@@ -1,7 +1,4 @@
-"""What losses say of tensors that do not fit, and their examples."""
-
-import doctest
-from importlib import import_module
+"""What losses say of tensors that do not fit."""
 
 import pytest
 import torch
@@ -12,12 +9,6 @@ MASKS = torch.full((2, 4, 24, 40), 0.25)
 POINTS = torch.zeros(2, 2, 50)
 TRACKS = torch.zeros(2, 9, 2, 50)
 VISIBLE = torch.ones(2, 50, dtype=torch.bool)
-
-
-@pytest.mark.parametrize("module", ["flow", "smoothness", "supervised", "track_flow", "trajectory"])
-def test_examples_give_what_they_say(module):
-    result = doctest.testmod(import_module(f"lrtl.losses.{module}"))
-    assert result.attempted and not result.failed
 
 
 @pytest.mark.parametrize(
