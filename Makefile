@@ -4,8 +4,10 @@ SHELL := bash
 .SHELLFLAGS := -o pipefail -c
 BIN := .venv/bin
 export PATH := $(CURDIR)/$(BIN):$(PATH)
+# Tests and the demo start hundreds of processes, which should not each compile the package again.
+unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo paper report test test-long lint bench site gallery clean
+.PHONY: python-version demo paper report test test-long lint bench site gallery clean
 
 demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.csv and pictures
 	@mkdir -p logs && echo "Running the demo. Its full log is logs/demo.log."
@@ -19,20 +21,23 @@ report: demo  ## the demo's tables, pictures and videos in one file, report.html
 	snakemake demo --report report.html --config preset=cpu
 
 # CUDA=cu126 or CUDA=cu130 chooses the build of torch, for a login node that has no GPU to ask.
-paper:  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
+# Other software sets CUDA in the environment to a folder; such a value is ignored.
+BUILD = $(if $(filter environment,$(origin CUDA)),$(filter cpu cu1% rocm%,$(CUDA)),$(CUDA))
+paper: python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
 	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
-	$(PYTHON) -m lrtl.machine.gpu $(CUDA) > .venv/install-torch.sh && sh -x .venv/install-torch.sh
+	python -m lrtl.machine.gpu $(BUILD) > .venv/install-torch.sh && sh -x .venv/install-torch.sh
 	$(MAKE) .venv/installed
 	@echo "CoTracker's code and weights are under CC BY-NC 4.0. They are not for commercial use."
 	pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)'
 	lrtl plan results/davis_table.csv
 
 PYTEST = pytest --dist loadfile --no-loadscope-reorder
-test: .venv/installed  ## unit tests; a test that lacks a program or data says so and is skipped
+test: .venv/installed  ## unit tests, which download nothing; tests/tiers.py assigns the tiers
 	$(PYTEST) --numprocesses 2 -m "not long"
 
-test-long: .venv/installed  ## integration tests: Slurm, injected faults, training, the tutorials, the wheel
-	$(PYTEST) --numprocesses 3 -m long
+# TIER=integration, TIER=faults or TIER=slurm selects a part. The Slurm tests mostly wait.
+test-long: .venv/installed  ## all other tests: the workflow, training, real data, injected faults, Slurm
+	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long)
 
 lint: .venv/installed  ## style of Python and Snakemake files, types
 	ruff check .
@@ -57,11 +62,16 @@ gallery: .venv/installed  ## the pictures of docs/limitations.md
 	python -m tests.benchmarks.footage gallery docs/gallery
 
 # The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
-.venv/installed: pyproject.toml envs/constraints.txt
+.venv/installed: pyproject.toml envs/constraints.txt | python-version
 	$(PYTHON) -m venv .venv
+	pip install --quiet 'pip>=23.2.1'
 	pip install --constraint envs/constraints.txt torch
 	pip install --constraint envs/constraints.txt --editable '.[dev]'
 	touch $@
+
+python-version:
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
+		{ echo "lrtl needs Python 3.11 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 1; }
 
 clean:  ## remove the environment and every product, not what was downloaded
 	rm -rf .venv results logs benchmarks report.html .snakemake

@@ -22,6 +22,8 @@ MIN_DRIVER = {"cu130": 580, "cu126": 525}  # the first driver series that runs e
 # CUDA 13 has no kernels for cards before Turing, and CUDA 12.6 has none for Blackwell.
 CAPABILITIES = {"cu130": (7.5, 99.0), "cu126": (5.0, 9.0)}
 CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
+BUILD_NAME = re.compile(r"cpu|cu\d{3}|rocm[\d.]+")
+MIN_PIP = "23.2.1"  # Debian 12's pip 23.0.1 rejects typing_extensions from PyTorch's index
 PROBE_SECONDS = 20
 PROBE = """
 import json, runpy, sys, torch
@@ -109,12 +111,23 @@ def install_command(build: str) -> str:
     The libraries of CUDA 12 and 13 are different packages that write the same files. pip would
     keep one of them although the other has overwritten it, so all are uninstalled first.
     """
-    install = pip_install(build)
-    installed = {one.name.lower().replace("_", "-") for one in metadata.distributions() if one.name}
+    installed, commands = installed_packages(), []
+    if _numbers(installed.get("pip", MIN_PIP)) < _numbers(MIN_PIP):
+        commands.append(f"pip install 'pip>={MIN_PIP}'")
     libraries = sorted(filter(CUDA_LIBRARY.match, installed))
-    if not libraries or torch_build()[0] == f"{TORCH}+{build}":
-        return install
-    return f"pip uninstall --yes torch {' '.join(libraries)} && {install}"
+    if libraries and torch_build()[0] != f"{TORCH}+{build}":
+        commands.append(f"pip uninstall --yes torch {' '.join(libraries)}")
+    return " && ".join([*commands, pip_install(build)])
+
+
+def installed_packages() -> dict[str, str]:
+    """Give the versions of this Python's packages, by their normalised names."""
+    found = (one.metadata for one in metadata.distributions())
+    return {one["Name"].lower().replace("_", "-"): one["Version"] for one in found if "Name" in one}
+
+
+def _numbers(version: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def torch_build() -> tuple[str, bool]:
@@ -173,6 +186,6 @@ def gpu_remedy(cards: list[Card], error: str = "") -> str:
 if __name__ == "__main__":
     found = list_cards()
     wanted = sys.argv[1] if sys.argv[1:] else suitable_build(found)
-    if wanted and wanted not in MIN_DRIVER:
+    if wanted and not BUILD_NAME.fullmatch(wanted):
         sys.exit(f"CUDA={wanted} names no build of torch; use {' or '.join(MIN_DRIVER)}")
     print(install_command(wanted or sys.exit(gpu_remedy(found))))

@@ -1,0 +1,119 @@
+"""The commands that install torch: for `make paper`, for conda environments and as advice."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from lrtl.machine import gpu
+from lrtl.machine.gpu import Card, gpu_remedy, install_command, pip_install
+from lrtl.workflow import conda
+from tests.conftest import ROOT
+
+CUDA_13 = {"pip": "25.3", "nvidia-cudnn-cu13": "9", "nvidia-cublas": "13", "nvidia-ml-py": "13"}
+
+
+def card(name, driver, capability):
+    return Card(name, name, driver, capability, 16, 16)
+
+
+@pytest.mark.parametrize(
+    ("packages", "build", "first"),
+    [
+        ({"pip": "23.0.1"}, "cu126", ["pip install 'pip>=23.2.1'"]),
+        ({"pip": "23.10"}, "cu126", []),
+        (CUDA_13, "cu130", []),
+        (CUDA_13, "cu126", ["pip uninstall --yes torch nvidia-cublas nvidia-cudnn-cu13"]),
+    ],
+)
+def test_an_old_pip_and_another_builds_libraries_go_first(monkeypatch, packages, build, first):
+    monkeypatch.setattr(gpu, "installed_packages", lambda: packages)
+    monkeypatch.setattr(gpu, "torch_build", lambda: (f"{gpu.TORCH}+cu130", True))
+    assert install_command(build).split(" && ") == [*first, pip_install(build)]
+
+
+def test_installed_packages_have_normalised_names():
+    assert {"torch", "typing-extensions", "pyyaml"} <= gpu.installed_packages().keys()
+
+
+@pytest.mark.parametrize(
+    ("cards", "named", "misleading"),
+    [
+        ([card("V100", 470, 7.0)], "525", "580"),
+        ([card("B200", 570, 10.0)], "580", "525"),
+        ([card("P100", 580, 6.0), card("B200", 580, 10.0)], "CUDA_VISIBLE_DEVICES", "driver"),
+        ([card("K80", 470, 3.7)], "5.0", "driver"),
+    ],
+)
+def test_the_advice_names_the_limit_that_applies(cards, named, misleading):
+    advice = gpu_remedy(cards)
+    assert named in advice and misleading not in advice
+
+
+def test_the_first_kernels_use_cudnn_cublas_and_cusolver():
+    from torch.profiler import profile
+
+    with profile() as run:
+        gpu.run_kernels("cpu")
+    called = {event.name for event in run.events()}
+    assert {"aten::convolution", "aten::mm", "aten::_linalg_svd"} <= called
+
+
+@pytest.mark.parametrize(
+    ("cards", "installed", "build"),
+    [
+        ([], "2.13.0", "cu126"),
+        ([], "2.13.0+cpu", "cu126"),
+        ([], "2.13.0+cu130", "cu130"),
+        ([card("V100", 580, 7.0)], "2.13.0+cu130", "cu126"),
+    ],
+)
+def test_conda_environments_get_the_build_of_make_paper(monkeypatch, cards, installed, build):
+    monkeypatch.setattr(conda, "version", lambda _: installed)
+    assert conda.torch_build_for(cards) == build
+
+
+@pytest.fixture
+def make(tmp_path):
+    """Call make in a checkout whose pip and lrtl only record their arguments."""
+    for name in ("Makefile", "envs", "lrtl", "pyproject.toml"):
+        (tmp_path / name).symlink_to(ROOT / name)
+    programs = tmp_path / ".venv/bin"
+    programs.mkdir(parents=True)
+    (tmp_path / ".venv/installed").touch()
+    (tmp_path / "calls").touch()
+    scripts = {name: f'echo {name} "$@" >> calls' for name in ("pip", "lrtl")}
+    scripts |= {name: f'exec "{sys.executable}" "$@"' for name in ("python", "python3")}
+    scripts |= {"nvidia-smi": "exit 1", "python3.10": "exit 1"}
+    for name, script in scripts.items():
+        (programs / name).write_text(f"#!/bin/sh\n{script}\n")
+        (programs / name).chmod(0o755)
+
+    def call(*words, **variables):
+        variables = os.environ | {"MAKEFLAGS": ""} | variables
+        done = subprocess.run(
+            ["make", *words], cwd=tmp_path, env=variables, capture_output=True, text=True
+        )
+        return done.returncode, done.stderr, (tmp_path / "calls").read_text()
+
+    return call
+
+
+@pytest.mark.parametrize(("value", "build"), [("/usr/local/cuda", "cu126"), ("cu130", "cu130")])
+def test_only_a_build_is_taken_from_the_variable_cuda(make, value, build):
+    status, errors, calls = make("paper", CUDA=value)
+    assert status == 0 and f"torch=={gpu.TORCH}+{build} " in calls, errors
+
+
+@pytest.mark.parametrize(
+    ("words", "named"),
+    [
+        (["paper", "CUDA=12.6"], "cu126"),
+        (["paper", "PYTHON=python3.10"], "3.11"),
+        (["demo", "PYTHON=python3.10", "--always-make"], "3.11"),
+    ],
+)
+def test_a_wrong_build_or_python_is_refused_before_anything_is_installed(make, words, named):
+    status, errors, calls = make(*words)
+    assert status and named in errors and not calls
