@@ -6,7 +6,9 @@ carry the names of the published state dicts, so a checkpoint loads without a ke
 
 import math
 from pathlib import Path
+from threading import Lock
 from typing import NamedTuple
+from weakref import WeakValueDictionary
 
 import numpy as np
 import torch
@@ -101,6 +103,23 @@ def load_raft(small: bool, weights: Path | None) -> Raft:
     return load_weights(Raft(small), weights, "raft_large", "princeton-vl's raft-things.pth")
 
 
+_in_use: WeakValueDictionary[tuple, Raft] = WeakValueDictionary()
+_loading = Lock()
+
+
+def shared_raft(small: bool, weights: Path | None, where: torch.device) -> Raft:
+    """Load a RAFT onto a device, unless another estimator or thread is using the same one.
+
+    The network keeps no state between calls. Its memory is freed with its last user.
+    """
+    written = Path(weights).stat().st_mtime_ns if weights and Path(weights).exists() else None
+    key = small, weights, written, where
+    with _loading:
+        if (model := _in_use.get(key)) is None:
+            model = _in_use[key] = load_raft(small, weights).to(where)
+    return model
+
+
 def _padding(height: int, width: int) -> tuple[int, int, int, int]:
     """Left, right, top, bottom padding to multiples of 8."""
     vertical, horizontal = -height % 8, -width % 8
@@ -129,7 +148,7 @@ class RaftFlow:
 
     def __init__(self, config: FlowConfig) -> None:
         self.device, self.precision = device(), config.precision
-        self.model = load_raft(config.estimator != "raft_large", config.weights).to(self.device)
+        self.model = shared_raft(config.estimator != "raft_large", config.weights, self.device)
         self.updates, self.size = config.updates, config.size
         on_gpu = self.device.type == "cuda"
         free = torch.cuda.mem_get_info(self.device)[0] // 2 if on_gpu else HELD_BYTES

@@ -1,6 +1,8 @@
 """RAFT on real frames with the published weights, and what it does with odd sizes and files."""
 
 import pickle
+import weakref
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
@@ -11,7 +13,8 @@ from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
 from lrtl.motion.estimators import correlation
 from lrtl.motion.estimators.correlation import Correlations, pyramid_bytes
-from lrtl.motion.estimators.raft import Encoding, Raft, load_raft
+from lrtl.motion.estimators.raft import Encoding, Raft, RaftFlow, load_raft
+from lrtl.settings.stages import FlowConfig
 
 
 def frames(mirror, folder, name, *indices):
@@ -179,3 +182,22 @@ def test_files_that_are_no_checkpoint_are_refused(tmp_path):
     with pytest.raises(ValueError, match="is not a torch checkpoint"):
         load_raft(True, path)
     assert not (tmp_path / "canary").exists()
+
+
+def test_threads_share_one_network_as_long_as_they_use_it(tmp_path):
+    torch.manual_seed(0)
+    torch.save(Raft(small=True).state_dict(), tmp_path / "raft.pth")
+    config = FlowConfig("raft_small", (64, 64), (1,), 2, "float32", weights=tmp_path / "raft.pth")
+    images = np.random.default_rng(0).integers(0, 255, (3, 2, 64, 64, 3), np.uint8)
+
+    def estimate(pair):
+        raft = RaftFlow(config)
+        return raft, raft.flow(*([raft.encode(image)] for image in pair))
+
+    with ThreadPoolExecutor(3) as pool:
+        estimators, flows = zip(*pool.map(estimate, images), strict=True)
+    assert len({id(estimator.model) for estimator in estimators}) == 1
+    np.testing.assert_allclose(flows, [estimate(pair)[1] for pair in images], atol=1e-4)
+    model = weakref.ref(estimators[0].model)
+    del estimators
+    assert model() is None
