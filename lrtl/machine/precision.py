@@ -7,12 +7,16 @@ avx512_bf16, 4 times with AVX-512 alone and 11 times with AVX2.
 """
 
 import os
-from contextlib import AbstractContextManager
+import re
+from collections.abc import Mapping
+from contextlib import AbstractContextManager, suppress
 from functools import cache
+from pathlib import Path
 
 import torch
 
 CAPABILITY = {"bfloat16": (8, 0), "float16": (7, 0)}  # of the first GPUs with tensor cores for it
+CPU_INFO = Path("/proc/cpuinfo")
 ISA_LIMITS = ("ONEDNN_MAX_CPU_ISA", "DNNL_MAX_CPU_ISA")  # variables that restrict torch's kernels
 
 
@@ -39,12 +43,22 @@ def has_fast_bfloat16() -> bool:
     """Tell whether this CPU has fast bfloat16 instructions that torch may use."""
     limit = next(filter(None, map(os.environ.get, ISA_LIMITS)), "ALL").upper()
     allows_amx = limit in ("ALL", "DEFAULT") or "AMX" in limit
-    features = torch.cpu.get_capabilities()
+    features = cpu_features()
     if features.get("amx_bf16"):
         return allows_amx and torch.cpu._init_amx()  # the operating system may refuse AMX
     allows_bf16 = allows_amx or any(name in limit for name in ("BF16", "FP16", "AVX10"))
     is_amd = features.get("sse4a")  # no other maker has these instructions
     return bool(allows_bf16 and is_amd and features.get("avx512_bf16"))
+
+
+def cpu_features() -> Mapping[str, object]:
+    """Give the instruction sets of this CPU. torch 2.10 does not list them, but Linux does."""
+    if hasattr(torch.cpu, "get_capabilities"):
+        return torch.cpu.get_capabilities()
+    with suppress(OSError):
+        if flags := re.search(r"^flags\s*:(.*)", CPU_INFO.read_text(), re.MULTILINE):
+            return dict.fromkeys(flags[1].split(), True)
+    return {}
 
 
 def autocast(device: torch.device, precision: str) -> AbstractContextManager:

@@ -28,7 +28,7 @@ AMX = INTEL | {"amx_bf16": True}
     ],
 )
 def test_auto_follows_the_instructions_that_torch_may_use(monkeypatch, features, limit, auto):
-    monkeypatch.setattr(torch.cpu, "get_capabilities", lambda: features)
+    monkeypatch.setattr(precision, "cpu_features", lambda: features)
     monkeypatch.setattr(torch.cpu, "_init_amx", lambda: "refused" not in features)
     for name in precision.ISA_LIMITS:
         monkeypatch.setenv(name, limit)
@@ -37,8 +37,21 @@ def test_auto_follows_the_instructions_that_torch_may_use(monkeypatch, features,
 
 
 def test_torch_names_the_features_as_expected():
-    features = torch.cpu.get_capabilities()
-    assert features["architecture"] != "x86_64" or {*AMD, *AMX} <= {*features}
+    features = precision.cpu_features()
+    assert features.get("architecture") != "x86_64" or {*AMD, *AMX} <= {*features}
+
+
+def test_an_older_torch_gets_the_same_features_from_linux(monkeypatch, tmp_path):
+    names = ("sse4a", "avx2", "avx512_bf16", "amx_bf16")
+    expected = [bool(precision.cpu_features().get(name)) for name in names]
+    monkeypatch.delattr(torch.cpu, "get_capabilities", raising=False)
+    assert [name in precision.cpu_features() for name in names] == expected
+    monkeypatch.setattr(precision, "CPU_INFO", tmp_path / "cpuinfo")
+    assert resolve_precision("auto", CPU) == "float32"
+    for name in precision.ISA_LIMITS:
+        monkeypatch.delenv(name, raising=False)
+    precision.CPU_INFO.write_text("processor\t: 0\nflags\t\t: fpu sse4a avx512_bf16\n")
+    assert resolve_precision("auto", CPU) == "bfloat16"
 
 
 @pytest.mark.parametrize(
