@@ -1,4 +1,7 @@
-"""The default preset in miniature: the real classes of all networks, with random weights."""
+"""The default preset in miniature: the real classes of all networks, with random weights.
+
+Without CoTracker's code, chained flow takes the tracker's place, and the table has fewer rows.
+"""
 
 import pandas as pd
 import pytest
@@ -17,28 +20,36 @@ from tests.datasets.images import encoded, write_archive
 pytestmark = pytest.mark.long
 
 TABLE = "results/davis_table.csv"
-FRAMES, STEPS = 5, 3
+FRAMES, STEPS = 5, 2
+HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
+TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
+ROWS = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
+if not HAS_COTRACKER:
+    ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
 MINIATURE = {
     "mirror": "mirror",
     "sequences": "dog",
     "seeds": [0],
     "flow": {"size": [128, 224]},
-    "tracks": {"size": [32, 56], "radius": 4},
+    "tracks": {"tracker": TRACKER, "size": [32, 56] if HAS_COTRACKER else [128, 224], "radius": 4},
     "samples": {
         **{"quads": 1, "quad_offset": 2, "flow_size": [128, 224], "context": 2},
         **{"track_count": 100, "track_least": 16, "track_filter": 3},
     },
     "network": {"input_size": [32, 64]},
-    "training": {"steps": STEPS, "warmup_steps": 2, "ema_warmup": 1, "checkpoint_every": 2},
+    "training": {"steps": STEPS, "warmup_steps": 1, "ema_warmup": 1, "checkpoint_every": 1},
     "objects": {"gap": 4},
+    # RAFT with random weights sees no motion. On real flow the bundled network finds the object.
+    "experiments": {
+        "proposals": {"flow": "dis"},
+        "lrtl_averaged": {"of": "lrtl", "merge": {"affinity": "proposals", "proposed": 0.5}},
+    },
+    "tables": {"davis": ROWS},
 }
 
 
 def lay_out_miniature(folder, comet):
     """Write the config, and a mirror with a synthetic archive and random checkpoints."""
-    if not TRACKER_CODE["cotracker"].is_installed():
-        pytest.skip(f"needs CoTracker's code: {TRACKER_CODE['cotracker'].install}")
-    from cotracker.models.build_cotracker import build_cotracker
     from transformers import Dinov2Config, Dinov2Model
 
     (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
@@ -50,7 +61,10 @@ def lay_out_miniature(folder, comet):
     write_archive(mirror / davis.ARCHIVE, files)
     torch.manual_seed(0)
     torch.save(Raft(small=False).state_dict(), mirror / "raft-things.pth")
-    torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
+    if HAS_COTRACKER:
+        from cotracker.models.build_cotracker import build_cotracker
+
+        torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
     torch.save(DinoKeys("dino_vitb8").state_dict(), mirror / "dino_vitbase8_pretrain.pth")
     # This file has a pinned checksum, so it is put in place and not fetched.
     weights = folder / "resources/weights"
@@ -61,14 +75,16 @@ def lay_out_miniature(folder, comet):
 
 def assert_whole_table(folder):
     table = pd.read_csv(folder / TABLE).query("source == 'measured'")
-    rows = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
-    assert table["experiment"].tolist() == rows and table["J"].between(0, 100).all()
+    assert table["experiment"].tolist() == ROWS and table["J"].between(0, 100).all()
+    scores = table.set_index("experiment")["J"]
+    averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
+    assert scores["proposals"] > 90 and scores[averaged] > 50, scores
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
-    tracks = TrackStore.open(folder / "results/tracks/davis/dog/cotracker2.zarr")
+    tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
     metrics = pd.read_csv(folder / "results/runs/davis/lrtl/seed0/metrics.csv")
     assert len(metrics) == STEPS and metrics[["flow", "trajectory"]].gt(0).any().all()
-    logs = [log for log in (folder / "logs").rglob("*.log") if "slurm" not in log.parts]
+    logs = {*folder.glob("logs/**/*.log")} - {*folder.glob("logs/slurm/**/*.log")}
     assert logs and all("Device: " in log.read_text() for log in logs)
 
 
@@ -78,7 +94,7 @@ def test_the_default_preset_reaches_its_table(checkout, comet):
     said = run.stdout + run.stderr
     assert run.returncode == 0, said
     assert_whole_table(checkout)
-    assert said.index("rule tracks:") < said.index("rule flow:")
+    assert not HAS_COTRACKER or said.index(f"{TRACKER}.zarr") < said.index("raft_large.zarr")
     assert ("preflight check" in said) != torch.cuda.is_available()
     again = snakemake(checkout, "-n", TABLE, config=["preset=paper", "split=2"])
     assert "Nothing to be done" in again.stdout + again.stderr

@@ -14,7 +14,7 @@ import pytest
 
 from tests.conftest import command_line, edit, environment, snakemake
 from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
-from tests.test_miniature import TABLE, assert_whole_table, lay_out_miniature
+from tests.test_miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
 MARK = "# Of tests/test_slurm.py\n"
@@ -169,6 +169,7 @@ def test_a_job_that_is_killed_is_a_failed_one(checkout, slurm):
     assert_failed(checkout, rules, run_targets(checkout, rules, *THROUGH_SLURM, "--retries=0"))
 
 
+@pytest.mark.skipif(not HAS_COTRACKER, reason="needs CoTracker's code; see docs/cluster.md")
 def test_the_miniature_of_the_default_preset_through_slurm(checkout, slurm, comet, monkeypatch):
     lay_out_miniature(checkout, comet)
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
