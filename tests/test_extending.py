@@ -23,7 +23,8 @@ pytestmark = pytest.mark.long
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 EDITS = {  # not in the text: fewer steps, frames and pixels
-    "workflow/defaults.yaml": SMALLER | {"steps: 2000\n": "steps: 30\n"},
+    "workflow/defaults.yaml": SMALLER
+    | {"steps: 60, decay_steps: 60": "steps: 2", "steps: 2000\n": "steps: 2\n"},
     "lrtl/datasets/demo.py": {"OVER_FRAMES = 48,": "OVER_FRAMES = 12,"},
 }
 

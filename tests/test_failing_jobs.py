@@ -11,7 +11,8 @@ from tests.conftest import command_line
 
 KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place of `lrtl`
 ALONE = "paper_tables={gwm_table3: {rows: {GWM: gwm}}}"  # trained on DAVIS, not on others, too
-CONFIG = ["preset=cpu", "split=2", ALONE]
+SEQUENCES = "dog,bear,birdfall,bear01,bear02,cars1,cars2,cars3,cars4,cats01,cats03,comet,005a527edd"
+CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES}", ALONE]
 # A product of every rule that runs a command; none is made from another one.
 TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",

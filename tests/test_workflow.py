@@ -28,7 +28,8 @@ def jobs(output: str) -> set[str]:
 
 
 def test_a_dry_run_of_every_dataset(checkout):
-    run = snakemake(checkout, "-n", "davis", "segtrackv2", "fbms59", "demo", config=["preset=cpu"])
+    config = ["preset=cpu", "sequences=dog,birdfall,cars1,comet"]  # one of each dataset
+    run = snakemake(checkout, "-n", "davis", "segtrackv2", "fbms59", "demo", config=config)
     assert run.returncode == 0, run.stderr
     assert {"flow", "tracks", "train", "components", "merge", "score", "table"} <= jobs(run.stdout)
     for dataset in ("davis", "segtrackv2", "fbms59", "demo"):
