@@ -27,8 +27,12 @@ def bound_cores() -> int:
 
 def _quotas() -> list[int]:
     """Cores' worth of time, rounded up, that this process's groups and those above them grant."""
+    try:
+        lines = OWN_GROUPS.read_text().splitlines()
+    except OSError:  # not Linux
+        return []
     quotas = []
-    for line in OWN_GROUPS.read_text().splitlines() if OWN_GROUPS.exists() else []:
+    for line in lines:
         _, controllers, path = line.split(":", 2)
         if controllers and "cpu" not in controllers.split(","):
             continue
