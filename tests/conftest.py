@@ -33,6 +33,7 @@ from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
 from tests.models.published import PUBLISHED, K, as_released, dinov2, lrtl_checkpoint
 from tests.small import NETWORK
+from tests.tiers import pytest_collection_modifyitems, pytest_runtest_protocol  # noqa: F401
 
 ROOT = Path(__file__).parents[1]
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
@@ -50,14 +51,6 @@ torch.set_num_threads(1)
 # No test reads or fills the user's cache of weights.
 os.environ["LRTL_CACHE"] = tempfile.mkdtemp(prefix="lrtl-cache-")
 atexit.register(shutil.rmtree, os.environ["LRTL_CACHE"], ignore_errors=True)
-
-# Files that take longest come first, so that all processes end together.
-LONGEST = ("test_slurm.py", "test_workflow.py", "test_segment_whole.py", "test_extending.py")
-
-
-def pytest_collection_modifyitems(items) -> None:
-    rank = {name: place for place, name in enumerate(LONGEST)}
-    items.sort(key=lambda item: rank.get(item.path.name, len(rank)))
 
 
 def environment() -> dict[str, str]:

@@ -4,33 +4,49 @@ on:
     branches: [main]
   pull_request:
 
+env:
+  PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
+
 jobs:
-  lint-and-test:
+  tier:
     runs-on: ubuntu-latest
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        tier: [lint, unit, integration, faults, slurm]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
-      - run: make lint
-      # The miniature of the default preset, and the comparisons with its authors' code, need CoTracker.
+      - run: make .venv/installed
+      # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
       - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"
-      - run: make test
-      - run: make test-long
+      - if: matrix.tier != 'faults' && matrix.tier != 'slurm'
+        run: .ci/run ${{ matrix.tier }}
+      # Only root can mount small file systems and start Slurm.
+      - if: matrix.tier == 'faults' || matrix.tier == 'slurm'
+        run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.tier }}
 
-  wheel:  # installed as people install it, away from the checkout
-    runs-on: ubuntu-latest
+  wheel:  # installed as people install it: without constraints, and used away from the checkout
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 30
     strategy:
+      fail-fast: false
       matrix:
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        system: [ubuntu-latest, macos-latest, windows-latest]
+        python: ["3.11", "3.14"]
+        include:
+          - {system: ubuntu-latest, python: "3.12"}
+          - {system: ubuntu-latest, python: "3.13"}
+    defaults:
+      run: {shell: bash}
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
-      - run: pip install torch --index-url https://download.pytorch.org/whl/cpu
       - run: pip wheel --no-deps --wheel-dir dist . && pip install dist/lrtl-*.whl
-      - run: lrtl segment "$GITHUB_WORKSPACE/lrtl/datasets/data/box.mp4" -o out --frames 0:24
-        working-directory: /tmp
+      - run: python tests/portability/first_use.py ${{ runner.os == 'Linux' && '--demo' || '' }}
       - uses: actions/upload-artifact@v5
-        if: matrix.python == '3.11'
+        if: matrix.python == '3.11' && runner.os == 'Linux'
         with: {name: wheel, path: dist}

@@ -1,0 +1,67 @@
+"""Sort the tests into tiers, as markers. CONTRIBUTING.md says which command runs which tier.
+
+A test is `long` if it has that marker, uses one of `LONG_FIXTURES`, or is listed in `long.txt`.
+Every long test is also in exactly one of the tiers `integration`, `faults` and `slurm`.
+"""
+
+import ipaddress
+import socket
+from pathlib import Path
+
+import pytest
+
+TESTS = Path(__file__).parent
+LONG_FIXTURES = {"browser", "checkout", "demo_run", "mirror"}
+TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
+# Files that take longest come first, so that all processes end together.
+LONGEST = (
+    *("test_slurm.py", "test_miniature.py", "test_faults.py", "test_workflow.py"),
+    *("test_segment_whole.py", "test_extending.py", "test_device.py"),
+)
+
+
+def listed_as_long() -> set[str]:
+    """Read the files and `file::function` names in `long.txt`."""
+    lines = (TESTS / "long.txt").read_text().splitlines()
+    return {line for line in lines if line and not line.startswith("#")}
+
+
+@pytest.hookimpl(tryfirst=True)  # before -m selects by the markers
+def pytest_collection_modifyitems(items):
+    listed = listed_as_long()
+    for item in items:
+        if not item.path.is_relative_to(TESTS):
+            continue
+        file = item.path.relative_to(TESTS).as_posix()
+        fixtures = {*getattr(item, "fixturenames", ())}
+        names = {file, f"{file}::{getattr(item, 'originalname', item.name)}"}
+        if "mirror" in fixtures:
+            item.add_marker("real_data")
+        if item.get_closest_marker("long") or names & listed or fixtures & LONG_FIXTURES:
+            item.add_marker("long")
+            item.add_marker(TIER_OF_FILE.get(file, "integration"))
+    rank = {name: place for place, name in enumerate(LONGEST)}
+    items.sort(key=lambda item: rank.get(item.path.name, len(rank)))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Fail a unit test, or a fixture of it, that connects to another machine."""
+    connect = socket.socket.connect
+
+    def connect_locally(self, address):
+        if self.family != socket.AF_UNIX and not _is_loopback(address[0]):
+            pytest.fail(f"a unit test connects to {address[0]}; mark it as long")
+        return connect(self, address)
+
+    with pytest.MonkeyPatch.context() as patch:
+        if not item.get_closest_marker("long"):
+            patch.setattr(socket.socket, "connect", connect_locally)
+        return (yield)
+
+
+def _is_loopback(host: str) -> bool:
+    try:
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host == "localhost"
