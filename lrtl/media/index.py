@@ -88,7 +88,7 @@ def _index(path: Path, version: tuple[int, ...]) -> Index:
             np.flatnonzero(is_key),
             gaps,
             float(np.median(steps)) if len(steps) else float(1 / rate) if rate else DEFAULT_STEP,
-            bool(codec.has_b_frames) and not (np.diff(starts[timed]) < 0).any(),
+            _is_unordered(container, stream, path, starts[timed]),
             gaps.get(len(starts), lost_end),
         )
         name = codec.codec.canonical_name
@@ -102,6 +102,17 @@ def _index(path: Path, version: tuple[int, ...]) -> Index:
     if np.abs(ranks - np.arange(len(ranks))).max() > MAX_REORDERING:
         return index
     return replace(index, numbers=_numbers(path, index, is_discarded > 0, begins_whole))
+
+
+def _is_unordered(
+    container: InputContainer, stream: av.VideoStream, path: Path, starts: np.ndarray
+) -> bool:
+    if not stream.codec_context.has_b_frames or (np.diff(starts) < 0).any():
+        return False
+    if container.format.name in ("avi", "asf"):
+        return True
+    decoded, _ = _probe(path, 4 * PROBED_PACKETS) or ([], False)  # a raw stream, badly remuxed?
+    return decoded != sorted(decoded)
 
 
 def _scan(

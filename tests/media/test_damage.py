@@ -179,6 +179,12 @@ def test_an_animation_has_the_times_of_its_pages(tmp_path):
     assert frame_times(tmp_path / "a.png") == [0, 0.04, 0.54]
 
 
+def test_a_stream_that_could_reorder_frames_but_does_not_keeps_its_times(tmp_path):
+    greys = (np.full((32, 48, 3), 20 + 15 * t, np.uint8) for t in range(5))
+    write_video(greys, tmp_path / "a.mp4", 3, times=(times := [0, 0.04, 0.32, 2.92, 2.96]))
+    assert frame_times(tmp_path / "a.mp4") == pytest.approx(times, abs=0.001)
+
+
 def test_a_gap_of_two_days_is_not_counted_as_frames(tmp_path):
     ticks = [*range(10), *range(4_320_000, 4_320_010)]
     frames = list(read_frames(write(tmp_path / "open.mkv", ticks)))
