@@ -13,7 +13,7 @@ JSON = ("coco", "youtube-vis")
 def export(
     masks: Path,
     *,
-    to: Literal["coco", "youtube-vis", "mots", "yolo", "cvat", "colmap", "alpha", "onnx"],
+    to: Literal["coco", "youtube-vis", "mots", "yolo", "cvat", "colmap", "alpha", "onnx", "csv"],
     out: Path,
     with_frames: bool = False,
     polygons: bool = False,
@@ -28,9 +28,10 @@ def export(
     Args:
         masks: the output folder of lrtl segment or lrtl predict, or one clip's masks in it, or any
             indexed masks {clip}/{frame}.png. For onnx, the folder of a training run.
-        to: coco or youtube-vis (a JSON file), mots (a text file per clip), yolo (a dataset with
-            frames), cvat (an XML file per shot), colmap (a mask per frame), alpha (a transparent
-            video per shot), or onnx (the network).
+        to: csv (a row per object and frame, with time, centre, box and area), coco or youtube-vis
+            (a JSON file), mots (a text file per clip), yolo (a dataset with frames), cvat (an XML
+            file per shot), colmap (a mask per frame), alpha (a transparent video per shot), or
+            onnx (the network).
         out: the new file or folder, also -o.
         with_frames: write a dataset folder that also holds the frames.
         polygons: for coco, write polygons instead of run lengths.
@@ -43,7 +44,7 @@ def export(
     for flag, given, formats in (("--polygons", polygons, ["coco"]), ("--results", results, JSON)):
         if given and to not in formats:
             raise ValueError(f"{flag} applies only to --to {' and '.join(formats)}; leave it out")
-    if with_frames and (results or to in ("alpha", "onnx")):
+    if with_frames and (results or to in ("alpha", "onnx", "csv")):
         other = "--results" if results else f"--to {to}"
         raise ValueError(f"--with-frames does not apply to {other}; leave it out")
     if with_frames and out.suffix == ".json":

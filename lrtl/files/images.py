@@ -86,13 +86,23 @@ def read_mask(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
 
 def read_ids(path: Path, size: tuple[int, int] | None = None) -> np.ndarray:
     """Read any file of `write_mask` as ids (H, W): uint8, or a wider type if the file has one."""
-    with suppress(*UNREADABLE), open_image(path) as image:  # `read_mask` reports the errors
-        is_wide = image.mode.startswith("I") or (image.mode == "RGB" and WIDE_IDS in image.info)
-        if is_wide and image.format == "PNG":
+    if not has_wide_ids(path):
+        return read_mask(path, size)
+    try:
+        with open_image(path) as image:
             ids = np.array(image)
-            _check_size(ids, size, str(path))
-            return ids.astype(np.uint16) if ids.ndim == 2 else ids @ DIGITS
-    return read_mask(path, size)
+    except UNREADABLE as error:
+        raise ValueError(f"{path} cannot be read as an image ({error}); write it again") from error
+    _check_size(ids, size, str(path))
+    return ids.astype(np.uint16) if ids.ndim == 2 else ids @ DIGITS
+
+
+def has_wide_ids(path: Path) -> bool:
+    """Tell whether a file is a PNG of 16-bit or 24-bit ids."""
+    with suppress(*UNREADABLE), open_image(path) as image:
+        is_wide = image.mode.startswith("I") or (image.mode == "RGB" and WIDE_IDS in image.info)
+        return is_wide and image.format == "PNG"
+    return False
 
 
 def write_mask(path: Path, ids: np.ndarray) -> None:

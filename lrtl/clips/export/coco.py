@@ -1,15 +1,19 @@
 """Write COCO and YouTube-VIS. Each writer returns how to load what it wrote."""
 
 import json
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any
-
-import numpy as np
 
 from lrtl.clips.export.frames import write_frames
 from lrtl.clips.export.polygons import coco_polygons
+from lrtl.clips.export.regions import Region
 from lrtl.clips.export.request import Request
-from lrtl.clips.export.videos import CLASS, Region, TrackIds, Video
+from lrtl.clips.export.spools import Encoded, Spool, write_json
+from lrtl.clips.export.videos import CLASS, TrackIds, Video
 
 HEADER = {
     "info": {},
@@ -19,65 +23,86 @@ HEADER = {
 SCORE = 1.0  # lrtl has no confidence per object
 COCO_FILE, COCO_IMAGES = "annotations/instances_default.json", "images/default"
 VIS_FILE, VIS_IMAGES = "instances.json", "JPEGImages"
+VIS_LISTS = ("segmentations", "bboxes", "areas")  # of a track, with an item per frame
 
 
 def write_coco(request: Request, path: Path) -> str:
     """Write COCO instances: an annotation per object and frame, linked by `track_id`."""
-    videos, images, annotations, tracks, track_ids = [], [], [], {}, TrackIds()
-    for video_id, video in enumerate(request.videos, 1):
-        videos.append({"id": video_id, "name": video.name})
-        first = len(images)
-        for shot in video.shots:
-            for frame, (height, width), regions in shot.objects():
-                file = {
-                    "file_name": f"{video.folder}/{frame.file}",
-                    "height": height,
-                    "width": width,
-                }
-                time = {"frame_id": len(images) - first, "frame_index": frame.position}
-                images.append({"id": len(images) + 1, **file, "video_id": video_id, **time})
-                for region in regions:
-                    track = track_ids.of(shot, region)
-                    about = {"category_id": 1, "video_id": video_id}
-                    tracks[track] = about | {"shot": shot.masks.name, "object_id": region.id}
-                    ids = {"id": len(annotations) + 1, "image_id": len(images), "track_id": track}
-                    annotations.append(ids | about | _shape(region, request.polygons))
-        if request.with_frames:
-            write_frames(video, path / COCO_IMAGES / video.folder)
+    # Beside the export, because the system's temporary folder may be in memory.
+    with TemporaryFile("w+", dir=path.parent) as one, TemporaryFile("w+", dir=path.parent) as other:
+        images, annotations = Spool(one), Spool(other)
+        tracks = _add_instances(request, images, annotations)
+        videos = [{"id": n, "name": video.name} for n, video in enumerate(request.videos, 1)]
+        content = {"images": images, "annotations": annotations, "videos": videos, "tracks": tracks}
+        file = path / COCO_FILE if request.with_frames else path
+        write_json(annotations if request.results else content | HEADER, file)
     if request.results:
-        _write_json([annotation | {"score": SCORE} for annotation in annotations], path)
         return f"Load it with pycocotools: COCO(ground_truth).loadRes({request.python()})"
-    listed = [{"id": track, **about} for track, about in sorted(tracks.items())]
-    content = {"images": images, "annotations": annotations, "videos": videos, "tracks": listed}
     if not request.with_frames:
-        _write_json(content | HEADER, path)
         return f"{request.where_frames_are()}\nLoad it with pycocotools: COCO({request.python()})"
-    _write_json(content | HEADER, path / COCO_FILE)
+    for video in request.videos:
+        write_frames(video, path / COCO_IMAGES / video.folder)
     return (
         f"Load it with pycocotools: COCO({request.python(COCO_FILE)})\n"
         f"or with Datumaro: Dataset.import_from({request.python()}, 'coco_instances')"
     )
 
 
+def _add_instances(request: Request, images: Spool, annotations: Spool) -> list[dict[str, Any]]:
+    """Append the images and annotations of all videos, and return their tracks."""
+    tracks, track_ids, score = {}, TrackIds(), {"score": SCORE} if request.results else {}
+    for video_id, video in enumerate(request.videos, 1):
+        first, about = images.count, {"category_id": 1, "video_id": video_id}
+        for shot in video.shots:
+            for frame, (height, width), regions in shot.objects():
+                name = f"{video.folder}/{frame.file}"
+                file = {"file_name": name, "height": height, "width": width}
+                time = {"frame_id": images.count - first, "frame_index": frame.position}
+                images.append({"id": images.count + 1, **file, "video_id": video_id, **time})
+                for region in regions:
+                    track = track_ids.of(shot, region)
+                    tracks[track] = about | {"shot": shot.masks.name, "object_id": region.id}
+                    ids = {"id": annotations.count + 1, "image_id": images.count, "track_id": track}
+                    annotations.append(ids | about | _shape(region, request.polygons) | score)
+    return [{"id": track, **about} for track, about in sorted(tracks.items())]
+
+
+def _shape(region: Region, polygons: bool) -> dict[str, Any]:
+    parts = coco_polygons(region.patch) if polygons else []
+    return {
+        "segmentation": [(part + region.corner).ravel().tolist() for part in parts] or region.rle,
+        "bbox": region.box,
+        "area": region.area,
+        "iscrowd": 0,
+    }
+
+
 def write_youtube_vis(request: Request, path: Path) -> str:
     """Write YouTube-VIS: an annotation per object, with a mask or null for each frame."""
-    videos, annotations = [], []
+    videos = []
     for video_id, video in enumerate(request.videos, 1):
         folder = video.name if "/" in video.folder else video.folder  # TrackEval's key of a video
         files = [f"{folder}/{frame.file}" for frame in video.frames]
         height, width = video.shots[0].masks.size(video.frames[0].name)
         size = {"height": height, "width": width}
         videos.append({"id": video_id, **size, "length": len(files), "file_names": files})
-        for track in _tracks(video, compressed=request.results):
-            about = {"video_id": video_id, "category_id": 1, "iscrowd": 0, **size}
-            annotations.append({"id": len(annotations) + 1, **about, **track})
         if request.with_frames:
             write_frames(video, path / VIS_IMAGES / folder)
+
+    def annotations(scratch: Path) -> Iterator[dict[str, Any]]:
+        count, score = 0, {"score": SCORE} if request.results else {}
+        for video, listed in zip(request.videos, videos, strict=True):
+            size = {"height": listed["height"], "width": listed["width"]}
+            about = {"video_id": listed["id"], "category_id": 1, "iscrowd": 0, **size}
+            for track in _tracks(video, request.results, scratch / f"{listed['id']}.sqlite"):
+                yield {"id": (count := count + 1), **about, **track, **score}
+
+    with TemporaryDirectory(dir=path.parent) as scratch:
+        tracks = annotations(Path(scratch))
+        content = tracks if request.results else {"videos": videos, "annotations": tracks} | HEADER
+        write_json(content, path / VIS_FILE if request.with_frames else path)
     if request.results:
-        _write_json([annotation | {"score": SCORE} for annotation in annotations], path)
         return "TrackEval loads it from TRACKERS_FOLDER/youtube_vis_val/lrtl/data/."
-    content = {"videos": videos, "annotations": annotations} | HEADER
-    _write_json(content, path / VIS_FILE if request.with_frames else path)
     frames = f"Its frames are in {request.out / VIS_IMAGES}."
     return (
         f"{frames if request.with_frames else request.where_frames_are()}\n"
@@ -86,42 +111,34 @@ def write_youtube_vis(request: Request, path: Path) -> str:
     )
 
 
-def _shape(region: Region, polygons: bool) -> dict[str, Any]:
-    outline = [part.ravel().tolist() for part in coco_polygons(region.mask)] if polygons else None
-    return {
-        "segmentation": outline or region.rle,
-        "bbox": region.box,
-        "area": region.area,
-        "iscrowd": 0,
-    }
+def _tracks(video: Video, compressed: bool, scratch: Path) -> Iterator[dict[str, Iterator]]:
+    """Yield the masks, boxes and areas of each object. TrackEval wants only results compressed.
 
-
-def _tracks(video: Video, compressed: bool) -> list[dict[str, list]]:
-    """Collect masks, boxes and areas by object. TrackEval wants only results compressed."""
-    tracks: dict[int, dict[str, list]] = {}
+    Masks are read frame by frame and written object by object, so a database reorders them.
+    """
     track_ids, length = TrackIds(), len(video.frames)
     frames = ((shot, regions) for shot in video.shots for _, _, regions in shot.objects())
-    for index, (shot, regions) in enumerate(frames):
-        for region in regions:
-            mask = region.rle if compressed else _uncompressed(region)
-            values = {"segmentations": mask, "bboxes": region.box, "areas": region.area}
-            if (track := track_ids.of(shot, region)) not in tracks:
-                tracks[track] = {key: [None] * length for key in values}
-            for key, value in values.items():
-                tracks[track][key][index] = value
-    return [track for _, track in sorted(tracks.items())]
+    rows = (
+        (
+            track_ids.of(shot, region),
+            index,
+            *map(json.dumps, (region.rle if compressed else region.runs, region.box, region.area)),
+        )
+        for index, (shot, regions) in enumerate(frames)
+        for region in regions
+    )
 
+    def items(track: int, column: str) -> Iterator[Encoded]:
+        query, position = f"SELECT frame, {column} FROM masks WHERE track = ? ORDER BY frame", 0
+        for index, value in database.execute(query, [track]):
+            yield Encoded("null, " * (index - position) + value)
+            position = index + 1
+        if position < length:
+            yield Encoded(", ".join(["null"] * (length - position)))
 
-def _uncompressed(region: Region) -> dict[str, list[int]]:
-    return {"size": list(region.mask.shape), "counts": run_lengths(region.mask.T)}
-
-
-def run_lengths(mask: np.ndarray) -> list[int]:
-    """Count alternating runs of 0 and 1 in a mask (H, W), row by row, starting with 0."""
-    ends = np.flatnonzero(np.diff(mask.ravel(), prepend=np.uint8(0), append=np.uint8(2)))
-    return np.diff(ends, prepend=0).tolist()
-
-
-def _write_json(content: dict | list, path: Path) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(json.dumps(content))  # ASCII, as pycocotools opens it in the locale's encoding
+    with closing(sqlite3.connect(scratch)) as database:
+        columns = f"track, frame, {', '.join(VIS_LISTS)}, PRIMARY KEY (track, frame)"
+        database.executescript(f"PRAGMA synchronous = OFF; CREATE TABLE masks ({columns})")
+        database.executemany("INSERT INTO masks VALUES (?, ?, ?, ?, ?)", rows)
+        for (track,) in database.execute("SELECT DISTINCT track FROM masks ORDER BY track"):
+            yield {column: items(track, column) for column in VIS_LISTS}

@@ -4,6 +4,7 @@ A shot has two folders of masks: its foreground, and the same with object ids. A
 either. Their checksums tell which one changed, and that one decides what the frame contains.
 """
 
+import os
 from collections.abc import Callable, Iterator
 from functools import cached_property
 from pathlib import Path
@@ -13,13 +14,24 @@ from PIL import Image
 from scipy import ndimage
 
 from lrtl.clips.clip_masks import OBJECTS, Clip
-from lrtl.files.images import PALETTE, natural, open_image, read_mask, read_pixels
+from lrtl.clips.timeline import lacks_ids
+from lrtl.figures.overlays import object_areas
+from lrtl.files.images import (
+    PALETTE,
+    has_wide_ids,
+    natural,
+    open_image,
+    read_ids,
+    read_mask,
+    read_pixels,
+)
 from lrtl.files.whole import SUMS, check_record
 
 COLOURS = np.reshape(PALETTE, (-1, 3))
 ID_OF_COLOUR = {tuple(colour): number for number, colour in enumerate(COLOURS.tolist())}
-GREY_OF_ID = np.array(Image.fromarray(COLOURS[None].astype(np.uint8)).convert("L"))[0]
+GREY_OF_ID = dict(enumerate(Image.fromarray(COLOURS[None].astype(np.uint8)).convert("L").tobytes()))
 DARK = 64  # a colour whose channels are all below it is background, as at a soft brush's edge
+WHITE_16 = 2**16 - 1  # paint in a 16-bit mask, which is no id
 NAMED = 5  # files that a message lists
 
 
@@ -28,17 +40,25 @@ class MaskFolder:
 
     def __init__(self, path: Path) -> None:
         self.path = path
-        visible = [file for file in path.iterdir() if not file.name.startswith(".")]
-        self.files = {file.stem: file for file in visible if file.suffix == ".png"}
-        faults = dict(check_record(path / SUMS))
-        self.has_checksums = path / SUMS not in faults
-        masks = {file.stem: fault for file, fault in faults.items() if file.suffix == ".png"}
-        self.recorded = set(masks)
+        visible = [name for name in os.listdir(path) if not name.startswith(".")]
+        self.names = {name.removesuffix(".png") for name in visible if name.endswith(".png")}
+        faults = {file.name: fault for file, fault in check_record(path / SUMS)}
+        self.has_checksums = SUMS not in faults
+        masks = {name[:-4]: fault for name, fault in faults.items() if name.endswith(".png")}
         self.deleted = {name for name, fault in masks.items() if fault == "missing"}
-        intact = {name for name, fault in masks.items() if not fault}
-        self.edited = self.files.keys() - intact if self.has_checksums else set()
-        added = [file for file in visible if file not in faults and file.name != SUMS]
+        self.unrecorded = self.names - masks.keys()
+        damaged = {name for name, fault in masks.items() if fault == "damaged"}
+        self.edited = damaged | self.unrecorded if self.has_checksums else set()
+        added = [path / name for name in visible if name not in faults and name != SUMS]
         self.added = added if self.has_checksums else []
+
+    def file(self, name: str) -> Path:
+        """Return the path of a frame's mask."""
+        return self.path / f"{name}.png"
+
+    def is_recorded(self, name: str) -> bool:
+        """Tell whether a frame's mask exists and has a checksum."""
+        return name in self.names and name not in self.unrecorded
 
 
 class ShotMasks:
@@ -55,12 +75,13 @@ class ShotMasks:
         paired = all(any(folder.glob("[!.]*.png")) for folder in pair)
         self.folders = [MaskFolder(path) for path in (pair if paired else [found])]
         self.foreground, self.objects = self.folders[0], self.folders[-1]
-        names = set().union(*(folder.files for folder in self.folders))
+        names = set().union(*(folder.names for folder in self.folders))
         if all(folder.has_checksums for folder in self.folders):
-            recorded = self.foreground.recorded | self.objects.recorded
-            names = {name for name in names if name in recorded or is_frame(name)}
+            tests = (self.foreground.is_recorded, self.objects.is_recorded, is_frame)
+            names = {name for name in names if any(test(name) for test in tests)}
         self.frames = sorted(names - self.foreground.deleted - self.objects.deleted, key=natural)
         self._new_ids = 0
+        self.unlabelled = 0  # frames of the last `read` in which much foreground had no id
         for folder in self.folders:
             used = folder.edited.intersection(self.frames)
             unused = [f.name for f in folder.added if f.suffix != ".png" or f.stem not in used]
@@ -70,7 +91,8 @@ class ShotMasks:
 
     def size(self, name: str) -> tuple[int, int]:
         """Return the height and width of a frame's mask."""
-        with open_image(self.objects.files.get(name) or self.foreground.files[name]) as image:
+        folder = self.objects if name in self.objects.names else self.foreground
+        with open_image(folder.file(name)) as image:
             return image.height, image.width
 
     def read(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
@@ -82,13 +104,14 @@ class ShotMasks:
             ValueError: a mask cannot be read, or the two masks of a frame differ in size.
         """
         overruled, unchecked, before = set(), set(), None
+        self.unlabelled = 0
         for index, name in enumerate(self.frames):
             ids, covered = self._read(self.objects, name)
             foreground = covered
-            if self.foreground is not self.objects and name in self.foreground.files:
+            if self.foreground is not self.objects and name in self.foreground.names:
                 _, mask = self._read(self.foreground, name, ids.shape)
                 ids_edited = name in self.objects.edited
-                if name in self.foreground.edited or name not in self.objects.files:
+                if name in self.foreground.edited or name not in self.objects.names:
                     overruled |= {name} if ids_edited and (mask != covered).any() else set()
                     covered = foreground = mask
                 elif not ids_edited:
@@ -102,6 +125,7 @@ class ShotMasks:
             if (covered & (ids == 0)).any():
                 after = [self._read(self.objects, n)[0] for n in self.frames[index + 1 : index + 2]]
                 ids = self._label(ids, covered, after if before is None else [before, *after])
+            self.unlabelled += lacks_ids(*(int(np.count_nonzero(m)) for m in (foreground, covered)))
             yield (before := ids), foreground
         folder, other = self.foreground.path, self.objects.path.name
         _say(folder, f"these masks disagree with {other} and take precedence", _files(overruled))
@@ -112,16 +136,20 @@ class ShotMasks:
         self, folder: MaskFolder, name: str, size: tuple[int, ...] | None = None
     ) -> tuple[np.ndarray, np.ndarray]:
         """Read the ids (H, W) of a mask and what it covers (H, W), with or without an id."""
-        path = folder.files.get(name)
-        if path is None:
+        path, is_edited = folder.file(name), name in folder.edited
+        if name not in folder.names:
             ids = np.zeros(self.size(name), np.uint8)
             return ids, ids > 0
-        if name in folder.edited or (len(self.folders) > 1 and not _holds_ids(path)):
+        if folder is self.objects and self._has_wide_ids and has_wide_ids(path):
+            covered = (ids := read_ids(path)) > 0
+            if is_edited and ids.dtype == np.uint16:
+                ids[ids == WHITE_16] = 0
+        elif is_edited or (len(self.folders) > 1 and not _holds_ids(path)):
             ids, covered = read_edited(path, lambda: self._original_ids)
         else:
             covered = (ids := read_mask(path)) > 0
         if size not in (None, ids.shape):
-            other = self.objects.files[name]
+            other = self.objects.file(name)
             raise ValueError(f"{path} and {other} differ in size; save both at the frame's size")
         return ids, covered
 
@@ -154,9 +182,15 @@ class ShotMasks:
     @cached_property
     def _original_ids(self) -> set[int]:
         """The ids in the masks that are known to be unchanged."""
-        unchanged = self.objects.recorded - self.objects.edited - self.objects.deleted
-        masks = (read_mask(self.objects.files[name]) for name in unchanged)
-        return {number for mask in masks for number in np.unique(mask).tolist()}
+        unchanged = self.objects.names - self.objects.edited - self.objects.unrecorded
+        masks = (read_ids(self.objects.file(name)) for name in unchanged)
+        return {number for mask in masks for number in object_areas(mask)}
+
+    @cached_property
+    def _has_wide_ids(self) -> bool:
+        """Whether the ids were written with more than 8 bits, rather than saved so by an editor."""
+        names = self.objects.names - self.objects.edited or self.objects.names
+        return has_wide_ids(self.objects.file(min(names)))
 
     @cached_property
     def _highest_id(self) -> int:
@@ -198,7 +232,7 @@ def _id_of_grey(grey: int, known: Callable[[], set[int]]) -> int:
     """Interpret a grey level: an id itself, the brightness of an id's colour, or white."""
     if grey in (0, 255) or grey in known():
         return grey % 255
-    return next((number for number in sorted(known()) if GREY_OF_ID[number] == grey), grey)
+    return next((number for number in sorted(known()) if GREY_OF_ID.get(number) == grey), grey)
 
 
 def _files(names: set[str]) -> list[str]:

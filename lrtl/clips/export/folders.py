@@ -1,18 +1,19 @@
 """Write MOTS, YOLO, CVAT, COLMAP and alpha videos. Each writer returns how to load its output."""
 
 import shlex
+import shutil
 import xml.etree.ElementTree as ET
 from collections import Counter
-from collections.abc import Iterable
-from itertools import islice
+from collections.abc import Iterable, Iterator
+from itertools import chain, islice
 from pathlib import Path
 
 import numpy as np
 from PIL import Image
 
-from lrtl.clips.export.coco import run_lengths
 from lrtl.clips.export.frames import read_frames, write_frames
 from lrtl.clips.export.polygons import yolo_polygon
+from lrtl.clips.export.regions import run_lengths
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import CLASS, Shot, TrackIds, Video
 from lrtl.figures.videos import FRAME_RATE, write_video
@@ -35,17 +36,10 @@ def write_mots(request: Request, folder: Path) -> str:
     Frames are numbered from 1: as in the source, or consecutively if they are written too.
     """
     for video in request.videos:
-        lines, track_ids = [], TrackIds()
-        frames = ((shot, *found) for shot in video.shots for found in shot.objects())
-        for index, (shot, frame, size, regions) in enumerate(frames):
-            number = 1 + (index if request.with_frames else frame.position)
-            for region in regions:
-                track = 1000 * PEDESTRIAN + track_ids.of(shot, region)
-                values = number, track, PEDESTRIAN, *size, region.rle["counts"]
-                lines.append(" ".join(map(str, values)))
-        _write_lines(folder / f"{video.name}.txt", lines)
+        _write_lines(text := folder / f"{video.name}.txt", _mots_lines(video, request.with_frames))
         if request.with_frames:
-            _write_lines(folder / video.name / "gt/gt.txt", lines)
+            (folder / video.name / "gt").mkdir(parents=True)
+            shutil.copyfile(text, folder / video.name / "gt/gt.txt")
             _write_sequence(video, folder / video.name)
     if not request.with_frames:
         return (
@@ -57,6 +51,16 @@ def write_mots(request: Request, folder: Path) -> str:
         f"Load it with TrackEval's MOTSChallenge: GT_FOLDER={request.python()}, "
         f"SEQMAP_FILE={request.python('seqmap.csv')}, SKIP_SPLIT_FOL=True"
     )
+
+
+def _mots_lines(video: Video, consecutive: bool) -> Iterator[str]:
+    track_ids = TrackIds()
+    frames = ((shot, *found) for shot in video.shots for found in shot.objects())
+    for index, (shot, frame, size, regions) in enumerate(frames):
+        number = 1 + (index if consecutive else frame.position)
+        for region in regions:
+            track = 1000 * PEDESTRIAN + track_ids.of(shot, region)
+            yield " ".join(map(str, (number, track, PEDESTRIAN, *size, region.rle["counts"])))
 
 
 def _write_sequence(video: Video, folder: Path) -> None:
@@ -84,14 +88,14 @@ def write_yolo(request: Request, folder: Path) -> str:
         name = f"_{video.name}" if misread else video.folder
         for shot in video.shots:
             for frame, size, regions in shot.objects():
-                polygons = (yolo_polygon(region.mask) / size[::-1] for region in regions)
+                polygons = ((yolo_polygon(r.patch) + r.corner) / size[::-1] for r in regions)
                 lines = [" ".join(["0", *map("{:.6f}".format, points.flat)]) for points in polygons]
                 _write_lines(folder / "labels" / name / f"{Path(frame.file).stem}.txt", lines)
                 if claims[shot.former_folder] == 1:  # where earlier releases put the labels
                     _write_lines(folder / shot.former_folder / f"{frame.name}.txt", lines)
         if not video.problem:
             write_frames(video, folder / "images" / name)
-    (folder / "data.yaml").write_text(DATA_YAML)
+    (folder / "data.yaml").write_text(DATA_YAML, "utf-8")
     if missing := [video.name for video in request.videos if video.problem]:
         return f"It has only labels, no images, for {', '.join(missing)}; export again with --clip."
     data = shlex.quote(f"data={request.out / 'data.yaml'}")
@@ -119,29 +123,36 @@ def write_cvat(request: Request, folder: Path) -> str:
 
 def _write_xml(shots: Iterable[tuple[Shot, str | None]], path: Path) -> None:
     """Write shots, each with the folder of its frames. Without one, ids are the source's."""
-    root, track_ids = ET.Element("annotations"), TrackIds()
-    ET.SubElement(root, "version").text = "1.1"
-    label = ET.SubElement(root, "meta")
+    version, meta, track_ids = ET.Element("version"), ET.Element("meta"), TrackIds()
+    version.text, label = "1.1", meta
     for level in ("task", "labels", "label"):
         label = ET.SubElement(label, level)
     ET.SubElement(label, "name").text = CLASS
-    frames = ((shot, folder, *found) for shot, folder in shots for found in shot.objects())
-    for index, (shot, folder, frame, (height, width), regions) in enumerate(frames):
-        number, name = (index, f"{folder}/{frame.file}") if folder else (frame.position, frame.file)
-        image = _element(root, "image", id=number, name=name, width=width, height=height)
-        for region in regions:
-            x, y, w, h = region.box
-            runs = ", ".join(map(str, run_lengths(region.mask[y : y + h, x : x + w])))
-            about = {"label": CLASS, "group_id": track_ids.of(shot, region), "rle": runs}
-            box = {"left": x, "top": y, "width": w, "height": h}
-            _element(image, "mask", source="auto", occluded=0, z_order=0, **about, **box)
-    ET.indent(root)
+
+    def images() -> Iterator[ET.Element]:
+        frames = ((shot, folder, *found) for shot, folder in shots for found in shot.objects())
+        for index, (shot, folder, frame, (height, width), regions) in enumerate(frames):
+            number = index if folder else frame.position
+            name = f"{folder}/{frame.file}" if folder else frame.file
+            image = _element("image", id=number, name=name, width=width, height=height)
+            for region in regions:
+                runs = ", ".join(map(str, run_lengths(region.patch)))
+                about = {"label": CLASS, "group_id": track_ids.of(shot, region), "rle": runs}
+                box = dict(zip(("left", "top", "width", "height"), region.box, strict=True))
+                image.append(_element("mask", source="auto", occluded=0, z_order=0, **about, **box))
+            yield image
+
     path.parent.mkdir(exist_ok=True)
-    ET.ElementTree(root).write(path, "utf-8", xml_declaration=True)
+    with open(path, "w", encoding="utf-8", errors="xmlcharrefreplace") as file:
+        file.write("<?xml version='1.0' encoding='utf-8'?>\n<annotations>\n")
+        for element in chain([version, meta], images()):
+            ET.indent(element, level=1)
+            file.write(f"  {ET.tostring(element, 'unicode')}\n")
+        file.write("</annotations>")
 
 
-def _element(parent: ET.Element, tag: str, /, **attributes: object) -> ET.Element:
-    return ET.SubElement(parent, tag, {key: str(value) for key, value in attributes.items()})
+def _element(tag: str, /, **attributes: object) -> ET.Element:
+    return ET.Element(tag, {key: str(value) for key, value in attributes.items()})
 
 
 def write_colmap(request: Request, folder: Path) -> str:
@@ -189,7 +200,10 @@ def write_alpha(request: Request, folder: Path) -> str:
         for shot in video.shots:
             pairs = zip(shot.masks.read(), islice(frames, len(shot.frames)), strict=True)
             pictures = (np.dstack([rgb, np.uint8(255) * (ids > 0)]) for (ids, _), rgb in pairs)
-            write_video(pictures, folder / f"{shot.masks.name}.webm", _rate(video, shot), aspect)
+            path, times = folder / f"{shot.masks.name}.webm", video.times(shot)
+            write_video(pictures, path, _rate(video, shot), aspect, times=times)
+            if times[0]:
+                print(f"{path.name} begins at {times[0]:.3f} s of its clip")
     first = request.shell(f"{request.videos[0].shots[0].masks.name}.webm")
     return f"Chrome and Firefox play it. FFmpeg needs its other decoder: -c:v libvpx-vp9 -i {first}"
 
@@ -201,6 +215,7 @@ def _rate(video: Video, shot: Shot) -> float | None:
     return rate * (len(shot.frames) - 1) / span if rate and span else rate
 
 
-def _write_lines(path: Path, lines: list[str]) -> None:
+def _write_lines(path: Path, lines: Iterable[str]) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text("".join(f"{line}\n" for line in lines), "utf-8", "surrogateescape")
+    with open(path, "w", encoding="utf-8", errors="surrogateescape") as file:
+        file.writelines(f"{line}\n" for line in lines)

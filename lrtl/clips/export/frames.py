@@ -2,6 +2,8 @@
 
 import shutil
 from collections.abc import Iterator
+from functools import partial
+from itertools import chain, islice
 from pathlib import Path
 
 import numpy as np
@@ -9,7 +11,7 @@ from PIL import Image, ImageOps
 
 from lrtl.clips.export.videos import Frame, Video
 from lrtl.files.images import JPEG_QUALITY, open_image
-from lrtl.media.decoding import decode
+from lrtl.media import decoding
 from lrtl.media.pictures import is_plain
 
 
@@ -24,14 +26,17 @@ def write_frames(video: Video, folder: Path, files: list[str] | None = None) -> 
     """
     folder.mkdir(parents=True, exist_ok=True)
     names = files or [frame.file for frame in video.frames]
-    left: dict[Frame, Path] = {}
-    for (frame, size), name in zip(_sizes(video).items(), names, strict=True):
+    left: dict[Frame, str] = {}
+    frames = ((shot, frame) for shot in video.shots for frame in shot.frames)
+    for (shot, frame), name in zip(frames, names, strict=True):
         original, path = frame.original, folder / name
-        if original and original.suffix.lower() == path.suffix.lower() and is_plain(original, size):
+        same_format = original and original.suffix.lower() == path.suffix.lower()
+        if original and same_format and is_plain(original, shot.masks.size(frame.name)):
             shutil.copyfile(original, path)
         else:
-            left[frame] = path
-    for (frame, path), pixels in zip(left.items(), read_frames(video, list(left)), strict=True):
+            left[frame] = name
+    for (frame, name), pixels in zip(left.items(), read_frames(video, list(left)), strict=True):
+        path = folder / name
         options = {"quality": JPEG_QUALITY, "subsampling": 0} if _is_lossy(path) else {}
         Image.fromarray(pixels).save(path, None, **options, **_camera_data(frame.original))
 
@@ -46,25 +51,27 @@ def read_frames(video: Video, frames: list[Frame]) -> Iterator[np.ndarray]:
         return
     if video.source is None or video.problem:
         raise ValueError(video.problem)
-    path, sizes = video.source.path, _sizes(video)
+    path, wanted = video.source.path, set(frames)
+    sizes = (s.masks.size(f.name) for s in video.shots for f in s.frames if f in wanted)
+    first_size = next(sizes)
+    read = partial(decoding.read_frames, path, frames[0].position, skip_damaged=True)
     # Earlier releases ignored a container's crop, so their masks fit the stored frames.
-    cropped = path.is_dir() or next(decode(path, _ignore)).shape[:2] == sizes[frames[0]]
-    decoded = enumerate(decode(path, _ignore, cropped))
-    for frame in frames:
-        matching = (pixels for position, pixels in decoded if position == frame.position)
-        pixels = next(matching, None) if frame.in_source else None
-        if pixels is None:
+    cropped = path.is_dir() or all(f.picture.shape[:2] == first_size for f in islice(read(), 1))
+    decoded = read(cropped=cropped)
+    for frame, size in zip(frames, chain([first_size], sizes), strict=True):
+        later = (one for one in decoded if one.number >= frame.position)
+        found = next(later, None) if frame.in_source else None
+        if found is None or found.number != frame.position:
             remedy = "name the right clip with --clip, or delete the mask"
-            raise ValueError(f"{path} has no frame {frame.name}, which has a mask; {remedy}")
-        if pixels.shape[:2] != sizes[frame]:
-            found, mask = (f"{w} x {h} px" for h, w in (pixels.shape[:2], sizes[frame]))
+            lacks = f"has no frame {frame.name}, which has a mask, or that frame is damaged"
+            raise ValueError(f"{path} {lacks}; {remedy}")
+        if found.picture.shape[:2] != size:
+            actual, mask = (f"{w} x {h} px" for h, w in (found.picture.shape[:2], size))
             remedy = "name the right clip with --clip"
-            raise ValueError(f"{path}: frame {frame.name} is {found}, its mask is {mask}; {remedy}")
-        yield pixels
-
-
-def _sizes(video: Video) -> dict[Frame, tuple[int, int]]:
-    return {frame: shot.masks.size(frame.name) for shot in video.shots for frame in shot.frames}
+            raise ValueError(
+                f"{path}: frame {frame.name} is {actual}, its mask is {mask}; {remedy}"
+            )
+        yield found.picture
 
 
 def _is_lossy(path: Path) -> bool:
@@ -78,7 +85,3 @@ def _camera_data(original: Path | None) -> dict[str, bytes]:
     with open_image(original) as image:
         exif = ImageOps.exif_transpose(image).info.get("exif")
     return {"exif": exif} if exif else {}
-
-
-def _ignore(notice: str) -> None:
-    """Drop a notice that `lrtl segment` has printed already."""

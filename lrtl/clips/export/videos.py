@@ -3,49 +3,26 @@
 import os
 import re
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
-import cv2
-import numpy as np
-from pycocotools import mask as coco
-
 from lrtl.clips.clip_masks import Clip, find_clips
 from lrtl.clips.export.corrections import ShotMasks
+from lrtl.clips.export.regions import Region, regions_of
 from lrtl.clips.export.sources import Source, SourceFinder
+from lrtl.clips.folder import TIMELINES
+from lrtl.clips.records import read_json
 from lrtl.files.images import natural
-from lrtl.media.decoding import is_image
+from lrtl.media.decoding import content_of, frame_times, is_image
 from lrtl.media.paths import frames_of
 
 CLASS = "object"  # lrtl does not classify
 DEFAULT_SUFFIX = ".jpg"
 COMMON_SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp")  # other tools read
-
-
-class Region(NamedTuple):
-    """The pixels of one object in one frame."""
-
-    id: int  # within its shot
-    mask: np.ndarray  # (H, W) uint8
-
-    @property
-    def rle(self) -> dict:
-        """COCO's compressed run lengths."""
-        encoded = coco.encode(np.asfortranarray(self.mask))
-        return {"size": encoded["size"], "counts": encoded["counts"].decode()}
-
-    @property
-    def box(self) -> list[int]:
-        """Left, top, width and height."""
-        return list(cv2.boundingRect(self.mask))
-
-    @property
-    def area(self) -> int:
-        """The number of pixels."""
-        return int(np.count_nonzero(self.mask))
 
 
 class Frame(NamedTuple):
@@ -68,8 +45,7 @@ class Shot(NamedTuple):
     def objects(self) -> Iterator[tuple[Frame, tuple[int, int], list[Region]]]:
         """Yield each frame with its height and width and its objects."""
         for frame, (ids, _) in zip(self.frames, self.masks.read(), strict=True):
-            found = np.unique(ids[ids > 0]).tolist()
-            yield frame, ids.shape, [Region(n, (ids == n).astype(np.uint8)) for n in found]
+            yield frame, ids.shape, regions_of(ids)
 
 
 @dataclass
@@ -85,6 +61,32 @@ class Video:
     def frames(self) -> list[Frame]:
         """The frames of all its shots."""
         return [frame for shot in self.shots for frame in shot.frames]
+
+    def times(self, shot: Shot) -> Sequence[float | None]:
+        """Return the time of each frame of a shot, in seconds since the clip's first frame.
+
+        The output folder has them, unless an earlier release or `lrtl predict` wrote it. They are
+        then read from the clip. Without either, and for a folder of frames, they are None.
+        """
+        root = shot.masks.objects.path.absolute().parent
+        timeline = read_json(root / TIMELINES / f"{shot.masks.name}.json")
+        stored = dict(zip(timeline.get("frames", ()), timeline.get("times") or (), strict=False))
+        if all(frame.name in stored for frame in shot.frames):
+            return [stored[frame.name] for frame in shot.frames]
+        known = self._source_times
+        return [
+            known[f.position] if f.in_source and f.position < len(known) else stored.get(f.name)
+            for f in shot.frames
+        ]
+
+    @cached_property
+    def _source_times(self) -> list[float]:
+        if self.source is None or self.problem or self.source.is_folder:
+            return []
+        with suppress(ValueError, OSError):  # it is no longer a clip
+            if self.source.content in (None, content_of(self.source.path)):
+                return frame_times(self.source.path) or []
+        return []
 
     @property
     def problem(self) -> str | None:

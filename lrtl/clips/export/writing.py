@@ -9,9 +9,13 @@ from tempfile import TemporaryDirectory
 from lrtl.clips.export.coco import write_coco, write_youtube_vis
 from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots, write_yolo
 from lrtl.clips.export.request import Request
+from lrtl.clips.export.table import write_csv
+from lrtl.clips.export.videos import Video
+from lrtl.clips.timeline import BRIEF_HINT
 from lrtl.files.whole import PARTIAL
 
 WRITERS: dict[str, Callable[[Request, Path], str]] = {
+    "csv": write_csv,
     "coco": write_coco,
     "youtube-vis": write_youtube_vis,
     "mots": write_mots,
@@ -38,9 +42,23 @@ def write_export(request: Request, to: str) -> None:
             print(f"{video.name}: {consequence}{video.problem}")
     with new_path(request.out) as path:
         how_to_load = WRITERS[to](request, path)
+    if to != "colmap":  # which gets all foreground
+        _report_unlabelled(videos)
     frames = sum(len(video.frames) for video in videos)
     print(f"{request.out}: {frames} frames of {len(videos)} clip{'s' * (len(videos) > 1)}")
     print(how_to_load)
+
+
+def _report_unlabelled(videos: list[Video]) -> None:
+    counts = {video.name: sum(shot.masks.unlabelled for shot in video.shots) for video in videos}
+    for name, count in counts.items():
+        if count:
+            frames = f"{count} frame{'s' * (count > 1)}"
+            print(
+                f"{name}: foreground that is too brief or small for an id is left out in {frames}"
+            )
+    if any(counts.values()):
+        print(f"{BRIEF_HINT} Then run lrtl segment again.")
 
 
 def check_free(out: Path) -> None:
