@@ -37,16 +37,17 @@ def write_components(
     """Predict the components of a sequence, once for all ways of merging them.
 
     Args:
-        weights: of a run, in its folder.
+        weights: the weights file in a run's folder.
         sequence: the prepared sequence.
-        out: the store, `results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr`.
-        backbone_weights: the pretrained backbone, if the network has one.
-        flow: the store of the sequence's flow, if the network takes flow or adapts to it.
-        gap: frames between the two ends of that flow.
+        out: the component store to write,
+            `results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr`.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        flow: the sequence's flow store, if the network takes flow as input or adapts to it.
+        gap: the frame gap of that flow.
         adapt: steps of test-time adaptation, to the masks for a refiner and to the flow otherwise.
-        masks: the folder of the sequence's objects, if the network refines them.
+        masks: the folder of the sequence's object masks, if the network is a refiner.
         mirrored: average the predictions for each frame and its mirror image; RGB networks only.
-        features: the store of the sequence's features, which spares running the backbone.
+        features: the sequence's feature store, which saves running the backbone.
 
     Raises:
         ValueError: the network needs flow or masks that are not given, or flow of another gap.

@@ -14,10 +14,10 @@ def fetch(name: str, out: Path, mirror: str | None = None) -> None:
     """Fetch a published archive or checkpoint. Checkpoints go through the per-user cache.
 
     Args:
-        name: the file's published name.
+        name: the name of the archive or weights file, such as raft-small.pth.
         out: the file to write; its size, sha256 and source are recorded in OUT.json.
-        mirror: folder or URL that holds published files under their names; searched first.
-            The default is the environment variable LRTL_FETCH_MIRROR.
+        mirror: a folder or URL that is searched first for a file of that name. The default is the
+            environment variable LRTL_FETCH_MIRROR.
 
     Raises:
         ValueError: unknown name.

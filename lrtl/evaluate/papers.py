@@ -44,11 +44,13 @@ def write_paper_table(
     frames. A row that no experiment repeats has the paper's figures alone.
 
     Args:
-        name: of the table, as in `lrtl/published/papers.csv`; another has no published figures.
-        rows, experiments: the rows that are repeated, and the experiment of each.
-        as_paper: the experiment with the paper's merging of each.
-        scores: of all seeds of all these on all data sets.
-        out: `results/tables/{name}.csv`.
+        name: the table's name in `lrtl/published/papers.csv`. Any other name gives a table without
+            reported results.
+        rows: the names of the table's rows that are reproduced.
+        experiments: the experiment for each of those rows.
+        as_paper: for each row, the experiment that merges components as the paper does.
+        scores: the CSV files from `lrtl score`, for all of these experiments, datasets and seeds.
+        out: the CSV file to write, `results/tables/{name}.csv`.
     """
     measured = _measured(read_runs(scores))
     if name.startswith(OF_ALL):

@@ -36,6 +36,11 @@ def write_landscape(
     `robust_true` and so on are `robust_track_loss` of these, by all tracks visible in the frame.
     Frames that cannot be compared are left out and counted: those with as few tracks as the rank or
     no loss at all, and those whose truth is of one segment.
+
+    Args:
+        sequence: the prepared sequence, with ground truth.
+        tracks: the sequence's track store.
+        out: the CSV file to write, with one row per compared frame.
     """
     opened, store = Sequence.open(sequence), TrackStore.open(tracks)
     rows, left_out, due = [], 0, 0

@@ -36,12 +36,12 @@ def write_refinement_sheet(
     largest object. A network without error maps, or without queries, has no such row.
 
     Args:
-        weights: of a run, in its folder.
+        weights: the weights file in a refiner's run folder.
         sequence: the prepared sequence.
-        masks: the folder of the objects that are refined.
-        out: the picture.
-        backbone_weights: the file of weights that the network was built on, if it was.
-        adapt: steps that the corrector learns from the sequence first.
+        masks: the folder of the object masks to refine.
+        out: the picture to write.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        adapt: steps of the corrector's test-time adaptation to the sequence.
 
     Raises:
         ValueError: the run's network refines no masks.

@@ -37,14 +37,15 @@ def score_masks(
 
     Args:
         masks: a folder of masks, {sequence}/{frame}.png.
-        dataset: its name.
-        data: folder of prepared sequences; by default results/datasets/DATASET.
-        names: sequences, joined by commas; by default all with truth.
-        components: a folder of stores of components, for J_oracle.
-        out: CSV file of the scores, a row per frame, also -o; by default none is written.
-        experiment: which the masks are of, for tables.
-        seed: of its run.
-        network: of its run.
+        dataset: the name of the dataset, such as davis.
+        data: the folder of prepared sequences. The default is results/datasets/DATASET.
+        names: the sequences to score, separated by commas. The default is all with ground truth.
+        components: a folder with a component store for each sequence. It adds J_oracle, the score
+            of the union of components that best matches the ground truth.
+        out: or -o, a CSV file for the scores, with one row per frame. By default none is written.
+        experiment: the experiment's name, which is recorded in the CSV file.
+        seed: the run's seed, which is recorded in the CSV file.
+        network: the network's name, which is recorded in the CSV file.
         crf: gwm adds the column J_crf, the score after a dense CRF.
     """
     data = data or Path("results/datasets") / dataset

@@ -38,16 +38,16 @@ def score_selection(
     with those before them, see `propagation_errors`, and `AP_random`, which chance has on average.
 
     Args:
-        weights: of the run, in its folder.
-        objects: the folder of the masks, {sequence}/{frame}.png.
-        dataset: its name.
+        weights: the weights file in a refiner's run folder.
+        objects: a folder of indexed masks, {sequence}/{frame}.png.
+        dataset: the dataset's name, which is recorded in the CSV file.
         data: the folder of prepared sequences.
-        names: sequences, joined by commas.
-        out: CSV file of the scores, a row for each object; of long videos, which are judged in
-            parts, their mean.
-        backbone_weights: the file of weights that the network was built on, if it was.
-        experiment: which the run is of, for tables.
-        seed: of the run.
+        names: the sequences to score, separated by commas.
+        out: the CSV file to write, with one row per object. A long video is scored in parts, which
+            are averaged.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        experiment: the experiment's name, which is recorded in the CSV file.
+        seed: the run's seed, which is recorded in the CSV file.
 
     Raises:
         ValueError: the run's network judges no masks, or no object has any.

@@ -37,13 +37,13 @@ def measure_speed(
     is finding the masks that a network refines.
 
     Args:
-        weights: of the run, in its folder.
-        sequence: the prepared frames to segment.
-        out: the CSV file.
-        experiment: the run's.
-        backbone_weights: the file of weights that the network was built on, if it was.
-        masks: the folder of the sequence's objects, if the network refines them.
-        adapt: steps that such a network learns from them first, which are timed too.
+        weights: the weights file in a run's folder.
+        sequence: the prepared sequence to segment.
+        out: the CSV file to write.
+        experiment: the experiment's name, which is recorded in the CSV file.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        masks: the folder of the sequence's object masks, if the network is a refiner.
+        adapt: steps of a refiner's test-time adaptation to those masks, which are timed too.
 
     Raises:
         ValueError: the network sees flow, or masks that are not given.
@@ -79,7 +79,12 @@ def measure_speed(
 
 
 def write_speed_table(rows: list[Path], out: Path) -> None:
-    """Collect files of `measure_speed` as CSV, the same cells in .md and .tex, and a page."""
+    """Collect files of `measure_speed` as CSV, the same cells in .md and .tex, and a page.
+
+    Args:
+        rows: the CSV files from `lrtl speed`.
+        out: the CSV file to write. Markdown, LaTeX and HTML versions are written beside it.
+    """
     write_csv(pd.concat(map(read_csv, rows)), out)
     write_text(read_csv(out, dtype=str, na_values=[]), out)
     write_page(out)

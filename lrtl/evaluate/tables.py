@@ -58,10 +58,12 @@ def write_tables(
     the others. Beside each CSV file is a page of the same name.
 
     Args:
-        dataset: its name.
-        scores: of every run, as `lrtl.evaluate.score` writes them. Without any, as for a dataset
+        dataset: the name of the dataset, such as davis.
+        scores: the CSV files from `lrtl score`, one per run. If there are none, as for a dataset
             without ground truth, the tables have no rows.
-        table, sequences, differences: the three CSV files to write.
+        table: the CSV file to write, with one row per experiment.
+        sequences: the CSV file to write, with one row per experiment and sequence.
+        differences: the CSV file to write, with the difference in J of each pair of experiments.
         origins: EXPERIMENT=TEXT for the column `origin`, which marks our additions.
 
     Raises:
@@ -207,7 +209,12 @@ def _with_published(measured: pd.DataFrame, name: str, dataset: str, columns) ->
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:
-    """Average the landscape over each sequence's frames, and over the sequences in a last row."""
+    """Average the landscape over each sequence's frames, and over the sequences in a last row.
+
+    Args:
+        rows: the CSV files from `lrtl landscape`, one per sequence.
+        out: the CSV file to write.
+    """
     tables = [read_csv(path, dtype={"sequence": str, "frame": str}) for path in rows]
     if empty := [path.stem for path, table in zip(rows, tables, strict=True) if table.empty]:
         print(f"skipped, as no frame could be compared: {', '.join(empty)}")

@@ -31,6 +31,12 @@ def write_feasibility(
 
     Columns of `rows`: `panel` (noise, temperature or both), `structure` s, `noise` eta,
     `temperature` tau, the `loss` averaged over the trials and its deviation, `loss_std`.
+
+    Args:
+        file: the .npz file from `lrtl exact-video`.
+        rows: the CSV file of losses to write.
+        figure: the plot of the losses to write, a PNG.
+        masks: the picture of the corrupted masks to write.
     """
     video = read_video(file)
     table = losses(video, config)

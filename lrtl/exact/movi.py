@@ -48,9 +48,9 @@ def write_exact_video(dataset: str, index: int, out: Path, source: Path | None =
 
     Args:
         dataset: movi_mini or movi.
-        index: the seed of a video of movi_mini, or the place of one of MOVi-F in `source`.
-        out: the video, .npz.
-        source: folder of MOVi-F's TFRecords, or of exported videos.
+        index: for movi_mini, the seed of the video; for movi, its index in `source`.
+        out: the .npz file to write.
+        source: for movi, a folder of MOVi-F's TFRecords or of exported videos.
     """
     if dataset not in RIGID:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(RIGID)}")

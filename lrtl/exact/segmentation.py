@@ -24,6 +24,12 @@ def segment_video(video: Path, method: str, out: Path, config: MoviConfig) -> No
 
     `out` is .npz: `labels` (C, F, H, W) uint8, `clusters` (C,) their numbers of clusters, `frames`
     (F,) which frames of the video they are of.
+
+    Args:
+        video: the .npz file from `lrtl exact-video`.
+        method: kmeans, ssc, lrr or lsr to cluster the trajectories, or lrtl to optimise a U-Net
+            with the trajectory loss.
+        out: the .npz file of labels to write.
     """
     if method not in SEGMENTERS:
         raise ValueError(f"unknown method {method!r}; one of {', '.join(SEGMENTERS)}")

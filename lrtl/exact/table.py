@@ -23,8 +23,10 @@ def write_exact_table(videos: list[Path], labels: list[Path], scores: Path, tabl
     video: ground truth chooses it, as in the paper. Rows of the paper stand below.
 
     Args:
-        videos: one .npz per video.
-        labels: `.../{method}/{video}.npz` of every method and video.
+        videos: the .npz files from `lrtl exact-video`.
+        labels: the files from `lrtl exact-segment`, named `.../{method}/{video}.npz`.
+        scores: the CSV file to write, with one row per frame, method and number of clusters.
+        table: the CSV file to write, with one row per method.
 
     Raises:
         ValueError: labels of a video that is not there.

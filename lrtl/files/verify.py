@@ -15,7 +15,7 @@ def verify_products(results: Path) -> None:
     """Check every product of a folder against its checksum.
 
     Args:
-        results: a folder of products.
+        results: a folder of outputs, such as results/.
 
     Raises:
         ValueError: one is damaged or missing.

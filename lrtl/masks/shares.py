@@ -23,9 +23,9 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
     that are nowhere present. No ground truth is read.
 
     Args:
-        masks: folders of the foreground masks of the sequences.
-        components: their stores, in the same order.
-        out: the CSV file, `results/foreground/{dataset}/{experiment}/seed{seed}.csv`.
+        masks: one folder of foreground masks per sequence.
+        components: one component store per sequence, in the same order.
+        out: the CSV file to write, `results/foreground/{dataset}/{experiment}/seed{seed}.csv`.
     """
     shares, weights = [], None  # (256,) of each sequence, nan where a component is not present
     for folder, store in zip(

@@ -84,7 +84,7 @@ def write_features(sequence: Path, out: Path, weights: Path, size: Size) -> None
 
     Args:
         sequence: the prepared sequence.
-        out: the store, `results/features/{dataset}/{sequence}/{features}.zarr`.
+        out: the store to write, `results/features/{dataset}/{sequence}/{features}.zarr`.
         weights: the pretrained weights of DINOv2's ViT-S/14.
         size: height and width in px of the backbone's input, multiples of 14.
     """

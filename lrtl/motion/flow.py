@@ -19,10 +19,10 @@ def estimate_flow(sequence: Path, out: Path, config: FlowConfig, part: str = "1/
 
     Args:
         sequence: the prepared sequence.
-        out: the store, `results/flow/{dataset}/{sequence}/{flow}.zarr`.
+        out: the flow store to write, `results/flow/{dataset}/{sequence}/{flow}.zarr`.
         config: estimator, stored size and gaps.
-        part: INDEX/COUNT, the frames to do; less than all leave the store partial, for a last call
-            to finish.
+        part: INDEX/COUNT, to process only one of COUNT parts of the frames. The store then stays
+            incomplete until a final call without this option.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.

@@ -24,12 +24,13 @@ def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1
     """Track the query grid of every frame of a sequence into a Zarr store.
 
     Args:
-        source: what the tracker follows: the sequence's flow store, with gaps 1 and -1, for
-            trackers in `FOLLOW_FLOW`, else the prepared sequence.
-        out: the store, `results/tracks/{dataset}/{sequence}/{tracks}.zarr`.
+        source: the prepared sequence. The trackers chained_flow, multi_flow and joint_flow take its
+            flow store instead, which needs gaps 1 and -1.
+        out: the track store to write, `results/tracks/{dataset}/{sequence}/{tracks}.zarr`.
         config: tracker, window and grid.
-        part: INDEX/COUNT, the query frames to do; less than all leave the store partial, for a last
-            call to finish. Shared tracks depend on each other: their first part does them all.
+        part: INDEX/COUNT, to process only one of COUNT parts of the query frames. The store then
+            stays incomplete until a final call without this option. Shared tracks depend on each
+            other, so the first part computes all of them.
     """
     tracker, share = TRACKERS[config.tracker](source, config), Part.parse(part)
     frames, size = tracker.frames, tracker.size

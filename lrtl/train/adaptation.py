@@ -54,16 +54,17 @@ def adapt_network(
     """Fine-tune a refiner or a layered network on the masks of real videos.
 
     Args:
-        start: the weights of the run to start from, in its folder.
-        sequences: the prepared sequences.
-        masks: a folder of objects for each: the refiner's input, or the layered network's labels.
+        start: the weights file of the pretrained network, in its run's folder.
+        sequences: the prepared sequences to train on.
+        masks: one folder of object masks per sequence. They are a refiner's input, or a layered
+            network's pseudo-labels.
         out: the run's folder, `results/runs/{dataset}/{experiment}/seed{seed}`.
-        seed: of the sampling.
+        seed: the random seed for sampling.
         training: the optimisation settings.
-        flow: a store for each sequence, for a layered network.
-        gap: frames between the two ends of that flow.
+        flow: one flow store per sequence, for a layered network.
+        gap: the frame gap of that flow.
         composes: whether the corrector keeps its feature reconstruction loss, Eq. 7.
-        backbone_weights: the pretrained backbone, if the network has one.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
 
     Raises:
         ValueError: the network is of another kind, or no video has an object.

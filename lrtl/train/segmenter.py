@@ -48,20 +48,20 @@ def train_segmenter(
     """Train a segmenter on the motion of its sequences; SIGTERM saves a checkpoint and ends it.
 
     Args:
-        sequences: the prepared sequences.
-        flow: a store for each.
+        sequences: the prepared sequences to train on.
+        flow: one flow store per sequence.
         out: the run's folder, `results/runs/{dataset}/{experiment}/seed{seed}`.
-        seed: of weights, samples and dropout.
+        seed: the random seed for initialisation, sampling and dropout.
         samples: what is drawn of the motion.
         network: the segmenter.
         losses: what is minimised.
         training: how.
-        tracks: a store for each, if a loss reads them.
-        start: weights to begin with, of a network of the same settings.
-        targets: a folder of masks for each, if a loss reads them; then those of further teachers,
-            of which the mean is learnt.
-        gaps: frame gaps for each, as 1,2, where they are not `samples.quad_gaps` for all.
-        features: a store for each, if the network is trained on stored features.
+        tracks: one track store per sequence, if a loss uses tracks.
+        start: initial weights, from a network with the same settings.
+        targets: one folder of pseudo-labels per sequence, if a loss uses them. The folders of
+            further teachers may follow in the same order; their labels are averaged.
+        gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
+        features: one feature store per sequence, if the network is trained on stored features.
     """
     if network.network in READ_FEATURES and len(features or []) != len(sequences):
         raise ValueError(
