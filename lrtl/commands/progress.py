@@ -1,4 +1,4 @@
-"""How long is left of all jobs of a call, by what their plan says that each takes."""
+"""A progress bar for a workflow run, based on the estimated duration of each job."""
 
 import re
 from time import monotonic
@@ -8,24 +8,24 @@ from tqdm import tqdm
 
 BEGUN = re.compile(r"^(?:local)?rule (\w+):\n(?:    .*\n)*?    jobid: (\d+)$", re.MULTILINE)
 ENDED = re.compile(r"^Finished jobid: (\d+) ", re.MULTILINE)
-STEPS = re.compile(r"\btrain: +(\d+)%")  # what a training says of itself, twice a minute
-MOST = 0.95  # of a job's time that counts before it has ended
+STEPS = re.compile(r"\btrain: +(\d+)%")  # a training job logs its progress twice a minute
+MOST = 0.95  # the largest fraction of a job that counts as done while it is running
 
 
 class Progress(tqdm):
-    """A bar over the time of all jobs of a plan."""
+    """A progress bar over the estimated time of all jobs of a plan."""
 
     def __init__(self, plan: pd.DataFrame) -> None:
-        """Begin with a plan, see `estimate`; of jobs of which nothing is known no time counts."""
+        """Start the bar from a plan; see `estimate`. Jobs without an estimate count as no time."""
         sums = plan.groupby("rule")[["hours", "jobs"]].sum()
-        self.seconds = (3600 * sums["hours"] / sums["jobs"]).to_dict()  # of a job of each rule
+        self.seconds = (3600 * sums["hours"] / sums["jobs"]).to_dict()  # per job, by rule
         self.whole = 3600 * float(sums["hours"].sum())
         self.since: dict[str, float] = {}  # when each job was first seen
         bar = "{percentage:3.0f}% |{bar}| {elapsed}, {remaining} left{postfix}"
         super().__init__(total=self.whole, bar_format=bar)
 
     def follow(self, told: str) -> None:
-        """Go to where a run is that has told this so far."""
+        """Update the bar from Snakemake's log so far, `told`."""
         now, ended = monotonic(), set(ENDED.findall(told))
         rules = {job: rule for rule, job in BEGUN.findall(told)}
         done, trained = 0.0, STEPS.findall(told)

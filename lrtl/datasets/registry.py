@@ -1,11 +1,16 @@
-"""All data sets: where each comes from, its sequences and its traps.
+"""The registry of datasets, with their archives, sequences and scoring protocols.
 
-A module states all that is known of its data set: `NAME`; `ARCHIVES`, the published files by name;
-`SEQUENCES` and the `SCORED` ones among them; `LENGTH`, frames of a sequence on average;
-`OVER_FRAMES`, whether papers average over all frames and not by sequence; `archive_of` a sequence,
-or a list of several; `counts`, whether an annotated frame counts in the scores, `benchmark` by the
-data set's own protocol, `released` by that of the released code; and `prepare`, which lays a
-sequence out.
+Each dataset is a module that defines these names:
+
+- `NAME`: the dataset's name.
+- `ARCHIVES`: the source of each official archive, by file name.
+- `SEQUENCES` and `SCORED`: all sequences, and the ones that are scored.
+- `LENGTH`: the average number of frames in a sequence.
+- `OVER_FRAMES`: whether papers average over all frames instead of over sequences.
+- `archive_of`: returns the archive that holds a sequence, or a list of several.
+- `counts`: returns whether an annotated frame is scored under the dataset's own protocol
+  (`benchmark`) and under that of the authors' code (`released`).
+- `prepare`: writes a sequence in the common layout.
 """
 
 import json
@@ -27,13 +32,13 @@ _listed = cache(Folder)
 
 
 def folders_of(config: dict[str, Any]) -> dict[str, Path]:
-    """Find the datasets of a config that are a user's folders, without looking into them."""
+    """Find the user's dataset folders in a config, without reading them."""
     stated = config.get("datasets", {}).items()
     return {name: Path(one["folder"]).expanduser() for name, one in stated if one.get("folder")}
 
 
 def datasets_of(config: dict[str, Any]) -> dict[str, Any]:
-    """Collect the built-in datasets and the folders of a config, which a process lists once.
+    """Collect the built-in datasets and a config's folders, listing each folder once per process.
 
     Raises:
         ValueError: a folder's layout is wrong.
@@ -42,7 +47,9 @@ def datasets_of(config: dict[str, Any]) -> dict[str, Any]:
 
 
 def scored_sequences(dataset: str, data: Path) -> tuple[str, ...]:
-    """Name a dataset's sequences with ground truth. A folder's are those prepared in `data`.
+    """List a dataset's sequences that have ground truth.
+
+    For a user's dataset, only the sequences that are prepared in `data` count.
 
     Raises:
         ValueError: the dataset is neither built in nor prepared there.
@@ -56,14 +63,14 @@ def scored_sequences(dataset: str, data: Path) -> tuple[str, ...]:
 
 
 def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None = None) -> None:
-    """Lay out the frames and masks of a sequence.
+    """Write the frames and ground truth of a sequence in the common layout.
 
     Args:
-        dataset: its name.
-        sequence: its name.
-        out: the folder, `results/datasets/{dataset}/{sequence}`.
-        archive: the archives that hold the sequence; a generated dataset needs none. For a user's
-            dataset, the folder of the frames and then that of any annotations.
+        dataset: the name of the dataset, such as davis.
+        sequence: the name of the sequence, such as blackswan.
+        out: the folder to write, `results/datasets/{dataset}/{sequence}`.
+        archive: the archives that hold the sequence; a synthetic dataset needs none. For a user's
+            dataset, the folder of frames, followed by the folder of annotations if there is one.
     """
     if dataset not in DATASETS and archive and archive[0].is_dir():
         return prepare_folder(dataset, sequence, out, *archive)

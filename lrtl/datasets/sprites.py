@@ -1,7 +1,7 @@
-"""Rendered videos of sprites, as the refinement paper's Syn-Val: their objects are known exactly.
+"""A synthetic dataset of sprites with exact masks, like Syn-Val of the refinement paper.
 
-Networks that see flow learn from others of the same kind, drawn as they go. See
-`lrtl.synthetic.sprites`.
+The networks that take flow as input are trained on other videos of the same kind, which are
+generated during training. See `lrtl.synthetic.sprites`.
 """
 
 from pathlib import Path
@@ -15,19 +15,19 @@ from lrtl.synthetic.render import Scene
 from lrtl.synthetic.sprites import draw_scene
 
 NAME = "sprites"
-ARCHIVES: dict = {}  # the sequences are made here
+ARCHIVES: dict = {}  # the sequences are rendered
 SEQUENCES = SCORED = tuple(f"sprites{index:02d}" for index in range(24))
-counts = davis.counts  # which annotated frames count
+counts = davis.counts  # the same annotated frames are scored as in DAVIS
 LENGTH, OVER_FRAMES = 30, False
-SEED = 85  # no training draws from it
+SEED = 85  # not used by any training run
 
 
 def archive_of(sequence: str) -> None:
-    """No archive: the sequences are made here."""
+    """Return None, because the sequences are rendered and need no archive."""
 
 
 def prepare(sequence: str, archive: None, out: Path) -> None:
-    """Render one sequence into the common layout; ids of objects rise from back to front."""
+    """Render one sequence into the common layout. Object ids increase from back to front."""
     video = scene(SEQUENCES.index(sequence))
     names = [f"{t:05d}" for t in range(LENGTH)]
     frames = ((name, encode_jpeg(video.frame(t))) for t, name in enumerate(names))
@@ -36,5 +36,5 @@ def prepare(sequence: str, archive: None, out: Path) -> None:
 
 
 def scene(index: int) -> Scene:
-    """The scene of a sequence, always the same."""
+    """Generate the scene of a sequence from a fixed seed."""
     return draw_scene(np.random.default_rng([SEED, 0, index]), LENGTH)

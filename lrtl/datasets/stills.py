@@ -1,6 +1,6 @@
-"""Benchmarks of still images: where each is published, what is in its archives, and its traps.
+"""Benchmarks of still images: their sources, archive layouts and irregularities.
 
-Images are no sequences: they are read from the archives as they are wanted, and never laid out.
+Unlike video sequences, the images are read from the archives on demand and never unpacked.
 """
 
 import io
@@ -20,7 +20,7 @@ from lrtl.files.sources import DatasetSource, Source
 _ECSSD = "https://www.cse.cuhk.edu.hk/leojia/projects/hsaliency/data/ECSSD"
 _SALIENCY = "http://saliencydetection.net"
 _CALTECH = "https://data.caltech.edu/records"
-FOREGROUND = 128  # of 255, the least that counts: half of those who marked CUB's birds
+FOREGROUND = 128  # lowest foreground value of 255; in CUB, half of the annotators
 
 
 class Still(NamedTuple):
@@ -34,11 +34,11 @@ class Still(NamedTuple):
 class Benchmark(NamedTuple):
     """Images and their masks, in one archive or two, paired by name."""
 
-    archives: dict[str, Source]  # of the images, and of the masks if they are in another
+    archives: dict[str, Source]  # the image archive, then the mask archive if it is separate
     images: str  # the folder of the images
     masks: str
     count: int
-    best_threshold: bool = False  # papers report F at the best one, not at a half
+    best_threshold: bool = False  # whether papers report F at the best threshold instead of 0.5
 
 
 BENCHMARKS = {
@@ -89,11 +89,12 @@ BENCHMARKS = {
 def read_stills(name: str, archives: list[Path]) -> Iterator[Still]:
     """Read the images of a benchmark with their masks.
 
-    An image whose mask has another size is skipped and counted. Some copies of DUTS-TE have two.
+    An image whose mask has a different size is skipped and counted. Some copies of DUTS-TE have two
+    such images.
 
     Args:
         name: a key of `BENCHMARKS`.
-        archives: the files of its `archives`, in their order.
+        archives: the paths of the benchmark's archives, in the order of `Benchmark.archives`.
 
     Raises:
         ValueError: an archive is not the official one, or no image has a mask of its size.
@@ -120,9 +121,9 @@ def read_stills(name: str, archives: list[Path]) -> Iterator[Still]:
 
 
 def _read_zip(benchmark: Benchmark, archives: list[Path]) -> Iterator[tuple[str, bytes, bytes]]:
-    """Names, images and masks of a benchmark in one or two zip archives.
+    """Yield the names, images and masks of a benchmark from one or two zip archives.
 
-    Images without a mask are left out, as DUT-OMRON had some, and counted.
+    Images without a mask, such as some in DUT-OMRON, are skipped and counted.
     """
     images, masks = Archive(archives[0]), Archive(archives[-1])
     truths = {PurePosixPath(n).stem: n for n in masks.names(benchmark.masks, (".png", ".jpg"))}
@@ -140,9 +141,10 @@ def _read_zip(benchmark: Benchmark, archives: list[Path]) -> Iterator[tuple[str,
 
 
 def _read_cub(images: Path, masks: Path) -> Iterator[tuple[str, bytes, bytes]]:
-    """The 1,000 test images that unsupervised segmentation uses (Chen et al. 2019), by their ids.
+    """Yield CUB's 1,000 test images for unsupervised segmentation (Chen et al. 2019), with masks.
 
-    A compressed tar archive has no order that one could look a file up in: it is read through.
+    The images are selected by id. A compressed tar archive has no index, so it is read
+    sequentially.
     """
     wanted = {int(i) for i in (files("lrtl.datasets") / "data/cub_test.txt").read_text().split()}
     listed = dict(_members(images, "CUB_200_2011/images.txt")).values()
@@ -158,7 +160,7 @@ def _read_cub(images: Path, masks: Path) -> Iterator[tuple[str, bytes, bytes]]:
 
 
 def _members(path: Path, start: str) -> Iterator[tuple[str, bytes]]:
-    """The plain files of a tar archive whose names begin so, and what is in them."""
+    """Yield the name and content of each regular file under the prefix `start` in a tar archive."""
     try:
         with tarfile.open(path) as archive:
             for member in archive:
@@ -172,7 +174,7 @@ def _members(path: Path, start: str) -> Iterator[tuple[str, bytes]]:
 
 
 def _square(pixels: np.ndarray) -> np.ndarray:
-    """The square in the middle of an image."""
+    """Crop the central square of an image."""
     height, width = pixels.shape[:2]
     side = min(height, width)
     top, left = round((height - side) / 2), round((width - side) / 2)

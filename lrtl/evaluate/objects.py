@@ -19,8 +19,8 @@ from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv, write_csv
 
 FIGURES = ["J_and_F", "J", "F", "J_gt_identity"]
-SELECTION = ["AP", "AP_propagation", "AP_random"]  # of lrtl/evaluate/selection.py
-CLIP = 30  # frames in which published masks keep their identity by themselves
+SELECTION = ["AP", "AP_propagation", "AP_random"]  # the columns of lrtl/evaluate/selection.py
+CLIP = 30  # frames; the published evaluation matches ids to the ground truth again after each clip
 
 
 def score_objects(
@@ -33,16 +33,16 @@ def score_objects(
     experiment: str | None = None,
     seed: int = 0,
 ) -> None:
-    """Score a folder of objects in DAVIS's layout: J and F of each.
+    """Score each object with J and F, given a folder of masks in DAVIS's layout.
 
     Args:
         objects: a folder of indexed masks, {sequence}/{frame}.png.
-        dataset: its name.
-        data: folder of prepared sequences; by default results/datasets/DATASET.
-        names: sequences, joined by commas; by default all with truth.
-        out: CSV file of the scores, a row per object, also -o; by default none is written.
-        experiment: which the objects are of, for tables.
-        seed: of its run.
+        dataset: the name of the dataset, such as davis17m.
+        data: the folder of prepared sequences. The default is results/datasets/DATASET.
+        names: the sequences to score, separated by commas. The default is all with ground truth.
+        out: or -o, a CSV file for the scores, with one row per object. By default none is written.
+        experiment: the experiment's name, which is recorded in the CSV file.
+        seed: the run's seed, which is recorded in the CSV file.
     """
     data = data or Path("results/datasets") / dataset
     known = scored_sequences(dataset, data)
@@ -58,11 +58,11 @@ def score_objects(
 
 
 def score_sequence(sequence: Sequence, objects: Path) -> pd.DataFrame:
-    """Score each true object of a sequence from 0 to 1, over all annotated frames.
+    """Score each ground-truth object of a sequence from 0 to 1, over all annotated frames.
 
-    `found` is the predicted id that the matching with the largest total J and F assigns, or 0. A
-    frame without either object scores 1. `VOID` pixels do not count. `J_gt_identity` repeats the
-    matching every 30 frames, as the published evaluation of OCLR does.
+    Ids are matched so that the total of J and F is largest. `found` is the matched predicted id, or
+    0. A frame in which both masks are empty scores 1. `VOID` pixels are ignored. `J_gt_identity`
+    repeats the matching every 30 frames, as the published evaluation of OCLR does.
     """
     checked_masks(objects, sequence)
     size = sequence.size
@@ -76,7 +76,7 @@ def score_sequence(sequence: Sequence, objects: Path) -> pd.DataFrame:
     ids = np.unique(np.concatenate([np.unique(one) for one in predicted.values()]))
     ids = ids[ids > 0]
     unused = max(int(ids.max(initial=0)), len(true)) - len(ids)  # DAVIS-2017 counts these, too
-    ids = np.concatenate([ids, np.zeros(min(unused, len(true)), int)])  # 0: nothing at all
+    ids = np.concatenate([ids, np.zeros(min(unused, len(true)), int)])  # 0 is an empty mask
     frames = []
     for t, truth in truths.items():
         seen = truth != VOID
@@ -102,7 +102,10 @@ def score_sequence(sequence: Sequence, objects: Path) -> pd.DataFrame:
 
 
 def assign(pairs: np.ndarray) -> np.ndarray:
-    """Match a predicted object (N,) to each true one, by J and F (frames, 2, P, N) of all pairs."""
+    """Match a predicted object to each ground-truth object, and return their indices (N,).
+
+    `pairs` (frames, 2, P, N) holds J and F of all pairs of P predicted and N ground-truth objects.
+    """
     from scipy.optimize import linear_sum_assignment  # a slow import
 
     chosen, true = linear_sum_assignment(pairs.sum((0, 1)), maximize=True)
@@ -110,14 +113,17 @@ def assign(pairs: np.ndarray) -> np.ndarray:
 
 
 def write_objects_table(scores: list[Path], out: Path, table: str = "ar_table1") -> None:
-    """Average scores of objects, 0 to 100, over all objects of a data set and then over seeds.
+    """Average object scores, from 0 to 100, over all objects of a dataset and then over seeds.
 
-    Below stand the figures of papers, in which ground truth follows an object from clip to clip.
+    The papers' reported results follow the measured rows. In those results, ground truth links the
+    objects from clip to clip.
 
     Args:
-        scores: what `score_objects` or `score_selection` wrote, of all experiments and seeds.
-        out: `results/{dataset}_objects.csv`, or a paper's table, `results/tables/{name}.csv`.
-        table: whose figures stand there, as in `lrtl/published/objects.csv`.
+        scores: the CSV files from `lrtl score-objects` or `lrtl score-selection`, for all
+            experiments and seeds.
+        out: the CSV file to write: `results/{dataset}_objects.csv`, or `results/tables/{name}.csv`
+            for a paper's table.
+        table: the table in `lrtl/published/objects.csv` whose reported results are appended.
     """
     rows = pd.concat([read_csv(path, dtype={"sequence": str}) for path in scores])
     keys = ["dataset", "experiment"]

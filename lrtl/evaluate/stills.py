@@ -23,7 +23,7 @@ from lrtl.inference.runs import load_run
 from lrtl.masks.shares import read_shares
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
-BETA2 = 0.3  # weight of recall, squared
+BETA2 = 0.3  # the squared beta of the F-measure, which weights recall
 FIGURES = ["accuracy", "J", "F", "J_gt_choice"]
 
 
@@ -42,22 +42,23 @@ def score_stills(
 ) -> None:
     """Segment the images of a benchmark and score them.
 
-    Writes a row per image, 0 to 1: `accuracy`, the share of pixels that are right; `J` and `F`, of
-    a squared beta of 0.3, of the mask; `J_gt_choice`, of the better of mask and complement; and
-    `F_best`, at the threshold that is best for all images together, which ground truth chooses, as
-    papers on CUB do.
+    The CSV file has one row per image, with scores from 0 to 1. `accuracy` is the fraction of
+    correct pixels. `J` and `F` score the mask, and F uses a squared beta of 0.3. `J_gt_choice` is
+    the better J of the mask and its complement. `F_best` uses the threshold that is best for all
+    images together. Ground truth chooses that threshold, as in papers on CUB.
 
     Args:
         benchmark: cub, duts, ecssd or omron.
-        archives: its published files.
-        weights: of a run, beside its settings.
-        shares: how much of each component is foreground.
-        out: `results/stills/{benchmark}/{dataset}/{experiment}/seed{seed}.csv`.
-        sheet: a picture of images, evenly spaced and the worst by ground truth.
-        backbone_weights: the file of weights that the network was built on, if it was.
-        dataset: whose videos the network was trained on, for tables.
-        experiment: of its run.
-        seed: of its run.
+        archives: the benchmark's official archives.
+        weights: the weights file in a run's folder.
+        shares: the CSV file from `lrtl foreground`, with each component's foreground fraction.
+        out: the CSV file to write,
+            `results/stills/{benchmark}/{dataset}/{experiment}/seed{seed}.csv`.
+        sheet: the contact sheet to write, with evenly spaced images and those with the lowest J.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        dataset: the name of the training dataset, which is recorded in the CSV file.
+        experiment: the experiment's name, which is recorded in the CSV file.
+        seed: the run's seed, which is recorded in the CSV file.
     """
     model, network = load_run(weights, backbone_weights)
     known = torch.from_numpy(read_shares(shares, network.components, weights))[:, None, None]
@@ -78,11 +79,11 @@ def score_stills(
 
 
 def write_stills_table(scores: list[Path], out: Path) -> None:
-    """Average scores of still images, 0 to 100, over images and then over seeds.
+    """Average the scores of still images, from 0 to 100, over images and then over seeds.
 
     Args:
-        scores: what `score_stills` wrote, of all benchmarks, experiments and seeds.
-        out: `results/{dataset}_stills.csv`.
+        scores: the CSV files from `lrtl stills`, for all benchmarks, experiments and seeds.
+        out: the CSV file to write, `results/{dataset}_stills.csv`.
     """
     rows = pd.concat([read_csv(path) for path in scores])
     best = rows["benchmark"].map(lambda name: BENCHMARKS[name].best_threshold)
@@ -104,7 +105,7 @@ def write_stills_table(scores: list[Path], out: Path) -> None:
 
 
 def figures(soft: np.ndarray, truth: np.ndarray) -> dict[str, float]:
-    """Accuracy, J, F and J of the better side, of a soft mask (H, W) and the truth (H, W) bool."""
+    """Score a soft mask (H, W) against the ground truth (H, W) bool; see `score_stills`."""
     mask = soft > 0.5
     right = float((mask == truth).mean())
     return {
@@ -116,9 +117,9 @@ def figures(soft: np.ndarray, truth: np.ndarray) -> dict[str, float]:
 
 
 def f_curve(soft: np.ndarray, truth: np.ndarray) -> np.ndarray:
-    """F (254,) of a soft mask (H, W) at all thresholds k / 255, k = 1 to 254."""
+    """Compute F (254,) of a soft mask (H, W) at all thresholds k / 255, k = 1 to 254."""
     level = np.ceil(soft.clip(0, 1).astype(np.float64) * LEVELS).astype(int) - 1
-    level = level.clip(0, LEVELS - 1)  # above k / 255 where it is k or more
+    level = level.clip(0, LEVELS - 1)  # a pixel exceeds k / 255 if its level is at least k
 
     def above(pixels: np.ndarray) -> np.ndarray:
         return np.bincount(pixels, minlength=LEVELS)[::-1].cumsum()[::-1][1:]
@@ -127,7 +128,7 @@ def f_curve(soft: np.ndarray, truth: np.ndarray) -> np.ndarray:
 
 
 def _f(shared: np.ndarray, found: np.ndarray, there: int) -> np.ndarray:
-    """The weighted F measure, by counts of pixels; of nothing found precision is 1."""
+    """Compute the weighted F-measure from pixel counts. An empty prediction has precision 1."""
     precision = np.where(found > 0, shared / found.clip(1), 1.0)
     recall = shared / there if there else np.ones(shared.shape)
     both = BETA2 * precision + recall
@@ -135,6 +136,6 @@ def _f(shared: np.ndarray, found: np.ndarray, there: int) -> np.ndarray:
 
 
 def _overlap(mask: np.ndarray, truth: np.ndarray) -> float:
-    """Intersection over union; 0 where both are empty, as GWM has it."""
+    """Compute the intersection over union. As in GWM, it is 0 if both masks are empty."""
     union = (mask | truth).sum()
     return float((mask & truth).sum() / union) if union else 0.0

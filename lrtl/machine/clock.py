@@ -1,11 +1,11 @@
-"""Where the time of a process goes that does several things at once."""
+"""CPU time per stage, for a process whose stages run concurrently."""
 
 from collections.abc import Callable
 from time import thread_time
 
 
 class Clock:
-    """Seconds of a core that stages take, in whatever threads they run.
+    """A counter of the CPU seconds that each stage takes, in whichever threads it runs.
 
     >>> clock = Clock()
     >>> clock.timed("sums", sum)([1, 2])
@@ -18,7 +18,7 @@ class Clock:
         self.spent: list[tuple[str, float]] = []  # threads may append at once
 
     def timed(self, stage: str, function: Callable) -> Callable:
-        """The same function, whose calls count for a stage."""
+        """Wrap a function so that the CPU time of its calls is added to a stage."""
 
         def counted(*arguments):
             begun = thread_time()
@@ -31,7 +31,7 @@ class Clock:
 
     @property
     def seconds(self) -> dict[str, float]:
-        """Of every stage."""
+        """Sum the CPU seconds of each stage."""
         sums = dict.fromkeys((stage for stage, _ in self.spent), 0.0)
         for stage, seconds in self.spent:
             sums[stage] += seconds

@@ -1,4 +1,4 @@
-"""The flow from frame to frame, read when it is asked for: that of a long video fills memory."""
+"""Flow between consecutive frames, read on demand because a long video's would fill memory."""
 
 from collections.abc import Sequence
 from functools import lru_cache
@@ -13,12 +13,12 @@ from lrtl.motion.store import FlowStore
 def steps_of(
     flow: FlowStore, kept: int, size: tuple[int, int] | None = None
 ) -> tuple["Steps", "Steps"]:
-    """The flow of every frame but the last to the next one, and back.
+    """Open the forward and the backward flow between all consecutive frames.
 
     Args:
-        flow: the store.
-        kept: how many steps in a row are used again and again, so that they stay in memory.
-        size: to which flow is brought, (h, w); by default its own.
+        flow: the flow store.
+        kept: the number of consecutive flow fields to cache, because the caller reuses them.
+        size: (h, w) to which the flow is resized. The default is the stored size.
 
     Raises:
         ValueError: there is no flow of gaps 1 and -1.
@@ -31,7 +31,7 @@ def steps_of(
 
 
 class Steps(Sequence[Tensor]):
-    """Flow (1, 2, h, w) of a gap of 1 or -1, in px of its size."""
+    """A lazy sequence of flow fields (1, 2, h, w) at a gap of 1 or -1, in px of that size."""
 
     def __init__(
         self, flow: FlowStore, gap: int, kept: int, size: tuple[int, int] | None = None

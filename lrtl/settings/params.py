@@ -5,11 +5,11 @@ from typing import Any
 
 from lrtl.settings.flags import flag, to_flags
 
-PerJob = Callable[..., Any]  # of wildcards, as Snakemake calls inputs, params and resources
+PerJob = Callable[..., Any]  # an input, params or resource function, which Snakemake calls per job
 
 
 def given(*names: str) -> PerJob:
-    """Params: flags of the inputs that a job has, if it has them."""
+    """Build a params function that turns the named inputs into flags, skipping absent ones."""
 
     def of(_wildcards: Any, input: Any) -> str:
         paths = {name: input.get(name) for name in names}
@@ -19,17 +19,17 @@ def given(*names: str) -> PerJob:
 
 
 def each_of(name: str, values: Iterable[str]) -> str:
-    """A flag for every one of some names, which may begin as a flag does."""
+    """Repeat a flag for each value, as `--name=value`, so that values may begin with a dash."""
     return " ".join(flag(name, value) for value in values)
 
 
 def folder_of(paths: list[str]) -> str:
-    """The folder that all of some products are in."""
+    """Return the folder of paths that are all in the same folder."""
     return paths[0].rpartition("/")[0]
 
 
 def memory(megabytes: Any) -> PerJob:
-    """Resource: a job's memory, and as much again at every further attempt."""
+    """Build a resource function that multiplies a job's memory in MB by the attempt number."""
 
     def of(wildcards: Any, attempt: int) -> int:
         first = megabytes(wildcards) if callable(megabytes) else megabytes

@@ -1,4 +1,4 @@
-"""Whether the settings of a run that is planned fit together, and its stores hold what it needs."""
+"""Checks that a planned run has consistent settings, and stores that hold the data it needs."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from lrtl.settings.types import explain, require
 
 
 def check_run(config: dict, dataset: str, experiment: str) -> None:
-    """Stop unless the settings of a run fit together, and its stores hold what it looks at."""
+    """Raise ValueError if a run's settings conflict, or its stores would lack data it reads."""
     settings, where = resolve(config, dataset, experiment), f"{experiment} on {dataset}"
     try:
         stages: dict[str, Any] = {n: stage(**settings[n]) for n, stage in SECTIONS.items()}
@@ -52,7 +52,7 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
 def _check_experiment(
     config: dict, dataset: str, experiment: str, network: str, taught: bool
 ) -> None:
-    """Stop unless an experiment states what its network learns from, and nothing else."""
+    """Check that an experiment names exactly the training inputs that its network needs."""
     trained_on, trained = run_of(config, dataset, experiment)
     source = components_of(config, dataset, experiment)
     experiments, run = config["experiments"], config["experiments"][trained]
@@ -95,7 +95,7 @@ def _check_experiment(
 def _check_stores(
     config: dict, dataset: str, experiment: str, stages: dict[str, Any], reads_tracks: bool
 ) -> None:
-    """Stop unless flow has the gaps, and tracks reach the frames, that a run looks at."""
+    """Check that the flow has every gap, and the tracks reach every frame, that a run reads."""
     flow, tracks, samples = stages["flow"], stages["tracks"], stages["samples"]
     stores = stores_of(config, dataset, experiment)
     followed = tracks_follow(config, dataset, stores["tracks"])

@@ -1,4 +1,4 @@
-"""What is made of the results of many jobs: tables, their rows, and all products of a data set."""
+"""Inputs and params of the rules that aggregate many jobs: tables, and all outputs of a dataset."""
 
 from typing import Any
 
@@ -10,17 +10,20 @@ from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import as_paper, resolve, run_of, run_seeds, stores_of
 
-TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # of a paper, the table whose rows are timed
+TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 
 
 class Tables:
-    """Results that the tables of a config are made of."""
+    """Input and params functions for the tables of a config."""
 
     def __init__(self, paths: Paths) -> None:
         self.paths, self.config = paths, paths.config
 
     def rows(self, pattern: str, as_papers: bool = True) -> PerJob:
-        """Input: a pattern for every run in a paper's table, merged as ours and as the paper's."""
+        """Build an input function that expands a pattern for every run in a paper's table.
+
+        With `as_papers`, the runs that merge components as the paper does are included too.
+        """
 
         def of(wildcards: Any) -> list[str]:
             table = self.config["paper_tables"][wildcards.table]
@@ -39,12 +42,12 @@ class Tables:
         return of
 
     def rows_as_paper(self, wildcards: Any) -> list[str]:
-        """The experiments by which a paper's table is scored as the paper does, in rows' order."""
+        """List, for each row of a paper's table, the experiment with the paper's merging."""
         rows = self.config["paper_tables"][wildcards.table]["rows"].values()
         return [as_paper(self.config, experiment) for experiment in rows]
 
     def stills(self, pattern: str) -> PerJob:
-        """Input: a pattern for every benchmark, and the runs of a table that see frames."""
+        """Build an input function for every benchmark and every image network's run in a table."""
 
         def of(wildcards: Any) -> list[str]:
             dataset, names = self.of_dataset(wildcards), self.order(wildcards)
@@ -61,35 +64,35 @@ class Tables:
         return of
 
     def named(self, each: str) -> str:
-        """The names, as a pattern, of papers' tables whose rows have figures of `each`."""
+        """Build a regular expression for the papers' tables that report results per `each`."""
         tables = self.config["paper_tables"].items()
         return "|".join(name for name, table in tables if table.get("each", "dataset") == each)
 
     def of_dataset(self, wildcards: Any) -> str:
-        """Params: the data set of a table, which may be a paper's."""
+        """Return a table's dataset, as a param. For a paper's table, it is the first one."""
         name = wildcards.get("table")
         return self.config["paper_tables"][name]["datasets"][0] if name else wildcards.dataset
 
     def order(self, wildcards: Any) -> list[str]:
-        """Params: a table's experiments in order: where that changes, the table is made again."""
+        """List a table's experiments in order, as a param, so that reordering rebuilds it."""
         name = wildcards.get("table")
         if name:
             return [*self.config["paper_tables"][name]["rows"].values()]
         return self.config["tables"][wildcards.dataset]
 
     def origins(self, wildcards: Any) -> str:
-        """Params: which of a table's rows follow the papers, and which are our additions."""
+        """Build the flags that mark each row of a table as from a paper or as our addition."""
         dataset, names = self.of_dataset(wildcards), self.order(wildcards)
         return each_of("origins", (f"{n}={origin(self.config, dataset, n)}" for n in names))
 
     def first_runs(self, wildcards: Any, input: Any) -> list[str]:
-        """Params: the folders, among those of the input, of masks of the first seed."""
+        """List the first seed's mask folders among a job's inputs, as a param."""
         seed = run_seeds(self.config, wildcards.dataset)[0]
         runs = dict.fromkeys(folder_of([masks]) for masks in input.masks)
         return [run for run in runs if run.endswith(f"/seed{seed}")]
 
     def drawn(self, pattern: str) -> PerJob:
-        """Input: a pattern for the first seed of every row of a table, and all that is scored."""
+        """Build an input function for the first seed of each row, on every scored sequence."""
         return lambda job: expand(
             pattern,
             dataset=job.dataset,
@@ -99,7 +102,7 @@ class Tables:
         )
 
     def timed(self, pattern: str) -> PerJob:
-        """Input: a pattern for the first seed of the networks whose speed a paper states."""
+        """Build an input function for the first seed of the networks that a paper times."""
 
         def of(wildcards: Any) -> list[str]:
             rows = self.config["paper_tables"][TIMED[wildcards.paper]]["rows"].values()
@@ -109,7 +112,7 @@ class Tables:
         return of
 
     def motion(self, pattern: str) -> PerJob:
-        """Input: a pattern for the stores that the last experiment of a data set's table sees."""
+        """Build an input function for the stores of the last experiment in a dataset's table."""
 
         def of(wildcards: Any) -> list[str]:
             (*_, last) = self.config["tables"].get(wildcards.dataset) or [None]
@@ -118,12 +121,12 @@ class Tables:
         return of
 
     def videos(self, pattern: str) -> PerJob:
-        """Input: a pattern for every video of rigid objects, and every method on it."""
+        """Build an input function for every video of rigid objects and every method."""
         methods, videos = self.config["movi_methods"], range(self.config["movi_videos"])
         return lambda job: expand(pattern, dataset=job.dataset, method=methods, video=videos)
 
     def products(self, dataset: str, _job: Any = None) -> list[str]:
-        """Input: all of a data set: masks, objects and pictures of every run, and its tables."""
+        """List all outputs of a dataset: each run's masks, objects and pictures, and the tables."""
         if dataset in RIGID:
             return [f"results/{dataset}_table.csv", f"results/pictures/{dataset}_feasibility.png"]
         experiments, seeds = self.config["tables"].get(dataset, []), run_seeds(self.config, dataset)
@@ -140,7 +143,7 @@ class Tables:
         runs_used = dict.fromkeys(run_of(self.config, dataset, name) for name in experiments)
         for on, of in (run for run in runs_used if run[0] != SYNTHETIC):
             if not resolve(self.config, on, of)["training"]["steps"]:
-                continue  # it learns nothing
+                continue  # an untrained network has no training curves
             curves = f"results/pictures/{runs}_curves.png"
             products += expand(curves, dataset=on, experiment=of, seed=seeds)
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"

@@ -1,1 +1,1 @@
-"""Synthetic motion with exact masks, for networks that learn from nothing else."""
+"""Synthetic scenes with exact masks, for the networks that are trained without real video."""

@@ -1,4 +1,4 @@
-"""The faults of an estimator of flow, imitated."""
+"""Simulated errors of an optical flow estimator."""
 
 import cv2
 import numpy as np
@@ -7,7 +7,7 @@ from lrtl.synthetic.shapes import PIXEL, smooth_noise, warps
 
 
 def draw_sight(rng: np.random.Generator, size: tuple[int, int], mask: np.ndarray) -> np.ndarray:
-    """How much there is to see (h, w), 0 to 1: outlines are seen, surfaces may be blank."""
+    """Sample a texture strength (h, w) from 0 to 1: often high at edges, and 0 on blank areas."""
     texture = rng.uniform(0.1, 0.6) + 0.15 * smooth_noise(rng, size, 5)
     texture += 0.1 * smooth_noise(rng, size, 14)
     if rng.random() < 0.7:
@@ -17,9 +17,10 @@ def draw_sight(rng: np.random.Generator, size: tuple[int, int], mask: np.ndarray
 
 
 def estimated(rng: np.random.Generator, flow: np.ndarray, texture: np.ndarray) -> np.ndarray:
-    """A flow (2, h, w) with the faults of an estimator.
+    """Add the typical errors of an estimator to a flow field (2, h, w).
 
-    Outlines are out of place and blurred, and where there is no texture it says what is around.
+    Boundaries are displaced and blurred. Where `texture` is low, the flow is filled in from its
+    surroundings.
     """
     size = flow.shape[1:]
     shift = rng.uniform(0, 1.2) * warps(rng, size, 6)[0]
@@ -32,7 +33,7 @@ def estimated(rng: np.random.Generator, flow: np.ndarray, texture: np.ndarray) -
     span = float(np.abs(layers - layers.mean((0, 1))).mean())
     around, sides = texture[..., None] + 0.01, (int(rng.integers(5, 18)),) * 2
     around = cv2.blur(layers * around, sides) / cv2.blur(around, sides)[..., None]
-    if rng.random() < 0.5:  # where it begins
+    if rng.random() < 0.5:  # mix in the median flow, as an estimator's initial guess
         around = around * rng.uniform(0, 1) + np.median(layers, (0, 1)) * rng.uniform(0, 1)
     guess = around + rng.uniform(0, 1.5) ** 2 * span * warps(rng, size, 9)[0].transpose(1, 2, 0)
     seen = (texture / (0.005 + 0.25 * rng.uniform() ** 2)).clip(0, 1)[..., None]

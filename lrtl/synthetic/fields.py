@@ -1,10 +1,12 @@
-"""Scenes in motion, drawn as layers, and their flow with the mask of what moves on its own.
+"""Layered synthetic scenes, with their flow and the mask of the independently moving objects.
 
-The camera is a pinhole that turns and moves through what stands still (Longuet-Higgins and Prazdny
-1980), seen by its inverse depth: ground, walls, ledges, things at other depths. That moves in the
-frame by parallax, and is background all the same; so are water, leaves, and the smoke, spray,
-shadows and reflections of what moves. In front are objects of lumps and limbs, which swing and
-flutter. Lengths are in widths of the frame, x to the right, y down, both 0 in its middle.
+A pinhole camera rotates and translates through a static scene (Longuet-Higgins and Prazdny 1980).
+The scene is described by its inverse depth, and has ground, walls, ledges and obstacles. These move
+in the image by parallax, but count as background. So do water, leaves, and the smoke, spray,
+shadows and reflections of moving objects. The objects consist of blobs and limbs, which swing and
+flutter.
+
+Lengths are in frame widths. The origin is the frame's centre; x points right and y down.
 """
 
 from typing import NamedTuple
@@ -25,30 +27,30 @@ from lrtl.synthetic.shapes import (
     warps,
 )
 
-STILL = 0.5 * PIXEL  # own motion below which nobody can tell an object from the background
+STILL = 0.5 * PIXEL  # an object with less independent motion is indistinguishable from background
 
 
 class Camera(NamedTuple):
-    """A camera's motion in a frame."""
+    """A camera's motion from one frame to the next."""
 
     turn: np.ndarray  # (3,) radians about x, y and z
-    move: np.ndarray  # (3,) over the distance of a thing of inverse depth 1
+    move: np.ndarray  # (3,) translation, in units of the distance at inverse depth 1
     focal: float
 
 
 class Layer(NamedTuple):
-    """A part of a scene, in front of those before it."""
+    """A part of a scene, which occludes the layers that are listed before it."""
 
-    inside: np.ndarray  # (h, w), 0 to 1
-    flow: np.ndarray  # (2, 2, h, w), to the next frame, and from the one before; in widths
-    moving: bool = False  # an object, that is, not the background
-    certain: float = 1.0  # 0 where nobody can tell
-    churn: float = 0.0  # share of its texture that is new in every frame, as of water or smoke
-    light: float = 1.0  # of its colours: 0 for a shadow
+    inside: np.ndarray  # (h, w) opacity, 0 to 1
+    flow: np.ndarray  # (2, 2, h, w), to the next frame and from the previous one, in frame widths
+    moving: bool = False  # whether the layer belongs to an object instead of the background
+    certain: float = 1.0  # 0 if the object moves too little to be distinguished
+    churn: float = 0.0  # fraction of the texture that changes in every frame, as in water or smoke
+    light: float = 1.0  # brightness factor; 0 for a shadow
 
 
 def truth(layers: list[Layer]) -> tuple[np.ndarray, np.ndarray]:
-    """The objects (h, w) that are seen of layers, and how certain (h, w) that is."""
+    """Composite layers into the mask (h, w) of visible objects and its confidence (h, w)."""
     mask, certain = np.zeros_like(layers[0].inside), np.ones_like(layers[0].inside)
     for layer in (layer for layer in layers if layer.light):
         mask += layer.inside * (layer.moving - mask)
@@ -57,7 +59,7 @@ def truth(layers: list[Layer]) -> tuple[np.ndarray, np.ndarray]:
 
 
 def draw_things(rng: np.random.Generator, size: tuple[int, int]) -> list[list[Layer]]:
-    """Draw the things of a scene at `size` = (h, w), the background first, each of some layers."""
+    """Sample a scene of `size` = (h, w): a list of layers per element, the background first."""
     grid, speed = grid_of(size), log_uniform(rng, 0.7 * PIXEL, 35 * PIXEL)
     cameras = _draw_cameras(rng, speed * (0.01 if rng.random() < 0.15 else 1))  # on a tripod
     background = _still(cameras, _draw_depth(rng, grid), grid)
@@ -77,7 +79,7 @@ def draw_things(rng: np.random.Generator, size: tuple[int, int]) -> list[list[La
 
 
 def camera_flow(camera: Camera, depth: np.ndarray | float, grid: np.ndarray) -> np.ndarray:
-    """Flow (2, h, w) of things that stand still at an inverse depth (h, w)."""
+    """Compute the flow (2, h, w) of static points at an inverse depth (h, w)."""
     (a, b, c), (p, q, r), (x, y) = camera.turn.tolist(), camera.move.tolist(), grid / camera.focal
     u = a * x * y - b * (1 + x * x) + c * y + depth * (r * x - p)
     v = a * (1 + y * y) - b * x * y - c * x + depth * (r * y - q)
@@ -85,12 +87,12 @@ def camera_flow(camera: Camera, depth: np.ndarray | float, grid: np.ndarray) -> 
 
 
 def _still(cameras: list[Camera], depth: np.ndarray | float, grid: np.ndarray) -> np.ndarray:
-    """The same (2, 2, h, w) of both steps."""
+    """Compute the flow (2, 2, h, w) of static points for both camera steps."""
     return np.stack([camera_flow(camera, depth, grid) for camera in cameras])
 
 
 def _draw_cameras(rng: np.random.Generator, speed: float) -> list[Camera]:
-    """Two steps in a row of one camera; in some videos it shakes from one to the other."""
+    """Sample two consecutive steps of a camera. In some scenes it shakes between them."""
     focal = rng.uniform(0.7, 2)
     turn = speed / focal * rng.uniform(-1, 1, 3) * (0.6, 1, 0.5)
     move = speed / focal * rng.uniform(-1, 1, 3) * (1, 0.4, 1.5) * rng.choice(3, p=(0.4, 0.4, 0.2))
@@ -100,7 +102,7 @@ def _draw_cameras(rng: np.random.Generator, speed: float) -> list[Camera]:
 
 
 def _draw_depth(rng: np.random.Generator, grid: np.ndarray) -> np.ndarray:
-    """Inverse depth (h, w), 0 to about 1: ground before a wall, and smooth hills."""
+    """Sample an inverse depth (h, w) from 0 to about 1: ground, a wall behind it, and hills."""
     depth = np.full(grid.shape[1:], rng.uniform(0, 0.5), np.float32)
     if rng.random() < 0.7:
         horizon = rng.uniform(-0.25, 0.15)
@@ -112,7 +114,7 @@ def _draw_depth(rng: np.random.Generator, grid: np.ndarray) -> np.ndarray:
 def _draw_waves(
     rng: np.random.Generator, grid: np.ndarray, still: np.ndarray, speed: float
 ) -> Layer:
-    """Water or leaves in a part of the frame, which may drift or gust."""
+    """Sample water or leaves that cover part of the frame, and may drift or move in gusts."""
     size, height = grid.shape[1:], max(speed, 2 * PIXEL) * log_uniform(rng, 0.05, 1.2)
     patches = smooth_noise(rng, size, 3) > rng.uniform(-0.5, 1)
     where = beyond(rng, grid) if rng.random() < 0.6 else patches
@@ -125,7 +127,7 @@ def _draw_waves(
 
 
 def _draw_ledge(rng: np.random.Generator, grid: np.ndarray, cameras: list[Camera]) -> Layer:
-    """Ground that is nearer than what is behind it, and ends there."""
+    """Sample a ledge: near ground that ends at a depth discontinuity."""
     inside, steep = beyond(rng, grid), rng.uniform(0, 2) * rng.uniform()
     depth = rng.uniform(0.1, 1.2) + steep * (grid[1] - grid[1, 0, 0])
     depth = depth + rng.uniform(0, 0.25) * smooth_noise(rng, depth.shape, 6)
@@ -133,9 +135,9 @@ def _draw_ledge(rng: np.random.Generator, grid: np.ndarray, cameras: list[Camera
 
 
 def _draw_obstacle(rng: np.random.Generator, grid: np.ndarray, cameras: list[Camera]) -> Layer:
-    """Something that stands still before the background."""
+    """Sample a static object in front of the background."""
     centre = rng.uniform(-0.5, 0.5, 2) * (1, grid.shape[1] / grid.shape[2])
-    if rng.random() < 0.4:  # a trunk or a post, of which the frame may show no end
+    if rng.random() < 0.4:  # a trunk or a post, which may extend beyond the frame
         foot = centre + np.array([rng.normal(0, 0.05), 0.8])
         outline = capsule(centre, foot, rng.uniform(0.01, 0.06))
     else:
@@ -146,25 +148,25 @@ def _draw_obstacle(rng: np.random.Generator, grid: np.ndarray, cameras: list[Cam
 def _draw_object(
     rng: np.random.Generator, grid: np.ndarray, cameras: list[Camera], speed: float
 ) -> list[list[Layer]]:
-    """Draw something that moves on its own, behind it what it stirs up."""
+    """Sample an independently moving object, with an optional shadow, reflection and plume."""
     height = grid.shape[1] / grid.shape[2]
-    spread = 1 if rng.random() < 0.5 else 0.4  # people who film have it in the middle
+    spread = 1 if rng.random() < 0.5 else 0.4  # people tend to centre their subject
     centre = spread * rng.uniform(-0.5, 0.5, 2) * (1, height)
     radius = np.exp(rng.triangular(*np.log([0.02, 0.11, 0.5])))
     still = _still(cameras, rng.uniform(0.1, 1.2), grid)
     pace = max(speed, 2.5 * PIXEL) * log_uniform(rng, 0.2, 4)
     angle = rng.normal(0, 0.5) + np.pi * rng.integers(2)
     own = pace * np.array([np.cos(angle), np.sin(angle)])
-    if rng.random() < 0.45:  # a camera that follows it holds it in its place
+    if rng.random() < 0.45:  # the camera follows the object, which stays nearly fixed in the frame
         middle = still[:, :, grid.shape[1] // 2, grid.shape[2] // 2].mean(0)
         own = own * 0.2 - middle * rng.uniform(0.6, 1.1)
     size = float(np.hypot(*own))
     linear = rng.normal(0, 0.25, (2, 2)) * size / max(radius, 0.05)
     around = grid - centre[:, None, None]
     flow = still + own[:, None, None] + np.einsum("ij,jhw->ihw", linear, around)
-    flow = flow + 0.1 * size * rng.normal(0, 1, (2, 2, 1, 1))  # it speeds up, and bounces
+    flow = flow + 0.1 * size * rng.normal(0, 1, (2, 2, 1, 1))  # acceleration and bouncing
     flow = flow + rng.uniform(0, 0.3) * size * warps(rng, grid.shape[1:], 5)
-    churn = rng.uniform(0, 0.6) if rng.random() < 0.4 else 0.0  # it flutters, or turns in the light
+    churn = rng.uniform(0, 0.6) if rng.random() < 0.4 else 0.0  # fluttering or changing light
     if churn:
         flow = flow + 0.5 * churn * size * swirls(rng, grid.shape[1:], int(rng.integers(6, 20)))
     body = Layer(np.empty(0), flow.astype(np.float32), True, float(size > STILL), churn)
@@ -191,7 +193,7 @@ def _draw_parts(
     radius: float,
     speed: float,
 ) -> list[Layer]:
-    """One to three lumps that move as `body` does, and limbs with a joint that swing or rest."""
+    """Sample one to three blobs that move with `body`, and jointed limbs that swing or rest."""
     lumps = rng.integers(1, 4)
     places = centre + radius * rng.normal(0, 0.3 * np.sqrt(lumps - 1), (lumps, 2))
     outlines = (blob(rng, place, radius * rng.uniform(0.7, 1) / lumps**0.5) for place in places)
@@ -212,7 +214,7 @@ def _draw_parts(
 def _draw_plume(
     rng: np.random.Generator, trail: np.ndarray, still: np.ndarray, flow: np.ndarray, size: float
 ) -> Layer:
-    """Smoke, spray or dust (h, w) that an object carries along, a part of its way."""
+    """Sample smoke, spray or dust in `trail` (h, w), with a fraction of the object's motion."""
     swirl = size * rng.uniform(0.1, 0.7) * swirls(rng, trail.shape, int(rng.integers(5, 20)))
     carried = still + rng.uniform(0, 0.9) * (flow - still)
     soft = cv2.blur(trail, (1 + round(log_uniform(rng, 0.015, 0.1) * trail.shape[1]),) * 2)
@@ -222,7 +224,7 @@ def _draw_plume(
 
 
 def _draw_shadow(rng: np.random.Generator, parts: list[Layer]) -> Layer:
-    """An object's shadow on the ground, from its lowest row on."""
+    """Sample an object's shadow on the ground, starting at the object's lowest row."""
     inside, lowest = _silhouette(parts)
     lean, height = rng.normal(0, 0.8), rng.choice([-1, 1]) * rng.uniform(0.1, 0.5)
     foot = lowest - rng.uniform(0, 0.02) * inside.shape[1]
@@ -233,13 +235,13 @@ def _draw_shadow(rng: np.random.Generator, parts: list[Layer]) -> Layer:
 
 
 def _silhouette(parts: list[Layer]) -> tuple[np.ndarray, int]:
-    """What (h, w) an object's parts cover, and the lowest row of that."""
+    """Return the union (h, w) of an object's parts, and its lowest row."""
     inside = np.max([part.inside for part in parts], 0)
     return inside, np.flatnonzero(inside.max(1) > 0.5).max(initial=0)
 
 
 def _draw_reflection(rng: np.random.Generator, parts: list[Layer], size: float) -> Layer:
-    """An object's image in the water below it."""
+    """Sample an object's reflection in water below it."""
     inside, lowest = _silhouette(parts)
     rows = np.arange(len(inside))
     above = 2 * lowest - rows

@@ -1,4 +1,4 @@
-"""Drawn images of scenes in motion, for flow with the faults that an estimator really has."""
+"""Rendered frames of synthetic scenes, so that their flow has the errors of a real estimator."""
 
 from collections.abc import Callable
 from typing import Any, NamedTuple
@@ -11,15 +11,15 @@ from lrtl.synthetic.fields import Layer, draw_things, truth
 from lrtl.synthetic.shapes import beyond, blob, filled, grid_of, log_uniform, smooth_noise
 from lrtl.synthetic.textures import draw_surface
 
-SOLVED = 2  # steps in which is found where a pixel comes from
+SOLVED = 2  # fixed-point iterations that invert the flow
 
 
 class Field(NamedTuple):
-    """A frame, what an estimator makes of the motion at it, and the truth."""
+    """A training sample: a frame, its estimated flow and its ground truth."""
 
     frame: np.ndarray  # (H, W, 3) uint8
-    flow: np.ndarray  # (2, 2, h, w), to the next frame, and from the one before; in px
-    mask: np.ndarray  # (h, w), the objects, 0 to 1
+    flow: np.ndarray  # (2, 2, h, w), to the next frame and from the previous one, in px
+    mask: np.ndarray  # (h, w), the foreground fraction of each pixel
     certain: np.ndarray  # (h, w), 0 where an object does not move, else 1
 
 
@@ -29,14 +29,14 @@ def draw_field(
     seen: tuple[int, int],
     see: Callable[[list[np.ndarray]], np.ndarray] | None = None,
 ) -> Field:
-    """Draw three frames and see their motion.
+    """Render three frames of a random scene, and estimate the flow of the middle one.
 
     Args:
-        rng: where they are drawn from.
-        size: (h, w) of flow and truth.
-        seen: (H, W) of the frames.
-        see: makes flow, as a `Field` has it, of frames (H, W, 3) uint8: that before, that between
-            and that after. Without it an estimator is imitated, whose flow is smooth as RAFT's.
+        rng: the random generator.
+        size: (h, w) of the flow and the ground truth.
+        seen: (H, W) of the rendered frames.
+        see: estimates `Field.flow` from the previous, middle and next frame, each (H, W, 3) uint8.
+            Without it, an estimator is simulated whose flow is as smooth as RAFT's.
     """
     scene = draw_things(rng, seen)
     frames, layers = draw_frames(rng, scene), [layer for thing in scene for layer in thing]
@@ -45,8 +45,8 @@ def draw_field(
 
 
 def _imitated(rng: np.random.Generator, layers: list[Layer], mask: np.ndarray) -> np.ndarray:
-    """The flow (2, 2, h, w) in px of layers, with faults; `mask` (h, w) has their objects."""
-    size, bleeds = mask.shape, rng.random() < 0.6  # what is in front takes some background along
+    """Simulate the estimated flow (2, 2, h, w) in px of layers with the object mask (h, w)."""
+    size, bleeds = mask.shape, rng.random() < 0.6  # a layer's flow may bleed past its boundary
     flow = np.zeros((2, 2, *size), np.float32)
     for layer in layers:
         inside = _smaller(layer.inside, size)
@@ -61,7 +61,7 @@ def _smaller(plane: np.ndarray, size: tuple[int, int]) -> np.ndarray:
 
 
 def draw_frames(rng: np.random.Generator, scene: list[list[Layer]]) -> list[np.ndarray]:
-    """Three frames (H, W, 3) uint8 of a scene, the second where its layers are drawn."""
+    """Render three frames (H, W, 3) uint8 of a scene. Its layers describe the middle frame."""
     size = scene[0][0].inside.shape
     frames = [np.zeros((*size, 3), np.float32) for _ in range(3)]
     light, shutter = rng.uniform(50, 190) + rng.normal(0, 15, 3), max(rng.uniform(-0.5, 0.5), 0)
@@ -80,7 +80,7 @@ def draw_frames(rng: np.random.Generator, scene: list[list[Layer]]) -> list[np.n
 def _patched(
     rng: np.random.Generator, size: tuple[int, int], light: np.ndarray, most: int
 ) -> np.ndarray:
-    """A texture (H, W, 3) of up to `most` surfaces: outlines alone must not tell an object."""
+    """Sample a texture (H, W, 3) of up to `most` surfaces, so that edges do not imply objects."""
     texture, grid = draw_surface(rng, size, light), grid_of(size)
     for _ in range(rng.integers(most)):
         outline = blob(rng, rng.uniform(-0.5, 0.5, 2) * (1, 0.5), log_uniform(rng, 0.04, 0.3))
@@ -96,7 +96,7 @@ def _paint(
     texture: np.ndarray,
     shutter: float,
 ) -> None:
-    """Lay a layer over three frames (H, W, 3), blurred by `shutter` of its motion."""
+    """Composite a layer over three frames (H, W, 3), blurred over `shutter` times its motion."""
     x, y, width, height = cv2.boundingRect((layer.inside > 0.01).view(np.uint8))
     if not width:
         return
@@ -117,8 +117,8 @@ def _paint(
 
 
 def moved(image: np.ndarray, flow: np.ndarray) -> np.ndarray:
-    """An image (H, W, C) after its pixels went where a flow (2, H, W) in px takes them."""
-    remap: Any = cv2.remap  # by one map of x and y, which OpenCV's types leave out
+    """Warp an image (H, W, C) forward along a flow (2, H, W) in px."""
+    remap: Any = cv2.remap  # OpenCV's type stubs lack the form with a single map of x and y
     place = np.dstack([*np.mgrid[: len(image), : image.shape[1]][::-1]]).astype(np.float32)
     steps = np.dstack([*flow]).astype(np.float32)
     source = place - steps

@@ -1,7 +1,7 @@
-"""Masks of sprites as something would propose them: with the faults that refinement is to mend.
+"""Imperfect masks of sprites, with the errors that a refiner is trained to correct.
 
-Half of the videos have what the network of `proposals` says of their flow, the others have true
-masks that were damaged; Xie et al. 2024 (Sec. 3.4.1) train on the masks of OCLR alone.
+In half of the videos, the proposer predicts the masks from flow. In the others, the masks are
+corrupted ground truth. Xie et al. 2024 (Sec. 3.4.1) train only on OCLR's masks.
 """
 
 from collections.abc import Callable
@@ -15,23 +15,23 @@ from lrtl.synthetic.render import SIZE, front_of
 from lrtl.synthetic.shapes import blob, smooth_noise
 from lrtl.synthetic.sprites import OBJECTS, draw_scene, points_of, see_flow
 
-LEAST = 0.002  # of a frame, a region that counts
-LONGEST = 8  # frames that a fault lasts
-CAMOUFLAGED, ACCURATE = 0.8, 0.4  # shares of the videos that are learnt from
-RIGHT = 0.85  # share of the frames of an accurate one that have true masks
-GRID = (8, 14)  # points that are tracked
-REACH = 0.03  # widths that an outline may be out of place
+LEAST = 0.002  # minimum area of a region, as a fraction of the frame
+LONGEST = 8  # maximum duration of an error, in frames
+CAMOUFLAGED, ACCURATE = 0.8, 0.4  # fractions of the training videos; see `lifelike`
+RIGHT = 0.85  # fraction of an accurate video's frames that get ground-truth masks
+GRID = (8, 14)  # rows and columns of tracked points
+REACH = 0.03  # maximum displacement of a boundary, in frame widths
 
 
 class Proposed(NamedTuple):
-    """A video, and what is said of its objects."""
+    """A video with its ground truth, proposed masks and tracks."""
 
     frames: np.ndarray  # (T, 3, h, w) uint8
-    truth: np.ndarray  # (T, OBJECTS, h, w) bool, what is seen of each object
-    masks: np.ndarray  # the same as proposed
-    tracks: np.ndarray  # (T, 2, N) float32 of a grid of the middle frame, -1 to 1 from edge to edge
+    truth: np.ndarray  # (T, OBJECTS, h, w) bool, the visible part of each object
+    masks: np.ndarray  # (T, OBJECTS, h, w) bool, the proposed masks
+    tracks: np.ndarray  # (T, 2, N) float32, -1 to 1 across the frame; a grid in the middle frame
     visible: np.ndarray  # (T, N) bool
-    by_flow: bool  # whether a network has proposed the masks; else they are damaged
+    by_flow: bool  # whether a network predicted the masks; otherwise ground truth was corrupted
 
 
 def draw_proposed(
@@ -41,14 +41,14 @@ def draw_proposed(
     find: Callable[[np.ndarray, np.ndarray], np.ndarray],
     seen: tuple[int, int],
 ) -> Proposed:
-    """Draw a video of `length` frames, up to three apart, at `size` = (h, w).
+    """Generate a video with proposed masks, whose frames are one to three steps apart.
 
     Args:
-        rng: where it is drawn from.
-        length: frames.
-        size: (h, w).
-        find: what is proposed by the flow (2, 2, h', w') and a frame: a soft mask (h', w').
-        seen: (h', w').
+        rng: the random generator.
+        length: the number of frames.
+        size: (h, w) of the frames and masks.
+        find: predicts a soft mask (h', w') from the flow (2, 2, h', w') and a frame.
+        seen: (h', w') of the flow that `find` takes.
     """
     every, faults = int(rng.integers(1, 4)), int(rng.integers(2**32))
     scene, by_flow = draw_scene(rng, every * length + 2), rng.random() < 0.5
@@ -61,7 +61,7 @@ def draw_proposed(
         truth[frame] = ids == np.arange(1, OBJECTS + 1)[:, None, None]
         if by_flow:
             front = front_of(scene.covering(t, points_of(seen)))
-            lasting = np.random.default_rng(faults)  # what misleads in a frame does so in the next
+            lasting = np.random.default_rng(faults)  # the same flow errors recur in every frame
             moving = cv2.resize(find(see_flow(lasting, scene, t, front, seen), image), size[::-1])
             masks.append(part(moving > 0.5, truth[frame], max(scene.objects)))
     if not by_flow:
@@ -72,10 +72,10 @@ def draw_proposed(
 
 
 def lifelike(rng: np.random.Generator, clip: Proposed) -> Proposed:
-    """The same video, of which colours often say less and masks more.
+    """Augment a clip so that its colours are often less informative, and its masks more accurate.
 
-    A sprite has colours of its own. A corrector that learns from that alone cuts from real objects
-    whatever is coloured like their background.
+    Each sprite has distinctive colours. A corrector that is trained only on such sprites removes
+    the parts of real objects that are coloured like the background.
     """
     if rng.random() < CAMOUFLAGED:
         clip = clip._replace(frames=camouflage(rng, clip.frames))
@@ -86,7 +86,7 @@ def lifelike(rng: np.random.Generator, clip: Proposed) -> Proposed:
 
 
 def camouflage(rng: np.random.Generator, frames: np.ndarray) -> np.ndarray:
-    """Frames (T, 3, h, w) uint8 nearly grey and unevenly lit: many colours become the same."""
+    """Make frames (T, 3, h, w) uint8 nearly grey and unevenly lit, so that colours coincide."""
     direction = rng.normal(size=3)
     tone = np.einsum("tchw,c->thw", frames / 255, direction / np.linalg.norm(direction))
     light = rng.uniform() * smooth_noise(rng, frames.shape[2:], 8) + rng.uniform(0, 2 * np.pi)
@@ -95,10 +95,10 @@ def camouflage(rng: np.random.Generator, frames: np.ndarray) -> np.ndarray:
 
 
 def part(foreground: np.ndarray, objects: np.ndarray, count: int) -> np.ndarray:
-    """Give the regions of a foreground (h, w) to the objects (K, h, w) that they share most with.
+    """Assign each region of a foreground (h, w) to the object of (K, h, w) that it overlaps most.
 
-    What shares nothing is an object more, which is none: the first behind the `count` that a video
-    has, or else its last.
+    A region that overlaps no object is a false positive. It goes to the first channel after the
+    video's `count` objects, or to the last channel if none is free.
     """
     last, regions = cv2.connectedComponents(foreground.astype(np.uint8))
     parts, false = np.zeros_like(objects), min(count, len(objects) - 1)
@@ -111,9 +111,9 @@ def part(foreground: np.ndarray, objects: np.ndarray, count: int) -> np.ndarray:
 
 
 def damage(rng: np.random.Generator, truth: np.ndarray, thing: int) -> np.ndarray:
-    """The masks (T, h, w) of an object of (T, K, h, w), with faults that last some frames each.
+    """Corrupt the masks of one object of (T, K, h, w) with errors that last several frames each.
 
-    Something else may be taken for an object that is not there.
+    The result is (T, h, w). An absent object may get a false-positive mask.
     """
     masks, strength = truth[:, thing].copy(), rng.uniform()
     length, size = len(masks), masks.shape[1:]
@@ -135,21 +135,21 @@ def damage(rng: np.random.Generator, truth: np.ndarray, thing: int) -> np.ndarra
 def _fault(
     rng: np.random.Generator, masks: np.ndarray, truth: np.ndarray, strength: float
 ) -> np.ndarray:
-    """Some frames in a row (n, h, w) in which the same is wrong."""
+    """Apply one random error to all of the consecutive masks (n, h, w)."""
     size, kind = masks.shape[1:], rng.integers(6)
     y, x = np.mgrid[: size[0], : size[1]]
-    if kind == 0:  # nothing is found
+    if kind == 0:  # the object is missed
         return np.zeros_like(masks)
-    if kind == 1:  # a part alone moves
+    if kind == 1:  # only a part is found, as if the rest were static
         rows, columns = np.nonzero(masks.any(0))
         if not len(rows):
             return masks
         angle, spot = rng.uniform(0, 2 * np.pi), rng.integers(len(rows))
         kept = np.cos(angle) * (x - columns[spot]) + np.sin(angle) * (y - rows[spot]) > 0
         return masks & kept
-    if kind == 2:  # another object is taken for a part of it
+    if kind == 2:  # another object is merged with it
         return masks | truth[:, rng.integers(truth.shape[1])]
-    if kind == 3:  # something of the background is
+    if kind == 3:  # a patch of background is merged with it
         centre = rng.uniform(0, 1, 2) * size[::-1]
         outline = blob(rng, centre, rng.uniform(0.03, 0.15) * size[1])
         patch = cv2.fillPoly(np.zeros(size, np.uint8), [np.rint(outline).astype(np.int32)], 1)

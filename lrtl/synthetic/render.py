@@ -1,7 +1,7 @@
 """A small renderer of textured shapes in motion, with exact masks, flow and tracks.
 
-A scene is made of layers, the background first. Each is carried, frame by frame, from coordinates
-of its own to the frame's, (x, y) in px.
+A scene is a stack of layers, the background first. In each frame, a transform maps a layer's own
+coordinates to frame coordinates. Both are (x, y) in px.
 """
 
 from dataclasses import dataclass
@@ -15,24 +15,24 @@ MARGIN = 256  # px of background texture around the frame
 
 
 class Layer(Protocol):
-    """Something textured that moves, in coordinates (x, y) of its own, in px."""
+    """A moving textured surface with its own coordinates (x, y), in px."""
 
     def to_layer(self, t: int, points: np.ndarray) -> np.ndarray:
-        """Where points (2, N) of frame t are on it."""
+        """Map points (2, N) of frame t to layer coordinates."""
 
     def to_frame(self, t: int, points: np.ndarray) -> np.ndarray:
-        """Where points (2, N) on it are in frame t."""
+        """Map points (2, N) in layer coordinates to frame t."""
 
     def inside(self, points: np.ndarray) -> np.ndarray:
-        """How far in px points (2, N) on it are from its outline (N,); positive inside."""
+        """Return the signed distance (N,) in px of points (2, N) to the edge, positive inside."""
 
     def colour(self, points: np.ndarray) -> np.ndarray:
-        """RGB (H, W, 3) float32 in 0..255 of points (2, H, W) on it."""
+        """Return the RGB values (H, W, 3) float32 in 0..255 at layer points (2, H, W)."""
 
 
 @dataclass(frozen=True)
 class Rigid:
-    """A star-convex shape that turns, grows and moves; the background where `outline` is None."""
+    """A star-convex shape that rotates, scales and moves; the background if `outline` is None."""
 
     texture: np.ndarray  # (S, S, 3) float32 in 0..255, its centre at the layer's origin
     outline: np.ndarray | None  # Fourier coefficients (n, 2) of the radius over the angle, in px
@@ -47,7 +47,7 @@ class Rigid:
         return apply(self.motion[t], points)
 
     def inside(self, points: np.ndarray) -> np.ndarray:
-        """See `Layer`; here the distance along the ray from the origin to the outline."""
+        """See `Layer`. The distance is measured along the ray from the origin."""
         if self.outline is None:
             return np.full(points.shape[1], np.inf)
         angle = np.arctan2(points[1], points[0])
@@ -63,7 +63,7 @@ class Rigid:
 
 @dataclass(frozen=True)
 class Scene:
-    """Layers from back to front, and what belongs together: each has the id of an object, or 0."""
+    """Layers from back to front. `objects` has each layer's object id, or 0 for background."""
 
     layers: tuple[Layer, ...]
     objects: tuple[int, ...]
@@ -84,32 +84,33 @@ class Scene:
         return np.clip(np.rint(image), 0, 255).astype(np.uint8)
 
     def mask(self, t: int) -> np.ndarray:
-        """Object ids (H, W) uint8 of frame t, 0 the background."""
+        """Return the object ids (H, W) uint8 of frame t; 0 is the background."""
         return self.ids(t, _grid()).reshape(SIZE).astype(np.uint8)
 
     def ids(self, t: int, points: np.ndarray) -> np.ndarray:
-        """The object (N,) that is seen at points (2, N) of frame t."""
+        """Return the id (N,) of the visible object at points (2, N) of frame t."""
         return np.array(self.objects)[self.front(t, points)]
 
     def front(self, t: int, points: np.ndarray) -> np.ndarray:
-        """The front-most layer (N,) at points (2, N) of frame t."""
+        """Return the index (N,) of the frontmost layer at points (2, N) of frame t."""
         return front_of(self.covering(t, points))
 
     def covering(self, t: int, points: np.ndarray) -> np.ndarray:
-        """Whether each layer is at points (2, N) of frame t, seen or hidden: (layers, N) bool."""
+        """Test which layers cover points (2, N) of frame t, even if occluded: (layers, N) bool."""
         return np.stack([one.inside(one.to_layer(t, points)) > 0 for one in self.layers])
 
     def flow(self, t: int, gap: int) -> np.ndarray:
-        """Exact flow (2, H, W) float32 in px from frame t to frame t + gap."""
+        """Compute the exact flow (2, H, W) float32 in px from frame t to frame t + gap."""
         points = _grid()
         moved = self.carry(self.front(t, points), points, t, t + gap)
         return (moved - points).reshape(2, *SIZE).astype(np.float32)
 
     def tracks(self, t: int, points: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Exact tracks of points (2, N) of frame t through all frames.
+        """Compute the exact tracks of points (2, N) of frame t through all frames.
 
         Returns:
-            positions (T, 2, N) in px and visibility (T, N): in the frame and not behind anything.
+            Positions (T, 2, N) in px, and visibility (T, N). A point is visible if it is inside the
+            frame and not occluded.
         """
         front = self.front(t, points)
         positions = np.stack([self.carry(front, points, t, s) for s in range(self.length)])
@@ -119,7 +120,7 @@ class Scene:
         return positions, inside & seen
 
     def carry(self, front: np.ndarray, points: np.ndarray, t: int, s: int) -> np.ndarray:
-        """Where points (2, N) of frame t, on the layers `front` (N,), are in frame s."""
+        """Map points (2, N) on the layers `front` (N,) from frame t to frame s."""
         moved = np.empty(points.shape)
         for index in np.unique(front):
             layer, on = self.layers[index], np.flatnonzero(front == index)
@@ -128,12 +129,18 @@ class Scene:
 
 
 def front_of(covering: np.ndarray) -> np.ndarray:
-    """The last (N,) of the layers (layers, N) bool that are at a point; the first is everywhere."""
+    """Find the last layer (N,) that covers each point, given (layers, N) bool.
+
+    The first layer must cover every point.
+    """
     return len(covering) - 1 - covering[::-1].argmax(0)
 
 
 def look_up(texture: np.ndarray, points: np.ndarray) -> np.ndarray:
-    """Colours (H, W, 3) of a texture (S, S, 3) at points (2, H, W) from its centre, mirrored."""
+    """Sample colours (H, W, 3) from a texture (S, S, 3), which is mirrored at its borders.
+
+    The points (2, H, W) are relative to the texture's centre.
+    """
     x, y = (points + (texture.shape[0] - 1) / 2).astype(np.float32)
     return cv2.remap(texture, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
 
@@ -151,13 +158,13 @@ def invert(transform: np.ndarray) -> np.ndarray:
 
 
 def similarity(x, y, angle, scale) -> np.ndarray:
-    """Transforms (T, 2, 3) that scale, rotate by `angle` in radians and move to (x, y)."""
+    """Build transforms (T, 2, 3) that scale, rotate by `angle` in radians and move to (x, y)."""
     cosine, sine = scale * np.cos(angle), scale * np.sin(angle)
     return np.stack([np.stack([cosine, -sine, x], -1), np.stack([sine, cosine, y], -1)], -2)
 
 
 def noise_texture(rng: np.random.Generator, size: int, colours: np.ndarray) -> np.ndarray:
-    """A cloudy texture (size, size, 3): octaves of noise blended between `colours` (n, 3)."""
+    """Sample a cloudy texture (size, size, 3): octaves of noise mapped to `colours` (n, 3)."""
     total = np.zeros((size, size))
     for octave in range(2, 7):
         coarse = rng.standard_normal((2**octave, 2**octave))

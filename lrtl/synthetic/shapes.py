@@ -1,41 +1,41 @@
 """Shapes and noise that synthetic scenes are made of.
 
-Lengths are in widths of the frame, x to the right, y down, both 0 in its middle.
+Lengths are in frame widths. The origin is the frame's centre; x points right and y down.
 """
 
 import cv2
 import numpy as np
 
-PIXEL = 1 / 854  # of the reference frame
-SIDES = 24  # corners of a blob's outline
+PIXEL = 1 / 854  # one pixel of the reference frame, in frame widths
+SIDES = 24  # vertices of a blob's polygon
 
 
 def grid_of(size: tuple[int, int]) -> np.ndarray:
-    """Centres of pixels (2, h, w), x and y, in widths."""
+    """Return the x and y coordinates (2, h, w) of the pixel centres, in frame widths."""
     height, width = size
     y, x = np.mgrid[:height, :width].astype(np.float32)
     return np.stack([x + 0.5 - width / 2, y + 0.5 - height / 2]) / width
 
 
 def smooth_noise(rng: np.random.Generator, size: tuple[int, int], cells: int) -> np.ndarray:
-    """Noise (h, w) of about unit deviation that is smooth over a cell; `cells` of them high."""
+    """Sample noise (h, w) of about unit variance, interpolated from a grid with `cells` rows."""
     wide = max(2, round(cells * size[1] / size[0]))
     coarse = rng.standard_normal((cells, wide), np.float32)
     return cv2.resize(coarse, size[::-1], interpolation=cv2.INTER_CUBIC)
 
 
 def warps(rng: np.random.Generator, size: tuple[int, int], cells: int) -> np.ndarray:
-    """Smooth displacements (1, 2, h, w) of about unit length, the same in both steps."""
+    """Sample smooth displacements (1, 2, h, w) of about unit length, shared by both time steps."""
     return np.stack([smooth_noise(rng, size, cells) for _ in range(2)])[None]
 
 
 def swirls(rng: np.random.Generator, size: tuple[int, int], cells: int) -> np.ndarray:
-    """Smooth displacements (2, 2, h, w) of about unit length, others in each step."""
+    """Sample smooth displacements (2, 2, h, w) of about unit length, one field per time step."""
     return np.concatenate([warps(rng, size, cells) for _ in range(2)])
 
 
 def beyond(rng: np.random.Generator, grid: np.ndarray) -> np.ndarray:
-    """What (h, w) lies below, or now and then above, a ragged line across the frame: 0 or 1."""
+    """Sample a binary mask (h, w) of the area below, or sometimes above, a ragged line."""
     size, cells = grid.shape[1:], int(rng.integers(3, 10))
     ragged, fine = (smooth_noise(rng, size, n)[size[0] // 2] for n in (cells, 3 * cells))
     line = rng.uniform(-0.25, 0.25) + rng.normal(0, 0.3) * grid[0]
@@ -45,7 +45,7 @@ def beyond(rng: np.random.Generator, grid: np.ndarray) -> np.ndarray:
 
 
 def blob(rng: np.random.Generator, centre: np.ndarray, radius: float) -> np.ndarray:
-    """A star-convex outline (n, 2)."""
+    """Sample a star-convex polygon (n, 2)."""
     angle = np.linspace(0, 2 * np.pi, SIDES, endpoint=False)
     order = np.arange(2, 6)[:, None]
     waves = rng.normal(0, 0.25, (4, 1)) / order * np.sin(order * angle + rng.uniform(0, 6, (4, 1)))
@@ -58,7 +58,7 @@ def blob(rng: np.random.Generator, centre: np.ndarray, radius: float) -> np.ndar
 
 
 def capsule(start: np.ndarray, end: np.ndarray, radius: float) -> np.ndarray:
-    """The outline (n, 2) of a limb between two points."""
+    """Return the polygon (n, 2) of a limb with round ends between two points."""
     along = np.arctan2(*(end - start)[::-1])
     angle = np.linspace(-np.pi / 2, np.pi / 2, 6)
     caps = [(end, along + angle), (start, along + np.pi + angle)]
@@ -68,7 +68,7 @@ def capsule(start: np.ndarray, end: np.ndarray, radius: float) -> np.ndarray:
 
 
 def filled(outline: np.ndarray, grid: np.ndarray) -> np.ndarray:
-    """The share (h, w) of every pixel that lies in an outline (n, 2)."""
+    """Rasterise a polygon (n, 2) into the covered fraction (h, w) of each pixel."""
     height, width = grid.shape[1:]
     points = outline * width + (width / 2 - 0.5, height / 2 - 0.5)
     inside = np.zeros((height, width), np.uint8)
@@ -78,5 +78,5 @@ def filled(outline: np.ndarray, grid: np.ndarray) -> np.ndarray:
 
 
 def log_uniform(rng: np.random.Generator, low: float, high: float) -> float:
-    """Draw a number whose logarithm is as often anywhere."""
+    """Sample a number whose logarithm is uniformly distributed."""
     return float(np.exp(rng.uniform(np.log(low), np.log(high))))

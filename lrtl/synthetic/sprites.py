@@ -1,10 +1,14 @@
-"""Synthetic videos of sprites: what moves is known exactly, seen or hidden, and what is in front.
+"""Synthetic videos of sprites, with exact motion, amodal masks and depth order.
 
-After the refinement paper's Syn-Train (Xie et al. 2024, appendix B.1), whose generator is not
-public; what it leaves open is ours. A camera turns and moves through a scene of planes (Hartley and
-Zisserman 2004, Eq. 13.2): a background, which may be tilted as ground is, and things that stand at
-other depths. In front of it, or between them, are up to three objects that move on their own, bend,
-swing their limbs and pause. Lengths are in px of the frame, `lrtl.synthetic.render.SIZE`.
+The videos follow Syn-Train of the refinement paper (Xie et al. 2024, appendix B.1). Its generator
+is not public, so the details that the paper leaves open are our choices.
+
+A camera rotates and translates through a scene of planes (Hartley and Zisserman 2004, Eq. 13.2).
+The planes are a background, which may be tilted like the ground, and static objects at other
+depths. Up to three independently moving objects are placed in front of or between them. These
+objects bend, swing their limbs and pause.
+
+Lengths are in px of a frame of size `lrtl.synthetic.render.SIZE`.
 """
 
 from collections.abc import Callable
@@ -19,24 +23,24 @@ from lrtl.synthetic.render import SIZE, Scene, apply, front_of, look_up
 from lrtl.synthetic.shapes import blob, capsule, log_uniform
 from lrtl.synthetic.textures import draw_texture
 
-OBJECTS = 3  # at most
-FRAMES = 30  # of the video that a clip is taken from, at least
+OBJECTS = 3  # maximum number of moving objects
+FRAMES = 30  # minimum length of the video that a clip is taken from
 CENTRE = np.array([SIZE[1] - 1, SIZE[0] - 1]) / 2
-SOLVED = 12  # steps in which a bend is inverted: to a thousandth of a px
-KNOTS = 5  # of a smooth path
+SOLVED = 12  # fixed-point iterations that invert a bend, accurate to 0.001 px
+KNOTS = 5  # control points of a smooth path
 
-Paint = Callable[[np.random.Generator, int], np.ndarray]  # a texture of a size, as `draw_texture`
+Paint = Callable[[np.random.Generator, int], np.ndarray]  # samples a texture, like `draw_texture`
 
 
 @dataclass(frozen=True)
 class Sprite:
-    """A textured plane with an outline, or without, that moves by homographies and bends."""
+    """A textured plane, bounded or infinite, that moves by homographies and bends."""
 
     texture: np.ndarray  # (S, S, 3) float32 in 0..255, its centre at the sprite's origin
-    distance: np.ndarray | None  # (S, S) px to the outline, positive inside
+    distance: np.ndarray | None  # (S, S) signed distance to the boundary in px, positive inside
     motion: np.ndarray  # (T, 3, 3) from the sprite's coordinates to the frame's
-    waves: np.ndarray  # (n, 2) 1/px: directions in which it bends
-    bends: np.ndarray  # (T, n, 2) px: how far
+    waves: np.ndarray  # (n, 2) wave vectors of the bends, in 1/px
+    bends: np.ndarray  # (T, n, 2) amplitudes of the bends, in px
 
     def to_layer(self, t: int, points: np.ndarray) -> np.ndarray:
         """See `Layer`."""
@@ -51,8 +55,8 @@ class Sprite:
         return apply(self.motion[t], flat)
 
     def inside(self, points: np.ndarray) -> np.ndarray:
-        """See `Layer`; minus infinity beyond its map of distances."""
-        from scipy.ndimage import map_coordinates  # half a second, that others need not wait
+        """See `Layer`. Points outside the distance map get minus infinity."""
+        from scipy.ndimage import map_coordinates  # imported late: it takes half a second
 
         if self.distance is None:
             return np.full(points.shape[1], np.inf)
@@ -67,20 +71,20 @@ class Sprite:
         return look_up(self.texture, points)
 
     def _bend(self, t: int, points: np.ndarray) -> np.ndarray:
-        """How far (2, N) points are moved by bending."""
+        """Compute the displacement (2, N) of points by bending."""
         return self.bends[t].T @ np.sin(self.waves @ points, dtype=np.float32)
 
 
 class Clip(NamedTuple):
-    """What an estimator would make of the motion in a video, and its objects."""
+    """The simulated flow estimates of a video, and the masks of its objects."""
 
-    flow: np.ndarray  # (T, 2, 2, h, w), to the next frame, and from the one before; in px
-    masks: np.ndarray  # (T, OBJECTS, h, w) 0 or 1: objects, back to front, then empty ones; whole
-    # but for what stands still before them
+    flow: np.ndarray  # (T, 2, 2, h, w), to the next frame and from the previous one, in px
+    masks: np.ndarray  # (T, OBJECTS, h, w) 0 or 1: objects from back to front, then empty masks.
+    # The masks are amodal, except where a static object occludes them.
 
 
 def draw_clip(rng: np.random.Generator, length: int, size: tuple[int, int]) -> Clip:
-    """Draw a video and see the flow of `length` evenly spaced frames at `size` = (h, w)."""
+    """Generate a clip of `length` evenly spaced frames, with flow and masks of `size` = (h, w)."""
     whole = max(length, FRAMES)
     scene, every = draw_scene(rng, whole + 2, _plain), rng.integers(whole // length) + 1
     first = 1 + rng.integers(whole - every * (length - 1))
@@ -88,13 +92,13 @@ def draw_clip(rng: np.random.Generator, length: int, size: tuple[int, int]) -> C
 
 
 def see_clip(rng: np.random.Generator, scene: Scene, times: range, size: tuple[int, int]) -> Clip:
-    """Flow and objects of some frames of a video; see `see_flow`."""
+    """Compute the simulated flow and the masks of some frames of a scene; see `see_flow`."""
     owners, points = np.array(scene.objects), points_of(size)
     flows, masks = [], np.zeros((len(times), OBJECTS, *size), np.float32)
     for frame, t in enumerate(times):
         covering = scene.covering(t, points)  # (layers, hw)
         flows.append(see_flow(rng, scene, t, front_of(covering), size))
-        still = front_of(covering & (owners == 0)[:, None])  # it hides what is behind it
+        still = front_of(covering & (owners == 0)[:, None])  # the frontmost static layer
         covering &= np.arange(len(owners))[:, None] > still
         for thing in range(owners.max()):
             masks[frame, thing] = covering[owners == thing + 1].any(0).reshape(size)
@@ -102,24 +106,24 @@ def see_clip(rng: np.random.Generator, scene: Scene, times: range, size: tuple[i
 
 
 def _plain(_rng: np.random.Generator, _size: int) -> np.ndarray:
-    """A black texture, for flow alone: others take as long to draw as a short clip."""
+    """Return a black texture. Flow needs none, and textures take as long as a short clip."""
     return np.zeros((1, 1, 3), np.float32)
 
 
 def see_flow(
     rng: np.random.Generator, scene: Scene, t: int, front: np.ndarray, size: tuple[int, int]
 ) -> np.ndarray:
-    """What an estimator would make of the motion at a frame with one before and one behind it.
+    """Simulate the estimated flow of a frame that has a previous and a next frame.
 
     Args:
-        rng: where its faults are drawn from.
+        rng: the random generator for the estimator's errors.
         scene: the video.
-        t: the frame.
-        front: (hw,) the layer that is seen at each of `points_of(size)`.
+        t: the index of the frame.
+        front: (hw,) the visible layer at each of `points_of(size)`.
         size: (h, w) of the flow.
 
     Returns:
-        (2, 2, h, w) px, to the next frame, and from the one before.
+        The flow (2, 2, h, w) in px, to the next frame and from the previous one.
     """
     (height, width), points = size, points_of(size)
     scale = np.array([SIZE[1] / width, SIZE[0] / height])[:, None]
@@ -132,14 +136,14 @@ def see_flow(
 
 
 def points_of(size: tuple[int, int]) -> np.ndarray:
-    """Where the pixels (2, hw) of a frame of `size` = (h, w) are in one of `SIZE`."""
+    """Map the pixel centres of a frame of `size` = (h, w) to points (2, hw) in one of `SIZE`."""
     y, x = np.mgrid[: size[0], : size[1]]
     scale = np.array([SIZE[1] / size[1], SIZE[0] / size[0]])[:, None]
     return (np.stack([x.ravel(), y.ravel()]) + 0.5) * scale - 0.5
 
 
 def draw_scene(rng: np.random.Generator, length: int, paint: Paint = draw_texture) -> Scene:
-    """Draw a video of `length` frames with one to three objects, as often each."""
+    """Sample a scene of `length` frames. One, two and three moving objects are equally likely."""
     camera = _draw_camera(rng, length)
     tilt = rng.uniform(-1, 1, 2) * (0.4, 1.2)
     ground = _plane(rng.uniform(0.2, 0.6), tilt)
@@ -147,7 +151,7 @@ def draw_scene(rng: np.random.Generator, length: int, paint: Paint = draw_textur
     objects = [0]
     things = [*range(1, rng.integers(OBJECTS) + 2), *[0] * rng.choice(4, p=(0.4, 0.3, 0.2, 0.1))]
     order = rng.permutation(things)
-    order[order > 0] = np.sort(order[order > 0])  # the more, the nearer
+    order[order > 0] = np.sort(order[order > 0])  # higher ids are nearer
     for thing in order:
         centre = CENTRE + rng.uniform(-0.4, 0.4, 2) * SIZE[::-1]
         stands = camera.over(_plane(rng.uniform(0.3, 1.3))) @ _shift(centre)
@@ -162,27 +166,27 @@ def draw_scene(rng: np.random.Generator, length: int, paint: Paint = draw_textur
 
 @dataclass(frozen=True)
 class Camera:
-    """A camera's path. In the middle of a video it is where it is said to be."""
+    """A camera's path, relative to its pose in the middle frame."""
 
     turned: np.ndarray  # (T, 3, 3) rotations
-    moved: np.ndarray  # (T, 3) over the distance of what has an inverse depth of one
+    moved: np.ndarray  # (T, 3) translations, in units of the distance at inverse depth 1
     focal: float  # px
-    pace: float  # px a frame, about
+    pace: float  # approximate speed in px per frame
 
     def over(self, plane: np.ndarray) -> np.ndarray:
-        """Homographies (T, 3, 3) of a plane (3,) from the middle frame to all frames."""
+        """Compute the homographies (T, 3, 3) of a plane (3,) from the middle frame to each one."""
         lens = np.array([[self.focal, 0, CENTRE[0]], [0, self.focal, CENTRE[1]], [0, 0, 1]])
         seen = self.turned @ (np.eye(3) - self.moved[:, :, None] * plane)
         return lens @ seen @ np.linalg.inv(lens)
 
 
 def _plane(depth: float, tilt: np.ndarray | tuple[float, float] = (0, 0)) -> np.ndarray:
-    """A plane (3,) by its inverse depth before the camera, and how that changes over the frame."""
+    """Build a plane (3,) from its inverse depth on the optical axis and its relative slope."""
     return depth * np.array([*tilt, 1])
 
 
 def _draw_camera(rng: np.random.Generator, length: int) -> Camera:
-    """It rests in a fifth of the videos, and shakes in a tenth."""
+    """Sample a camera's path. It is nearly static in 20% of the videos, and shakes in 10%."""
     focal = SIZE[1] * rng.uniform(0.8, 1.8)
     kind = rng.choice(3, p=(0.7, 0.2, 0.1))
     pace = 0.05 if kind == 1 else log_uniform(rng, 0.3, 0.03 * SIZE[1])
@@ -197,13 +201,13 @@ def _draw_camera(rng: np.random.Generator, length: int) -> Camera:
 def _draw_object(
     rng: np.random.Generator, paint: Paint, stands: np.ndarray, pace: float
 ) -> list[Sprite]:
-    """The layers of an object: a body, and limbs that swing before it.
+    """Sample the layers of an object: a body, and limbs that swing in front of it.
 
     Args:
-        rng: where it is drawn from.
-        paint: what draws its texture.
-        stands: (T, 3, 3) how it would move if it did not by itself.
-        pace: px a frame that the camera moves by.
+        rng: the random generator.
+        paint: samples the object's texture.
+        stands: (T, 3, 3) the motion that the object would have if it were static.
+        pace: the camera's speed in px per frame.
     """
     length, radius = len(stands), _radius(rng)
     awake = _awake(rng, length)
@@ -228,7 +232,7 @@ def _draw_object(
 
 
 def _awake(rng: np.random.Generator, length: int) -> np.ndarray:
-    """In which frames (T,) an object moves by itself, 0 or 1; most do in all."""
+    """Sample the frames (T,), 0 or 1, in which an object moves. Half of all objects never pause."""
     awake, kind = np.ones(length), rng.choice(3, p=(0.5, 0.4, 0.1))
     if kind == 1:
         for _ in range(rng.integers(1, 3)):
@@ -241,7 +245,7 @@ def _awake(rng: np.random.Generator, length: int) -> np.ndarray:
 
 
 def _outline(rng: np.random.Generator, radius: float) -> np.ndarray:
-    """The outline (n, 2) of a body: smooth, or with corners."""
+    """Sample the polygon (n, 2) of a body, either smooth or angular."""
     if rng.random() < 0.7:
         return blob(rng, np.zeros(2), radius)
     angle = np.sort(rng.uniform(0, 2 * np.pi, rng.integers(4, 11)))
@@ -257,15 +261,15 @@ def _sprite(
     bend: float,
     awake: np.ndarray | None = None,
 ) -> Sprite:
-    """A sprite that bends while it is awake.
+    """Sample a sprite's texture and bending.
 
     Args:
-        rng: where it is drawn from.
-        paint: what draws its texture.
-        outline: (n, 2) px about its origin.
-        motion: (T, 3, 3).
-        bend: the largest change of a length by bending.
-        awake: (T,) in which frames it bends.
+        rng: the random generator.
+        paint: samples the sprite's texture.
+        outline: (n, 2) the polygon in px around the sprite's origin, or None for an infinite plane.
+        motion: (T, 3, 3) homographies from sprite to frame coordinates.
+        bend: the largest relative change of a length by bending.
+        awake: (T,) 1 in the frames in which the bending changes. The default is all frames.
     """
     length, reach = len(motion), 2 * max(SIZE)
     distance = None
@@ -288,29 +292,29 @@ def _sprite(
 
 
 def _path(rng: np.random.Generator, length: int, count: int) -> np.ndarray:
-    """Smooth random paths (T, count) of about unit deviation."""
+    """Sample smooth random paths (T, count) of about unit variance."""
     knots = rng.standard_normal((KNOTS, count))
     return cv2.resize(knots, (count, length), interpolation=cv2.INTER_CUBIC)
 
 
 def _sum_from_middle(steps: np.ndarray) -> np.ndarray:
-    """Where steps (T, n) lead, from the middle frame."""
+    """Accumulate steps (T, n) into positions relative to the middle frame."""
     path = np.cumsum(steps, 0)
     return path - path[len(path) // 2]
 
 
 def _similar(x, y, angle, scale) -> np.ndarray:
-    """Transforms (T, 3, 3) that scale, turn by `angle` in radians and move to (x, y)."""
+    """Build transforms (T, 3, 3) that scale, rotate by `angle` in radians and move to (x, y)."""
     cosine, sine, zero, one = scale * np.cos(angle), scale * np.sin(angle), 0 * angle, 0 * angle + 1
     rows = [[cosine, -sine, x + zero], [sine, cosine, y + zero], [zero, zero, one]]
     return np.stack([np.stack(row, -1) for row in rows], -2)
 
 
 def _shift(place: np.ndarray) -> np.ndarray:
-    """The transform (3, 3) that moves by `place`."""
+    """Build the transform (3, 3) that translates by `place`."""
     return np.array([[1, 0, place[0]], [0, 1, place[1]], [0, 0, 1]])
 
 
 def _radius(rng: np.random.Generator) -> float:
-    """Of a thing, in px."""
+    """Sample an object's radius in px."""
     return log_uniform(rng, 0.05, 0.28) * SIZE[1]

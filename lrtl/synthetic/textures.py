@@ -1,4 +1,4 @@
-"""Textures of synthetic things: noise, stripes, checks and cells between a few colours."""
+"""Textures for synthetic scenes: noise, stripes, checks, cells and dead leaves."""
 
 from functools import cache
 
@@ -8,12 +8,12 @@ import numpy as np
 from lrtl.synthetic.render import noise_texture
 from lrtl.synthetic.shapes import log_uniform, smooth_noise
 
-CELLS = (3, 6, 12, 24, 48, 96)  # of clouds, over a texture's height
-LEAVES = 512  # textures of leaves that surfaces are made of: to draw one takes longer than its use
+CELLS = (3, 6, 12, 24, 48, 96)  # grid rows of each octave of cloud noise
+LEAVES = 512  # cached dead-leaves textures; generating one takes longer than using it
 
 
 def draw_texture(rng: np.random.Generator, size: int) -> np.ndarray:
-    """A texture (size, size, 3) float32 in 0..255 of any kind."""
+    """Sample a texture (size, size, 3) float32 in 0..255 of a random kind."""
     colours = rng.uniform(10, 245, (rng.integers(3, 6), 3))
     colours = colours.mean(0) + rng.uniform(0.3, 1) * (colours - colours.mean(0))
     texture = noise_texture(rng, size, colours)
@@ -37,7 +37,7 @@ def draw_texture(rng: np.random.Generator, size: int) -> np.ndarray:
 
 
 def _cells(rng: np.random.Generator, size: int) -> np.ndarray:
-    """Patches (size, size) about random points, each of one value, -1 to 1."""
+    """Sample Voronoi cells (size, size), each with a constant value from -1 to 1."""
     seeds = np.ones((size, size), np.uint8)
     count = max(4, int((size / rng.uniform(8, 40)) ** 2))
     seeds[tuple(rng.integers(0, size, (2, count)))] = 0
@@ -46,9 +46,9 @@ def _cells(rng: np.random.Generator, size: int) -> np.ndarray:
 
 
 def draw_leaves(rng: np.random.Generator, size: tuple[int, int]) -> np.ndarray:
-    """A texture (h, w) of about unit deviation: leaves of all sizes, and clouds.
+    """Sample a texture (h, w) of about unit variance: dead leaves of all sizes, plus cloud noise.
 
-    Leaves that cover each other have the statistics of photographs (Lee, Mumford and Huang 2001).
+    Overlapping leaves have the statistics of natural images (Lee, Mumford and Huang 2001).
     """
     smooth = rng.uniform(0.3, 1.1)
     clouds = sum(n**-smooth * smooth_noise(rng, size, n) for n in CELLS)
@@ -69,17 +69,19 @@ def draw_leaves(rng: np.random.Generator, size: tuple[int, int]) -> np.ndarray:
 
 @cache
 def _leaves(number: int, size: tuple[int, int]) -> np.ndarray:
-    """One texture (h, w) int8 of leaves, with a deviation of 32."""
+    """Generate the dead-leaves texture (h, w) int8 of a seed, with a standard deviation of 32."""
     return (32 * draw_leaves(np.random.default_rng(number), size)).clip(-128, 127).astype(np.int8)
 
 
 def draw_surface(rng: np.random.Generator, size: tuple[int, int], light: np.ndarray) -> np.ndarray:
-    """Leaves (h, w, 3) float32 in colours, 0 to 255; a part, or all of it, may be blank.
+    """Sample a coloured dead-leaves texture (h, w, 3) float32 in 0..255.
+
+    Part or all of the texture may be blank.
 
     Args:
-        rng: where it is drawn from.
-        size: (h, w).
-        light: (3,) a colour that all of a scene is more or less like.
+        rng: the random generator.
+        size: (h, w) of the texture.
+        light: (3,) the scene's base colour, with which the texture's own colour is blended.
     """
     leaves = np.roll(_leaves(rng.integers(LEAVES), size), rng.integers(size), (0, 1))
     leaves = leaves * np.float32(rng.choice([-1, 1]))

@@ -1,4 +1,4 @@
-"""Training networks on videos that are drawn as they go: no real one goes in."""
+"""Supervised training on synthetic videos that are generated on the fly. No real video is used."""
 
 from collections.abc import Callable
 from functools import cache
@@ -36,23 +36,23 @@ from lrtl.synthetic.sprites import OBJECTS, draw_clip
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
 from lrtl.train.runs import network_settings, settings_text, training_settings
 
-FIELDS = 16  # of a step
-IMITATED = 4  # of so many one has imitated flow; in the others an estimator finds it
-CROP = 0.8  # of a field's sides, about the least that a step sees
-FLOW, LOOKS, MASK, CERTAIN = slice(4), slice(4, 8), 8, 9  # its channels
-CHANCE = 0.2  # of an exemplar to be any frame
+FIELDS = 16  # samples per step
+IMITATED = 4  # one of this many samples has simulated flow; DIS estimates the flow of the others
+CROP = 0.8  # roughly the smallest crop, as a fraction of a sample's sides
+FLOW, LOOKS, MASK, CERTAIN = slice(4), slice(4, 8), 8, 9  # the channels of a sample
+CHANCE = 0.2  # probability that a frame gets a random rank when exemplars are chosen
 
 
 def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: TrainConfig) -> None:
-    """Train a network to see in flow what moves on its own, or to refine what was found so.
+    """Train a network to segment independent motion in flow, or to refine such masks.
 
-    It learns from drawn videos alone. SIGTERM saves a checkpoint and ends it.
+    Only synthetic videos are used. SIGTERM saves a checkpoint and stops the run.
 
     Args:
         out: the run's folder, `results/runs/synthetic/{experiment}/seed{seed}`.
-        seed: of weights and of what is drawn.
-        network: one that sees flow, or masks.
-        training: how.
+        seed: the random seed for initialisation and for the synthetic videos.
+        network: the settings of a network that takes flow or masks as input.
+        training: the optimisation settings.
     """
     settings = {
         "network": network_settings(network),
@@ -78,18 +78,18 @@ def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: Trai
 
 
 class Task(NamedTuple):
-    """What a network learns from."""
+    """The training data and the objective of a network."""
 
-    draw: Callable[[int, int, NetworkConfig], Batch]  # by seed and step
+    draw: Callable[[int, int, NetworkConfig], Batch]  # generates the batch of a seed and step
     objective: Objective
     components: int = OBJECTS + 1
 
 
 def draw_fields(seed: int, step: int, network: NetworkConfig) -> Batch:
-    """Single frames with their flow, and what moves in them.
+    """Sample a batch of single frames with their flow and foreground masks.
 
-    To draw one takes as long as to learn from ten, so that they come again, varied. A new one joins
-    them in every step, and the newer are the likelier.
+    Generating a sample takes as long as training on ten, so samples are reused with augmentation.
+    Each step adds one new sample to the pool, and newer samples are more likely to be chosen.
     """
     rng, size = np.random.default_rng([seed, step]), network.input_size
     drawn = (round(size[0] / CROP), round(size[1] / CROP))
@@ -101,7 +101,7 @@ def draw_fields(seed: int, step: int, network: NetworkConfig) -> Batch:
 
 @cache
 def seen_field(seed: int, index: int, size: tuple[int, int]) -> np.ndarray:
-    """`FLOW`, `LOOKS`, `MASK` and `CERTAIN` of a drawn frame, (10, h, w) float16."""
+    """Generate a sample (10, h, w) float16 with the channels `FLOW`, `LOOKS`, `MASK`, `CERTAIN`."""
     estimator = ESTIMATORS["dis_fast"](FlowConfig("dis_fast", FRAME, (-1, 1), 1, "float32"))
 
     def see(frames: list[np.ndarray]) -> np.ndarray:
@@ -115,7 +115,7 @@ def seen_field(seed: int, index: int, size: tuple[int, int]) -> np.ndarray:
 
 
 def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    """A crop (10, h, w) of a `seen_field` in other colours, at times mirrored or backwards."""
+    """Augment a `seen_field` (10, h, w) by random crops, recolouring, flips and time reversal."""
     whole = np.array(field.shape[1:])
     height, width = sides = np.rint(whole * rng.uniform(CROP, 1) * rng.uniform(0.92, 1, 2))
     top, left = rng.integers(whole - sides + 1)
@@ -125,7 +125,7 @@ def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -
     flow *= np.array([size[1] / width, size[0] / height], np.float32)[:, None, None]
     if rng.random() < 0.5:
         flow[:] = -flow[::-1]
-    if rng.random() < 0.05:  # at a video's ends there is flow in one direction alone
+    if rng.random() < 0.05:  # the ends of a video have flow in only one direction
         flow[0] = flow[1]
     grey, saturation = colours.mean(0), rng.uniform(-1.3, 1.3) * (rng.random() < 0.9)
     colours[:] = grey + saturation * (rng.permutation(colours) - grey)
@@ -138,39 +138,40 @@ def varied(rng: np.random.Generator, field: np.ndarray, size: tuple[int, int]) -
 def foreground_objective(
     forward: Forward, batch: dict[str, Tensor], _step: int
 ) -> dict[str, Tensor]:
-    """Of components (B, 2, h, w)."""
+    """Compute the foreground loss of the predicted components (B, 2, h, w)."""
     logits = forward(batch["seen"]).float()
     return {"loss": foreground_loss(logits, batch["mask"], batch["certain"])}
 
 
 def draw_clips(seed: int, step: int, network: NetworkConfig) -> Batch:
-    """The flow of a clip, and its objects."""
+    """Generate a batch of one clip, with its flow and amodal masks."""
     clip = draw_clip(np.random.default_rng([seed, step]), network.window, network.input_size)
     flow = np.stack([flow_input(flow) for flow in clip.flow])
     return {"flow": flow[None], "masks": clip.masks[None]}
 
 
 def layers_objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dict[str, Tensor]:
-    """Of whole objects and their order."""
+    """Compute the losses of the predicted amodal masks and their depth order."""
     logits, order = forward(batch["flow"])
     return layers_loss(logits.float(), order.float(), batch["masks"])
 
 
 def draw_refinement(seed: int, step: int, network: NetworkConfig) -> Batch:
-    """A clip with masks to refine, a window of it, and the best frames of every object.
+    """Generate a clip with masks to refine, a window of its frames, and each object's exemplars.
 
-    Those are the best by the truth, but for some: the corrector is to bear a selector's slips.
+    Exemplars are the best frames according to the ground truth. Some are random instead, so that
+    the corrector learns to tolerate the selector's mistakes.
     """
     rng = np.random.default_rng([seed, step])
     clip = lifelike(rng, proposed_clip(rng, network))
     length, window = len(clip.frames), network.window
     there = clip.truth.any((0, 2, 3))
-    order = np.argsort(rng.random(there.shape) - there)  # those that are there first
+    order = np.argsort(rng.random(there.shape) - there)  # objects that are present come first
     truth, masks = (part[:, order].astype(np.float32) for part in (clip.truth, clip.masks))
     wrong = np.abs(truth - masks).sum((2, 3)) / (masks.sum((2, 3)) + 1)  # (T, K)
-    wrong = np.where(masks.any((2, 3)), wrong, wrong.max(0) + 1)  # nothing is learnt from no mask
+    wrong = np.where(masks.any((2, 3)), wrong, wrong.max(0) + 1)  # empty masks rank last
     wrong = wrong * np.exp(rng.normal(0, 0.3, wrong.shape))
-    scores = np.exp(wrong.min(0) - wrong)  # never all 0, as where nothing was proposed at all
+    scores = np.exp(wrong.min(0) - wrong)  # never all 0, even if nothing was proposed
     scores /= scores.sum(0)
     by_chance = rng.uniform(0, wrong.max(0), wrong.shape)
     chosen = np.where(rng.random(wrong.shape) < CHANCE, by_chance, wrong)
@@ -189,7 +190,7 @@ def draw_refinement(seed: int, step: int, network: NetworkConfig) -> Batch:
 
 
 def proposed_clip(rng: np.random.Generator, network: NetworkConfig) -> Proposed:
-    """A clip for a refiner, whose masks the network of `proposals` has found or are damaged."""
+    """Generate a refiner's clip, with the proposer's masks or with corrupted ground truth."""
     proposer, about = _shipped()
 
     def find(flow: np.ndarray, frame: np.ndarray) -> np.ndarray:
@@ -203,14 +204,14 @@ def proposed_clip(rng: np.random.Generator, network: NetworkConfig) -> Proposed:
 
 @cache
 def _shipped() -> tuple[nn.Module, NetworkConfig]:
-    """The network of `proposals`."""
+    """Load the bundled proposer and its settings."""
     return load_run(SHIPPED / "proposals/seed0" / WEIGHTS)
 
 
 def refinement_objective(
     forward: Forward, batch: dict[str, Tensor], _step: int
 ) -> dict[str, Tensor]:
-    """Of a selector and a corrector, which have no weights in common but those of features."""
+    """Compute the losses of the selector and the corrector, which share only feature weights."""
     given = (batch[name] for name in ("frames", "masks", "window", "exemplars", "scores"))
     errors, correction, features = forward(*given)
     truth, masks, window = batch["truth"], batch["masks"], batch["window"]
@@ -231,7 +232,7 @@ def correction_terms(
     counted: Tensor,
     outlines: float = BOUNDARY_WEIGHT,
 ) -> dict[str, Tensor]:
-    """Of a corrector alone, `loss` and what is in it; see `lrtl.losses.refinement`."""
+    """Compute the corrector's total `loss` and its terms; see `lrtl.losses.refinement`."""
     loss = correction_loss(correction.logits.float(), truth, counted, outlines)
     terms = {"loss": loss, "correction": loss}
     if correction.composed:

@@ -1,4 +1,4 @@
-"""Tracks by flow over several gaps, so that a point is found again behind what hid it."""
+"""A tracker that chains flow over several gaps, so that it recovers points after an occlusion."""
 
 from functools import lru_cache
 from pathlib import Path
@@ -13,23 +13,27 @@ from lrtl.motion.store import FlowStore
 from lrtl.motion.trackers.chained import about_flow
 from lrtl.settings.stages import TracksConfig
 
-LEAST = 0.01  # px^2 that every flow adds to a track's error
-TOGETHER = 1.0  # px^2 from the best chain's position, within which others are averaged with it
+LEAST = 0.01  # px^2, the minimum error that each flow step adds to a chain
+TOGETHER = 1.0  # px^2; chains within this squared distance of the best one are averaged with it
 
 
 class MultiFlow:
-    """Tracks that reach a frame from several earlier ones, by the flow of every gap there is.
+    """A tracker that reaches each frame from several earlier ones, with the flow of every gap.
 
-    A chain is extended where forward and backward flow agree, and by as much as they differ its
-    error grows. The chains that reach a frame near the one of the least error are averaged, by the
-    inverse of their errors: a track does not jump where another chain becomes the best. A point
-    that no chain reaches is invisible, and goes on with the flow it lies on; a longer gap may find
-    it again from a frame in which it was seen. After Neoral, Serych and Matas 2024, who choose one
-    chain, by errors that a network tells.
+    A chain is extended where the flow is forward-backward consistent, and its error grows by the
+    squared inconsistency. The chains that end near the one with the lowest error are averaged,
+    weighted by the inverse of their errors. A track therefore does not jump when another chain
+    becomes the best.
+
+    A point that no chain reaches is marked invisible, and moves on with the flow at its position. A
+    longer gap may recover it from a frame in which it was visible.
+
+    The method follows Neoral, Serych and Matas 2024, who select a single chain by errors that a
+    network predicts.
     """
 
     def __init__(self, flow: FlowStore, radius: int) -> None:
-        """Follow a store's flow, that of `radius` frames either way at hand."""
+        """Track with the flow of a store, caching it for `radius` frames in each direction."""
         self.frames = flow.attributes["frames"]
         self.size = (flow.attributes["height"], flow.attributes["width"])
         self.made_by = about_flow(flow)
@@ -46,7 +50,7 @@ class MultiFlow:
 
     @classmethod
     def open(cls, source: Path, config: TracksConfig) -> Self:
-        """Open the flow store of a sequence, with gaps 1 and -1 and what other pairs there are."""
+        """Open a sequence's flow store. It needs gaps 1 and -1; other such pairs are used too."""
         return cls(FlowStore.open(source), config.radius)
 
     def track(self, points, frame, first, last):
@@ -57,7 +61,7 @@ class MultiFlow:
         return torch.stack(positions).numpy(), torch.stack(visibility).numpy()
 
     def _follow(self, points: Tensor, start: int, stop: int) -> list[tuple[Tensor, Tensor]]:
-        """Positions (2, N) and visibility (N,) of points in every frame from `start` to `stop`."""
+        """Return positions (2, N) and visibility (N,) for each frame from `start` to `stop`."""
         way = 1 if stop > start else -1
         track = [(points, torch.ones(points.shape[1], dtype=torch.bool))]
         errors = [torch.zeros(points.shape[1])]  # px^2
@@ -76,7 +80,7 @@ class MultiFlow:
             places, costs = map(torch.stack, zip(*reached, strict=True))  # (G, 2, N), (G, N)
             error, best = costs.min(0)
             near = places - places.gather(0, best.expand(1, 2, -1))
-            weights = (near.square().sum(1) < TOGETHER) / costs  # none of what is lost
+            weights = (near.square().sum(1) < TOGETHER) / costs  # 0 for a lost chain
             seen = error < torch.inf
             mean = (places * weights[:, None]).sum(0) / weights.sum(0)
             track.append((torch.where(seen, mean, places[0]), seen))
