@@ -14,7 +14,6 @@ The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
 
 import logging
 import os
-import re
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager
 from functools import partial
@@ -28,15 +27,14 @@ from snakemake.exceptions import WorkflowError
 from lrtl.compat.commands import upgrade_rule_names
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
-from lrtl.settings.layers import ROOT
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import Call, before_jobs
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
-SOLE_CALL = re.compile(r"(\s*#.*\n)*\s*lrtl (\\\n|[^;&|\n])*2>&1 \| tee \S+\s*")
 WORKFLOW_INTERNALS = ("_prepare_dag", "_build_dag", "dag_settings", "is_main_process")
 DAG_INTERNALS = (
     *("update_needrun", "postprocess", "register_running", "finish", "clean", "toposorted"),
@@ -157,9 +155,7 @@ class Adapter:
         workflow, dag = self.workflow, self.dag
         await process(*args, **options)
         if workflow.executor_plugin is not None and not workflow.touch:
-            nodes = [
-                node for node in self.described if dag.needrun(node) and not dag.finished(node)
-            ]
+            nodes = [n for n in self.described if dag.needrun(n) and not dag.finished(n)]
             jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
             try:
@@ -218,28 +214,27 @@ class Adapter:
 
     def _read_dag(self) -> Verdicts:
         """Turn Snakemake's jobs into data."""
-        dag, rules = self.dag, _own_rules(self.workflow)
+        dag = self.dag
+        rules = own_rules({rule.name: rule.shellcmd for rule in self.workflow.rules})
         dag.update_jobids()  # a command cannot be formatted without
         self.described, self.cached, nodes = {}, {}, {}
         for node in (node for level in dag.toposorted() for node in level):
             if node.rule.name in rules and (command := Command.from_shell(node.shellcmd)):
-                inputs = tuple(str(file) for file in node.input if not _is_mark(file))
-                outputs = tuple(map(str, node.output))
-                if "part" in command.flags:
-                    outputs = (command.value("out"),)
-                job = Job(node.rule.name, node.wildcards_dict or {}, {}, command, inputs, outputs)
+                job = describe(
+                    node.rule.name, node.wildcards_dict, command, node.input, node.output
+                )
                 self.described[node] = job
-                if outputs and not any(file.is_storage for file in (*node.output, *node.input)):
+                if job.outputs and not any(file.is_storage for file in (*node.output, *node.input)):
                     nodes[job.name] = node  # the job that finishes a store comes after its parts
         for node, job in self.described.items():
             if job.outputs and job.name in nodes:
                 self.cached[node] = self.described[nodes[job.name]]
         forced = [job.name for n, job in self.cached.items() if self._is_forced(n)]
-        by_dates = "params" not in {
-            trigger.name.lower() for trigger in self.workflow.rerun_triggers
-        }
-        history = lambda job: self._last_run(nodes[job.name])  # noqa: E731
-        self.cache = Cache(Verdicts(self.cached.values(), forced, history, by_dates))
+        triggers = {trigger.name for trigger in self.workflow.rerun_triggers}
+        history = partial(self._last_run, nodes)
+        self.cache = Cache(
+            Verdicts(self.cached.values(), forced, history, "PARAMS" not in triggers)
+        )
         return self.cache.verdicts
 
     def _plan(self, wanted: set[str], others: list[Any], running: set[Any]) -> dict[str, Job]:
@@ -310,8 +305,8 @@ class Adapter:
         nodes = {node for one in batch for node in (one.jobs if one.is_group() else [one])}
         return [node for level in self.dag.toposorted(nodes) for node in level]
 
-    def _last_run(self, node: Any) -> LastRun | None:
-        metadata = self.workflow.persistence.metadata(node.output[0])
+    def _last_run(self, nodes: dict[str, Any], job: Job) -> LastRun | None:
+        metadata = self.workflow.persistence.metadata(nodes[job.name].output[0])
         if metadata and (command := Command.from_shell(metadata.shellcmd)):
             return LastRun(command, metadata.input or [], metadata.input_checksums or {})
         return None
@@ -353,19 +348,6 @@ def _hidden(dag: Any, nodes: set[Any]) -> Generator[None]:
             dag._dependencies[node].update(cut[node])
         for one, node, files in depending:
             dag.depending[one][node] = files
-
-
-def _own_rules(workflow: Any) -> set[str]:
-    """Name lrtl's rules, or a project's copies of them, unless a user has added to the command."""
-    texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
-    shipped = re.findall(r"^(?:use rule \w+ as|rule) (\w+)", "\n".join(texts), re.MULTILINE)
-    commands = {rule.name: rule.shellcmd or "" for rule in workflow.rules if rule.name in shipped}
-    return {name for name, text in commands.items() if SOLE_CALL.fullmatch(text)}
-
-
-def _is_mark(file: str) -> bool:
-    """Tell whether a file only marks that a part of a store is done."""
-    return bool(re.search(r"\.part\d+$", file))
 
 
 def _is_on_disk(node: Any) -> bool:

@@ -13,7 +13,7 @@ import yaml
 from lrtl.files import code
 from lrtl.files.whole import RECORD, whole_file, write_sums
 from lrtl.settings.layers import ROOT
-from lrtl.workflow.adapter import SOLE_CALL
+from lrtl.workflow.rules import SOLE_CALL
 from tests.compat.fixtures import RUN, TARGETS, change_config, unpack
 from tests.dry_runs import dry_run
 

@@ -1,0 +1,34 @@
+"""Tell lrtl's own rules from those of users, and describe their jobs."""
+
+import re
+from collections.abc import Iterable, Mapping
+
+from lrtl.settings.layers import ROOT
+from lrtl.workflow.jobs import Command, Job
+
+SOLE_CALL = re.compile(r"(\s*#.*\n)*\s*lrtl (\\\n|[^;&|\n])*2>&1 \| tee \S+\s*")
+RULE_NAME = re.compile(r"^(?:use rule \w+ as|rule) (\w+)", re.MULTILINE)
+PART_MARK = re.compile(r"\.part\d+$")  # such a file only marks that a part of a store is done
+
+
+def own_rules(commands: Mapping[str, str | None]) -> set[str]:
+    """Select lrtl's rules by name, unless a user has added to their shell commands.
+
+    A project of `lrtl init` 0.1 has copies of the rules, so their files do not tell.
+    """
+    texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
+    shipped = RULE_NAME.findall("\n".join(texts))
+    return {name for name in shipped if SOLE_CALL.fullmatch(commands.get(name) or "")}
+
+
+def describe(
+    rule: str,
+    wildcards: Mapping[str, str] | None,
+    command: Command,
+    inputs: Iterable[str],
+    outputs: Iterable[str],
+) -> Job:
+    """Make a job without its resources. The output of a part of a store is that store."""
+    read = tuple(str(path) for path in inputs if not PART_MARK.search(path))
+    written = (command.value("out"),) if "part" in command.flags else tuple(map(str, outputs))
+    return Job(rule, wildcards or {}, {}, command, read, written)
