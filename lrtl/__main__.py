@@ -123,9 +123,17 @@ def main() -> int:
     if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
         sys.stdout.reconfigure(errors="backslashreplace")
     show_messages()
-    status = app.meta(sys.argv[1:], result_action="return_value") or 0
+    status = app.meta(_choose_help(sys.argv[1:]), result_action="return_value") or 0
     gc.freeze()
     return status
+
+
+def _choose_help(words: list[str]) -> list[str]:
+    """Leave the workflow's steps out of the help, unless `--help-all` asks for them."""
+    if words in ([], ["--help"], ["-h"]):
+        for step in RULES:
+            del app[step]
+    return ["--help"] if words == ["--help-all"] else words
 
 
 @app.meta.default

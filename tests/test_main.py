@@ -101,7 +101,8 @@ def test_every_verb_is_there_and_says_what_it_does(verb):
 
 
 def test_the_help_begins_with_an_example_and_describes_every_subcommand():
-    text = lrtl("--help").stdout
+    short, text = lrtl("--help").stdout, lrtl("--help-all").stdout
+    assert "│ segment" in short and "--help-all" in short and "│ fetch" not in short
     places = [text.index(words) for words in ("segment clip.mp4", "│ segment", "│ fetch")]
     assert places == sorted(places) and "component-labels" not in text
     for verb in (*PEOPLE, *RULES):

@@ -4,7 +4,8 @@ OVERVIEW = """Segment moving objects in videos, without labels.
 
 Example: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
 
-`lrtl SUBCOMMAND --help` describes a subcommand and its flags.
+`lrtl SUBCOMMAND --help` describes a subcommand and its flags. `lrtl --help-all` also lists the steps
+that Snakemake calls.
 """
 
 WORKFLOW_STEPS = {
@@ -36,7 +37,7 @@ WORKFLOW_STEPS = {
     "refinement-sheet": "Render the stages of mask refinement.",
     "motion-sheet": "Render the flow and tracks of a sequence.",
     "exact-video": "Read or render a video with ground-truth tracks.",
-    "exact-segment": "Segment such a video by its tracks.",
-    "exact-table": "Score these segmentations into a table.",
+    "exact-segment": "Segment a video from its ground-truth tracks.",
+    "exact-table": "Score the outputs of exact-segment in a table.",
     "feasibility": "Plot the trajectory loss of corrupted masks.",
 }

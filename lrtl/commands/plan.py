@@ -28,8 +28,8 @@ def plan(targets: list[str], *, config: tuple[str, ...] = (), profile: str | Non
     """Estimate the hours, disk space and memory of each rule, and run the preflight check.
 
     Args:
-        targets: files or rules, as for snakemake.
-        config: settings, as for snakemake.
+        targets: the output files or rule names to plan, as passed to snakemake.
+        config: KEY=VALUE settings, as passed to snakemake --config.
         profile: a profile such as slurm, for jobs that run on other machines.
     """
     options = [

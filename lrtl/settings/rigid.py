@@ -13,13 +13,13 @@ class MoviConfig:
     """Segmenting single videos by exact trajectories."""
 
     every: PositiveInt
-    """One of this many frames is segmented."""
+    """Only every Nth frame is segmented."""
     components: Components
     """Segments predicted by the U-Net, K."""
     width: PositiveInt
     """Channels of the U-Net's first level."""
     steps: PositiveInt
-    """Optimisation steps of a video."""
+    """Optimisation steps per video."""
     batch: PositiveInt
     """Frames per step."""
     tracks: PositiveInt
@@ -37,13 +37,13 @@ class MoviConfig:
     ssc_alpha: PositiveFloat = 100.0
     """Weight of the fit in sparse subspace clustering."""
     ssc_subspaces: Literal["affine", "linear"] = "affine"
-    """Kind of its subspaces; its authors use affine ones for motion segmentation."""
+    """Subspace model of sparse subspace clustering; its authors use affine for motion."""
     lrr_penalty: PositiveFloat = 0.2
     """Weight of the errors in the low-rank representation, lambda."""
     lrr_growth: Annotated[float, Field(gt=1)] = 1.01
-    """Growth of its penalty per iteration, rho."""
+    """Growth per iteration of the low-rank representation's penalty, rho."""
     lrr_iterations: PositiveInt = 10_000
-    """Largest number of its iterations."""
+    """Maximum number of iterations of the low-rank representation."""
     lsr_penalty: PositiveFloat = 0.01
     """Regularisation of least squares regression, lambda."""
 
@@ -72,7 +72,7 @@ class FeasibilityConfig:
     temperature: Annotated[tuple[PositiveFloat, ...], Field(min_length=1)]
     """Temperatures tau of the softmax."""
     structure: Annotated[tuple[int, ...], Field(min_length=1)]
-    """Structural changes s; objects merged to the background below 0, split above."""
+    """Structural changes s. Below 0, objects merge into the background; above 0, they split."""
 
     def __post_init__(self) -> None:
         require(self.tracks > self.rank, "tracks", self.tracks, "more than rank")
