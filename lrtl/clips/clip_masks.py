@@ -33,7 +33,7 @@ def read_sources(folder: Path) -> dict[str, list[str]]:
     The folder may be from a stranger: names that lead out of it are none.
     """
     made = folder / MADE_OF
-    known = json.loads(made.read_text()) if made.exists() else {}
+    known = json.loads(made.read_text("utf-8")) if made.exists() else {}
     inside = (name for name in known if name not in ("", "..") and name == Path(name).name)
     return {name: known[name] for name in inside}
 

@@ -9,7 +9,8 @@ from tqdm import tqdm
 
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import OutputFolder, is_output_folder
-from lrtl.clips.shots import find_shots
+from lrtl.clips.qualities import Options
+from lrtl.clips.survey import Surveys
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import UNREADABLE, open_image
 from lrtl.media import videos
@@ -70,17 +71,17 @@ def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames:
 
 
 def find_all_shots(
-    clips: list[Path], folder: OutputFolder, span: tuple[int, int | None, int], failures: Failures
+    clips: list[Path], folder: OutputFolder, surveys: Surveys, options: Options, failures: Failures
 ) -> list[Shot]:
     """Cut clips into shots, and give these their places in the output folder."""
     found, shots, sources = {}, [], folder.sources()
     for clip in tqdm(clips, "finding shots", unit=" clips", leave=False, delay=2):
         with failures.caught():
-            found[clip] = find_shots(clip, *span)
+            found[clip] = surveys.find_shots(clip)
     for own in folder.name_shots(found).values():
         with failures.caught():
             folder.check_free(own, sources)
-            shots += own
+            shots += folder.keep_earlier_cuts(own, options)
     return shots
 
 

@@ -6,7 +6,7 @@ import logging
 import shutil
 from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import asdict, replace
+from dataclasses import replace
 from pathlib import Path
 
 import lrtl
@@ -23,6 +23,7 @@ from lrtl.media.paths import check_length
 
 STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
+UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
 RECORDS, TIMELINES = f"{WORK}/shots.records", f"{WORK}/shots.timelines"  # no clip has such a name
 PREDICTED = "predicted.json"  # the record in a mask folder of `lrtl predict`
@@ -50,7 +51,7 @@ def records_for(groups: Iterable[list[Shot]], options: Options) -> dict[Shot, Re
     """Describe the outputs that a call wants, given the groups of shots that share a network."""
     records, settings = {}, options.flat_settings
     for group in groups:
-        inputs = {shot: _input_settings(asdict(shot)) for shot in group}
+        inputs = {shot: _input_settings(shot.to_json()) for shot in group}
         shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
         for shot, own in inputs.items():
             records[shot] = Record(own | shared | settings, [*own, *options.chosen, *shared])
@@ -60,7 +61,14 @@ def records_for(groups: Iterable[list[Shot]], options: Options) -> dict[Shot, Re
 def _input_settings(shot: dict) -> dict:
     frames = f"{shot['first']}:{shot['last'] + 1}"
     size = f"{shot['width']} x {shot['height']}"
-    return {"content": shot["content"], "frames": frames, "every": shot["every"], "size": size}
+    settings = {"content": shot["content"], "frames": frames, "every": shot["every"], "size": size}
+    return settings | ({"damaged": json.dumps(shot["damaged"])} if shot.get("damaged") else {})
+
+
+def _loses_settings(earlier: Record | None, wanted: Record) -> bool:
+    """Tell whether a setting that the user chose for earlier outputs is now at its default."""
+    chosen = {*earlier.chosen} - {*wanted.chosen} if earlier else ()
+    return any("." in key for key in chosen)
 
 
 def _hash(inputs: list[dict]) -> str:
@@ -118,6 +126,32 @@ class OutputFolder:
             self.former[shots[0].clip] = [name for name in earlier[clip] if name not in current]
         return named
 
+    def keep_earlier_cuts(self, shots: list[Shot], options: Options) -> list[Shot]:
+        """Return the finished shots of a clip, if a release that cut it elsewhere made them.
+
+        Otherwise, return the shots of the clip that this call has found.
+        """
+        new, former = shots[0], self.former.get(shots[0].clip)
+        if not former:
+            return shots
+        names = {*former, *(shot.name for shot in shots)}
+        old = [replace(shot, clip=new.clip) for shot in self.recorded_shots(names)]
+        old.sort(key=lambda shot: shot.first)
+        if [n for shot in old for n in shot.numbers] != [n for shot in shots for n in shot.numbers]:
+            return shots
+        for shot, wanted in records_for([old], options).items():
+            wanted.settings.pop("training clips", None)  # the other clips of the call decide that
+            earlier = self._record(shot, wanted)
+            earlier = earlier and earlier._replace(
+                settings=earlier.settings | {"training clips": None}
+            )
+            if shot.content != new.content or why_outdated(
+                earlier, wanted, self.files(shot.name)[:-1]
+            ):
+                return shots
+        self.former[new.clip] = []
+        return old
+
     def claim(self, shots: list[Shot]) -> None:
         """Enter new shots into the folder's index, and update the paths of moved clips."""
         sources = self.sources()
@@ -138,11 +172,12 @@ class OutputFolder:
                     raise ValueError(f"{path} would be replaced; move it, or use another -o folder")
 
     def plan(
-        self, wanted: dict[Shot, Record], failures: Failures
+        self, wanted: dict[Shot, Record], failures: Failures, unread: str | None = None
     ) -> tuple[dict[Shot, Record], set[Shot]]:
         """Split shots into pending and done ones, and warn of every output that will be replaced.
 
-        A shot fails if masks that the user changed would be replaced.
+        A shot fails if masks that the user changed would be replaced. It also fails if it would
+        lose settings while a config file is `unread`, which is the error of that file.
         """
         # A later format raises here, before anything is written.
         earlier = {shot: self._record(shot, record) for shot, record in wanted.items()}
@@ -154,6 +189,11 @@ class OutputFolder:
                 continue
             with failures.caught():
                 self.check_unedited(shot.name)
+                if unread and files[0].exists() and _loses_settings(earlier[shot], record):
+                    raise ValueError(
+                        f"{files[0]} is kept, because {reason} and the settings cannot be read "
+                        f"({unread}); correct or remove that file, or use another -o folder"
+                    )
                 pending[shot] = record
                 if files[0].exists():
                     logger.warning(
@@ -182,7 +222,7 @@ class OutputFolder:
     def record(self, shot: Shot, record: Record | None) -> None:
         """Mark a shot as done, or with None as being written."""
         done = (
-            {"version": lrtl.__version__, "shot": asdict(shot), **record._asdict()}
+            {"version": lrtl.__version__, "shot": shot.to_json(), **record._asdict()}
             if record
             else {}
         )
@@ -190,9 +230,9 @@ class OutputFolder:
         if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
             write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
 
-    def recorded_shots(self) -> list[Shot]:
-        """List the shots that this release finished in the folder."""
-        records = (read_json(self._record_file(name)) for name in self.sources())
+    def recorded_shots(self, names: Iterable[str] | None = None) -> list[Shot]:
+        """List the shots that this release finished in the folder, or those of some names."""
+        records = (read_json(self._record_file(name)) for name in names or self.sources())
         return [Shot.from_json(record["shot"]) for record in records if "shot" in record]
 
     def _announce_former(self) -> None:

@@ -16,7 +16,7 @@ from lrtl.compat.outputs import is_first_release_prediction
 from lrtl.figures.videos import PREVIEW, write_video
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_file, whole_folder
-from lrtl.media.decoding import aspect_of, frame_rate, is_image
+from lrtl.media.decoding import aspect_of, frame_rate, frame_times, is_image
 from lrtl.media.paths import check_length
 
 logger = logging.getLogger(__name__)
@@ -55,8 +55,11 @@ def write_prediction(
         if is_image(clip):
             Image.fromarray(first).save(file)
         else:
-            write_video(chain([first], pictures), file, frame_rate(clip), aspect_of(clip), PREVIEW)
-        (folder / PREDICTED).write_text(json.dumps(about | {"overlay": sha256_of(file)}) + "\n")
+            timing = frame_rate(clip), aspect_of(clip), PREVIEW, frame_times(clip) or ()
+            write_video(chain([first], pictures), file, *timing)
+        (folder / PREDICTED).write_text(
+            json.dumps(about | {"overlay": sha256_of(file)}) + "\n", "utf-8"
+        )
         overlay.unlink(missing_ok=True)  # so that a kill leaves no old one beside new masks
     logger.info(f"{clip}: masks are in {masks}/, the overlay is {overlay}")
     return True

@@ -100,7 +100,7 @@ def segment_frames(
 def _backbone_of(run: Path) -> Path | None:
     """Find a run's pretrained backbone among the weights of the workflow folder around it."""
     try:
-        wanted = yaml.safe_load((run / CONFIG).read_text())["network"]["backbone_weights"]
+        wanted = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]["backbone_weights"]
         folder = run.resolve().parents[4] / "resources/weights"
     except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
         return None  # `load_run` says what is wrong

@@ -1,12 +1,14 @@
 """The qualities of `lrtl segment`, and the settings that the arguments of a call come to."""
 
 import logging
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lrtl.clips.ignored import Ignored
 from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
@@ -72,6 +74,8 @@ class Options:
     mirror: str | None = None
     each: bool = False  # train one network per clip
     keep_work: bool = True  # keep flow, tracks and networks
+    ignored: Ignored | None = None  # the region that is left out
+    unread_config: str | None = None  # why a config.yaml was ignored, if it may be meant for lrtl
 
     @property
     def experiment(self) -> str | None:
@@ -89,12 +93,14 @@ class Options:
         """The keys of `flat_settings` that the user set to something other than their default."""
         defaults = flatten(self._resolve(shipped_config()))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
+        keys += ["ignore"] * (self.ignored is not None)
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
 
     @property
     def flat_settings(self) -> Config:
         """The quality and the settings, by keys such as `flow.size`."""
-        return {"quality": str(self.quality)} | flatten(self.settings)
+        region = {"ignore": self.ignored.digest} if self.ignored else {}
+        return {"quality": str(self.quality)} | flatten(self.settings) | region
 
     def _resolve(self, config: Config) -> dict[str, Config]:
         sections = resolve(config | {"preset": self.quality}, "clips", self.experiment)
@@ -161,31 +167,34 @@ def choose_quality(
     return quality, overrides
 
 
-def read_user_config(folder: Path) -> Config:
+def read_user_config(folder: Path) -> tuple[Config, str | None]:
     """Read the settings in which a folder's `config.yaml` differs from the defaults.
 
     Many programs call their config file so. An invalid file is therefore ignored with a warning,
     unless it is evidently meant for lrtl.
 
+    Returns:
+        The settings, and the reason if a file was ignored.
+
     Raises:
         ValueError: the file is meant for lrtl and is not valid.
     """
     if not (path := user_config(folder)):
-        return {}
+        return {}, None
     if is_template(path):  # the current folder may hold anybody's files
         logger.warning(f"Ignoring {path}, because reading a template would run its code")
-        return {}
+        return {}, f"{path} is a template"
     try:
         config = load_config(folder)
     except (ValueError, OSError) as error:
         if _is_for_lrtl(path):
             raise
         logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
-        return {}
+        return {}, str(error)
     logger.info(f"Read settings from {path}")
     for name, dataset in folders_of(config).items():  # training runs in another folder
         config["datasets"][name]["folder"] = str((folder / dataset).absolute())
-    return _changes(config, load_config())
+    return _changes(config, load_config()), None
 
 
 def _is_for_lrtl(path: Path) -> bool:
@@ -194,15 +203,41 @@ def _is_for_lrtl(path: Path) -> bool:
         snakefile = path.with_name("Snakefile")
         if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
             return True
-        stated, shipped = read_yaml(path), shipped_config()
-    except (ValueError, OSError):
+        stated = read_yaml(path)
+    except ValueError:
+        stated = _keys_in(path.read_bytes())
+    except OSError:
         return False
+    shipped = shipped_config()
     known = [
         isinstance(shipped.get(name), dict) and key in shipped[name]
         for name, section in stated.items()
         for key in (section if isinstance(section, dict) else ())
     ]
     return stated.keys() <= shipped.keys() and sum(known) > len(known) / 2
+
+
+def _keys_in(data: bytes) -> dict[str, Config]:
+    """Find the sections of a config file with a syntax error, and the keys at their first level."""
+    text = re.sub(r"[^\n!-~]", " ", data.replace(b"\0", b"").decode("utf-8-sig", "replace"))
+    lines = re.findall(r"^( *)(\w+) *(?:[:=](.*)|$)", text, re.MULTILINE)
+    sections, keys, depth = {}, {}, None
+    for indent, key, rest in lines:
+        if (is_top := len(indent) <= len(lines[0][0])) and (
+            key not in _setting_names() or not sections
+        ):
+            keys = sections.setdefault(key, {})
+            keys |= dict.fromkeys(re.findall(r"(\w+) *:", rest)[:1])
+            depth = None
+        elif is_top or len(indent) <= (depth := depth or len(indent)):  # an indent may be lost
+            keys[key] = None
+    return sections
+
+
+def _setting_names() -> set[str]:
+    """List the keys inside the sections of `lrtl segment` that name no section themselves."""
+    shipped = shipped_config()
+    return {key for name in STREAMING_SECTIONS for key in shipped.get(name, ())} - shipped.keys()
 
 
 def _changes(config: Config, defaults: Config) -> Config:

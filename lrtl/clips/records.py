@@ -11,6 +11,7 @@ from lrtl.files.whole import whole_file
 REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
     "training clips": "the network is trained on other clips",
+    "ignore": "the region of --ignore differs",
     "run": "the network or --adapt differs",
 }
 
@@ -68,4 +69,4 @@ def read_json(path: Path) -> dict[str, Any]:
 def write_json(path: Path, content: dict[str, Any]) -> None:
     """Write a JSON object atomically."""
     with whole_file(path, record=False) as temporary:
-        temporary.write_text(json.dumps(content, indent=1) + "\n")
+        temporary.write_text(json.dumps(content, indent=1) + "\n", "utf-8")

@@ -1,29 +1,43 @@
-"""The qualities that train nothing: segment a shot while its frames are read."""
+"""The qualities that train nothing: segment a shot window by window, and keep each on disk."""
 
-from collections.abc import Iterable
+import logging
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import numpy as np
+from tqdm import tqdm
 
-from lrtl.clips.folder import STREAMING
+import lrtl
+from lrtl.clips.folder import STREAMING, UNFINISHED
+from lrtl.clips.motion_sheet import MotionSheet
 from lrtl.clips.qualities import Options
+from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
 from lrtl.datasets.clips import Shot
-from lrtl.figures.sheets import SHEET_FRAMES, spaced, write_sheet
-from lrtl.figures.trails import draw_tracks, track_legend
-from lrtl.figures.wheel import colour_flows
-from lrtl.files.packed import Packed
+from lrtl.files.journal import Journal, decode, encode
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
+from lrtl.inference.survey import Survey
+from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
+from lrtl.machine.device import device
 from lrtl.machine.packages import optional
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.scene import Scene
 from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
+
+Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
+
+STATE_FORMAT = 1  # of unfinished work; a call with another format starts the shot again
+MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
+
+logger = logging.getLogger(__name__)
 
 
 class TrainingFree:
@@ -31,13 +45,14 @@ class TrainingFree:
 
     Args:
         options: of the call.
-        work: the `pipeline` folder of the output, in which earlier releases kept their weights.
+        work: the `pipeline` folder of the output, for unfinished work. Earlier releases kept their
+            weights there.
         clock: counts the CPU time of the stages.
         keep_soft: whether results have probabilities.
     """
 
     def __init__(self, options: Options, work: Path, clock: Clock, keep_soft: bool) -> None:
-        self.cores, self.clock, self.keep_soft = options.cores, clock, keep_soft
+        self.options, self.work, self.clock, self.keep_soft = options, work, clock, keep_soft
         self.objects = ObjectsConfig(**options.settings["objects"])
         flow, merge = (
             FlowConfig(**options.settings["flow"]),
@@ -57,41 +72,110 @@ class TrainingFree:
             tracking_weights=weights(TRACKING[merge.tracking]),
         )
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap)
+        has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
+        self.may_reduce = merge.fixed_camera == "detect" and not has_networks
 
-    def segment(self, shot: Shot, frames: Iterable[np.ndarray]) -> Segmentation:
-        """Segment the frames (H, W, 3) uint8 of a shot, and link its objects."""
-        linker, masks, unrefined, soft = ObjectLinker(self.objects), Packed(), Packed(), Packed()
-        scene = Scene()
+    def segment(
+        self, shot: Shot, survey: Survey, pictures: Pictures, title: str | None = None
+    ) -> Segmentation:
+        """Segment a shot and link its objects, from the last window that any call has finished.
 
-        def link(mask: np.ndarray, one: FrameResult) -> None:
-            scene.add(one.mask)
-            linker.add(
-                mask, one.points, tracked=one.mask.tracked, fixed_camera=one.mask.fixed_camera
-            )
-
-        chosen, samples = spaced(shot.length, SHEET_FRAMES), {}
-        for t, one in enumerate(self.segmenter.segment(frames, self.cores, self.clock, shot.bars)):
-            self.clock.timed("objects", link)(mask := one.mask.soft > 0.5, one)
-            masks.append(np.packbits(mask, axis=1))
-            if one.unrefined is not None:
-                unrefined.append(np.packbits(one.unrefined, axis=1))
-            if self.keep_soft:
-                soft.append(np.ceil(255 * one.mask.soft.clip(0, 1) - 0.5).astype(np.uint8))
-            if t in chosen:
-                samples[t] = one
-
-        def unpack(bits: np.ndarray) -> np.ndarray:
-            return np.unpackbits(bits, axis=1, count=shot.width).view(bool)
-
+        Args:
+            shot, survey: the shot and its survey.
+            pictures: reads whole frames (H, W, 3) uint8.
+            title: of the progress bar; without one there is no bar.
+        """
+        area = shot.height * shot.width
+        # A background model has `WORKING_AREA`, so larger frames would add only cost.
+        if self.may_reduce and area > 2 * WORKING_AREA and survey.fixed_fraction >= MIN_FIXED:
+            area = WORKING_AREA
+        view = View(shot, area, self.options.ignored)
+        journal = Journal(self.work / UNFINISHED / f"{shot.name}.masks")
+        try:
+            linked = _Linked(Results(journal, view, survey.active), self.objects, self.keep_soft)
+            self._finish(shot, survey, pictures, linked, title)
+        except BaseException:
+            journal.close()
+            raise
+        results, linker = linked.results, linked.linker
         return Segmentation(
-            masks.through(unpack),
-            linker.objects(),
+            masks := results.masks(),
+            results.objects(linker.ids(), masks),
             linker.stability.value,
-            partial(_write_motion_sheet, shot, samples),
-            soft if self.keep_soft else None,
-            unrefined.through(unpack),
-            scene=scene.summary(),
+            partial(linked.sheet.write, shot),
+            results.soft() if self.keep_soft else None,
+            results.masks("unrefined") if self.segmenter.chain.unrefined_boundaries else (),
+            scene=linked.scene.summary(),
+            journal=journal,
         )
+
+    def _finish(
+        self, shot: Shot, survey: Survey, pictures: Pictures, linked: "_Linked", title: str | None
+    ) -> None:
+        """Segment the windows that the journal lacks, and commit each with the state after it."""
+        journal, view, numbers = linked.results.journal, linked.results.view, linked.numbers
+        about = [STATE_FORMAT, lrtl.__version__, device().type, self.options.flat_settings]
+        about = decode(encode([*about, replace(shot, clip="").to_json()]))
+        state = journal.get("state") if journal.get("about") == about else None
+        if state:
+            linked.restore(state["linked"])
+            logger.info(
+                f"{shot.name}: continuing after {linked.scene.count} of {shot.length} frames"
+            )
+        else:
+            journal.clear()
+            journal.put("about", 0, about)
+
+        def read(indices: np.ndarray) -> Iterator[np.ndarray]:
+            return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
+
+        done, add = linked.scene.count, self.clock.timed("objects", linked.add)
+        bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", initial=done)
+        with bar, open_pool(self.options.cores, self.clock) as runner:
+            size, earlier = 3 * shot.height * shot.width, state and state["segmenter"]
+            for window in self.segmenter.segment(survey, read, size, runner, earlier):
+                for one in window:
+                    add(one)
+                    linked.sheet.add(one, partial(self.segmenter.proposer.stream, runner=runner))
+                    bar.update(linked.scene.count - done)
+                    done = linked.scene.count
+                journal.put(
+                    "state", 0, {"segmenter": self.segmenter.state(), "linked": linked.state()}
+                )
+                journal.commit()
+
+
+class _Linked:
+    """The frames of a shot so far: their tracklets, findings and pictures for the motion sheet."""
+
+    def __init__(self, results: Results, config: ObjectsConfig, keep_soft: bool) -> None:
+        self.results, self.keep_soft, self.numbers = results, keep_soft, results.view.shot.numbers
+        self.linker, self.scene = ObjectLinker(config), Scene()
+        self.sheet = MotionSheet(results.active)
+
+    def add(self, one: FrameResult) -> None:
+        """Link and store an active frame, which also stands for the idle frames after it."""
+        view, active, linker = self.results.view, self.results.active, self.linker
+        mask, unrefined = view.visible(one.mask), view.visible(one.unrefined)
+        findings = {"tracked": mask.tracked, "fixed_camera": mask.fixed_camera, "frame": one.frame}
+        linker.add(mask.soft > 0.5, one.points, **findings)
+        soft = mask.soft if self.keep_soft else None
+        self.results.put(one.index, linker.labels.pop(), unrefined, soft)
+        following = int(active[linker.count]) if linker.count < len(active) else len(self.numbers)
+        self.scene.add(mask)
+        self.scene.repeat(following - one.index - 1)
+        linker.predictor.wait(following - one.index - 1, hidden=False)
+        if following < len(self.numbers):
+            step = self.numbers[following] - self.numbers[following - 1]
+            linker.predictor.wait(step // view.shot.every - 1, hidden=True)
+
+    def state(self) -> list[Any]:
+        return [self.linker.state(), vars(self.scene), self.sheet.state()]
+
+    def restore(self, state: list[Any]) -> None:
+        self.linker.restore(state[0])
+        vars(self.scene).update(state[1])
+        self.sheet.restore(state[2])
 
 
 def _weights(method: Method, work: Path, mirror: str | None) -> Path | None:
@@ -104,17 +188,3 @@ def _weights(method: Method, work: Path, mirror: str | None) -> Path | None:
     from lrtl.files.cache import cached_weights  # slow to import, and the default needs none
 
     return cached_weights(name, WEIGHTS[name], mirror)
-
-
-def _write_motion_sheet(shot: Shot, samples: dict[int, FrameResult], path: Path) -> None:
-    """Write a sheet of some frames, their flow, and where their points were before."""
-    shown, names = samples.values(), shot.names()
-    flows, wheel = colour_flows({"flow": [one.flows[0] for one in shown]})
-    trails, reach = [], max(len(one.points[1]) for one in shown) - 1
-    for one in shown:
-        positions, visible = (part[::-1] for part in one.points)  # the latest last
-        tracks = positions, visible, np.arange(1 - len(visible), 1)
-        trails.append(draw_tracks(one.frame, tracks, one.frame.shape[:2], reach))
-    rows = {"frame": [one.frame for one in shown], **flows, "tracks": trails}
-    legend = wheel + track_legend(reach, ahead=False)
-    write_sheet(shot.name, [names[t] for t in samples], rows, legend, path, shot.aspect, False)

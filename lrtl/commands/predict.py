@@ -20,6 +20,7 @@ from lrtl.commands.shot_loop import segment_shots, work_groups
 from lrtl.compat.outputs import FIRST_RUN
 from lrtl.inference.runs import WEIGHTS, folder_of
 from lrtl.machine.cores import usable_cores
+from lrtl.machine.device import using_device
 from lrtl.media.decoding import content_of
 
 logger = logging.getLogger(__name__)
@@ -51,11 +52,12 @@ def predict_paths(
     for clip in chain(*map(photos_or_clip, find_all_clips(paths, out, failures, min_frames=1))):
         with failures.caught():
             contents[clip] = content_of(clip)
-    names, predictor = name_outputs(contents, out), Predictor(find_run(run), backbone_weights)
-    written = []
-    for clip, content in contents.items():
-        with failures.caught():
-            written.append(write_prediction(predictor, clip, content, out / names[clip], adapt))
+    with using_device():
+        names, predictor = name_outputs(contents, out), Predictor(find_run(run), backbone_weights)
+        written = []
+        for clip, content in contents.items():
+            with failures.caught():
+                written.append(write_prediction(predictor, clip, content, out / names[clip], adapt))
     if kept := written.count(False):
         logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
     failures.raise_any(len(written))
@@ -93,7 +95,5 @@ def _train(folder: OutputFolder) -> None:
             f"{folder.path} has no trained network, so one is trained as by --quality fast"
         )
         groups = {"together": work_groups(shots, options)["together"]}
-        segment_shots(
-            groups, shots, lambda _: iter(()), lambda *_: None, folder.work, options, failures
-        )
+        segment_shots(groups, shots, None, lambda *_: None, folder.work, options, failures)
         failures.raise_any()

@@ -3,13 +3,15 @@
 import logging
 import shlex
 import shutil
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Sequence
+from numbers import Integral
 from pathlib import Path
 from statistics import median
 from tempfile import mkdtemp
 from typing import NamedTuple
 
 import numpy as np
+import torch
 from PIL import Image
 
 from lrtl.clips.clip_masks import WORK
@@ -17,19 +19,24 @@ from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_clips
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.shots import ShotReader, cut_into_shots, find_shots
+from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import NOTES
+from lrtl.clips.survey import Selection, Surveys, parse_range
+from lrtl.clips.training_free import Pictures
 from lrtl.commands.jobs import Stopped
-from lrtl.commands.shot_loop import segment_shots, work_groups
-from lrtl.compat.segmented import MaskArray
+from lrtl.commands.shot_loop import Source, segment_shots, work_groups
+from lrtl.compat.segmented import MaskArray, frames_as_span
 from lrtl.datasets.clips import Shot
 from lrtl.files.logins import without_login
 from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
+from lrtl.machine.device import using_device
+from lrtl.machine.system import require_linux
 from lrtl.media.arrays import as_frames
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
+from lrtl.postprocess.tracklets import MAX_OBJECTS
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
@@ -61,6 +68,7 @@ class Segmented(MaskArray, _Fields):
     __slots__ = ()
 
 
+@frames_as_span
 def segment(
     frames: str | Path | Frames,
     quality: str = DEFAULT_QUALITY,
@@ -70,8 +78,14 @@ def segment(
     mirror: str | None = None,
     refine: bool = False,
     drop_parallax: bool = False,
+    *,
+    span: str | slice | range | tuple[int, int | None] = ":",
+    every: int = 1,
+    device: str | torch.device | None = None,
 ) -> Segmented:
     """Segment the moving objects in a clip, as `lrtl segment` does. No `config.yaml` is read.
+
+    Random generators, thread counts and the TF32 setting are left as they were.
 
     Args:
         frames: a video, a folder of frames, an RGB array (F, H, W, 3) uint8, or a list of frames.
@@ -84,6 +98,10 @@ def segment(
         mirror: a folder or URL that is searched for pretrained weights first.
         refine: correct the masks with DINOv2 features.
         drop_parallax: remove static objects that appear to move because of camera parallax.
+        span: use only the frames FIRST:END, such as `"0:100"` or `slice(0, 100)`. If the clip is
+            passed by position, this may be written `frames="0:100"`, as in the command.
+        every: use one of this many frames.
+        device: such as `cpu` or `cuda:1`; by default a usable GPU, else the CPU.
 
     Raises:
         ValueError: the frames have another shape or type, or the file cannot be read.
@@ -91,14 +109,22 @@ def segment(
     """
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax)
     options = Options(quality, overrides, cores=cores or usable_cores(), mirror=mirror)
+    require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
+    if options.experiment:
+        require_linux(f"quality {quality}")
+    selection = Selection(*parse_range(span, "the range of frames"), int(every))
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:
-        shots, read = _shots_of(frames, folder / "clip" if options.experiment else None)
-        return _collect(shots, read, folder / "out" / WORK, options)
+        with using_device(device):
+            surveys = Surveys(selection, None if options.experiment else folder)
+            shots, pictures = _shots_of(frames, surveys, folder / "clip")
+            return _collect(shots, Source(surveys.of, pictures), folder / "out" / WORK, options)
     except Stopped as error:
         keep = True
         given = {"quality": quality, "components": components, "size": size, "refine": refine}
         given |= {"drop_parallax": drop_parallax, "mirror": mirror and without_login(mirror)}
+        if selection != Selection():
+            given |= {"frames": f"{selection.first}:{selection.end or ''}", "every": every}
         flags = to_flags({name: value for name, value in given.items() if value})
         command = f"lrtl segment {shlex.join([shots[0].clip, '-o', str(folder / 'out')])} {flags}"
         kept = f"The work so far is kept in {folder}. To continue, run: {command}"
@@ -128,58 +154,60 @@ def predict(
     from lrtl.commands.predict import find_run
 
     frames = as_frames(frames)
-    one = Predictor(find_run(Path(run)), Path(backbone_weights) if backbone_weights else None)
-    masks = np.zeros(frames.shape[:3], bool)
-    for start in range(0, len(frames), BATCH):
-        batch = slice(start, start + BATCH)
-        masks[batch] = foreground(one.model, list(frames[batch]), one.network, one.shares)
+    with using_device():
+        one = Predictor(find_run(Path(run)), Path(backbone_weights) if backbone_weights else None)
+        masks = np.zeros(frames.shape[:3], bool)
+        for start in range(0, len(frames), BATCH):
+            batch = slice(start, start + BATCH)
+            masks[batch] = foreground(one.model, list(frames[batch]), one.network, one.shares)
     return masks
 
 
 def _shots_of(
-    frames: str | Path | Frames, folder: Path | None
-) -> tuple[list[Shot], Callable[[Shot], Iterator[np.ndarray]]]:
-    """Find the shots of a clip and a reader for them. Arrays are saved to `folder`, if given."""
+    frames: str | Path | Frames, surveys: Surveys, folder: Path
+) -> tuple[list[Shot], Pictures]:
+    """Find the shots of a clip and a reader for them. Arrays for training are saved to `folder`."""
     if isinstance(frames, str | Path):
         clips = find_clips(Path(frames))
         is_one = len(clips) == 1 or clips[0] == Path(frames)
         require(is_one, f"number of clips in {frames}", len(clips), "one")
-        return find_shots(clips[0]), ShotReader().frames
+        return surveys.find_shots(clips[0]), ShotReader().pictures
     array = as_frames(frames)
     require(len(array) > 1, "number of frames", len(array), "2 or more")
-    if folder is None:
-        return cut_into_shots(array, "clip"), lambda shot: iter(array[shot.first : shot.last + 1])
+    if surveys.folder:
+        return surveys.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
     folder.mkdir()
     for index, frame in enumerate(array):
         Image.fromarray(frame).save(folder / f"{index:05d}.png", compress_level=1)
-    return _shots_of(folder, None)
+    return _shots_of(folder, surveys, folder)
 
 
-def _collect(
-    shots: list[Shot], read: Callable[[Shot], Iterator[np.ndarray]], work: Path, options: Options
-) -> Segmented:
+def _collect(shots: list[Shot], source: Source, work: Path, options: Options) -> Segmented:
     """Segment shots, and join their results with ids that continue from shot to shot."""
-    results: dict[Shot, Segmentation] = {}
-    failures, clock = Failures(), Clock()
-    groups = work_groups(shots, options)
-    segment_shots(groups, shots, read, results.__setitem__, work, options, failures, clock)
-    if failures:
-        raise failures[0]
-    for shot, result in results.items():
+    masks, objects, measured, highest = Packed(), Packed(), list[float](), 0
+
+    def deliver(shot: Shot, result: Segmentation) -> None:
+        nonlocal highest
         area = median(result.masks[t].mean() for t in spread_over(shot.length, 9))
         for doubt in find_doubts(result.stability, result.scene, shot.length, area):
             logger.warning(f"The masks of {shot.name} are doubtful: {doubt}")
         if fell_back := frames_of(result.scene, "fell_back"):
             logger.info(NOTES["fell_back"].format(f"{len(fell_back)} frames of {shot.name}"))
-    masks, objects, highest = Packed(), Packed(), 0
-    for result in (results[shot] for shot in shots):
         offset = highest
-        masks.files += (result.soft or Packed(m.astype(np.uint8) * 255 for m in result.masks)).files
-        for ids in result.objects:
-            objects.append(np.where(ids, ids.astype(np.uint16) + offset, 0).astype(np.uint16))
+        for t, ids in enumerate(result.objects):
             highest = max(highest, offset + int(ids.max()))
+            require(highest <= MAX_OBJECTS, "number of objects", highest, "at most 65,535")
+            masks.append(result.soft[t] if result.soft else result.masks[t].astype(np.uint8) * 255)
+            objects.append((ids.astype(np.uint16) + offset) * (ids > 0))
+        measured.extend([] if result.stability is None else [result.stability])
+
+    failures, clock = Failures(), Clock()
+    segment_shots(
+        work_groups(shots, options), shots, source, deliver, work, options, failures, clock
+    )
+    if failures:
+        raise failures[0]
     soft = None if options.experiment else masks.through(_as_share)
-    measured = [result.stability for result in results.values() if result.stability is not None]
     stability = min(measured, default=None)
     return Segmented(masks.through(_is_foreground), objects, soft, stability, clock.seconds)
 

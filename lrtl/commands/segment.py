@@ -2,22 +2,22 @@
 
 import gc
 import logging
-import re
-from collections.abc import Generator, Iterator
-from contextlib import contextmanager
+import os
+from collections.abc import Generator
+from contextlib import contextmanager, nullcontext
 from importlib import import_module
 from pathlib import Path
 from threading import Timer
 from typing import Annotated
 
-import numpy as np
 from cyclopts import Group, Parameter
 from pydantic import PositiveInt
 from tqdm import tqdm
 
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_all_clips, find_all_shots
-from lrtl.clips.folder import OutputFolder, records_for
+from lrtl.clips.folder import STREAMING, UNFINISHED, OutputFolder, records_for, remove
+from lrtl.clips.ignored import Ignored
 from lrtl.clips.qualities import (
     DEFAULT_QUALITY,
     QUALITIES,
@@ -28,8 +28,11 @@ from lrtl.clips.qualities import (
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import report
+from lrtl.clips.survey import Selection, Surveys, parse_range
+from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
+from lrtl.machine.system import require_linux
 
 TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
@@ -52,6 +55,8 @@ def segment_clips(
     frames: str = ":",
     every: PositiveInt = 1,
     quality: Annotated[str, QUALITY] = DEFAULT_QUALITY,
+    ignore: Path | None = None,
+    skip_damaged: Annotated[bool, OTHER] = False,
     drop_parallax: Annotated[bool, OTHER] = False,
     each: Annotated[bool, TRAINING] = False,
     components: Annotated[int | None, TRAINING] = None,
@@ -62,7 +67,8 @@ def segment_clips(
 ) -> None:
     """Segment the moving objects in your videos.
 
-    Example: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
+    Example: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`. After an interruption,
+    the same command continues.
 
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
@@ -71,6 +77,9 @@ def segment_clips(
             as instant, and downloads 88 MB once.
         frames: use only the frames FIRST:END of each clip, without END; for example 0:100.
         every: use one of this many frames. This helps when objects move less than a pixel a frame.
+        ignore: an image that is white where to leave out a region, such as a road or a clock. It
+            needs the aspect ratio of the frames.
+        skip_damaged: continue past damaged frames. They are named, and get no masks.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
         each: train one network per clip instead of one for all.
@@ -80,13 +89,14 @@ def segment_clips(
         keep_nothing: delete intermediate files when the masks are done, trained networks included.
         threads: cores to use; by default all that this process may use.
     """
-    if not (span := re.fullmatch(r"(\d*):(\d*)", frames)):
-        raise ValueError(f"--frames is {frames!r}, expected FIRST:END, for example 0:100")
+    first, end = parse_range(frames)
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax, each)
-    config = read_user_config(Path.cwd())
+    config, unread = read_user_config(Path.cwd())
     mirror, cores = mirror or config.get("mirror"), threads or usable_cores()
-    options = Options(quality, overrides, config, cores, mirror, each, not keep_nothing)
-    segment_paths(clips, out, options, int(span[1] or 0), int(span[2]) if span[2] else None, every)
+    ignored = Ignored.read(Path(ignore)) if ignore else None
+    keep = not keep_nothing
+    options = Options(quality, overrides, config, cores, mirror, each, keep, ignored, unread)
+    segment_paths(clips, out, options, first, end, every, skip_damaged)
 
 
 def segment_paths(
@@ -96,25 +106,38 @@ def segment_paths(
     first: int = 0,
     end: int | None = None,
     every: int = 1,
+    skip_damaged: bool = False,
 ) -> list[Shot]:
     """Segment the clips at some paths into an output folder, and return their shots.
 
-    Shots that an earlier call finished in the same way are kept. `find_shots` explains the last
-    three arguments.
+    Shots that an earlier call finished in the same way are kept, and so are the finished windows of
+    others. `Selection` explains the last four arguments.
 
     Raises:
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
     """
+    if options.experiment:
+        require_linux(f"--quality {options.quality}")
     failures = Failures()
     clips = find_all_clips(paths, out, failures, min_frames=2)
-    folder = OutputFolder(out)
-    with _importing("lrtl.commands.shot_loop", options.cores > 1):
-        shots = find_all_shots(clips, folder, (first, end, every), failures)
+    if not clips:
+        failures.raise_any()
+    folder, is_new = OutputFolder(out), not out.exists()
+    selection = Selection(first, end, every, skip_damaged, options.ignored)
+    surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
+    with (
+        alone(folder.work / STREAMING) if surveys.folder else nullcontext(),
+        _importing("lrtl.commands.shot_loop", options.cores > 1),
+    ):
+        shots = find_all_shots(clips, folder, surveys, options, failures)
+        surveys.discard({os.path.abspath(clip) for clip in clips} - {shot.clip for shot in shots})
     if not shots:
+        if not folder.sources() and not (folder.work / UNFINISHED).exists():
+            remove(out if is_new else folder.work)
         failures.raise_any()
     for error in failures if options.experiment else ():  # a training takes long
         logger.warning(f"Training without this clip: {error}")
-    done = _segment(shots, folder, options, failures)
+    done = _segment(shots, folder, surveys, options, failures)
     folder.remove_former([shot for shot in shots if shot not in done])
     report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
@@ -122,20 +145,15 @@ def segment_paths(
 
 
 def _segment(
-    shots: list[Shot], folder: OutputFolder, options: Options, failures: Failures
+    shots: list[Shot], folder: OutputFolder, surveys: Surveys, options: Options, failures: Failures
 ) -> set[Shot]:
     """Segment and write the shots that are not done yet, and return all that are done then."""
     from lrtl.clips.writer import write_shot  # these import torch, which --help need not wait for
-    from lrtl.commands.shot_loop import segment_shots, work_groups
+    from lrtl.commands.shot_loop import Source, segment_shots, work_groups
+    from lrtl.machine.device import using_device
 
-    groups = work_groups(shots, options)
-    pending, done = folder.plan(records_for(groups.values(), options), failures)
-    numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
+    groups, pending, done = work_groups(shots, options), {}, set[Shot]()
     first_pass, second_pass = ShotReader(), ShotReader()
-
-    def read(shot: Shot) -> Iterator[np.ndarray]:  # a generator, so that a training shows no bar
-        title = f"{numbers[shot]} segmenting {shot.name}"
-        yield from tqdm(first_pass.frames(shot), title, shot.length, unit=" frames")
 
     def deliver(shot: Shot, result: Segmentation) -> None:
         title = f"{numbers[shot]} writing {shot.name}"
@@ -144,7 +162,16 @@ def _segment(
         folder.record(shot, pending[shot])
         done.add(shot)
 
-    segment_shots(groups, pending, read, deliver, folder.work, options, failures)
+    source = Source(surveys.of, first_pass.pictures, lambda s: f"{numbers[s]} segmenting {s.name}")
+    try:
+        wanted = records_for(groups.values(), options)
+        pending, done = folder.plan(wanted, failures, options.unread_config)
+        numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
+        with using_device() if pending else nullcontext():
+            segment_shots(groups, pending, source, deliver, folder.work, options, failures)
+    finally:
+        unfinished = {shot.clip for shot in pending if shot not in done}
+        surveys.discard({shot.clip for shot in shots} - unfinished)
     return done
 
 

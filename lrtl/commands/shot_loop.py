@@ -1,22 +1,31 @@
 """The loop over shots that `lrtl segment` and `lrtl.segment` share."""
 
 import logging
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection
+from functools import partial
 from pathlib import Path
-
-import numpy as np
+from typing import NamedTuple
 
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import STREAMING, remove
+from lrtl.clips.folder import STREAMING, UNFINISHED, remove
 from lrtl.clips.naming import clip_name
 from lrtl.clips.qualities import Options
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.training_free import TrainingFree
+from lrtl.clips.training_free import Pictures, TrainingFree
 from lrtl.commands.jobs import LOCK, Failed, alone
 from lrtl.datasets.clips import Shot
+from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
 
 logger = logging.getLogger(__name__)
+
+
+class Source(NamedTuple):
+    """What a training-free quality needs of a shot."""
+
+    survey: Callable[[Shot], Survey]
+    pictures: Pictures
+    title: Callable[[Shot], str | None] = lambda _: None  # of its progress bar
 
 
 def work_groups(shots: list[Shot], options: Options) -> dict[str, list[Shot]]:
@@ -39,7 +48,7 @@ def work_groups(shots: list[Shot], options: Options) -> dict[str, list[Shot]]:
 def segment_shots(
     groups: dict[str, list[Shot]],
     pending: Collection[Shot],
-    read: Callable[[Shot], Iterator[np.ndarray]],
+    source: Source | None,
     deliver: Callable[[Shot, Segmentation], None],
     work: Path,
     options: Options,
@@ -51,7 +60,7 @@ def segment_shots(
     Args:
         groups: the result of `work_groups`.
         pending: the shots to segment. A network is trained on the others of their group too.
-        read: gives the frames (H, W, 3) uint8 of a shot.
+        source: gives the surveys and frames; a quality that trains needs none.
         deliver: receives a shot and its result, which is valid only during that call.
         work: the folder of the work folders.
         options: of the call.
@@ -76,12 +85,31 @@ def segment_shots(
                     failures.append(error)
                     continue
             elif shots:
-                segment = TrainingFree(options, work, clock or Clock(), clock is not None).segment
+                assert source is not None
+                method = TrainingFree(options, work, clock or Clock(), clock is not None)
+                segment = partial(_stream, method, source)
             for shot in shots:
                 with failures.caught(shot.name):
-                    deliver(shot, segment(shot, read(shot)))
+                    _hand_over(shot, segment(shot), deliver)
             if not options.keep_work and len(failures) == failed_before:
                 _clear(folder, group)
+
+
+def _stream(method: TrainingFree, source: Source, shot: Shot) -> Segmentation:
+    return method.segment(shot, source.survey(shot), source.pictures, source.title(shot))
+
+
+def _hand_over(
+    shot: Shot, result: Segmentation, deliver: Callable[[Shot, Segmentation], None]
+) -> None:
+    """Deliver a result, and only then remove the journal from which a later call would continue."""
+    try:
+        deliver(shot, result)
+    finally:
+        if result.journal:
+            result.journal.close()
+    if result.journal:
+        result.journal.path.unlink()
 
 
 def _clear(folder: Path, shots: list[Shot]) -> None:
@@ -90,5 +118,5 @@ def _clear(folder: Path, shots: list[Shot]) -> None:
         if path.name == "unrefined":  # also has the masks of other calls
             for shot in shots:
                 remove(path / shot.name)
-        elif path.name != LOCK and path.suffix != ".json":
+        elif path.name not in (LOCK, Path(UNFINISHED).name) and path.suffix != ".json":
             remove(path)

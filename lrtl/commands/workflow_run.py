@@ -4,7 +4,7 @@ import json
 import logging
 import os
 import shutil
-from collections.abc import Callable, Generator, Iterable
+from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
@@ -15,13 +15,14 @@ import pandas as pd
 import torch
 import yaml
 
+from lrtl.clips.ignored import Ignored
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.commands.jobs import ROOT, Stopped, run
 from lrtl.commands.plan import as_text, estimate
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import Shot, archive_of
-from lrtl.files.images import read_mask
+from lrtl.files.images import read_ids
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
 from lrtl.inference.runs import WEIGHTS
@@ -40,11 +41,11 @@ logger = logging.getLogger(__name__)
 
 def train_on(
     shots: list[Shot], work: Path, options: Options, lock: IO, clock: Clock | None = None
-) -> Callable[[Shot, Iterable[np.ndarray]], Segmentation]:
+) -> Callable[[Shot], Segmentation]:
     """Train a network on shots in a locked work folder, continuing the work of earlier calls.
 
     Returns:
-        A function that reads the result of a shot, and has no use for the shot's frames.
+        A function that reads the result of a shot.
 
     Raises:
         Failed: a job failed.
@@ -73,7 +74,7 @@ def train_on(
         for path in sorted(work.glob("benchmarks/*/**/*.tsv")):
             seconds = pd.read_csv(path, sep="\t")["cpu_time"].sum()  # short jobs have none
             clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
-    return lambda shot, _frames: read_result(shot, work / RESULTS, name)
+    return lambda shot: read_result(shot, work / RESULTS, name, options.ignored)
 
 
 def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list[str]:
@@ -100,14 +101,19 @@ def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list
     return ["clips", *where, "--configfile", str(work / SETTINGS)]
 
 
-def read_result(shot: Shot, results: Path, run: str) -> Segmentation:
-    """Read the masks that the workflow made of a shot, and put its letterbox back."""
+def read_result(
+    shot: Shot, results: Path, run: str, ignored: Ignored | None = None
+) -> Segmentation:
+    """Read the masks that the workflow made of a shot, with its letterbox, less any region."""
     masks, objects = (checked(results / kind / run / shot.name) for kind in ("masks", "objects"))
 
-    def read(folder: Path) -> Packed:
-        return Packed(shot.bars.put_back(read_mask(folder / f"{n}.png")) for n in shot.names())
+    visible = ~ignored.at((shot.height, shot.width)) if ignored else np.True_
 
-    about = json.loads((objects / OBJECTS_FILE).read_text())
+    def read(folder: Path) -> Packed:
+        images = (shot.bars.put_back(read_ids(folder / f"{name}.png")) for name in shot.names())
+        return Packed(image * visible for image in images)
+
+    about = json.loads((objects / OBJECTS_FILE).read_text("utf-8"))
     return Segmentation(
         read(masks).through(lambda mask: mask > 0),
         read(objects),
@@ -139,6 +145,5 @@ def _copy(source: Path, path: Path) -> None:
 
 def _write_yaml(path: Path, config: Config) -> None:
     with whole_file(path, record=False) as temporary:
-        temporary.write_text(
-            yaml.safe_dump(json.loads(json.dumps(config)))
-        )  # no tuples, no aliases
+        plain = json.loads(json.dumps(config))  # no tuples, no aliases
+        temporary.write_text(yaml.safe_dump(plain), "utf-8")

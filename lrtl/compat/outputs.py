@@ -50,7 +50,7 @@ def first_release_clips(work: Path) -> dict[str, str]:
     clips = {}
     for path in work.glob("*/resources/clips/*.json"):
         with suppress(*UNREADABLE):
-            clips[path.stem] = str(json.loads(path.read_text())["clip"])
+            clips[path.stem] = str(json.loads(path.read_text("utf-8"))["clip"])
     return clips
 
 
@@ -64,7 +64,7 @@ def is_first_release_prediction(masks: Path, overlay: Path) -> bool:
 
 
 def _training_free(path: Path) -> OldRecord:
-    shot, flow, merge, objects, _version = json.loads(path.read_text())
+    shot, flow, merge, objects, _version = json.loads(path.read_text("utf-8"))
     quality = "raft" if flow["estimator"].startswith("raft") else "instant"
     quality = "sam" if merge["outlines"].startswith("sam") else quality
     settings = _flat({"flow": flow, "merge": merge, "objects": objects}) | {"quality": quality}
@@ -73,7 +73,7 @@ def _training_free(path: Path) -> OldRecord:
 
 
 def _trained(out: Path, folder: Path, shot: Any) -> OldRecord | None:
-    about, hashes = json.loads((folder / "done.json").read_text())
+    about, hashes = json.loads((folder / "done.json").read_text("utf-8"))
     shots, quality, config, overrides, _version = json.loads(about)
     index = [one["name"] for one in shots].index(shot.name)
     sums = out / shot.name / SUMS  # users were told to delete it after correcting masks
@@ -84,14 +84,18 @@ def _trained(out: Path, folder: Path, shot: Any) -> OldRecord | None:
 
 
 def _first_release(out: Path, folder: Path, shot: Any) -> OldRecord | None:
-    stored = json.loads((folder / "resources/clips" / f"{shot.name}.json").read_text())
+    stored = json.loads((folder / "resources/clips" / f"{shot.name}.json").read_text("utf-8"))
     made, sums = folder / "results/masks" / FIRST_RUN / shot.name / SUMS, out / shot.name / SUMS
-    lines = {*made.read_text().splitlines()}
-    if "changed" not in stored or (sums.exists() and not lines <= {*sums.read_text().splitlines()}):
+    lines = {*made.read_text("utf-8").splitlines()}
+    if "changed" not in stored or (
+        sums.exists() and not lines <= {*sums.read_text("utf-8").splitlines()}
+    ):
         return None
     flow = [path.stem for path in (folder / "results/flow/clips" / shot.name).glob("*.zarr")]
     quality = "paper" if "raft_large" in flow else "fast" if flow == ["dis"] else "cpu"
-    network = yaml.safe_load((folder / "clips.yaml").read_text())["datasets"]["clips"]["network"]
+    network = yaml.safe_load((folder / "clips.yaml").read_text("utf-8"))["datasets"]["clips"][
+        "network"
+    ]
     given = _flat({"network": network})
     if "input_size" in network:
         given["samples.flow_size"] = network["input_size"]

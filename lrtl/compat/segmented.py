@@ -2,12 +2,30 @@
 
 import operator
 from collections.abc import Callable
+from functools import wraps
 from numbers import Number
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import numpy as np
 
+Result = TypeVar("Result")
+
 OPERATORS = ("eq", "ne", "lt", "le", "gt", "ge", "and", "or", "xor", "truediv")
+
+
+def frames_as_span(segment: Callable[..., Result]) -> Callable[..., Result]:
+    """Let `frames=` name a range, as in the command, if the clip is passed by position.
+
+    The first parameter of `lrtl.segment` has that name, and programs may pass the clip by it.
+    """
+
+    @wraps(segment)
+    def call(*arguments: Any, **named: Any) -> Result:
+        if arguments and "frames" in named and "span" not in named:
+            named["span"] = named.pop("frames")
+        return segment(*arguments, **named)
+
+    return call
 
 
 class MaskArray:

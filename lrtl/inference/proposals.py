@@ -1,7 +1,7 @@
 """Optical flow and the bundled proposer's foreground, for frames that arrive one at a time."""
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future
 from dataclasses import replace
 from functools import cached_property
@@ -16,12 +16,11 @@ from lrtl.files.images import resize_frame, with_aspect
 from lrtl.inference.proposer import load_bundled_proposer, propose
 from lrtl.models.flow_unet import input_size
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
+from lrtl.postprocess.field_of_view import Correction
 from lrtl.postprocess.points import Points, track_back
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
-
-Correction = Callable[[np.ndarray], np.ndarray]  # of a flow (2, H, W)
 
 FLOW_MULTIPLE = 8  # pixels, of the sides of the flow
 QUICK_FLOW = FlowConfig("dis_fast", (160, 288), (-1, 1), 1, "float32")  # needs no weights
@@ -31,7 +30,7 @@ class Proposal(NamedTuple):
     """A frame before post-processing."""
 
     frame: np.ndarray
-    flows: np.ndarray
+    flows: np.ndarray | None  # (2, 2, h, w) to the next frame and from the previous one
     soft: np.ndarray  # (h, w) the proposer's foreground probabilities
     points: Points
     features: Future | None  # for the refinement step
@@ -52,8 +51,14 @@ class Estimator(local):
     def __init__(
         self, config: FlowConfig, small: tuple[int, int], correct: Correction | None
     ) -> None:
-        self.size, self.small, self.correct = config.size, small, correct
-        self.estimator = ESTIMATORS[config.estimator](config)
+        self.config, self.size, self.small, self.correct = config, config.size, small, correct
+        self.built: Any = None
+
+    @property
+    def estimator(self) -> Any:
+        """The estimator of this thread. A thread that estimates no flow builds none."""
+        self.built = self.built or ESTIMATORS[self.config.estimator](self.config)
+        return self.built
 
     def encode(self, frame: np.ndarray) -> tuple[np.ndarray, Any]:
         """Pair a frame with its encoding, which the flow to and from it shares."""
@@ -85,14 +90,22 @@ class FlowProposer:
         """The network, which is loaded when it is first needed."""
         return load_bundled_proposer()
 
-    def __call__(self, frames: Sequence[np.ndarray], runner: Runner, correct: Correction) -> Window:
+    def __call__(
+        self, frames: Sequence[np.ndarray], runner: Runner, correct: Correction | None
+    ) -> Window:
         """Return the window of a whole clip."""
         return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0)
 
     def stream(
-        self, frames: Iterator[np.ndarray], runner: Runner, correct: Correction | None = None
+        self,
+        frames: Iterator[np.ndarray],
+        runner: Runner,
+        correct: Correction | None = None,
+        skip: int = 0,
     ) -> Iterator[Proposal]:
         """Run the flow estimator and the proposer on frames as they arrive.
+
+        The first `skip` frames only supply flow to the later ones.
 
         Raises:
             ValueError: there are fewer than two frames.
@@ -106,20 +119,22 @@ class FlowProposer:
         flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
         small = input_size(network, size)
         estimator = Estimator(replace(self.flow, size=flow_size), small, correct)
-        encoded = runner.map("flow", estimator.encode, frames)
-        pairs = runner.map("flow", estimator.pair, pairwise(encoded))
+        encode, pair, predict = estimator.encode, estimator.pair, runner.on_device(propose)
+        if ESTIMATORS[self.flow.estimator].weights:
+            encode, pair = runner.on_device(encode), runner.on_device(pair)
+        pairs = runner.map("flow", pair, pairwise(runner.map("flow", encode, frames)))
 
         def analyse(around: tuple[np.ndarray, list[Pair], list[Pair]]) -> Proposal:
             frame, earlier, later = around
             ahead = [pair.forward for pair in later]
             behind = [pair.backward for pair in earlier[:MAX_REPEATS]]
             nearest = [step.flow for step in ahead[:1]] + [-step.flow for step in behind[:1]]
-            soft = propose(model, [flow_either_way(ahead, behind, small)], [frame])[0, 1]
+            soft = predict(model, [flow_either_way(ahead, behind, small)], [frame])[0, 1]
             flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
             points = track_back(*flows, flow_size, size)
             return Proposal(frame, np.stack((nearest * 2)[:2]), soft.numpy(), points, None)
 
-        around = _around(pairs, max(self.gap, MAX_REPEATS))
+        around = islice(_around(pairs, max(self.gap, MAX_REPEATS)), skip, None)
         yield from runner.map("proposals", analyse, around)
 
 
@@ -129,8 +144,8 @@ def as_window(before: list[Proposal], held: list[Proposal], start: int, lookahea
     return Window(
         frames=[one.frame for one in both],
         foreground=np.stack([one.soft for one in both]),
-        forward=[one.flows[0] for one in both[:-1]],
-        backward=[-one.flows[1] for one in both[1:]],
+        forward=[one.flows[0] for one in both[:-1] if one.flows is not None],
+        backward=[-one.flows[1] for one in both[1:] if one.flows is not None],
         start=start - len(before),
         context=len(before),
         lookahead=lookahead,

@@ -39,7 +39,7 @@ def load_run(
     try:
         check_file(run / CONFIG)
         check_file(weights)
-        stored = yaml.safe_load((run / CONFIG).read_text())
+        stored = yaml.safe_load((run / CONFIG).read_text("utf-8"))
         check_format(stored, run)
         settings = migrate_run(stored)["network"]
         tensors, expected = load_file(weights), settings["backbone_weights"]

@@ -2,7 +2,6 @@
 
 import json
 import logging
-from collections.abc import Callable, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -27,7 +26,7 @@ from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.points import Points, as_pixels
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
-from lrtl.postprocess.window import Window
+from lrtl.postprocess.window import OnDemand, Window
 from lrtl.settings.methods import SEE_FLOW
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 
@@ -70,10 +69,10 @@ def write_foreground(
         if tracked:
             np.savez(folder / TRACKED_FILE, *tracked.files)
         if config.fixed_camera == "detect" or config.field_of_view == "detect" or tracked:
-            (folder / SCENE_FILE).write_text(json.dumps(scene.summary()) + "\n")
+            (folder / SCENE_FILE).write_text(json.dumps(scene.summary()) + "\n", "utf-8")
             logger.info("%s: %s", video.name, scene.summary())
         if masks.motion is not None:
-            (folder / MOTION_FILE).write_text(json.dumps(masks.motion) + "\n")
+            (folder / MOTION_FILE).write_text(json.dumps(masks.motion) + "\n", "utf-8")
             logger.info("%s: %s", video.name, describe_motion(masks.motion))
 
 
@@ -107,25 +106,6 @@ def read_window(
         proposals=proposals,
         reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),
     )
-
-
-class OnDemand(Sequence):
-    """A sequence whose items are read at each access. Slicing reads nothing.
-
-    >>> list(OnDemand(str, range(5))[1:4][::-1])
-    ['3', '2', '1']
-    """
-
-    def __init__(self, read: Callable[[int], Any], indices: range) -> None:
-        self.read, self.indices = read, indices
-
-    def __len__(self) -> int:
-        return len(self.indices)
-
-    def __getitem__(self, index: int | slice) -> Any:
-        if isinstance(index, slice):
-            return OnDemand(self.read, self.indices[index])
-        return self.read(self.indices[index])
 
 
 def write_objects(
@@ -171,7 +151,10 @@ def write_objects(
             labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
             identities = labels.astype(np.uint8) + 1
         points, own = read_points(store, t, config.gap, size), tracked[t] if tracked else None
-        linker.add(foreground, points, identities, tracked=own, fixed_camera=t in fixed)
+        frame = video.frame(t) if t in fixed else None
+        linker.add(
+            foreground, points, identities, tracked=own, fixed_camera=t in fixed, frame=frame
+        )
     with whole_folder(out) as written:
         summary = linker.save(written, video.frames, scene)
     objects, stability = summary["objects"], summary["stability"]
@@ -185,7 +168,7 @@ def _read_scene(masks: Path) -> tuple[dict[str, Any], Packed]:
         with np.load(masks / TRACKED_FILE) as files:
             tracked.files = [*files.values()]
     path = masks / SCENE_FILE
-    return json.loads(path.read_text()) if path.exists() else {}, tracked
+    return json.loads(path.read_text("utf-8")) if path.exists() else {}, tracked
 
 
 def read_points(tracks: TrackStore, frame: int, gap: int, size: tuple[int, int]) -> Points:

@@ -1,58 +1,54 @@
-"""The streaming driver: segment a clip of any length in bounded memory, without training.
+"""The streaming driver: segment a surveyed shot of any length in bounded memory, without training.
 
-Frames pass through optical flow and the bundled proposer as they arrive. They are collected into
-overlapping windows of at most `WINDOW_BYTES`, which go through the post-processing chain.
+The active frames pass through optical flow and the bundled proposer as they arrive. They are
+collected into overlapping windows, which go through the post-processing chain. A stretch whose
+background model needs no flow gets none, and the frames on either side of it are separate runs.
 """
 
-from collections.abc import Iterable, Iterator
-from itertools import repeat
-from typing import NamedTuple, Self
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from itertools import islice, repeat
+from typing import Any, NamedTuple
 
 import numpy as np
 
 from lrtl.inference.proposals import FlowProposer, Proposal, as_window
-from lrtl.inference.threads import PoolRunner, open_pool
-from lrtl.machine.clock import Clock
-from lrtl.media.bars import NO_BARS, Bars
+from lrtl.inference.survey import Survey
+from lrtl.inference.threads import PoolRunner
+from lrtl.motion.neighbours import MAX_REPEATS
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.points import Points
+from lrtl.postprocess.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.regions import NEARBY_FRAMES
-from lrtl.postprocess.window import Mask, Window
+from lrtl.postprocess.window import Mask
 from lrtl.settings.stages import FlowConfig, MergeConfig
+
+Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
 
 WINDOW_BYTES = 2**28  # of the frames and points in a window
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
+MIN_STEP = 32  # frames that a window finishes, however large they are
+MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
+MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch that may do without flow; fewer save little
+NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
 class FrameResult(NamedTuple):
-    """A frame and its segmentation."""
+    """An active frame and its segmentation."""
 
+    index: int  # in the shot
     frame: np.ndarray  # (H, W, 3) uint8
-    flows: np.ndarray  # (2, 2, h, w) to the next frame and from the previous one
+    flows: np.ndarray | None  # (2, 2, h, w) to the next frame and from the previous one
     mask: Mask
     points: Points  # for `ObjectLinker.add`
     unrefined: np.ndarray | None = None  # (H, W) bool, the mask without the refinement step
 
-    def with_letterbox(self, bars: Bars) -> Self:
-        """Pad everything with the black bars that were cropped from the frame."""
-        if not any(bars):
-            return self
-        (pixels, visible), corner = self.points, np.array([[bars.left], [bars.top]])
-        scale = np.array(self.flows.shape[-2:]) / self.frame.shape[:2]
-        scaled = Bars(*np.rint(np.array(bars) * np.repeat(scale, 2)).astype(int).tolist())
-        flows = np.array([[scaled.put_back(axis) for axis in flow] for flow in self.flows])
-        frame, soft = map(bars.put_back, (self.frame, self.mask.soft))
-        tracked = None if self.mask.tracked is None else bars.put_back(self.mask.tracked)
-        given = None if self.mask.given is None else scaled.put_back(self.mask.given)
-        points = pixels + corner.astype(pixels.dtype), visible
-        unrefined = None if self.unrefined is None else bars.put_back(self.unrefined)
-        return type(self)(
-            frame,
-            flows,
-            self.mask._replace(soft=soft, tracked=tracked, given=given),
-            points,
-            unrefined,
-        )
+
+class Run(NamedTuple):
+    """Active frames `first` to `end - 1`, which the chain takes as one clip."""
+
+    first: int = 0
+    end: int = 0
+    has_flow: bool = True
 
 
 class StreamingSegmenter:
@@ -81,56 +77,113 @@ class StreamingSegmenter:
             )
         self.proposer = FlowProposer(flow, gap)
         self.chain = Chain(merge, self.proposer, keep_unrefined=True)
+        self.run, self.done = Run(), 0  # the current run, and the active frames that are finished
 
     def segment(
-        self, frames: Iterable[np.ndarray], cores: int, clock: Clock, bars: Bars = NO_BARS
-    ) -> Iterator[FrameResult]:
-        """Segment one shot, and yield a result for every frame.
+        self,
+        survey: Survey,
+        read: Read,
+        frame_bytes: int,
+        runner: PoolRunner,
+        state: dict[str, Any] | None = None,
+    ) -> Iterator[Iterator[FrameResult]]:
+        """Segment one shot, and yield the results of each window. Use them up before the next.
 
         Args:
-            frames: two or more RGB frames (H, W, 3) uint8, which are read as they are needed.
-            cores: the number of threads.
-            clock: counts the CPU time of each stage.
-            bars: the letterbox, which is ignored in the input and black in the results.
+            survey: of the shot.
+            read: yields RGB frames (H, W, 3) uint8, which are taken as they are needed.
+            frame_bytes: the size of a frame, which decides how many a window has.
+            runner: executes the work.
+            state: the result of `state` after some window, to continue from there.
 
         Raises:
             ValueError: there are fewer than two frames.
         """
-        with open_pool(cores, clock) as runner:
-            proposals = self._propose(map(bars.cut_off, frames), runner)
-            for held, window in windows(proposals, self.chain.config.steady):
-                masks = self.chain.postprocess(window, runner)
-                unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
-                for one, mask, other in zip(held, masks.frames, unrefined, strict=False):
-                    result = FrameResult(one.frame, one.flows, mask, one.points, other)
-                    yield result.with_letterbox(bars)
-                del window, masks, unrefined  # frees the frames before the next window is read
+        if survey.length < 2:
+            raise ValueError("at least two frames are needed")
+        self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
+        if state:
+            self.chain.restore(state["chain"])
+        points_bytes = 8 * POINTS * (self.proposer.gap + 1)
+        most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + points_bytes))
+        while self.done < len(survey.active):
+            if self.done == self.run.end:
+                self.run = self._next_run(survey, runner)
+            yield from self._windows(survey, read, most, runner)
 
-    def _propose(self, frames: Iterator[np.ndarray], runner: PoolRunner) -> Iterator[Proposal]:
-        """Run the proposer and the refinement step's encoder on each frame."""
-        for index, one in enumerate(self.proposer.stream(frames, runner)):
+    def state(self) -> dict[str, Any]:
+        """Return what the next window needs, as lists, dicts, scalars and arrays."""
+        return {"run": self.run, "done": self.done, "chain": self.chain.state()}
+
+    def _next_run(self, survey: Survey, runner: PoolRunner) -> Run:
+        """Find the next stretch that needs no flow, or else all frames before that stretch."""
+        end = len(survey.active)
+        for stretch in survey.stretches:
+            first, after = np.searchsorted(survey.active, stretch[:2]).tolist()
+            is_long = first >= self.done and after - first >= MIN_FLOWLESS_FRAMES
+            if is_long and not self.chain.needs_flow(stretch, runner):
+                if first == self.done:
+                    return Run(first, after, has_flow=False)
+                end = first
+                break
+        return Run(self.done, end, has_flow=end - self.done > 1)
+
+    def _windows(
+        self, survey: Survey, read: Read, most: int, runner: PoolRunner
+    ) -> Iterator[Iterator[FrameResult]]:
+        """Segment the rest of the current run in windows of at most `most` frames and a context."""
+        run = self.run
+        numbers, start = survey.active[run.first : run.end], self.done - run.first
+        context, lookahead = (self.chain.config.steady, LOOKAHEAD) if run.has_flow else (0, 0)
+        proposals = self._propose(numbers, read, max(start - context, 0), runner)
+        held = [*islice(proposals, min(start, context))]
+        while start < len(numbers):
+            before, (done, end) = min(start, context), window_end(numbers, start, most, lookahead)
+            held += islice(proposals, before + end - start - len(held))
+            window = replace(
+                as_window(held[:before], held[before:], start, end - done),
+                numbers=numbers[start - before : end].tolist(),
+                stretches=survey.stretches,
+            )
+            masks = self.chain.postprocess(window, runner)
+            unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
+            indices = numbers[start:done].tolist()
+            results = zip(indices, held[before:], masks.frames, unrefined, strict=False)
+            self.done = run.first + done
+            yield (
+                FrameResult(index, one.frame, one.flows, mask, one.points, other)
+                for index, one, mask, other in results
+            )
+            del window, masks, unrefined, results  # frees the frames before more are read
+            del held[: before + done - start - min(done, context)]
+            start = done
+
+    def _propose(
+        self, numbers: np.ndarray, read: Read, first: int, runner: PoolRunner
+    ) -> Iterator[Proposal]:
+        """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
+        if not self.run.has_flow:
+            for frame in read(numbers[first:]):
+                yield Proposal(frame, None, NO_FOREGROUND, NO_POINTS, None)
+            return
+        lead = min(first, max(self.proposer.gap, MAX_REPEATS))  # frames whose flow `first` needs
+        proposals = self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)
+        for index, one in enumerate(proposals, first):
             if self.chain.config.refinement != "none":  # not awaited, so that no core is idle
-                encode = self.chain.refinement.encode
+                encode = runner.on_device(self.chain.refinement.encode)
                 one = one._replace(features=runner.submit("refinement", encode, index, one.frame))
             yield one
 
 
-def windows(proposals: Iterable[Proposal], context: int) -> Iterator[tuple[list[Proposal], Window]]:
-    """Collect frames into overlapping windows, each with up to `context` finished frames first.
+def window_end(numbers: np.ndarray, start: int, most: int, lookahead: int) -> tuple[int, int]:
+    """Return the ends of the frames that a window finishes, and of all that it holds.
 
-    Yields:
-        The frames that follow the context, valid until the next item is requested, and the window.
+    Args:
+        numbers: the indices in the shot of the frames of a run.
+        start: the first of those frames that is not finished.
+        most: frames that the window may hold from there on.
+        lookahead: frames that it holds beyond the finished ones, unless it ends the run.
     """
-    held: list[Proposal] = []
-    before: list[Proposal] = []
-    start = 0
-    for one in proposals:
-        if len(held) >= max(
-            2 * LOOKAHEAD, WINDOW_BYTES // (one.frame.nbytes + one.points[0].nbytes)
-        ):
-            yield held, as_window(before, held, start, LOOKAHEAD)
-            done = len(held) - LOOKAHEAD
-            before, start = held[done - context : done], start + done
-            del held[:done]
-        held.append(one)
-    yield held, as_window(before, held, start, 0)
+    within_span = max(int(np.searchsorted(numbers, numbers[start] + MAX_SPAN)), start + MIN_STEP)
+    end = min(start + most, within_span + lookahead)
+    return (end - lookahead, end) if end < len(numbers) else (len(numbers), len(numbers))

@@ -15,14 +15,19 @@ import torch
 from threadpoolctl import threadpool_limits
 
 from lrtl.machine.clock import Clock
+from lrtl.machine.device import device
 from lrtl.postprocess.window import Runner
+
+GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 
 
 class PoolRunner(Runner):
     """Execute the work of steps on a thread pool, and count its CPU time."""
 
-    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
-        self.pool, self.cores, self.clock = pool, cores, clock
+    def __init__(
+        self, pool: ThreadPoolExecutor, cores: int, clock: Clock, gpu: ThreadPoolExecutor | None
+    ) -> None:
+        self.pool, self.cores, self.clock, self.gpu = pool, cores, clock, gpu
 
     def timed(self, stage: str, function: Callable) -> Callable:
         """Wrap a function so that its CPU time counts towards a stage."""
@@ -35,6 +40,12 @@ class PoolRunner(Runner):
     def submit(self, stage: str, function: Callable, *arguments: object) -> Future:
         """Start a call on the pool without waiting for it."""
         return self.pool.submit(self.timed(stage, function), *arguments)
+
+    def on_device(self, function: Callable) -> Callable:
+        """Wrap a function that runs a network, so that only `GPU_THREADS` threads use a GPU."""
+        if (gpu := self.gpu) is None:
+            return function
+        return lambda *arguments: gpu.submit(function, *arguments).result()
 
     @contextmanager
     def all_cores(self) -> Generator[None]:
@@ -51,11 +62,16 @@ def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
     # OpenMP's limit applies only to the thread that sets it.
     pool = ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1))
+    gpu = None
+    if device().type != "cpu":  # `device` also makes the GPU the current one of a thread
+        gpu = ThreadPoolExecutor(GPU_THREADS, "lrtl-gpu", lambda: (threadpool_limits(1), device()))
     with ONE_THREAD:
         try:
-            yield PoolRunner(pool, cores, clock)
+            yield PoolRunner(pool, cores, clock, gpu)
         finally:
             pool.shutdown(cancel_futures=True)
+            if gpu:
+                gpu.shutdown()
 
 
 def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:

@@ -1,6 +1,5 @@
 """Black bars beside a picture: they do not move with it, as if they stood before the camera."""
 
-from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 import cv2
@@ -36,36 +35,35 @@ class Bars(NamedTuple):
 NO_BARS = Bars()
 
 
+def lit_lines(frame: np.ndarray) -> list[np.ndarray]:
+    """Measure how much of each row (H,) and column (W,) of a frame is lit, as uint8 of 255."""
+    dark = cv2.inRange(frame, (0, 0, 0), (DARK,) * 3)  # (H, W), 255 or 0
+    shares = (cv2.reduce(dark, axis, cv2.REDUCE_AVG, dtype=cv2.CV_32F) for axis in (1, 0))
+    return [(255 - share.ravel()).astype(np.uint8) for share in shares]
+
+
 class Lit:
-    """How much of every row and column is lit, in one frame of a clip in `EVERY`."""
+    """How much of every row and column is lit, at most, in the frames of a shot."""
 
     def __init__(self) -> None:
-        self.rows: list[np.ndarray] = []  # (H,) uint8, of 255
-        self.columns: list[np.ndarray] = []  # (W,)
+        self.lines: list[np.ndarray] = []
 
-    def watch(self, frames: Iterable[np.ndarray]) -> Iterator[np.ndarray]:
-        """The same frames (H, W, 3) uint8, looked at as they pass."""
-        for index, frame in enumerate(frames):
-            if index % EVERY == 0:
-                dark = cv2.inRange(frame, (0, 0, 0), (DARK,) * 3)  # (H, W), 255 or 0
-                for axis, lines in ((1, self.rows), (0, self.columns)):
-                    share = cv2.reduce(dark, axis, cv2.REDUCE_AVG, dtype=cv2.CV_32F).ravel()
-                    lines.append((255 - share).astype(np.uint8))
-            yield frame
+    def add(self, lines: list[np.ndarray]) -> None:
+        """Add the `lit_lines` of a frame."""
+        self.lines = [*map(np.maximum, lines, self.lines or lines)]
 
-    def bars(self, first: int, end: int) -> Bars:
-        """What of the frames from `first` on, before `end`, is none of their picture.
+    def bars(self) -> Bars:
+        """What of the frames is none of their picture.
 
         Wide black all round is a part of it: something large stands before that.
 
         >>> frame, lit = np.zeros((90, 160, 3), np.uint8), Lit()
         >>> frame[:, 20:140] = 200
-        >>> _ = list(lit.watch([frame]))
-        >>> lit.bars(0, 1)
+        >>> lit.add(lit_lines(frame))
+        >>> lit.bars()
         Bars(top=0, bottom=0, left=20, right=20)
         """
-        seen = slice(-(-first // EVERY), -(-end // EVERY))
-        rows, columns = (np.max(lines[seen], 0) / 255 for lines in (self.rows, self.columns))
+        rows, columns = (lines / 255 for lines in self.lines)
         left, right = _ends(columns)
         top, bottom = _ends(rows * len(columns) / (len(columns) - left - right))
         black = min((top + bottom) / len(rows), (left + right) / len(columns))

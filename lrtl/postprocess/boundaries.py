@@ -5,6 +5,7 @@ with a window. It returns a soft mask (H, W) float32 for each frame before the w
 """
 
 from collections.abc import Iterator
+from typing import Any
 
 import numpy as np
 import torch
@@ -64,6 +65,17 @@ class ColourBoundaries:
             "outlines", lambda t: model.refine(window.frames[t], soft[t]), range(count)
         )
         return map(runner.timed("outlines", model.drop_lookalikes), masks, soft, support)
+
+    def state(self) -> dict[str, Any]:
+        """Return what the next window needs."""
+        model = vars(self.model) | {"rng": self.model.rng.bit_generator.state}
+        return {"model": model, "fitted": self.fitted, "earlier": self.earlier}
+
+    def restore(self, state: dict[str, Any]) -> None:
+        """Continue from a result of `state`."""
+        self.model, self.fitted = ColourModel(self.radius), state["fitted"]
+        self.earlier, self.model.rng.bit_generator.state = state["earlier"], state["model"]["rng"]
+        vars(self.model).update(state["model"], rng=self.model.rng)
 
 
 class SamBoundaries(ColourBoundaries):

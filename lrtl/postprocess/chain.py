@@ -6,17 +6,19 @@ sequence for the workflow, and `lrtl.inference.streaming` passes successive wind
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from typing import NamedTuple
+from itertools import repeat
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 
+from lrtl.files.packed import Packed
 from lrtl.postprocess.field_of_view import Proposer, find_field, look_inside, paste
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.parallax import remove_parallax
 from lrtl.postprocess.static_scene import remove_static
 from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
-from lrtl.postprocess.window import SERIAL, Mask, Runner, Window
+from lrtl.postprocess.window import SERIAL, Mask, Runner, Stretch, Window
 from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING
 from lrtl.settings.stages import MergeConfig
 
@@ -52,7 +54,7 @@ class Chain:
     ) -> None:
         self.config, self.propose = config, propose
         self.refinement = REFINEMENTS[config.refinement](config)
-        self.boundaries = OUTLINES[config.outlines](config), BackgroundSubtraction()
+        self.boundaries = OUTLINES[config.outlines](config), BackgroundSubtraction(propose)
         self.tracking = TRACKING[config.tracking](config)
         self.unrefined_boundaries = None
         if keep_unrefined and config.refinement != "none":
@@ -60,11 +62,14 @@ class Chain:
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines
             self.unrefined_boundaries = (
                 OUTLINES[outlines](replace(config, refinement="none")),
-                BackgroundSubtraction(),
+                BackgroundSubtraction(propose),
             )
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
         """Apply every enabled step to a window."""
+        if not window.has_flow and window.stretches is not None:
+            empty = np.zeros(window.frames[0].shape[:2], np.float32)
+            return Masks(self.boundaries[1](window, repeat(empty), runner), None, None)
         config, motion, unrefined, field = self.config, None, None, None
         given = window.foreground[window.context :]
         if config.field_of_view == "detect":
@@ -87,6 +92,27 @@ class Chain:
             masks = self._track(moving, masks, runner)
         masks = (mask._replace(given=one) for mask, one in zip(masks, given, strict=False))
         return Masks(masks, unrefined, motion)
+
+    def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:
+        """Tell whether the windows of a stretch need flow and the proposer's foreground."""
+        config = self.config
+        has_networks = self.tracking or config.refinement != "none"
+        if has_networks or OUTLINES[config.outlines].weights or config.fixed_camera != "detect":
+            return True
+        return self.boundaries[1].needs_flow(stretch, runner)
+
+    def state(self) -> list[Any]:
+        """Return what the steps carry to the next window, as lists, dicts, scalars and arrays."""
+        return [step.state() for step in self._steps_with_state()]
+
+    def restore(self, state: list[Any]) -> None:
+        """Continue from a result of `state`."""
+        for step, own in zip(self._steps_with_state(), state, strict=True):
+            step.restore(own)
+
+    def _steps_with_state(self) -> list[Any]:
+        steps = *self.boundaries, *(self.unrefined_boundaries or ()), self.refinement, self.tracking
+        return [step for step in steps if hasattr(step, "state")]
 
     def _from_motion(self, window: Window, runner: Runner) -> np.ndarray:
         """Smooth the probabilities, blend them with the proposals, and remove parallax."""
@@ -118,14 +144,18 @@ class Chain:
         if field is not None:
             visible = cv2.resize(field.astype(np.float32), window.frames[0].shape[1::-1]) > 0
             return (Mask(soft * visible, masked_view=True) for soft in masks)
-        if self.config.fixed_camera == "detect" and (fixed := subtraction(window, masks, runner)):
-            return (Mask(soft, fixed_camera=True) for soft in fixed)
+        if self.config.fixed_camera == "detect":
+            return subtraction(window, masks, runner)
         return map(Mask, masks)
 
     def _track(self, moving: Window, masks: Iterable[Mask], runner: Runner) -> Iterator[Mask]:
         """Replace the masks of a window by those of the tracking step."""
-        first = next(masks := iter(masks))
-        foregrounds = (mask.soft > 0.5 for part in ([first], masks) for mask in part)
-        for one in self.tracking(moving, foregrounds, first.fixed_camera, runner):
+        findings, foregrounds = [], Packed()
+        for mask in masks:
+            findings.append(mask._replace(soft=np.empty(0)))
+            foregrounds.append((mask.soft > 0.5).view(np.uint8))
+        is_fixed = 2 * sum(mask.fixed_camera for mask in findings) > len(findings)
+        tracked = self.tracking(moving, (one.view(bool) for one in foregrounds), is_fixed, runner)
+        for mask, one in zip(findings, tracked, strict=True):
             soft = one.foreground.astype(np.float32)
-            yield first._replace(soft=soft, tracked=one.identities, fell_back=one.fell_back)
+            yield mask._replace(soft=soft, tracked=one.identities, fell_back=one.fell_back)

@@ -11,13 +11,14 @@ import cv2
 import numpy as np
 
 from lrtl.models.flow_unet import fit_planar_flow
-from lrtl.postprocess.pixels import difference, disc, largest_channel, shrink
+from lrtl.postprocess.pixels import difference, disc, extend, largest_channel, shrink
 from lrtl.postprocess.regions import bounding_box
 from lrtl.postprocess.window import Runner, Window, spread_over
 
 # Computes the flow and the proposer's foreground of frames, as a window. The function that it is
 # given corrects each flow (2, h, w) first.
-Proposer = Callable[[Sequence[np.ndarray], Runner, Callable[[np.ndarray], np.ndarray]], Window]
+Correction = Callable[[np.ndarray], np.ndarray]
+Proposer = Callable[[Sequence[np.ndarray], Runner, Correction | None], Window]
 
 WORKING_AREA = 180 * 320  # pixels at which the field is found
 SAMPLES = 12  # frames that are compared
@@ -73,13 +74,13 @@ def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Ru
         picture = shrink(window.frames[t][rows, columns], 4 * WORKING_AREA)
         small = cv2.resize(picture, inner.shape[::-1], interpolation=cv2.INTER_AREA)
         size = picture.shape[1::-1]
-        smooth = cv2.resize(_extend(small.astype(np.float32), inner), size).astype(np.uint8)
+        smooth = cv2.resize(extend(small.astype(np.float32), inner), size).astype(np.uint8)
         weights = cv2.resize(inner, size)
         return cv2.blendLinear(picture, smooth, weights, 1 - weights)
 
     def continue_flow(flow: np.ndarray) -> np.ndarray:
         weights = cv2.resize(reliable, flow.shape[:0:-1])
-        extended = _extend(flow.transpose(1, 2, 0), weights).transpose(2, 0, 1)
+        extended = extend(flow.transpose(1, 2, 0), weights).transpose(2, 0, 1)
         return (weights * flow + (1 - weights) * fit_planar_flow(extended)).astype(np.float32)
 
     frames = [*runner.map("proposals", paint_over, range(len(window)))]
@@ -101,16 +102,6 @@ def scaled_box(field: np.ndarray, size: tuple[int, int]) -> list[slice]:
     scales = np.divide(size, field.shape)
     sides = zip(bounding_box(field), scales, strict=True)
     return [slice(round(side.start * scale), round(side.stop * scale)) for side, scale in sides]
-
-
-def _extend(image: np.ndarray, weights: np.ndarray) -> np.ndarray:
-    """Continue an image (h, w, C) smoothly beyond the pixels whose weight (h, w) is 1."""
-    size = image.shape[1::-1]
-    if min(size) < 4:
-        return np.broadcast_to(np.average(image, (0, 1), weights + 1e-9), image.shape).astype("f4")
-    total, share = cv2.pyrDown(image * weights[..., None]), cv2.pyrDown(weights)
-    coarse = _extend(total / share[..., None].clip(1e-6), (4 * share).clip(0, 1))
-    return image * weights[..., None] + cv2.resize(coarse, size) * (1 - weights[..., None])
 
 
 def _corners(image: np.ndarray) -> list[np.ndarray]:

@@ -8,41 +8,32 @@ camera, the points vote for the tracklet whose predicted shape is nearest.
 A tracklet that has its own region in `shortest` frames is an object. A shorter one belongs to the
 object that it split from or merged into, or else is dropped. Where objects share a region, each
 pixel goes to the object of its nearest points. Objects that touch from the start count as one until
-they separate, unless the network predicts identities itself.
+they separate, unless the network predicts identities itself. Before a fixed camera, a small
+tracklet that stays close to a large one is a part of it, as a tail is. One that
+disappears without ever having moved, as a caption or a lamp does, is no object.
 """
 
 import json
-import logging
 from collections import deque
-from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from collections.abc import Iterable, Sequence
+from dataclasses import astuple, replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
 from lrtl.files.images import write_mask
-from lrtl.files.packed import Packed
-from lrtl.postprocess.fixed_camera.prediction import Predictor
-from lrtl.postprocess.points import Points, nearest_owners
-from lrtl.postprocess.regions import bounding_box, find_regions, min_area
+from lrtl.postprocess.fixed_camera.prediction import Body, Predictor, sample_pixels
+from lrtl.postprocess.labels import Labels
+from lrtl.postprocess.points import Points
+from lrtl.postprocess.regions import find_regions
 from lrtl.postprocess.stability import Stability
+from lrtl.postprocess.tracklets import Tracklet, continue_tracklets, note_parts, number_objects
+from lrtl.postprocess.window import OnDemand
 from lrtl.settings.stages import ObjectsConfig
 
 OBJECTS_FILE = "objects.json"  # beside the PNGs
-MAX_OBJECTS = 255  # ids that an indexed PNG holds
-MAX_TRACKLETS = 65535  # numbers that 16 bits hold
 FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
-
-logger = logging.getLogger(__name__)
-
-
-@dataclass
-class Tracklet:
-    """A region tracked under one number: an object or a part of one."""
-
-    area: int  # pixels in the last frame that showed it
-    alone: int = 0  # frames in which it had a region of its own
-    joins: int = 0  # the tracklet that it split from or merged into, or 0
 
 
 class ObjectLinker:
@@ -52,9 +43,10 @@ class ObjectLinker:
         self.config, self.stability = config, Stability(config.gap)
         self.tracklets: dict[int, Tracklet] = {}
         self.earlier: deque[np.ndarray] = deque(maxlen=config.gap)  # the latest frame first
-        self.labels = Packed()  # the tracklet of each pixel, for all frames
+        self.labels: list[Labels] = []  # of all frames, unless a driver takes them out
         self.predictor = Predictor(config.gap)
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
+        self.count = self.fixed_since = 0  # frames so far, and the one after the camera last moved
 
     def add(
         self,
@@ -64,6 +56,7 @@ class ObjectLinker:
         *,
         tracked: np.ndarray | None = None,
         fixed_camera: bool = False,
+        frame: np.ndarray | None = None,
     ) -> None:
         """Add the next mask (H, W) bool, with its frame's points.
 
@@ -72,47 +65,108 @@ class ObjectLinker:
             identities: (H, W) from 1 upwards, for every frame, if a network predicts objects.
             tracked: (H, W) numbers of the objects that a tracker follows; 0 on other foreground.
             fixed_camera: link by position and velocity, and keep the smallest regions.
+            frame: (H, W, 3) uint8, whose colours tell newcomers from missed objects.
         """
         self.stability.add(foreground, points)
         if identities is not None:
-            self.labels.append(identities * foreground)
+            labels = identities.astype(np.int32) * foreground
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0)).alone += 1
-            return
-        rest = foreground if tracked is None else foreground & (tracked == 0)
-        labels = self._link(rest, points, fixed_camera)
-        for number in [] if tracked is None else np.unique(tracked[tracked > 0]).tolist():
-            own = self.tracked.setdefault(number, min(len(self.tracklets) + 1, MAX_TRACKLETS))
-            labels[inside := tracked == number] = own
-            self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
-        self.earlier.appendleft(labels)
-        self.labels.append(labels.astype(np.uint8) if len(self.tracklets) < 256 else labels)
+        else:
+            rest = foreground if tracked is None else foreground & (tracked == 0)
+            labels = self._link(rest, points, fixed_camera, frame)
+            for number in [] if tracked is None else np.unique(tracked[tracked > 0]).tolist():
+                own = self.tracked.setdefault(number, len(self.tracklets) + 1)
+                labels[inside := tracked == number] = own
+                self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
+            self.earlier.appendleft(labels)
+        self.labels.append(Labels.pack(labels, foreground))
+        self.count += 1
 
-    def _link(self, foreground: np.ndarray, points: Points, fixed_camera: bool) -> np.ndarray:
-        """Assign the regions of a mask to tracklets (H, W) uint16."""
+    def _link(
+        self, foreground: np.ndarray, points: Points, fixed_camera: bool, frame: np.ndarray | None
+    ) -> np.ndarray:
+        """Assign the regions of a mask to tracklets (H, W) int32."""
         config = self.config
         if fixed_camera:
             config = replace(config, smallest=config.smallest * FIXED_CAMERA_SMALLEST)
-        regions, areas = find_regions(foreground, config.smallest)
-        labels = np.zeros(foreground.shape, np.uint16)
-        if len(areas):
-            if fixed_camera and (self.predictor.bodies or not self.earlier):
-                inside, owners = self.predictor.owners(regions)
-            else:
-                chosen = regions[points[0][0, 1], points[0][0, 0]] > 0
-                pixels, visible = (part[..., chosen] for part in points)
-                inside, owners = pixels[0], find_owners(self.earlier, pixels[1:], visible[1:])
-            labels = continue_tracklets(regions, areas, inside, owners, self.tracklets, config)
-        if fixed_camera:
-            self.predictor.update(labels, regions)
         else:
             self.predictor.bodies.clear()
+            self.fixed_since = self.count + 1
+        regions, areas = find_regions(foreground, config.smallest)
+        labels = np.zeros(foreground.shape, np.int32)
+        if len(areas):
+            inside, owners = self._vote(regions, points, fixed_camera, frame)
+            labels = continue_tracklets(regions, areas, inside, owners, self.tracklets, config)
+        if fixed_camera:
+            self.predictor.update(labels, regions, frame)
+            for number, body in self.predictor.bodies.items():
+                tracklet = self.tracklets[number]
+                tracklet.stayed = body.home is not None and body.seen >= tracklet.alone
+            if len(areas) > 1:
+                note_parts(labels, regions, self.tracklets)
         return labels
 
-    def objects(self) -> Packed:
-        """Return the ids (H, W) uint8 of all frames. Objects lie within the foreground."""
-        ids = number_objects(self.tracklets, min(self.config.shortest, len(self.labels)))
-        return self.labels.through(ids.take)
+    def _vote(
+        self, regions: np.ndarray, points: Points, fixed_camera: bool, frame: np.ndarray | None
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Choose pixels (2, N) inside regions, and name the tracklet (N,) of each, or 0."""
+        if not fixed_camera:
+            return self._follow(regions, points)
+        inside, owners = self.predictor.owners(regions, frame)
+        if (moved := self.count - self.fixed_since) >= self.config.gap or not self.fixed_since:
+            return inside, owners
+        # The predictor does not know objects that were last seen while the camera moved.
+        known = np.isin(regions, regions[inside[1], inside[0]][owners > 0])
+        others, theirs = self._follow(regions * ~known, points)
+        recent = [np.unique(self.earlier[t]) for t in range(moved)]
+        theirs[np.isin(theirs, np.concatenate([[0], *recent]))] = 0
+        kept = known[inside[1], inside[0]]
+        return np.hstack([inside[:, kept], others]), np.concatenate([owners[kept], theirs])
+
+    def _follow(self, regions: np.ndarray, points: Points) -> tuple[np.ndarray, np.ndarray]:
+        """Vote by tracked points. Where flow begins or ends, pixels are taken to stay in place."""
+        pixels, visible = points
+        if len(pixels) < 2:
+            pixels = np.stack([sample_pixels(regions > 0)[0]] * (1 + len(self.earlier)))
+            visible = np.ones((len(pixels), pixels.shape[2]), bool)
+        chosen = regions[pixels[0, 1], pixels[0, 0]] > 0
+        pixels, visible = pixels[..., chosen], visible[..., chosen]
+        return pixels[0], find_owners(self.earlier, pixels[1:], visible[1:])
+
+    def ids(self) -> np.ndarray:
+        """Return the object id of each tracklet number; see `number_objects`."""
+        for number in np.unique(self.earlier[0]).tolist() if self.earlier else ():
+            if number:  # it may only be waiting
+                self.tracklets[number].stayed = False
+        return number_objects(self.tracklets, min(self.config.shortest, self.count))
+
+    def objects(self) -> Sequence[np.ndarray]:
+        """Return the ids (H, W) of all frames. Objects lie within the foreground."""
+        ids, labels = self.ids(), self.labels
+        return OnDemand(lambda t: labels[t].unpack(ids), range(len(labels)))
+
+    def state(self) -> dict[str, Any]:
+        """Return what the next frame needs, as lists, dicts, scalars and arrays."""
+        recent = zip(self.earlier, reversed(self.stability.earlier), strict=True)
+        return {
+            "tracklets": np.array([*map(astuple, self.tracklets.values())]),
+            "earlier": [Labels.pack(*pair) for pair in recent],
+            "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
+            "tracked": self.tracked,
+            "counts": [self.count, self.fixed_since],
+            "overlap": [self.stability.intersection, self.stability.union],
+        }
+
+    def restore(self, state: dict[str, Any]) -> None:
+        """Continue from a result of `state`."""
+        self.tracklets = {n: Tracklet(*row) for n, row in enumerate(state["tracklets"].tolist(), 1)}
+        for labels in (Labels(*packed) for packed in state["earlier"]):
+            self.earlier.append(labels.unpack())
+            self.stability.earlier.appendleft(labels.foreground())
+        self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
+        self.tracked, (self.count, self.fixed_since) = state["tracked"], state["counts"]
+        self.stability.intersection, self.stability.union = state["overlap"]
 
     def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
@@ -142,7 +196,7 @@ class ObjectLinker:
             "stability": self.stability.value,
             "found": found,
         } | ({"scene": scene} if scene else {})
-        (folder / OBJECTS_FILE).write_text(json.dumps(summary, indent=1) + "\n")
+        (folder / OBJECTS_FILE).write_text(json.dumps(summary, indent=1) + "\n", "utf-8")
         return summary
 
 
@@ -151,131 +205,7 @@ def find_owners(
 ) -> np.ndarray:
     """Find the tracklet (N,) in which each point last lay, or 0."""
     owners = np.zeros(pixels.shape[-1], int)
-    for labels, (x, y), seen in zip(earlier, pixels, visible, strict=True):
+    for labels, (x, y), seen in zip(earlier, pixels, visible, strict=False):
         asked = seen & (owners == 0)
         owners[asked] = labels[y[asked], x[asked]]
     return owners
-
-
-def continue_tracklets(
-    regions: np.ndarray,
-    areas: np.ndarray,
-    points: np.ndarray,
-    owners: np.ndarray,
-    tracklets: dict[int, Tracklet],
-    config: ObjectsConfig,
-) -> np.ndarray:
-    """Assign the regions of a frame to old or new tracklets, and update `tracklets`.
-
-    Args:
-        regions: (H, W) labels from 1 to R.
-        areas: (R,) in pixels.
-        points: (2, N) pixels (x, y) inside regions.
-        owners: (N,) from `find_owners`.
-        tracklets: by their numbers, which start at 1.
-
-    Returns:
-        (H, W) uint16, the tracklet of each pixel of a region.
-    """
-    at, known = regions[points[1], points[0]] - 1, np.unique(owners[owners > 0])
-    shared = shared_areas(at, owners, areas, known)  # (R, n)
-    smaller = np.minimum(areas[:, None], [tracklets[number].area for number in known])
-    shared[shared < config.overlap * smaller] = 0
-    min_shared = min_area(config.smallest, areas, regions.size)
-    assigned = assign_regions(shared, known, tracklets, min_shared, config.shortest)
-    labels = np.zeros(regions.shape, np.uint16)
-    box = bounding_box(regions > 0)
-    for region, numbers in assigned.items():
-        inside = regions[box] == region + 1
-        labels[box][inside] = numbers[0]
-        if len(numbers) > 1:
-            chosen = (at == region) & np.isin(owners, numbers)
-            whole = regions == region + 1
-            labels[whole] = nearest_owners(whole, points[:, chosen], owners[chosen])
-        tracklets[numbers[0]].alone += len(numbers) == 1
-        for number in numbers:
-            tracklets[number].area = int(np.count_nonzero(labels[box] == number))
-    return labels
-
-
-def assign_regions(
-    shared: np.ndarray,
-    known: np.ndarray,
-    tracklets: dict[int, Tracklet],
-    min_shared: float,
-    alone: int,
-) -> dict[int, list[int]]:
-    """List the tracklets in each of R regions. An unmatched region starts a new tracklet.
-
-    Args:
-        shared: (R, n) pixels of each region that come from each of n known tracklets.
-        known: (n,) the numbers of those tracklets.
-        tracklets: by their numbers; new ones are added.
-        min_shared: pixels that an object needs in a region that is matched with another.
-        alone: frames with its own region that make a tracklet an object.
-    """
-    assigned = {region: [known[column]] for region, column in best_matching(shared)}
-    for region in sorted(set(range(len(shared))) - assigned.keys()):
-        number = min(len(tracklets) + 1, MAX_TRACKLETS)  # later ones share the last number
-        joins = known[shared[region].argmax()] if shared[region].any() else 0
-        tracklets[number], assigned[region] = Tracklet(0, joins=int(joins)), [number]
-    continued = [numbers[0] for numbers in assigned.values()]
-    for column in np.flatnonzero(shared.any(0) & ~np.isin(known, continued)):
-        region, tracklet = int(shared[:, column].argmax()), tracklets[known[column]]
-        if tracklet.alone >= alone and shared[region, column] >= min_shared:
-            assigned[region].append(known[column])
-        elif not tracklet.joins:
-            tracklet.joins = int(assigned[region][0])
-    return assigned
-
-
-def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:
-    """Match rows and columns one to one for the largest total of weights >= 0; omit zero weights.
-
-    Importing SciPy's solver takes half a second, so it is used only if both rows and columns
-    compete for their best partners.
-    """
-    if not weights.any():
-        return []
-    rows, columns = np.flatnonzero(weights.any(1)), np.flatnonzero(weights.any(0))
-    if len(set(best := weights[rows].argmax(1))) == len(rows):
-        columns = best
-    elif len(set(best := weights[:, columns].argmax(0))) == len(columns):
-        rows = best
-    else:
-        from scipy.optimize import linear_sum_assignment
-
-        rows, columns = linear_sum_assignment(weights, maximize=True)
-    return sorted(pair for pair in zip(rows, columns, strict=True) if weights[pair])
-
-
-def shared_areas(
-    at: np.ndarray, owners: np.ndarray, areas: np.ndarray, known: np.ndarray
-) -> np.ndarray:
-    """Estimate from points how many pixels (R, n) of each region come from each tracklet."""
-    counts = np.zeros((len(areas), len(known)))
-    old = owners > 0
-    np.add.at(counts, (at[old], np.searchsorted(known, owners[old])), 1)
-    points = np.bincount(at, minlength=len(areas))
-    return counts * (areas / points.clip(1))[:, None]
-
-
-def number_objects(tracklets: dict[int, Tracklet], shortest: int) -> np.ndarray:
-    """Map tracklet numbers to object ids, which count from 1 in order of appearance.
-
-    Of more than 255 objects, those with their own region in the most frames are kept.
-    """
-    ids = np.zeros(max(tracklets, default=0) + 1, int)
-    objects = sorted(n for n, tracklet in tracklets.items() if tracklet.alone >= shortest)
-    if len(objects) > MAX_OBJECTS:
-        logger.warning("found %d objects; keeping the %d longest", len(objects), MAX_OBJECTS)
-        longest = sorted(objects, key=lambda number: -tracklets[number].alone)
-        objects = sorted(longest[:MAX_OBJECTS])
-    ids[objects] = np.arange(len(objects)) + 1
-    for number in tracklets:
-        goal, passed = number, set()
-        while goal and not ids[goal] and goal not in passed:
-            passed.add(goal)
-            goal = tracklets[goal].joins
-        ids[number] = ids[goal]
-    return ids.astype(np.uint8)

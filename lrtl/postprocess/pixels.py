@@ -11,6 +11,33 @@ def shrink(frame: np.ndarray, area: int) -> np.ndarray:
     return cv2.resize(frame, size, interpolation=cv2.INTER_AREA) if scale < 1 else frame
 
 
+def reduced_size(size: tuple[int, ...], area: int) -> tuple[int, int]:
+    """Scale a size (H, W) down to at most `area` pixels. The result is not reduced again."""
+    scale = min(1, (area / (size[0] * size[1])) ** 0.5)
+    return max(int(size[0] * scale + 1e-6), 1), max(int(size[1] * scale + 1e-6), 1)
+
+
+def reduce(frame: np.ndarray, area: int) -> np.ndarray:
+    """Reduce an image (H, W, ...) to `reduced_size`, several times faster than `shrink`.
+
+    OpenCV averages quickly only when it halves, so the last step interpolates.
+    """
+    height, width = reduced_size(frame.shape, area)
+    while frame.shape[0] >= 2 * height and frame.shape[1] >= 2 * width:
+        frame = cv2.resize(frame, (frame.shape[1] // 2, frame.shape[0] // 2))
+    return frame if frame.shape[:2] == (height, width) else cv2.resize(frame, (width, height))
+
+
+def extend(image: np.ndarray, weights: np.ndarray) -> np.ndarray:
+    """Continue an image (h, w, C) smoothly beyond the pixels whose weight (h, w) is 1."""
+    size = image.shape[1::-1]
+    if min(size) < 4:
+        return np.broadcast_to(np.average(image, (0, 1), weights + 1e-9), image.shape).astype("f4")
+    total, share = cv2.pyrDown(image * weights[..., None]), cv2.pyrDown(weights)
+    coarse = extend(total / share[..., None].clip(1e-6), (4 * share).clip(0, 1))
+    return image * weights[..., None] + cv2.resize(coarse, size) * (1 - weights[..., None])
+
+
 def local_deviation(image: np.ndarray, side: int) -> np.ndarray:
     """Compute the standard deviation of an image (h, w) float32 in a square around each pixel."""
     mean, squares = (cv2.blur(values, (side, side)) for values in (image, image * image))
@@ -74,9 +101,10 @@ def boxes_around(seeds: np.ndarray, mask: np.ndarray, margin: int) -> list[tuple
 
     No box cuts such a region.
     """
-    count, regions, stats, _ = cv2.connectedComponentsWithStats(mask.view(np.uint8))
-    chosen = np.bincount(regions[seeds], minlength=count)[1:] > 0
-    canvas, boxes = np.zeros(mask.shape, np.uint8), stats[1:, :4][chosen]
+    outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    around = map(cv2.boundingRect, outlines)  # faster than labelling the regions
+    boxes = [(x, y, w, h) for x, y, w, h in around if seeds[y : y + h, x : x + w].any()]
+    canvas, boxes = np.zeros(mask.shape, np.uint8), np.array(boxes, int).reshape(-1, 4)
     boxes = (boxes + np.array([-1, -1, 2, 2]) * margin).tolist()
     while True:  # boxes that overlap are joined, and may then overlap others
         for box in boxes:

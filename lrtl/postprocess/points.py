@@ -10,6 +10,7 @@ from lrtl.motion.grids import resized_points
 
 # Pixels (n, 2, N) int as (x, y), and visibility (n, N) bool, in a frame and the n - 1 before it.
 Points = tuple[np.ndarray, np.ndarray]
+NO_POINTS: Points = np.zeros((1, 2, 0), np.int32), np.zeros((1, 0), bool)
 POINTS = 6000  # approximate number of points that `track_back` tracks
 NEIGHBOURS = 5  # nearest points that vote on a pixel where objects touch
 CELLS = 480  # along the frame's longer side; the pixels of a cell share one vote

@@ -17,15 +17,24 @@ class Scene:
     """Collect the frames of a clip to which each of `FINDINGS` applies, and two measures."""
 
     def __init__(self) -> None:
-        self.count, self.frames = 0, {finding: list[int]() for finding in FINDINGS}
+        self.count, self.spans = 0, {finding: list[list[int]]() for finding in FINDINGS}
         self.overlaps = {"agreement": np.zeros(2, int), "continuity": np.zeros(2, int)}
         self.previous: np.ndarray | None = None
 
+    def repeat(self, times: int) -> None:
+        """Add frames that have the findings of the last one."""
+        for own in self.spans.values():
+            if own and own[-1][1] == self.count - 1:
+                own[-1][1] += times
+        self.count += times
+
     def add(self, mask: Mask) -> None:
         """Add the next frame."""
-        for finding, frames in self.frames.items():
-            if getattr(mask, finding):
-                frames.append(self.count)
+        for own in (self.spans[finding] for finding in FINDINGS if getattr(mask, finding)):
+            if own and own[-1][1] == self.count - 1:
+                own[-1][1] += 1
+            else:
+                own.append([self.count, self.count])
         self.count += 1
         if mask.given is None:
             return
@@ -43,7 +52,7 @@ class Scene:
         `agreement` is the IoU of the masks with those before post-processing. `continuity` is the
         IoU of each mask with the next. Both are left out if there is no foreground to compare.
         """
-        found = {finding: spans(frames) for finding, frames in self.frames.items() if frames}
+        found = {finding: own for finding, own in self.spans.items() if own}
         sums = self.overlaps.items()
         return found | {name: round(float(both / any_), 3) for name, (both, any_) in sums if any_}
 

@@ -25,8 +25,8 @@ class Stability:
 
     def add(self, foreground: np.ndarray, points: Points) -> None:
         """Add the next mask (H, W) bool, with its frame's points for the same `gap`."""
-        if self.earlier:
-            pixels, visible = points
+        pixels, visible = points
+        if len(pixels) > len(self.earlier) > 0:  # frames without flow have no points
             pair = [0, len(self.earlier)]
             (x, y), (x0, y0) = pixels[pair][:, :, visible[pair].all(0)]
             now, then = foreground[y, x], self.earlier[0][y0, x0]

@@ -7,6 +7,16 @@ from typing import Any, NamedTuple, Self
 
 import numpy as np
 
+Pair = Sequence[np.ndarray]  # two consecutive frames (h, w, 3) uint8, at a reduced size
+
+
+class Stretch(NamedTuple):
+    """Frames `first` to `end - 1` of a shot, which one background model can describe."""
+
+    first: int
+    end: int
+    samples: Callable[[], Sequence[Pair]]  # reads pairs from all over the stretch, in order
+
 
 @dataclass(frozen=True)
 class Window:
@@ -38,9 +48,18 @@ class Window:
     """Flow (2, h, w) in pixels at 854 x 480 of the frames that have it; whole clips only."""
     features: Sequence[Any] | None = None
     """The refinement step's `encode` of each frame, if the driver has computed it in advance."""
+    numbers: Sequence[int] | None = None
+    """The index of each frame in its shot, if the driver has surveyed the shot."""
+    stretches: Sequence[Stretch] | None = None
+    """The stretches of that shot in which the camera stands."""
 
     def __len__(self) -> int:
         return len(self.foreground)
+
+    @property
+    def has_flow(self) -> bool:
+        """Whether there is flow. A driver leaves it out where `Chain.needs_flow` allows that."""
+        return len(self.forward) > 0
 
     def crop(self, first: int, end: int) -> Self:
         """Return the window of frames `first` to `end - 1`."""
@@ -57,7 +76,27 @@ class Window:
             proposals=None if self.proposals is None else self.proposals[frames],
             reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
             features=None if self.features is None else self.features[frames],
+            numbers=None if self.numbers is None else self.numbers[frames],
         )
+
+
+class OnDemand(Sequence):
+    """A sequence whose items are read at each access. Slicing reads nothing.
+
+    >>> list(OnDemand(str, range(5))[1:4][::-1])
+    ['3', '2', '1']
+    """
+
+    def __init__(self, read: Callable[[int], Any], indices: range) -> None:
+        self.read, self.indices = read, indices
+
+    def __len__(self) -> int:
+        return len(self.indices)
+
+    def __getitem__(self, index: int | slice) -> Any:
+        if isinstance(index, slice):
+            return OnDemand(self.read, self.indices[index])
+        return self.read(self.indices[index])
 
 
 def spread_over(count: int, most: int) -> list[int]:
@@ -75,7 +114,7 @@ class Mask(NamedTuple):
     masked_view: bool = False
     """Whether the frame has a surround that never shows the scene."""
     tracked: np.ndarray | None = None
-    """(H, W) uint8 numbers of the objects that the tracking step follows, and 0 elsewhere."""
+    """(H, W) numbers of the objects that the tracking step follows, and 0 elsewhere."""
     fell_back: bool = False
     """Whether the tracking step left the motion mask of an object."""
     given: np.ndarray | None = None
@@ -92,6 +131,10 @@ class Runner:
     def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
         """Apply a thread-safe function to items lazily, and yield the results in order."""
         return map(self.timed(stage, function), items)
+
+    def on_device(self, function: Callable) -> Callable:
+        """Wrap a function that runs a network, so that only few threads use a GPU."""
+        return function
 
     def all_cores(self) -> AbstractContextManager:
         """Let torch use every core inside a `with` block, for one large network."""

@@ -38,7 +38,7 @@ def segmented(monkeypatch, caplog, tmp_path):
 
     class Fake:
         def __init__(self, *_):
-            self.segment = lambda shot, frames: names.append(shot.name) or square_result(shot)
+            self.segment = lambda shot, *_: names.append(shot.name) or square_result(shot)
 
     monkeypatch.setattr(shot_loop, "TrainingFree", Fake)
     monkeypatch.chdir(tmp_path)

@@ -26,6 +26,7 @@ from lrtl.files.verify import verify
 from lrtl.media.bars import Bars
 from lrtl.models import dino
 from lrtl.postprocess.linking import ObjectLinker
+from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic.render import apply, similarity
 from tests.benchmarks.parallax import foreground_share, still_scenes
 from tests.models.published import dinov2
@@ -40,8 +41,10 @@ def frames(comet):
 
 
 def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monkeypatch):
-    linkers, objects = [], ObjectLinker.objects
-    monkeypatch.setattr(ObjectLinker, "objects", lambda one: linkers.append(one) or objects(one))
+    linker, add = ObjectLinker(ObjectsConfig(**Options().settings["objects"])), ObjectLinker.add
+    monkeypatch.setattr(
+        ObjectLinker, "add", lambda s, *a, **k: add(linker, *a, **k) or add(s, *a, **k)
+    )
     clip, out = tmp_path / "clip", tmp_path / "out"
     clip.mkdir()
     for t, frame in enumerate(frames):
@@ -53,7 +56,7 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
     about = json.loads((out / "clip_objects/objects.json").read_text())
     assert about["objects"] == 1 and about["scene"].keys() == {"agreement", "continuity"}
     (tmp_path / "linked").mkdir()
-    linkers[0].save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
+    linker.save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
     for path in (tmp_path / "linked").iterdir():  # as the workflow writes them
         assert path.read_bytes() == (out / "clip_objects" / path.name).read_bytes(), path.name
     assert {path.name for path in out.iterdir()} == {
@@ -66,7 +69,7 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         np.testing.assert_array_equal(found.masks, np.stack(masks))
         np.testing.assert_array_equal(np.asarray(found.soft) > 0.5, found.masks)
         assert found.stability > 0.8
-        assert list(found.timings) == ["flow", "proposals", "outlines", "background", "objects"]
+        assert list(found.timings) == ["flow", "proposals", "outlines", "objects"]
 
 
 @pytest.mark.parametrize("times", [2, 3])

@@ -12,13 +12,14 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from lrtl.clips.cuts import mark_cuts
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_clips
-from lrtl.clips.shots import ShotReader, find_cuts, find_shots
+from lrtl.clips.shots import ShotReader, find_shots
 from lrtl.datasets.clips import Shot, prepare
 from lrtl.datasets.layout import Sequence
 from lrtl.media.bars import Bars
-from lrtl.media.decoding import aspect_of, decode, frame_rate
+from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
 from lrtl.media.paths import held_in, name_of
 
 
@@ -28,6 +29,12 @@ def scene(hue, t, height=60, width=98):
     wave = np.sin((x + 2 * t) / 9) + np.cos(y / (7 + hue))
     channels = [127 + 60 * np.roll([1, -1, 0.3], hue)[c] * wave for c in range(3)]
     return np.clip(np.stack(channels, -1) + 40 * (hue - 1), 0, 255).astype(np.uint8)
+
+
+def find_cuts(frames):
+    """List the indices at which shots begin, and the number of frames."""
+    cuts = (t for t, (_, is_cut) in enumerate(mark_cuts(frames, np.asarray)) if is_cut)
+    return [0, *cuts, len(frames)]
 
 
 def write_video(path, frames, pixels="yuv420p", codec="libx264", times=None, rate=25):
@@ -179,7 +186,8 @@ def test_shots_are_read_in_one_go_and_links_to_a_clip_each_anew(tmp_path, monkey
     shots = [shot for name in ("clip", "link") for shot in find_shots(tmp_path / f"{name}.mp4")]
     read = []
     monkeypatch.setattr(
-        "lrtl.clips.shots.decode", lambda clip, say: read.append(clip.name) or decode(clip, say)
+        "lrtl.clips.shots.read_frames",
+        lambda clip, *a, **k: read.append(clip.name) or read_frames(clip, *a, **k),
     )
     reader = ShotReader()
     assert [len([*reader.frames(shot)]) for shot in shots] == [20, 15, 20, 15]

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 from dataclasses import replace
+from threading import get_ident
 
 import numpy as np
 import pytest
@@ -12,12 +13,12 @@ from lrtl.commands.components import write_components
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
 from lrtl.inference import proposals, streaming
-from lrtl.inference.proposals import Proposal
 from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, windows
+from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
+from lrtl.inference.survey import survey_frames
+from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
-from lrtl.media.bars import NO_BARS, Bars
 from lrtl.models.components import ComponentStore
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import chain
@@ -46,8 +47,16 @@ def stored(comet, tmp_path_factory):
     return ComponentStore.open(folder / "parts.zarr"), video, flow
 
 
-def stream(frames, merge=MERGE, bars=NO_BARS):
-    return StreamingSegmenter(FLOW, merge, 10).segment(frames, 2, Clock(), bars)
+def stream(frames, merge=MERGE, segmenter=None, cores=2, taken=None):
+    frames, taken = [*frames], [] if taken is None else taken
+    segmenter = segmenter or StreamingSegmenter(FLOW, merge, 10)
+
+    def read(indices):
+        return (taken.append(t) or frames[t] for t in indices)
+
+    with open_pool(cores, Clock()) as runner:
+        for window in segmenter.segment(survey_frames(frames), read, frames[0].nbytes, runner):
+            yield from window
 
 
 def masks_of(results):
@@ -58,6 +67,7 @@ def masks_of(results):
 def short_windows(monkeypatch):
     monkeypatch.setattr(streaming, "WINDOW_BYTES", 0)
     monkeypatch.setattr(streaming, "LOOKAHEAD", 5)
+    monkeypatch.setattr(streaming, "MIN_STEP", 5)
 
 
 @pytest.mark.parametrize(
@@ -113,8 +123,7 @@ def test_one_frame_is_refused(frames):
 def test_frames_are_read_as_they_are_needed(frames, request):
     whole, taken = masks_of(stream(frames)), []
     request.getfixturevalue("short_windows")
-    clip = (taken.append(t) or frames[t] for t in range(len(frames)))
-    results = StreamingSegmenter(FLOW, MERGE, 10).segment(clip, 1, Clock())
+    results = stream(frames, cores=1, taken=taken)
     parts = [next(results)]
     assert len(taken) < len(frames)
     parts += results
@@ -125,37 +134,39 @@ def test_frames_are_read_as_they_are_needed(frames, request):
 def test_a_shot_does_not_depend_on_the_one_before(frames):
     segmenter = StreamingSegmenter(FLOW, MERGE, 10)
     shots = (frames[:4], 255 - frames[4:8], frames[:4])
-    first, _, again = (masks_of(segmenter.segment(shot, 2, Clock())) for shot in shots)
+    first, _, again = (masks_of(stream(shot, segmenter=segmenter)) for shot in shots)
     assert first.any()
     np.testing.assert_array_equal(again, first)
 
 
 @pytest.mark.usefixtures("short_windows")
 def test_refinement_keeps_the_unrefined_masks(frames, tiny_backbones):
-    """With a letterbox, and with windows that begin between key frames."""
-    bars = Bars(0, 0, 60, 50)
-    clip = [bars.put_back(frame) for frame in frames[:13]]
+    """With windows that begin between key frames."""
+    clip = frames[:13]
     merge = replace(MERGE, refinement="probe", refinement_weights=tiny_backbones["unet_dino"])
-    plain, refined = masks_of(stream(clip, bars=bars)), [*stream(clip, merge, bars)]
+    plain, refined = masks_of(stream(clip)), [*stream(clip, merge)]
     np.testing.assert_array_equal([result.unrefined for result in refined], plain)
     assert (masks_of(refined) != plain).any()
 
 
-@pytest.mark.parametrize("context", [0, 5, LOOKAHEAD])
-@pytest.mark.parametrize("count", [2, LOOKAHEAD, 2 * LOOKAHEAD, 6 * LOOKAHEAD + 1])
-def test_windows_cover_each_frame_once_with_its_neighbours(monkeypatch, count, context):
-    monkeypatch.setattr(streaming, "WINDOW_BYTES", 0)
-    blank, done = np.zeros((4, 4), np.uint8), []
-    flows = np.zeros((2, 2, 4, 4), np.float32)
-    given = [Proposal(blank + t, flows, blank + t, (blank, blank), None) for t in range(count)]
-    for held, window in windows(given, context):
-        numbers = window.foreground[:, 0, 0].tolist()
-        assert numbers == [*range(window.start, window.start + len(window))]
-        assert len(held) <= 2 * LOOKAHEAD and held[0].frame[0, 0] == numbers[window.context]
-        assert window.context == (context if done else 0)
-        assert window.lookahead == (0 if numbers[-1] == count - 1 else LOOKAHEAD)
-        done += numbers[window.context : len(window) - window.lookahead]
-    assert done == [*range(count)]
+@pytest.mark.parametrize("step", [1, 7, 5000])
+@pytest.mark.parametrize("count", [2, LOOKAHEAD, 3 * LOOKAHEAD, 30 * LOOKAHEAD + 1])
+def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
+    numbers, start = step * np.arange(count), 0
+    while start < count:
+        done, end = window_end(numbers, start, 200, LOOKAHEAD)
+        assert start < done <= end <= min(start + 200, count)
+        assert end - done == (0 if end == count else LOOKAHEAD)
+        assert done - start <= max(streaming.MIN_STEP, 1 + streaming.MAX_SPAN // step) + LOOKAHEAD
+        start = done
+
+
+def test_two_threads_at_most_use_a_gpu(frames, monkeypatch):
+    users, propose = set(), proposals.propose
+    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device("meta"))
+    monkeypatch.setattr(proposals, "propose", lambda *a: users.add(get_ident()) or propose(*a))
+    assert masks_of(stream(frames[:12], cores=8)).any()
+    assert 1 <= len(users) <= 2
 
 
 @torch.inference_mode()

@@ -5,7 +5,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lrtl.media.bars import EVERY, NO_BARS, Bars, Lit
+from lrtl.clips.survey import Selection, Surveys
+from lrtl.media.bars import EVERY, NO_BARS, Bars, Lit, lit_lines
 
 PAIRS = st.tuples(st.integers(0, 30), st.integers(0, 30))
 
@@ -19,12 +20,18 @@ def clip(picture: np.ndarray, bars: Bars) -> list[np.ndarray]:
     ]
 
 
+def bars_of(frames) -> Bars:
+    lit = Lit()
+    for frame in frames:
+        lit.add(lit_lines(frame))
+    return lit.bars()
+
+
 @given(PAIRS.map(lambda pair: Bars(*pair, 1, 2)) | PAIRS.map(lambda pair: Bars(2, 0, *pair)))
 def test_bars_are_found_and_put_back(bars):
-    picture, lit = np.full((80, 90, 3), 180.0), Lit()
-    frames = [frame for frame in clip(picture, bars) for _ in range(EVERY)]
-    assert all(seen is frame for seen, frame in zip(lit.watch(frames), frames, strict=True))
-    assert lit.bars(0, len(frames)) == bars
+    picture = np.full((80, 90, 3), 180.0)
+    frames = clip(picture, bars)
+    assert bars_of(frames) == bars_of(frames[::-1]) == bars
     cut = bars.cut_off(frames[-1])
     assert cut.shape == picture.shape
     assert bars.put_back(cut).shape == frames[-1].shape
@@ -39,27 +46,24 @@ def test_what_stands_alone_before_black_has_no_bars(thing):
     picture = np.zeros((80, 90, 3))
     picture[thing] = 200
     picture[10, 5] = 255  # a speck
-    lit = Lit()
-    list(lit.watch([*clip(picture, NO_BARS)[::-1], *[np.zeros_like(picture, np.uint8)] * EVERY]))
-    assert lit.bars(0, 3) == lit.bars(3, 3 + EVERY) == NO_BARS
+    assert bars_of(clip(picture, NO_BARS)) == bars_of([np.zeros_like(picture, np.uint8)]) == NO_BARS
 
 
-def test_bars_are_those_of_a_shot_and_may_hold_letters():
+def test_bars_are_those_of_a_shot_and_may_hold_letters(tmp_path):
     """A subtitle in a film's lower bar, and behind a cut a picture without bars."""
-    film, lit = Bars(16, 16, 0, 0).put_back(np.full((60, 100, 3), 120, np.uint8)), Lit()
+    film = Bars(16, 16, 0, 0).put_back(np.full((60, 100, 3), 120, np.uint8))
     film[82:88, 30:70:3] = 255
-    list(lit.watch([film] * 2 * EVERY + [np.full_like(film, 90)] * EVERY))
-    assert lit.bars(0, 2 * EVERY) == Bars(16, 16, 0, 0)
-    assert lit.bars(0, 3 * EVERY) == lit.bars(2 * EVERY, 3 * EVERY) == NO_BARS
+    frames = np.stack([film] * 9 + [np.full_like(film, 90)] * 9)
+    shots = Surveys(Selection(), tmp_path).cut_array(frames)
+    assert [shot.bars for shot in shots] == [Bars(16, 16, 0, 0), NO_BARS]
+    assert bars_of(frames) == NO_BARS
 
 
 def test_what_moves_before_black_is_no_letter_and_its_path_no_picture():
     """Something bright falls, before all black, and above a lit table."""
-    frames, lit = np.zeros((10, 80, 90, 3), np.uint8), Lit()
+    frames = np.zeros((10, 80, 90, 3), np.uint8)
     for t, frame in enumerate(frames):
         frame[5 + 5 * t : 15 + 5 * t, 40:56] = 200
-    list(lit.watch(frames))
-    assert lit.bars(0, 10) == NO_BARS
-    frames[:, 64:], lit = 150, Lit()
-    list(lit.watch(frames))
-    assert lit.bars(0, 10) == NO_BARS
+    assert bars_of(frames[::EVERY]) == NO_BARS
+    frames[:, 64:] = 150
+    assert bars_of(frames[::EVERY]) == NO_BARS

@@ -1,5 +1,7 @@
 """The background model, given no motion masks or poor ones, and linking by prediction."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 
@@ -8,28 +10,36 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.fixed_camera.background import _quantile
 from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
+from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.pixels import boxes_around
+from lrtl.postprocess.points import NO_POINTS
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes
 
-NO_POINTS = np.zeros((1, 2, 0), int), np.zeros((1, 0), bool)
 
-
-def subtracted(frames, moving=None, step=None, start=0):
-    flows = np.zeros((len(frames) - 1, 2, 16, 32), np.float32)
-    window = Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows, start=start)
+def subtracted(frames, moving=None, length=None):
+    """Masks of the step, given windows of some length; None if the camera never stands."""
+    step, found = BackgroundSubtraction(no_motion), []
     moving = np.zeros(frames.shape[:3]) if moving is None else moving
-    masks = (step or BackgroundSubtraction())(window, moving, SERIAL)
-    return masks and np.stack([*masks]) > 0.5
+    whole = no_motion(frames)
+    if length:
+        whole = replace(whole, numbers=range(len(frames)), stretches=find_stretches(frames))
+    for t in range(0, len(frames), length := length or len(frames)):
+        found += step(whole.crop(t, t + length), moving[t : t + length], SERIAL)
+    return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
 
 
-def linked(masks):
+def no_motion(frames, *_):
+    flows = np.zeros((len(frames) - 1, 2, 16, 32), np.float32)
+    return Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows)
+
+
+def linked(masks, frames=None):
     linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components"))
-    linker.stability.add = lambda *_: None
-    for mask in masks:
-        linker.add(mask, NO_POINTS, fixed_camera=True)
+    for t, mask in enumerate(masks):
+        linker.add(mask, NO_POINTS, fixed_camera=True, frame=None if frames is None else frames[t])
     return np.asarray(linker.objects())
 
 
@@ -81,11 +91,11 @@ def test_an_object_that_mostly_rests_neither_fades_nor_leaves_a_ghost(rests):
     assert min(map(jaccard, subtracted(frames), truth > 0)) > 0.85
 
 
-def test_an_object_stays_through_windows_in_which_it_never_moves():
-    (frames, truth), step = scenes.walker(rests=range(8, 24)), BackgroundSubtraction()
-    parts = [subtracted(frames[t : t + 8], step=step, start=t) for t in (0, 8, 16)]
-    assert min(map(jaccard, np.concatenate(parts), truth > 0)) > 0.85
-    assert not subtracted(frames[16:], step=step).any()  # another clip starts afresh
+@pytest.mark.parametrize("rests", [range(12, 48), range(38), range(8, 40)])
+def test_an_object_stays_through_windows_in_which_it_never_moves(rests, monkeypatch):
+    monkeypatch.setattr("lrtl.postprocess.fixed_camera.step.UPDATE_FRAMES", 24)
+    frames, truth = scenes.walker(rests=rests, frames=48)
+    assert min(map(jaccard, subtracted(frames, length=12), truth > 0)) > 0.85
 
 
 def test_the_motion_mask_decides_where_the_background_is_never_seen():

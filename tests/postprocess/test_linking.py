@@ -16,8 +16,9 @@ from lrtl.inference import sequences
 from lrtl.inference.sequences import write_objects
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.postprocess.linking import ObjectLinker, Tracklet, best_matching, number_objects
+from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.regions import find_regions
+from lrtl.postprocess.tracklets import Tracklet, best_matching, number_objects
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render
 from tests.conftest import first_frames, tracks_config, write_labels
@@ -261,10 +262,12 @@ def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
         np.testing.assert_array_equal(read_mask(tmp_path / "objects" / f"{name}.png"), ids)
 
 
-def test_of_too_many_objects_the_longest_are_kept(caplog):
+def test_of_too_many_objects_the_longest_are_kept(caplog, monkeypatch):
     """300 tracklets, of which every sixth is short; a dropped one goes into what it joins."""
     tracklets = {n: Tracklet(9, alone=5 if n % 6 == 0 else 9) for n in range(1, 301)}
     tracklets[300].joins = 1
+    assert number_objects(tracklets, 5).tolist() == [*range(301)]
+    monkeypatch.setattr("lrtl.postprocess.tracklets.MAX_OBJECTS", 255)
     ids = number_objects(tracklets, 5)
     assert [record.args for record in caplog.records] == [(300, 255)]
     assert ids.max() == 255 and len(np.unique(ids[ids > 0])) == 255
@@ -273,13 +276,13 @@ def test_of_too_many_objects_the_longest_are_kept(caplog):
     assert (np.diff(ids[1:-1][ids[1:-1] > 0].astype(int)) == 1).all()
 
 
-def test_a_clip_may_flicker_for_hours(monkeypatch):
-    """More regions come and go than 16 bits number: further ones share the last."""
-    monkeypatch.setattr("lrtl.postprocess.linking.MAX_TRACKLETS", 2)
-    linking, (of, _) = ObjectLinker(CONFIG), points_of([[(50, 5)]] * 5)
-    for t in range(5):
-        linking.add(square(10 + 20 * t, 40), of(t))
-    assert list(linking.tracklets) == [1, 2]
+def test_a_clip_may_flicker_for_hours():
+    """More regions come and go than 16 bits number, and a later object still gets its id."""
+    linking, (of, _) = ObjectLinker(CONFIG), points_of([[(30, 30)]] * 12)
+    linking.tracklets = {number: Tracklet(9, alone=1) for number in range(1, 2**16 + 1)}
+    for t in range(12):
+        linking.add(square(30, 30), of(t))
+    assert np.array_equal(linking.objects()[11], square(30, 30))
 
 
 def test_what_does_not_fit_is_named(duet, tmp_path):

@@ -51,6 +51,7 @@ def fit_background(
     masks: Sequence[np.ndarray],
     swaying: np.ndarray,
     earlier: Background | None,
+    hidden: np.ndarray,
 ) -> Background:
     """Take the median of frames where no motion mask covers them, and remove resting objects.
 
@@ -58,13 +59,15 @@ def fit_background(
         samples: aligned frames (h, w, 3) uint8 of equal exposure, in order.
         masks: their motion masks (h, w) bool.
         swaying: the result of `find_swaying`, at any size.
-        earlier: the model of the previous window, which shows what is behind resting objects.
+        earlier: a model of the same stretch, which shows what is behind resting objects.
+        hidden: (n, h, w) bool, further pixels of the samples that do not show the scene.
     """
     size = samples[0].shape[1::-1]
     around = disc(round(MARGIN * max(size)))
     covered = np.stack([cv2.dilate(mask.view(np.uint8), around) for mask in masks]).view(bool)
     floor = _find_floor(samples, earlier)
     covered, moving = covered & ~floor, np.stack(masks) & ~floor
+    covered |= hidden
     unknown = covered.mean(0) > 1 - MIN_UNCOVERED
     covered &= ~unknown
     image = _quantile(np.stack(samples), covered[..., None], 0.5)

@@ -1,11 +1,12 @@
 """Detect a fixed or slightly shaking camera, and cancel its shake and its changes of exposure."""
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
-from lrtl.postprocess.pixels import local_deviation, shrink
+from lrtl.postprocess.pixels import local_deviation, reduce, shrink
 
 ALIGN_AREA = 180 * 320  # pixels at which corners are tracked
 MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the longer side
@@ -21,7 +22,7 @@ class Stabiliser:
     """Align frames with a reference frame (h, w, 3) uint8 by a similarity transform."""
 
     def __init__(self, reference: np.ndarray) -> None:
-        self.size, self.grey = reference.shape[:2], _grey(reference)
+        self.reference, self.size, self.grey = reference, reference.shape[:2], _grey(reference)
         self.corners = cv2.goodFeaturesToTrack(self.grey, 80, 0.01, 10)
 
     def motion(self, frame: np.ndarray) -> np.ndarray | None:
@@ -29,7 +30,7 @@ class Stabiliser:
         if self.corners is None or len(self.corners) < MIN_CORNERS:
             return None
         grey = _grey(frame)
-        grey = cv2.convertScaleAbs(grey, alpha=self.grey.mean() / max(grey.mean(), 1))
+        grey = cv2.convertScaleAbs(grey, alpha=cv2.mean(self.grey)[0] / max(cv2.mean(grey)[0], 1))
         moved, *_ = cv2.calcOpticalFlowPyrLK(
             self.grey, grey, self.corners, self.corners.copy(), winSize=(13, 13), maxLevel=2
         )
@@ -37,14 +38,39 @@ class Stabiliser:
         if matrix is None or agree.sum() < max(MIN_CORNERS, len(agree) / 3):
             return None
         spread = cv2.contourArea(cv2.convexHull(self.corners[agree[:, 0] > 0])) / grey.size
-        if spread < MIN_SPREAD or _displacement(matrix, grey.shape) < MIN_SHAKE:
+        if spread < MIN_SPREAD or displacement(matrix, grey.shape) < MIN_SHAKE:
+            return None
+        # A herd on a plain floor has many corners, but fewer pixels than the scene around it.
+        moved, still = (cv2.absdiff(one, self.grey) for one in (to_reference(grey, matrix), grey))
+        gained, lost = (cv2.subtract(*pair) > VISIBLE for pair in ((still, moved), (moved, still)))
+        if np.count_nonzero(lost) > np.count_nonzero(gained):
             return None
         matrix[:, 2] *= self.size[1] / grey.shape[1]
         return matrix
 
-    def is_shake(self, motion: np.ndarray | None) -> bool:
-        """Tell whether a result of `motion` is small enough for a background model."""
-        return motion is None or _displacement(motion, self.size) <= MAX_SHAKE * max(self.size)
+
+class Aligned(NamedTuple):
+    """Frames at one viewpoint and exposure."""
+
+    samples: list[np.ndarray]
+    motions: list[np.ndarray | None]  # see `Stabiliser.motion`
+    stabiliser: Stabiliser
+
+
+def align(
+    frames: Sequence[np.ndarray], known: tuple[Stabiliser, np.ndarray] | None = None
+) -> Aligned:
+    """Align frames (h, w, 3) uint8 with a known viewpoint and image, or else with a typical one."""
+    if known is None:
+        middle = sorted(frames, key=lambda frame: sum(cv2.mean(frame)))[len(frames) // 2]
+        known = Stabiliser(middle), middle
+    stabiliser, reference = known
+    motions = [*map(stabiliser.motion, frames)]
+    samples = [
+        match_exposure(to_reference(frame, motion), reference)
+        for frame, motion in zip(frames, motions, strict=True)
+    ]
+    return Aligned(samples, motions, stabiliser)
 
 
 def to_reference(image: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
@@ -66,15 +92,17 @@ def to_frame(image: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
 def match_exposure(frame: np.ndarray, reference: np.ndarray) -> np.ndarray:
     """Give a frame (h, w, 3) uint8 the reference's exposure, by a robust line per channel."""
     stride = max(1, round((frame.shape[0] * frame.shape[1] / 1500) ** 0.5))
-    x, y = (one[::stride, ::stride].reshape(-1, 3).T + 1.0 for one in (frame, reference))
+    x, y = (
+        one[::stride, ::stride].reshape(-1, 3).T.astype(float, order="C") + 1
+        for one in (frame, reference)
+    )
     gain, offset = np.median(y / x, 1, keepdims=True), np.zeros((3, 1))
+    moments = np.stack([x, y, x * x, x * y], 1)  # (3, 4, n)
     for _ in range(3):
-        weights = (1 + np.square((y - gain * x - offset) / 8).mean(0)) ** -2 * (x < 255)
+        weights = (x < 255) / np.square(1 + np.square((y - gain * x - offset) / 8).mean(0))
         weights += 1e-9
         weights /= weights.sum(1, keepdims=True)
-        mean_x, mean_y, xx, xy = (
-            (weights * values).sum(1, keepdims=True) for values in (x, y, x * x, x * y)
-        )
+        mean_x, mean_y, xx, xy = (moments @ weights[..., None]).swapaxes(0, 1)
         prior = 25.0  # squared grey levels; a plain scene cannot tell an offset from a gain
         gain = (xy - mean_x * mean_y + prior * mean_y / mean_x) / (xx - mean_x**2 + prior)
         offset = mean_y - gain * mean_x
@@ -103,10 +131,10 @@ def is_fixed(frames: Sequence[np.ndarray]) -> bool:
 
 
 def _grey(frame: np.ndarray) -> np.ndarray:
-    return shrink(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), ALIGN_AREA)
+    return reduce(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), ALIGN_AREA)
 
 
-def _displacement(matrix: np.ndarray, size: tuple[int, ...]) -> float:
+def displacement(matrix: np.ndarray, size: tuple[int, ...]) -> float:
     """Return how far a map (2, 3) moves the corners of a frame, at most."""
     corners = np.array([[0, size[1]] * 2, [0, 0, size[0], size[0]], [1] * 4])
     return float(np.linalg.norm(matrix @ corners - corners[:2], axis=0).max())

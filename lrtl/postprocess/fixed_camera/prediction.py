@@ -1,16 +1,28 @@
 """Predict where the objects of a fixed camera are next, from their shapes and velocities.
 
-Optical flow misses small objects and those on a plain floor, so it cannot link them.
+Optical flow misses small objects and those on a plain floor, so it cannot link them. An object that
+leaves the frame is forgotten at once, and one that disappears at rest is remembered. A region
+continues a missed or leaving object only if it resembles that object.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
+from lrtl.postprocess.regions import bounding_box
+
 MAX_POINTS = 6000  # approximate number of foreground pixels that vote on their object
 SMOOTHING = 0.5  # weight of the latest step in a velocity
 REACH = 1.5  # distance from a predicted shape at which a region may continue it, in its diameters
+EDGE = 2  # pixels from the edge of the frame within which an object touches it
+MIN_SPEED = 0.3  # pixels a frame; a slower object rests
+MIN_VISIBLE = 0.4  # of its largest area; an object at the edge that shows less is leaving
+MAX_RESTING = 32  # objects that are remembered where they disappeared at rest
+MAX_JITTER, MAX_SHRINKING = 3, 0.25  # of the box of a region in place: pixels, and of its sides
+PALETTE = 128  # colours that describe an object
+MAX_COLOUR_DISTANCE = 20  # grey levels from a region's typical colour to the nearest of those
+MAX_GROWTH = 4  # of a missed object's largest area
 
 
 @dataclass
@@ -21,45 +33,60 @@ class Body:
     centre: np.ndarray  # (2,)
     velocity: np.ndarray | None = None  # (2,) pixels a frame
     missed: int = 0  # frames since it was seen
+    seen: int = 1  # frames in which it had a region of its own
+    largest: int = 0  # area in pixels
+    colours: np.ndarray | None = None  # (n, 3) uint8, from before it began to leave
+    leaving: bool = False
+    home: np.ndarray | None = None  # its first box (2, 2), until it moves or touches the edge
 
 
 class Predictor:
-    """A constant-velocity model of each tracklet, which forgets it after `gap` frames."""
+    """A constant-velocity model of each tracklet, which forgets a moving one after `gap` frames."""
 
     def __init__(self, gap: int) -> None:
         self.gap, self.bodies = gap, dict[int, Body]()
 
-    def owners(self, regions: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    def owners(
+        self, regions: np.ndarray, frame: np.ndarray | None = None
+    ) -> tuple[np.ndarray, np.ndarray]:
         """Sample pixels (2, N) of regions (H, W), and name the tracklet (N,) of each, or 0.
 
         A pixel belongs to the nearest predicted shape. A region that no shape overlaps may only
         continue an object whose shape overlaps no region, such as one that is faster than expected.
+        Colours are compared if there is a frame (H, W, 3) uint8.
         """
-        stride = max(1, round((np.count_nonzero(regions) / MAX_POINTS) ** 0.5))
-        points = _pixels(regions[::stride, ::stride] > 0) * stride
+        points, stride = sample_pixels(regions > 0)
         at = regions[points[1], points[0]]
         if not self.bodies or not len(at):
             return points, np.zeros(len(at), int)
-        from scipy.spatial import KDTree  # a slow import, needed only for fixed cameras
-
         numbers, bodies = np.array([*self.bodies]), [*self.bodies.values()]
         centres = np.array([_predicted(body) for body in bodies])
         radii = np.array([np.hypot(*body.shape).max() + stride for body in bodies])
-        to_centre = np.linalg.norm(points.T - centres[:, None], axis=2)  # (n, N)
+        to_centre = np.hypot(*(points[:, None] - centres.T[..., None]))  # (n, N)
         distances = np.full(to_centre.shape, np.inf)
         for row, (body, centre, radius) in enumerate(zip(bodies, centres, radii, strict=True)):
-            near = to_centre[row] < (1 + 2 * REACH) * radius
-            spacing = 2 * radius / body.shape.shape[1] ** 0.5
-            gaps = KDTree(body.shape.T + centre).query(points.T[near])[0]
-            distances[row, near] = np.where(gaps > spacing, gaps, 0)
+            if (near := to_centre[row] < (1 + 2 * REACH) * radius).any():
+                spacing = 2 * radius / body.shape.shape[1] ** 0.5
+                gaps = _distances(points.T[near] - centre, body.shape.T)
+                distances[row, near] = np.where(gaps > spacing, gaps, 0)
         member = at == np.unique(at)[:, None]  # (R, N)
         overlaps = (distances == 0).astype(np.float32) @ member.T > 0  # (n, R)
+        missed = np.array([body.missed for body in bodies])
         allowed = overlaps | ~overlaps.any(0) & ~overlaps.any(1, keepdims=True)
+        allowed &= (missed < self.gap)[:, None] | overlaps & ~overlaps[missed < self.gap].any(0)
+        for row in (row for row, body in enumerate(bodies) if body.missed or body.leaving):
+            others = np.delete(overlaps & (missed == 0)[:, None], row, 0).any(0)
+            for region in np.flatnonzero(allowed[row] & ~others):  # a shared region has mixed looks
+                x, y = points[:, member[region]]
+                colours = None if frame is None else frame[y, x]
+                allowed[row, region] = _resembles(bodies[row], len(x) * stride**2, colours)
         costs = distances + to_centre / radii[:, None]
         costs[~allowed[:, member.argmax(0)]] = np.inf
         return points, np.where(np.isfinite(costs.min(0)), numbers[costs.argmin(0)], 0)
 
-    def update(self, labels: np.ndarray, regions: np.ndarray) -> None:
+    def update(
+        self, labels: np.ndarray, regions: np.ndarray, frame: np.ndarray | None = None
+    ) -> None:
         """Observe the tracklets (H, W) of a frame. Those that share a region keep their shapes."""
         points = _pixels(labels > 0)
         numbers, at = labels[points[1], points[0]], regions[points[1], points[0]]
@@ -67,27 +94,102 @@ class Predictor:
             body.missed += 1
         for number in np.unique(numbers).tolist():
             own = points[:, numbers == number]
-            centre, body = own.mean(1), self.bodies.get(number)
-            shape = own[:, :: 1 + own.shape[1] // 500] - centre[:, None]
-            if body is None:
-                self.bodies[number] = Body(shape, centre)
-                continue
-            velocity = np.zeros(2) if body.velocity is None else body.velocity
-            if (numbers[at == at[numbers == number][0]] == number).all():
-                step = (centre - body.centre) / body.missed
-                velocity = (
-                    step if body.velocity is None else velocity + SMOOTHING * (step - velocity)
-                )
-                self.bodies[number] = Body(shape, centre, velocity)
+            body = self.bodies.get(number)
+            if body is None or (numbers[at == at[numbers == number][0]] == number).all():
+                self.bodies[number] = _observe(body, own, labels.shape, frame)
             else:  # a part of it may be hidden, so the visible part only nudges the prediction
+                velocity = np.zeros(2) if body.velocity is None else body.velocity
                 expected = body.centre + body.missed * velocity
-                nudge = (centre - expected) * min(1, own.shape[1] / _area(body)) ** 2
-                self.bodies[number] = Body(body.shape, expected + nudge / 2, velocity + nudge / 10)
-        self.bodies = {n: body for n, body in self.bodies.items() if body.missed < self.gap}
+                nudge = (own.mean(1) - expected) * min(1, own.shape[1] / _area(body)) ** 2
+                moved = {"centre": expected + nudge / 2, "velocity": velocity + nudge / 10}
+                self.bodies[number] = replace(body, **moved, missed=0)
+        self._forget()
+
+    def wait(self, frames: int, hidden: bool) -> None:
+        """Let frames pass that repeat the last one, or that are `hidden` by damage."""
+        for body in self.bodies.values():
+            body.missed += frames * (hidden or body.missed > 0)
+        if not hidden:
+            self._forget()
+
+    def _forget(self) -> None:
+        kept, resting = {}, {}
+        for number, body in self.bodies.items():
+            if body.missed and body.leaving:
+                continue
+            if body.missed < self.gap:
+                kept[number] = body
+            elif body.seen >= self.gap and np.hypot(*_velocity(body)) < MIN_SPEED:
+                resting[number] = replace(body, velocity=None)
+        latest = sorted(resting, key=lambda number: resting[number].missed)[:MAX_RESTING]
+        self.bodies = kept | {number: resting[number] for number in latest}
+
+
+def sample_pixels(mask: np.ndarray) -> tuple[np.ndarray, int]:
+    """List about `MAX_POINTS` pixels (2, N) of a mask on a grid, and return its stride too."""
+    stride = max(1, round((np.count_nonzero(mask) / MAX_POINTS) ** 0.5))
+    return _pixels(mask[::stride, ::stride]) * stride, stride
+
+
+def _observe(
+    body: Body | None, pixels: np.ndarray, size: tuple[int, ...], frame: np.ndarray | None
+) -> Body:
+    """Describe an object that has the pixels (2, n) of a region to itself."""
+    centre, area = pixels.mean(1), pixels.shape[1]
+    shape = pixels[:, :: 1 + area // 500] - centre[:, None]
+    x, y = pixels[:, :: 1 + area // PALETTE]
+    colours = None if frame is None else frame[y, x]
+    box = np.stack([pixels.min(1), pixels.max(1)])
+    room = np.concatenate([box[0], np.subtract(size[::-1], 1) - box[1]])
+    if body is None:
+        home = box if room.min() > EDGE else None
+        return Body(shape, centre, largest=area, colours=colours, home=home)
+    step = (centre - body.centre) / body.missed
+    velocity = step if body.velocity is None else body.velocity + SMOOTHING * (step - body.velocity)
+    outward = np.concatenate([-velocity, velocity])
+    leaving = bool(
+        ((outward > MIN_SPEED) & (room <= EDGE + outward)).any()
+        or (room.min() <= EDGE and (body.leaving or area < MIN_VISIBLE * body.largest))
+    )
+    # An object may walk along the edge for long, and change its appearance meanwhile.
+    is_whole = not leaving or area > (1 - MIN_VISIBLE / 2) * body.largest
+    largest, colours = max(area, body.largest), colours if is_whole else body.colours
+    leaving &= not is_whole or bool((outward[room <= EDGE + outward] > MIN_SPEED).any())
+    stays = body.home is not None and _stays(body.home, box, 2 * area > largest)
+    home = body.home if stays else None
+    return Body(shape, centre, velocity, 0, body.seen + 1, largest, colours, leaving, home)
+
+
+def _stays(home: np.ndarray, box: np.ndarray, is_whole: bool) -> bool:
+    """Tell whether a box (2, 2) lies in an earlier one, and fills it while its object is whole."""
+    inward = (box - home) * [[1], [-1]]
+    slack = MAX_JITTER + MAX_SHRINKING * (home[1] - home[0])
+    return bool(inward.min() >= -MAX_JITTER and not (is_whole and (inward > slack).any()))
+
+
+def _resembles(body: Body, area: int, colours: np.ndarray | None) -> bool:
+    """Tell whether a region of some area and colours (n, 3) may show an object."""
+    if body.missed and area > MAX_GROWTH * body.largest:
+        return False
+    if colours is None or body.colours is None:
+        return True
+    some = colours[:: 1 + len(colours) // PALETTE]
+    return bool(np.median(_distances(some, body.colours)) <= MAX_COLOUR_DISTANCE)
+
+
+def _distances(points: np.ndarray, others: np.ndarray) -> np.ndarray:
+    """Measure the distance (N,) from each of some points (N, D) to the nearest of others (n, D)."""
+    from scipy.spatial import KDTree  # a slow import, needed only for fixed cameras
+
+    return KDTree(others).query(points)[0]
+
+
+def _velocity(body: Body) -> np.ndarray:
+    return np.zeros(2) if body.velocity is None else body.velocity
 
 
 def _predicted(body: Body) -> np.ndarray:
-    return body.centre + (0 if body.velocity is None else (body.missed + 1) * body.velocity)
+    return body.centre + (body.missed + 1) * _velocity(body)
 
 
 def _area(body: Body) -> float:
@@ -96,4 +198,6 @@ def _area(body: Body) -> float:
 
 def _pixels(mask: np.ndarray) -> np.ndarray:
     """List the pixels (2, n) of a mask as (x, y)."""
-    return np.stack(np.nonzero(mask)[::-1])
+    rows, columns = bounding_box(np.ascontiguousarray(mask))
+    y, x = np.nonzero(mask[rows, columns])
+    return np.stack([x + columns.start, y + rows.start])

@@ -1,112 +1,216 @@
 """The post-processing step that combines a background model with the motion masks."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import groupby, islice
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 
-from lrtl.postprocess.fixed_camera.background import Background, find_swaying, fit_background
+from lrtl.postprocess.field_of_view import Proposer
+from lrtl.postprocess.fixed_camera.background import (
+    MARGIN,
+    Background,
+    find_swaying,
+    fit_background,
+)
 from lrtl.postprocess.fixed_camera.camera import (
-    FEW_FRAMES,
     Stabiliser,
+    align,
     in_view,
-    is_fixed,
     match_exposure,
     to_frame,
     to_reference,
 )
+from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import subtract
-from lrtl.postprocess.pixels import shrink
-from lrtl.postprocess.window import Runner, Window, spread_over
+from lrtl.postprocess.pixels import disc, reduce
+from lrtl.postprocess.window import Mask, Runner, Stretch, Window, spread_over
 
-WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced
-SAMPLES = 24  # frames of a window that the background is estimated from
-MIN_FRAMES = 3  # in a window; fewer have no median
+UPDATE_FRAMES = 200  # after which the next window updates the model
+UPDATE_SAMPLES = 12  # frames of that window
+MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no flow
+MIN_AGREEMENT = 0.9  # their mean IoU between the masks with flow and those without
+MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
+NO_SWAYING = np.zeros((1, 1), bool)
+
+
+class Model(NamedTuple):
+    """The background of a stretch, and the viewpoint that frames are aligned with."""
+
+    background: Background
+    stabiliser: Stabiliser
+    shakes: bool
+
+    def view(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
+        """Give a frame the model's size, viewpoint and exposure; return it with its motion."""
+        frame, image = _prepare(frame), self.background.image
+        motion = self.stabiliser.motion(frame) if self.shakes else None
+        frame = match_exposure(to_reference(frame, motion), image)
+        if motion is not None:
+            unseen = ~in_view(frame.shape[:2], motion)
+            frame[unseen] = image[unseen]
+        return frame, motion
 
 
 class BackgroundSubtraction:
-    """Correct the masks of the windows in which the camera is fixed.
+    """Correct the masks of the stretches in which the camera stands.
 
-    The background is carried from one window to the next, so that an object can rest for any time.
+    A stretch that is longer than its window starts with a model of samples from all of it. Later
+    windows update the model around the objects, so an object can rest for any time.
+
+    Args:
+        propose: finds the motion in those samples.
     """
 
-    def __init__(self) -> None:
-        self.stabiliser: Stabiliser | None = None
-        self.reference = np.empty(0)  # the image whose viewpoint and exposure the model has
-        self.background: Background | None = None
+    def __init__(self, propose: Proposer) -> None:
+        self.propose = propose
+        self.model: Model | None = None
+        self.first = self.updated = 0  # the first frame of its stretch, and of its last update
+        self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
 
     def __call__(
         self, window: Window, masks: Iterable[np.ndarray], runner: Runner
-    ) -> Iterator[np.ndarray] | None:
-        """Return new soft masks (H, W) for those of a window, or None if the camera moves."""
+    ) -> Iterator[Mask]:
+        """Yield the mask of each frame before a window's lookahead, given its soft motion mask."""
         if window.start == 0:
-            self.stabiliser = self.background = None
-        count = len(window) - window.lookahead
-        chosen = spread_over(count, SAMPLES)
-        if len(window) < MIN_FRAMES:
-            return None
-        align, aligned = runner.timed("background", self._align), None
-        if self.background or align(
-            [window.frames[t] for t in chosen[:: len(chosen) // FEW_FRAMES or 1]]
-        ):
-            aligned = align([window.frames[t] for t in chosen])  # a few frames refute most clips
-        if aligned is None:
-            return None
-        (samples, motions), stabiliser = aligned, self.stabiliser
-        shakes = stabiliser is not None and any(motion is not None for motion in motions)
-        if shakes and len(window) < FEW_FRAMES:
-            return None
-        size, small = window.frames[0].shape[1::-1], self.reference.shape[1::-1]
-        packed = [np.packbits(soft > 0.5, axis=1) for soft in masks]
+            self.model = None
+        masks, numbers = iter(masks), window.numbers or range(len(window))
+        stretches = window.stretches
+        if stretches is None:
+            stretches = runner.timed("background", find_stretches)(window.frames)
+        stretches = [one for one in stretches if one.first <= numbers[-1] and one.end > numbers[0]]
+
+        def stretch_of(t: int) -> Stretch | None:
+            return next((one for one in stretches if one.first <= numbers[t] < one.end), None)
+
+        for stretch, group in groupby(range(len(window) - window.lookahead), stretch_of):
+            part = [*group]
+            own = islice(masks, len(part))
+            if stretch is None:
+                yield from map(Mask, own)
+            else:
+                span = numbers[part[0]], numbers[part[-1]] + 1
+                frames = window.crop(part[0], part[-1] + 1)
+                for soft in self._correct(stretch, span, frames, own, runner):
+                    yield Mask(soft, fixed_camera=True)
+
+    def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:
+        """Tell whether motion masks change what the background model finds in a stretch."""
+        return self._survey(stretch, runner)[1]
+
+    def state(self) -> dict[str, Any]:
+        """Return what the next window needs."""
+        if self.model is None:
+            return {}
+        background, stabiliser, shakes = self.model
+        parts = [background, stabiliser.reference, shakes]
+        return {"model": parts, "first": self.first, "updated": self.updated}
+
+    def restore(self, state: dict[str, Any]) -> None:
+        """Continue from a result of `state`."""
+        self.model = None
+        if state:
+            background, reference, shakes = state["model"]
+            self.model = Model(Background(*background), Stabiliser(reference), shakes)
+            self.first, self.updated = state["first"], state["updated"]
+
+    def _correct(
+        self,
+        stretch: Stretch,
+        span: tuple[int, int],
+        window: Window,
+        masks: Iterable[np.ndarray],
+        runner: Runner,
+    ) -> Iterator[np.ndarray]:
+        """Return new soft masks (H, W) for a window that has the frames `span` of a stretch."""
+        size = window.frames[0].shape[1::-1]
+        small = reduce(window.frames[0], WORKING_AREA).shape[1::-1]
+        packed = [np.packbits(soft > 0.5, axis=1) for soft in masks] if window.has_flow else []
 
         def moving(t: int) -> np.ndarray:
-            return 255 * np.unpackbits(packed[t], axis=1, count=size[0])
+            if not packed:
+                return np.zeros(small[::-1], np.uint8)
+            return cv2.resize(255 * np.unpackbits(packed[t], axis=1, count=size[0]), small)
 
-        def fit() -> Background:
-            covered = [
-                to_reference(cv2.resize(moving(t), small), motion) > 127
-                for t, motion in zip(chosen, motions, strict=True)
-            ]
-            return fit_background(samples, covered, find_swaying(window.forward), self.background)
-
-        background = self.background = runner.timed("background", fit)()
-        self.reference = background.image
+        if self.model is None or self.first != stretch.first:
+            is_whole = span == stretch[:2]
+            self.model = None if is_whole else self._survey(stretch, runner)[0]
+            self.first, self.updated = stretch.first, -UPDATE_FRAMES
+        is_due = span[0] >= self.updated + UPDATE_FRAMES and len(window) >= UPDATE_SAMPLES
+        if self.model is None or is_due:
+            self.model = runner.timed("background", _fit_window)(window, moving, self.model)
+            self.updated = span[0]
+        model = self.model
 
         def correct(t: int) -> np.ndarray:
-            frame = _prepare(window.frames[t])
-            motion = stabiliser.motion(frame) if stabiliser and shakes else None
-            frame = match_exposure(to_reference(frame, motion), background.image)
-            if motion is not None:
-                unseen = ~in_view(frame.shape[:2], motion)
-                frame[unseen] = background.image[unseen]
-            mask = to_reference(cv2.resize(moving(t), small), motion) > 127
-            objects = subtract(frame, background, mask).astype(np.float32)
-            return cv2.resize(to_frame(objects, motion), size)
+            frame, motion = model.view(window.frames[t])
+            objects = subtract(frame, model.background, to_reference(moving(t), motion) > 127)
+            return cv2.resize(to_frame(objects.astype(np.float32), motion), size)
 
-        return runner.map("background", correct, range(count))
+        return runner.map("background", correct, range(len(window)))
 
-    def _align(
-        self, frames: list[np.ndarray]
-    ) -> tuple[list[np.ndarray], list[np.ndarray | None]] | None:
-        """Return frames at the reference's viewpoint and exposure, and their motions, if fixed."""
-        frames = [*map(_prepare, frames)]
-        for _ in range(2 if self.stabiliser else 1):  # the camera may have settled somewhere else
-            if self.stabiliser is None:
-                middle = sorted(frames, key=np.mean)[len(frames) // 2]
-                self.stabiliser, self.reference = Stabiliser(middle), middle
-            motions = [*map(self.stabiliser.motion, frames)]
-            if all(map(self.stabiliser.is_shake, motions)):
-                samples = [
-                    match_exposure(to_reference(frame, motion), self.reference)
-                    for frame, motion in zip(frames, motions, strict=True)
-                ]
-                same_view = self.background is None or is_fixed([self.reference, samples[0]])
-                if same_view and is_fixed(samples):
-                    return samples, motions
-            self.stabiliser = self.background = None
-        return None
+    def _survey(self, stretch: Stretch, runner: Runner) -> tuple[Model, bool]:
+        """Fit a model to the samples of a stretch, and tell whether it needs motion masks."""
+        if self.surveyed is None or self.surveyed[0] is not stretch:
+            pairs = stretch.samples()
+            size = pairs[0][0].shape[1::-1]
+            softs = [self.propose(pair, runner, None).foreground for pair in pairs]
+            # Both frames of the outer pairs show the scene before an object came, or after it left.
+            chosen = sorted({(0, 1), *((n, 0) for n in range(len(pairs))), (len(pairs) - 1, 1)})
+            frames = [pairs[n][k] for n, k in chosen]
+            moving = [255 * (cv2.resize(softs[n][k], size) > 0.5).view(np.uint8) for n, k in chosen]
+            model = runner.timed("background", _fit)(frames, moving, NO_SWAYING, None)
+            needs_flow = runner.timed("background", _motion_matters)(model, frames, moving)
+            self.surveyed = stretch, model, needs_flow
+        return self.surveyed[1:]
+
+
+def _fit_window(window: Window, moving: Callable[[int], np.ndarray], model: Model | None) -> Model:
+    """Fit a model to a window, or update one, given the motion mask (h, w) uint8 of any frame."""
+    chosen = spread_over(len(window), UPDATE_SAMPLES if model else SAMPLES)
+    swaying = find_swaying(window.forward) if window.has_flow else NO_SWAYING
+    return _fit([window.frames[t] for t in chosen], [*map(moving, chosen)], swaying, model)
+
+
+def _fit(
+    frames: Sequence[np.ndarray],
+    moving: Sequence[np.ndarray],
+    swaying: np.ndarray,
+    earlier: Model | None,
+) -> Model:
+    """Fit a model to frames and their motion masks (h, w) uint8, at an earlier one's viewpoint."""
+    known = earlier and (earlier.stabiliser, earlier.background.image)
+    samples, motions, stabiliser = align([*map(_prepare, frames)], known)
+    masks = [to_reference(*pair) > 127 for pair in zip(moving, motions, strict=True)]
+    before = earlier and earlier.background
+    hidden = np.zeros((len(samples), *masks[0].shape), bool)
+    around = disc(round(MARGIN * max(masks[0].shape)))
+    for pixels, sample, mask, motion in zip(hidden, samples, masks, motions, strict=True):
+        if before:
+            pixels |= cv2.dilate(subtract(sample, before, mask).view(np.uint8), around).view(bool)
+        if motion is not None:
+            pixels |= ~in_view(mask.shape, motion)
+    background = fit_background(samples, masks, swaying, before, hidden)
+    shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
+    return Model(background, stabiliser, shakes)
+
+
+def _motion_matters(
+    model: Model, frames: Sequence[np.ndarray], moving: Sequence[np.ndarray]
+) -> bool:
+    """Compare the masks of some frames with and without their motion masks (h, w) uint8."""
+    if model.background.unknown.mean() > MAX_UNKNOWN:
+        return True
+    overlaps = []
+    for (frame, motion), mask in zip(map(model.view, frames), moving, strict=True):
+        mask = to_reference(mask, motion) > 127
+        aided, alone = (subtract(frame, model.background, one) for one in (mask, mask & False))
+        if union := np.count_nonzero(aided | alone):
+            overlaps.append(np.count_nonzero(aided & alone) / union)
+    return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
 
 
 def _prepare(frame: np.ndarray) -> np.ndarray:
     """Reduce a frame to the working size, and smooth its noise."""
-    return cv2.GaussianBlur(shrink(frame, WORKING_AREA), (3, 3), 0.7)
+    return cv2.GaussianBlur(reduce(frame, WORKING_AREA), (3, 3), 0.7)

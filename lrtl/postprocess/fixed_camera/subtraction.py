@@ -42,6 +42,8 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
         (h, w) bool.
     """
     distance, tolerance = difference(frame, background.image), background.tolerance
+    if not cv2.countNonZero(cv2.subtract(distance, tolerance)):
+        return moving & background.unknown
     outside = cv2.max(cv2.subtract(frame, background.high), cv2.subtract(background.low, frame))
     novelty = largest_channel(outside)
     rim = cv2.convertScaleAbs(cv2.dilate(distance, disc(2)), alpha=BLURRED_RIM)

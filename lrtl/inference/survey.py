@@ -1,0 +1,71 @@
+"""What a first pass over small frames finds out about a shot, for the streaming driver."""
+
+from array import array
+from collections.abc import Callable, Iterable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from lrtl.postprocess.fixed_camera.camera import ALIGN_AREA
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA, StretchFinder
+from lrtl.postprocess.pixels import difference, reduce
+from lrtl.postprocess.window import Stretch
+
+IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
+MIN_CHANGE, MAX_NOISE = 10, 18  # grey levels by which a pixel of a thumbnail changes
+NOISE_FACTOR = 6  # between those, the multiple of the median difference that is noise
+MIN_PIXELS = 2  # of a thumbnail that make a change
+
+
+class Survey(NamedTuple):
+    """The frames of a shot that need segmenting, and the stretches in which its camera stands."""
+
+    length: int  # frames of the shot
+    active: np.ndarray  # rising indices of frames; any other looks like the last of these before it
+    stretches: Sequence[Stretch]
+
+    @property
+    def fixed_fraction(self) -> float:
+        """The fraction of the active frames that lie in a stretch."""
+        ends = np.searchsorted(self.active, [one[:2] for one in self.stretches]).reshape(-1, 2)
+        return float(np.diff(ends).sum() / len(self.active))
+
+
+class Surveyor:
+    """Take the frames of a shot in order, and pass each stretch to `found` when it has ended."""
+
+    def __init__(self, found: Callable[[Stretch], object]) -> None:
+        self.finder, self.active = StretchFinder(found), array("i")
+        self.count = self.changed = 0  # frames so far, and the index of the last that changed
+        self.latest: np.ndarray | None = None  # the thumbnail of that frame
+
+    def add(self, image: np.ndarray, thumbnail: np.ndarray) -> None:
+        """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
+        if self.latest is None or _differs(thumbnail, self.latest):
+            self.latest, self.changed = thumbnail, self.count
+        if self.count - self.changed <= IDLE_AFTER:
+            self.active.append(self.count)
+            self.finder.add(self.count, image, thumbnail)
+        self.count += 1
+
+    def close(self) -> np.ndarray:
+        """End the shot, and return `Survey.active`."""
+        self.finder.close()
+        return np.array(self.active)
+
+
+def survey_frames(frames: Iterable[np.ndarray]) -> Survey:
+    """Survey the frames (H, W, 3) uint8 of one shot, and keep the samples in memory."""
+    stretches: list[Stretch] = []
+    surveyor = Surveyor(stretches.append)
+    for frame in frames:
+        surveyor.add(image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
+    return Survey(surveyor.count, surveyor.close(), stretches)
+
+
+def _differs(one: np.ndarray, other: np.ndarray) -> bool:
+    change = difference(one, other)
+    if np.count_nonzero(change > MAX_NOISE) >= MIN_PIXELS:
+        return True
+    limit = max(MIN_CHANGE, NOISE_FACTOR * float(np.median(change[::4, ::4])))
+    return bool(np.count_nonzero(change > limit) >= MIN_PIXELS)

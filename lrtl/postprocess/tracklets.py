@@ -1,0 +1,199 @@
+"""Continue tracklets from frame to frame, and number those that are objects."""
+
+import logging
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.points import nearest_owners
+from lrtl.postprocess.regions import bounding_box, min_area
+from lrtl.settings.stages import ObjectsConfig
+
+MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds
+MAX_PART = 0.25  # area of a part that came off an object or joined it, relative to the object's
+MAX_LOOSE_PART = 0.1  # likewise, of a part that was never connected to it
+PART_REACH = 1.0  # gap between a part and its object, in square roots of the object's area
+PIECE_REACH = 0.35  # likewise, between two pieces of any size that were one region
+MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
+
+logger = logging.getLogger(__name__)
+
+
+@dataclass(slots=True)
+class Tracklet:
+    """A region tracked under one number: an object or a part of one."""
+
+    area: int  # pixels in the last frame that showed it
+    alone: int = 0  # frames in which it had a region of its own
+    joins: int = 0  # the tracklet that it split from or merged into, or 0
+    attached: int = 0  # frames in which its own region looked like a part of another tracklet
+    host: int = 0  # the latest such tracklet
+    stayed: bool = False  # whether it never moved before a fixed camera
+
+
+def continue_tracklets(
+    regions: np.ndarray,
+    areas: np.ndarray,
+    points: np.ndarray,
+    owners: np.ndarray,
+    tracklets: dict[int, Tracklet],
+    config: ObjectsConfig,
+) -> np.ndarray:
+    """Assign the regions of a frame to old or new tracklets, and update `tracklets`.
+
+    Args:
+        regions: (H, W) labels from 1 to R.
+        areas: (R,) in pixels.
+        points: (2, N) pixels (x, y) inside regions.
+        owners: (N,) from `find_owners`.
+        tracklets: by their numbers, which start at 1.
+
+    Returns:
+        (H, W) int32, the tracklet of each pixel of a region.
+    """
+    at, known = regions[points[1], points[0]] - 1, np.unique(owners[owners > 0])
+    shared = shared_areas(at, owners, areas, known)  # (R, n)
+    smaller = np.minimum(areas[:, None], [tracklets[number].area for number in known])
+    shared[shared < config.overlap * smaller] = 0
+    min_shared = min_area(config.smallest, areas, regions.size)
+    assigned = assign_regions(shared, known, tracklets, min_shared, config.shortest)
+    labels = np.zeros(regions.shape, np.int32)
+    box = bounding_box(regions > 0)
+    for region, numbers in assigned.items():
+        inside = regions[box] == region + 1
+        labels[box][inside] = numbers[0]
+        if len(numbers) > 1:
+            chosen = (at == region) & np.isin(owners, numbers)
+            whole = regions == region + 1
+            labels[whole] = nearest_owners(whole, points[:, chosen], owners[chosen])
+        tracklets[numbers[0]].alone += len(numbers) == 1
+        for number in numbers:
+            tracklets[number].area = int(np.count_nonzero(labels[box] == number))
+    return labels
+
+
+def assign_regions(
+    shared: np.ndarray,
+    known: np.ndarray,
+    tracklets: dict[int, Tracklet],
+    min_shared: float,
+    alone: int,
+) -> dict[int, list[int]]:
+    """List the tracklets in each of R regions. An unmatched region starts a new tracklet.
+
+    Args:
+        shared: (R, n) pixels of each region that come from each of n known tracklets.
+        known: (n,) the numbers of those tracklets.
+        tracklets: by their numbers; new ones are added.
+        min_shared: pixels that an object needs in a region that is matched with another.
+        alone: frames with its own region that make a tracklet an object.
+    """
+    assigned = {region: [known[column]] for region, column in best_matching(shared)}
+    for region in sorted(set(range(len(shared))) - assigned.keys()):
+        number = len(tracklets) + 1
+        joins = known[shared[region].argmax()] if shared[region].any() else 0
+        tracklets[number], assigned[region] = Tracklet(0, joins=int(joins)), [number]
+    continued = [numbers[0] for numbers in assigned.values()]
+    for column in np.flatnonzero(shared.any(0) & ~np.isin(known, continued)):
+        region, tracklet = int(shared[:, column].argmax()), tracklets[known[column]]
+        if tracklet.alone >= alone and shared[region, column] >= min_shared:
+            assigned[region].append(known[column])
+        elif not tracklet.joins:
+            tracklet.joins = int(assigned[region][0])
+    return assigned
+
+
+def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:
+    """Match rows and columns one to one for the largest total of weights >= 0; omit zero weights.
+
+    Importing SciPy's solver takes half a second, so it is used only if both rows and columns
+    compete for their best partners.
+    """
+    if not weights.any():
+        return []
+    rows, columns = np.flatnonzero(weights.any(1)), np.flatnonzero(weights.any(0))
+    if len(set(best := weights[rows].argmax(1))) == len(rows):
+        columns = best
+    elif len(set(best := weights[:, columns].argmax(0))) == len(columns):
+        rows = best
+    else:
+        from scipy.optimize import linear_sum_assignment
+
+        rows, columns = linear_sum_assignment(weights, maximize=True)
+    return sorted(pair for pair in zip(rows, columns, strict=True) if weights[pair])
+
+
+def shared_areas(
+    at: np.ndarray, owners: np.ndarray, areas: np.ndarray, known: np.ndarray
+) -> np.ndarray:
+    """Estimate from points how many pixels (R, n) of each region come from each tracklet."""
+    counts = np.zeros((len(areas), len(known)))
+    old = owners > 0
+    np.add.at(counts, (at[old], np.searchsorted(known, owners[old])), 1)
+    points = np.bincount(at, minlength=len(areas))
+    return counts * (areas / points.clip(1))[:, None]
+
+
+def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tracklet]) -> None:
+    """Count a frame for each tracklet (H, W) that lies close to a much larger one, like a tail."""
+    box = bounding_box(regions > 0)
+    labels, regions = labels[box], regions[box]
+    inside = regions > 0
+    pairs = np.unique(regions[inside].astype(np.int64) << 32 | labels[inside])
+    alone = np.bincount(pairs >> 32)[pairs >> 32] == 1
+    present = (pairs & 0xFFFFFFFF).tolist()
+    waiting = {number for number, is_alone in zip(present, alone, strict=True) if is_alone}
+    for host in sorted(present, key=lambda number: -tracklets[number].area):
+        area = tracklets[host].area
+        reaches = {number: _reach(tracklets[number], host, area) for number in waiting - {host}}
+        if not (widest := round(max(reaches.values(), default=0))):
+            continue
+        around = bounding_box(labels == host)
+        near = labels[tuple(slice(max(s.start - widest, 0), s.stop + widest) for s in around)]
+        gaps = cv2.distanceTransform((near != host).view(np.uint8), cv2.DIST_L2, 3)
+        for number in reaches.keys() & np.unique(near[near > 0]).tolist():
+            if gaps[near == number].min() <= reaches[number]:
+                tracklets[number].attached += 1
+                tracklets[number].host = host
+                waiting.remove(number)
+
+
+def _reach(tracklet: Tracklet, host: int, area: int) -> float:
+    """Return the gap in pixels within which a tracklet looks like a part of a host of some area."""
+    if tracklet.area < (MAX_PART if tracklet.joins else MAX_LOOSE_PART) * area:
+        return PART_REACH * area**0.5
+    return PIECE_REACH * max(area, tracklet.area) ** 0.5 if tracklet.joins == host else 0
+
+
+def number_objects(tracklets: dict[int, Tracklet], shortest: int) -> np.ndarray:
+    """Map tracklet numbers to object ids, which count from 1 in order of appearance.
+
+    The ids are uint8 for up to 255 objects, and else uint16. Of more than `MAX_OBJECTS`, those with
+    their own region in the most frames are kept.
+    """
+    ids = np.zeros(max(tracklets, default=0) + 1, int)
+    parts = {n for n, one in tracklets.items() if one.attached > MIN_ATTACHED * one.alone}
+    lasting = {n for n, one in tracklets.items() if one.alone >= shortest and not one.stayed}
+    whole = lasting - parts
+
+    def owner(number: int) -> int:
+        passed = set()
+        while number and number not in whole and number not in passed:
+            passed.add(number)
+            number = tracklets[number].host if number in parts else tracklets[number].joins
+        return number if number in whole else 0
+
+    for number in sorted(lasting & parts):  # two may be parts of each other, or of no object
+        if not owner(number):
+            whole.add(number)
+    objects = sorted(whole)
+    if len(objects) > MAX_OBJECTS:
+        logger.warning("found %d objects; keeping the %d longest", len(objects), MAX_OBJECTS)
+        longest = sorted(objects, key=lambda number: -tracklets[number].alone)
+        objects = sorted(longest[:MAX_OBJECTS])
+    ids[objects] = np.arange(len(objects)) + 1
+    whole.intersection_update(objects)
+    for number in tracklets:
+        ids[number] = ids[owner(number)]
+    return ids.astype(np.uint8 if len(objects) < 256 else np.uint16)
