@@ -39,11 +39,12 @@ def predict_paths(
     are the frames of a clip; images of several sizes are single photos.
 
     Args:
-        run: the output folder of a lrtl segment that trained, the folder of a run, or its weights.
+        run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
+            its weights file.
         paths: images, videos, folders of frames, or folders that hold them at any depth.
-        out: the output folder; it must not hold an input.
-        backbone_weights: the pretrained weights that the network was built on, if it was.
-        adapt: steps of test-time adaptation to the motion of each clip; GWM takes 20.
+        out: the output folder. It must not contain an input.
+        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        adapt: steps of test-time adaptation to the motion of each clip; GWM uses 20.
 
     Raises:
         ValueError: the run is not finished; or some inputs failed, after the others are done.

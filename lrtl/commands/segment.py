@@ -72,14 +72,14 @@ def segment_clips(
 
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
-        out: or -o, the output folder: a new one, or that of an earlier call.
+        out: or -o, the output folder. It may be new, or the output of an earlier call.
         refine: correct the masks with DINOv2 features. More accurate; takes about twice as long
             as instant, and downloads 88 MB once.
-        frames: use only the frames FIRST:END of each clip, without END; for example 0:100.
-        every: use one of this many frames. This helps when objects move less than a pixel a frame.
-        ignore: an image that is white where to leave out a region, such as a road or a clock. It
-            needs the aspect ratio of the frames.
-        skip_damaged: continue past damaged frames. They are named, and get no masks.
+        frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
+        every: use only every Nth frame. This helps when objects move less than a pixel per frame.
+        ignore: an image whose white pixels mark a region to ignore, such as a road or a clock. It
+            must have the aspect ratio of the frames.
+        skip_damaged: continue past damaged frames. They are reported, and get no masks.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
         each: train one network per clip instead of one for all.

@@ -48,12 +48,12 @@ def write_foreground(
     `fixed_camera`, `field_of_view` and `tracking` found. No ground truth is read.
 
     Args:
-        components: their store.
+        components: the sequence's component store.
         sequence: the prepared sequence.
-        flow: its store.
-        out: the folder, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
+        flow: the sequence's flow store.
+        out: the folder to write, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
         config: how components are grouped, and the post-processing steps.
-        gap: frames between the two ends of the flow that separates motions.
+        gap: the frame gap of the flow that is used to separate motions.
     """
     store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
     window = read_window(store, video, FlowStore.open(flow), gap, config)
@@ -122,12 +122,13 @@ def write_objects(
     `objects` and the temporal `stability` of the foreground.
 
     Args:
-        sequence: the prepared sequence, for names and size; its ground truth is not read.
-        masks: the folder of its foreground masks.
-        tracks: the store of its point tracks.
-        out: the folder, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
+        sequence: the prepared sequence. Only its frame names and size are used, not ground truth.
+        masks: the folder of the sequence's foreground masks.
+        tracks: the sequence's track store.
+        out: the folder to write, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
         config: what counts as an object.
-        components: their store, if the network predicts one for each object after the background.
+        components: the component store, if the network predicts the background and then one
+            component per object.
 
     Raises:
         ValueError: a mask is missing, superfluous or of another size, or the tracks belong to
