@@ -4,8 +4,8 @@ OVERVIEW = """Segment moving objects in videos, without labels.
 
 Example: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
 
-`lrtl SUBCOMMAND --help` describes a subcommand and its flags. `lrtl --help-all` also lists the steps
-that Snakemake calls.
+`lrtl SUBCOMMAND --help` describes a subcommand and its flags. `lrtl --help-all` also lists the
+steps that Snakemake calls.
 """
 
 WORKFLOW_STEPS = {
