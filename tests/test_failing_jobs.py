@@ -4,6 +4,7 @@ import os
 import re
 import subprocess
 import sysconfig
+import time
 import venv
 from pathlib import Path
 
@@ -71,7 +72,8 @@ def rules(folder: Path) -> set[str]:
 def run_targets(folder: Path, rules, *flags: str) -> subprocess.CompletedProcess:
     """Snakemake on the targets of some rules, with an `lrtl` that is killed."""
     targets = [TARGETS[rule] for rule in rules]
-    command = command_line("--keep-going", *flags, *targets, config=CONFIG)
+    flags += ("--rerun-triggers=mtime",)  # the empty inputs have no records
+    command = command_line(*flags, "--keep-going", *targets, config=CONFIG)
     command[0] = str(folder / "killed/bin/python")  # beside which jobs find their `lrtl`
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 
@@ -88,10 +90,11 @@ def lay_out_rest(folder: Path) -> None:
     plan = run_targets(folder, TARGETS, "-n")
     assert plan.returncode == 0, plan.stdout + plan.stderr
     lines = re.findall(r"^    output: (.*)$", plan.stdout, re.MULTILINE)
+    now = time.time()
     for path in (folder / name for line in lines for name in line.split(", ")):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
-        os.utime(path, (0, 0))
+        os.utime(path, (now, now))
     for name in TARGETS.values():
         (folder / name).unlink()
 

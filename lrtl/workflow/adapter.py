@@ -134,6 +134,8 @@ class Adapter:
         others = [node for node in dag.jobs if node not in self.cached and not dag.finished(node)]
         wanted = {*map(str, dag.targetfiles)}
         wanted |= {str(f) for n in dag.targetjobs if n.rule in dag.targetrules for f in n.output}
+        parts = filter(self._is_part, dag.targetjobs & self.cached.keys())
+        wanted |= {self.cached[node].name for node in parts}
         running = {node for node in others if node in dag.targetjobs and not _is_on_disk(node)}
         while True:  # a user's job that runs needs its inputs, and changes its outputs
             try:
@@ -258,7 +260,7 @@ class Adapter:
                 verdict, reason = verdicts.of(job), dag.reason(node)
                 reason.missing_output.update(f for f in node.output if not Path(f).exists())
                 reason.updated_input_run.update(f for f in node.input if f in verdict.waits_for)
-                if _is_on_disk(node) and not verdict.waits_for:
+                if _is_on_disk(node) and not (verdict.waits_for or self._is_part(node)):
                     reason.params_changed = _Reasons(verdict.reasons or ["an output is damaged"])
         return planned
 
