@@ -11,10 +11,9 @@ from lrtl.postprocess.regions import bounding_box, min_area
 from lrtl.settings.stages import ObjectsConfig
 
 MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds
-MAX_PART = 0.25  # area of a part that came off an object or joined it, relative to the object's
-MAX_LOOSE_PART = 0.1  # likewise, of a part that was never connected to it
+MAX_PART = 0.1  # area of a part, such as a tail, relative to its object's
 PART_REACH = 1.0  # gap between a part and its object, in square roots of the object's area
-PIECE_REACH = 0.35  # likewise, between two pieces of any size that were one region
+PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of the smaller area
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
 
 logger = logging.getLogger(__name__)
@@ -161,9 +160,9 @@ def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tra
 
 def _reach(tracklet: Tracklet, host: int, area: int) -> float:
     """Return the gap in pixels within which a tracklet looks like a part of a host of some area."""
-    if tracklet.area < (MAX_PART if tracklet.joins else MAX_LOOSE_PART) * area:
+    if tracklet.area < MAX_PART * area:
         return PART_REACH * area**0.5
-    return PIECE_REACH * max(area, tracklet.area) ** 0.5 if tracklet.joins == host else 0
+    return PIECE_REACH * min(area, tracklet.area) ** 0.5 if tracklet.joins == host else 0
 
 
 def number_objects(tracklets: dict[int, Tracklet], shortest: int) -> np.ndarray:

@@ -87,11 +87,15 @@ def fit_background(
         noise[repaired], unknown[repaired] = 0, False
     tolerance = np.maximum(NOISE_FACTOR * noise, typical) + EDGE_FACTOR * edge_strength(image)
     tolerance = tolerance.clip(0, 255).astype(np.uint8)
+    if earlier is not None:
+        tolerance[behind] = earlier.tolerance[behind]
     differences = np.stack([difference(one, image) for one in samples])
     disputed = (moving & (differences <= tolerance)).sum(0)
     unknown |= disputed > max(MIN_DISPUTED * len(samples), 1)
 
     restless = (differences > typical).mean(0) > MIN_UNCOVERED
+    if earlier is not None:  # leaves uncover their background at times, a resting object does not
+        restless &= (differences <= typical).any(0)
     swaying = restless & (cv2.resize(swaying.astype(np.float32), size) > 0.5)
     swaying = cv2.dilate(swaying.view(np.uint8), around).view(bool)
     count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
