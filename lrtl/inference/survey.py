@@ -13,7 +13,7 @@ from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
 MIN_CHANGE, MAX_NOISE = 10, 18  # grey levels by which a pixel of a thumbnail changes
-NOISE_FACTOR = 6  # between those, the multiple of the median difference that is noise
+NOISE_QUANTILE, NOISE_FACTOR = 0.9, 3  # between those, noise is this multiple of that quantile
 MIN_PIXELS = 2  # of a thumbnail that make a change
 
 
@@ -67,5 +67,5 @@ def _differs(one: np.ndarray, other: np.ndarray) -> bool:
     change = difference(one, other)
     if np.count_nonzero(change > MAX_NOISE) >= MIN_PIXELS:
         return True
-    limit = max(MIN_CHANGE, NOISE_FACTOR * float(np.median(change[::4, ::4])))
+    limit = max(MIN_CHANGE, NOISE_FACTOR * float(np.quantile(change[::4, ::4], NOISE_QUANTILE)))
     return bool(np.count_nonzero(change > limit) >= MIN_PIXELS)

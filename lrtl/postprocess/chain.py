@@ -142,6 +142,7 @@ class Chain:
         boundaries, subtraction = steps
         masks = boundaries(window, runner)
         if field is not None:
+            subtraction.restore({})  # forget the background of earlier windows and clips
             visible = cv2.resize(field.astype(np.float32), window.frames[0].shape[1::-1]) > 0
             return (Mask(soft * visible, masked_view=True) for soft in masks)
         if self.config.fixed_camera == "detect":

@@ -16,7 +16,8 @@ disappears without ever having moved, as a caption or a lamp does, is no object.
 import json
 from collections import deque
 from collections.abc import Iterable, Sequence
-from dataclasses import astuple, replace
+from dataclasses import fields, replace
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
@@ -148,9 +149,10 @@ class ObjectLinker:
 
     def state(self) -> dict[str, Any]:
         """Return what the next frame needs, as lists, dicts, scalars and arrays."""
+        row_of = attrgetter(*(field.name for field in fields(Tracklet)))
         recent = zip(self.earlier, reversed(self.stability.earlier), strict=True)
         return {
-            "tracklets": np.array([*map(astuple, self.tracklets.values())]),
+            "tracklets": np.array([*map(row_of, self.tracklets.values())]),
             "earlier": [Labels.pack(*pair) for pair in recent],
             "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
             "tracked": self.tracked,

@@ -197,6 +197,15 @@ def test_shots_are_read_in_one_go_and_links_to_a_clip_each_anew(tmp_path, monkey
         [*reader.frames(replace(shots[3], last=99))]
 
 
+def test_frames_after_a_long_gap_are_the_right_ones(tmp_path):
+    write_video(
+        tmp_path / "clip.avi", [scene(0, t, 16, 32) for t in range(150)], "yuvj420p", "mjpeg"
+    )
+    (shot,), numbers = find_shots(tmp_path / "clip.avi"), [0, 1, 90, 91, 149]
+    expected = np.stack([*decode(tmp_path / "clip.avi")])[numbers]
+    np.testing.assert_array_equal([*ShotReader().pictures(shot, numbers)], expected)
+
+
 def test_letters_of_any_alphabet_stay_in_names():
     names = ["Grüße (1)", "Gru\u0308\u00dfe (1)", "散歩.final", "a/b c"]
     assert [name_of(Path(f"{name}.mp4")) for name in names] == [

@@ -98,6 +98,15 @@ def test_an_object_stays_through_windows_in_which_it_never_moves(rests, monkeypa
     assert min(map(jaccard, subtracted(frames, length=12), truth > 0)) > 0.85
 
 
+def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_their_masks():
+    frames, truth = scenes.walker(frames=16)
+    stretches = find_stretches(frames[:11])
+    window = replace(no_motion(frames), numbers=range(16), stretches=stretches).crop(10, 16)
+    masks = [*BackgroundSubtraction(no_motion)(window, truth[10:], SERIAL)]
+    assert [one.fixed_camera for one in masks] == [True] + [False] * 5
+    np.testing.assert_array_equal([one.soft for one in masks[1:]], truth[11:])
+
+
 def test_the_motion_mask_decides_where_the_background_is_never_seen():
     frames, truth = scenes.walker(rests=range(24), frames=8)
     assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95

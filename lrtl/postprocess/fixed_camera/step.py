@@ -92,7 +92,8 @@ class BackgroundSubtraction:
             else:
                 span = numbers[part[0]], numbers[part[-1]] + 1
                 frames = window.crop(part[0], part[-1] + 1)
-                for soft in self._correct(stretch, span, frames, own, runner):
+                packed = [np.packbits(one > 0.5, axis=1) for one in own] if window.has_flow else []
+                for soft in self._correct(stretch, span, frames, packed, runner):
                     yield Mask(soft, fixed_camera=True)
 
     def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:
@@ -120,13 +121,15 @@ class BackgroundSubtraction:
         stretch: Stretch,
         span: tuple[int, int],
         window: Window,
-        masks: Iterable[np.ndarray],
+        packed: Sequence[np.ndarray],
         runner: Runner,
     ) -> Iterator[np.ndarray]:
-        """Return new soft masks (H, W) for a window that has the frames `span` of a stretch."""
+        """Return new soft masks (H, W) for a window that has the frames `span` of a stretch.
+
+        `packed` has the bits of their motion masks, if they have flow.
+        """
         size = window.frames[0].shape[1::-1]
         small = reduce(window.frames[0], WORKING_AREA).shape[1::-1]
-        packed = [np.packbits(soft > 0.5, axis=1) for soft in masks] if window.has_flow else []
 
         def moving(t: int) -> np.ndarray:
             if not packed:
