@@ -154,10 +154,13 @@ class _Decoder:
         earlier_key = self.index.key_of(max(key - 1, 0))
         self.spreading = {source for source in self.spreading if source >= earlier_key}
         # Leading frames refer to both sides of their key frame, and no other frame refers to them.
-        sources = (source for source in self.spreading if source < packet)
-        if not is_leading:
-            sources = (s for s in sources if s >= key and not self.index.is_leading(s))
-        return None if next(sources, None) is None else DEPENDENT
+        for source in (source for source in self.spreading if source < packet):
+            if self.index.is_leading(source):
+                if is_leading and source > key:
+                    return DEPENDENT
+            elif is_leading or source >= key:
+                return DEPENDENT
+        return None
 
 
 def _is_reference(codec: str, frame: av.VideoFrame, data: bytes) -> bool:

@@ -24,6 +24,7 @@ FRAME_PER_PACKET = ("h264", "hevc", "av1", "vp9", "mpeg1video", "mpeg2video", "m
 MAX_SKIP_BYTES = 19  # of an MPEG-4 packet that may stand for no frame
 MAX_REORDERING = 20  # frames by which the order of decoding differs from that of display
 PROBED_PACKETS = 12  # from the first key frame on, which are decoded to test the numbering
+MAX_FLAGGED = 0.2  # fraction of packets marked as corrupt; more are a fault of the muxer
 DEFAULT_STEP = 1 / 25  # seconds between frames, if a stream has neither times nor a rate
 
 
@@ -33,7 +34,7 @@ class Index:
 
     starts: np.ndarray  # (P,) presentation time in seconds, NaN if a packet has none
     keys: np.ndarray  # the packets of key frames
-    gaps: dict[int, str]  # the packets that follow an unreadable part of the file, with the reason
+    gaps: dict[int, str]  # the packets in or before which data is lost, with the reason
     step: float  # the usual time between frames, in seconds
     unordered: bool  # frames may be reordered, but the times are those of decoding, as in AVI
     lost_end: str | None  # how the file shows that its end is missing
@@ -78,16 +79,19 @@ def _index(path: Path, version: tuple[int, ...]) -> Index:
     with open_video(path) as container:
         stream = shown_stream(container, path)
         columns, gaps, end = _scan(container, stream, path)
-        starts, decoding_times, lengths, sizes, is_key, is_discarded = columns
+        starts, decoding_times, lengths, sizes, is_key, is_discarded, is_flagged = columns
         timed, codec = ~np.isnan(starts), stream.codec_context
         steps = np.diff(np.unique(starts[timed]))
         rate = stream.guessed_rate or stream.average_rate
         lost_end = _lost_end(container, stream, path, starts[timed], lengths[timed], end)
+        step = float(np.median(steps)) if len(steps) else float(1 / rate) if rate else DEFAULT_STEP
+        if container.format.name == "mpegts":
+            gaps |= _transport_losses(is_flagged, is_key, decoding_times, step)
         index = Index(
             starts,
             np.flatnonzero(is_key),
             gaps,
-            float(np.median(steps)) if len(steps) else float(1 / rate) if rate else DEFAULT_STEP,
+            step,
             _is_unordered(container, stream, path, starts[timed]),
             gaps.get(len(starts), lost_end),
         )
@@ -118,7 +122,7 @@ def _is_unordered(
 def _scan(
     container: InputContainer, stream: av.VideoStream, path: Path
 ) -> tuple[np.ndarray, dict[int, str], float]:
-    """Return six columns on the packets of a stream, its gaps, and the end time of all streams."""
+    """Return seven columns on a stream's packets, its gaps, and the end time of all streams."""
     rows, gaps, end, count = array("d"), {}, 0.0, 0
     for packet in read_packets(container):
         if isinstance(packet, str):
@@ -130,8 +134,27 @@ def _scan(
         end = end if packet.pts is None else max(end, start + length)
         if packet.stream.index == stream.index:
             check_frames(count := count + 1, path)
-            rows.extend((start, dts, length, packet.size, packet.is_keyframe, packet.is_discard))
-    return np.array(rows).reshape(-1, 6).T.copy(), gaps, end
+            flags = packet.is_keyframe, packet.is_discard, packet.is_corrupt
+            rows.extend((start, dts, length, packet.size, *flags))
+    return np.array(rows).reshape(-1, 7).T.copy(), gaps, end
+
+
+def _transport_losses(
+    is_flagged: np.ndarray, is_key: np.ndarray, decoding_times: np.ndarray, step: float
+) -> dict[int, str]:
+    """Find the packets of an MPEG-TS file that lack data, or that follow a lost frame.
+
+    FFmpeg flags the packet before the one during or after which its counter of transport packets
+    jumps. A jump before a key frame is no evidence, because joined recordings have one too.
+    """
+    losses = {}
+    if np.count_nonzero(is_flagged) > MAX_FLAGGED * len(is_flagged):
+        return losses
+    for packet in (np.flatnonzero(is_flagged[:-2]) + 1).tolist():
+        if not is_key[packet + 1]:
+            lacks_frame = decoding_times[packet + 1] - decoding_times[packet] > 1.5 * step
+            losses[packet + int(lacks_frame)] = "data of the stream is lost"
+    return losses
 
 
 def _numbers(

@@ -25,6 +25,7 @@ KINDS = {
     "reordered.avi": ("libx264", X264 | {"bf": "2", "b_strategy": "0"}),
     "raw.h264": ("libx264", X264 | {"bf": "2", "b_strategy": "0"}),
     "hevc.mp4": ("libx265", {"x265-params": X265, "preset": "ultrafast"}),
+    "hevc.ts": ("libx265", {"x265-params": f"{X265}:open-gop=0:bframes=0", "preset": "ultrafast"}),
     "vp9.webm": ("libvpx-vp9", {"g": "10", "cpu-used": "8", "deadline": "realtime"}),
     "vp8.webm": ("libvpx", {"g": "10", "cpu-used": "8"}),
     "mpeg2.ts": ("mpeg2video", {"g": "10", "bf": "2", "b": "2M"}),
@@ -110,6 +111,17 @@ def test_a_lost_packet_spoils_the_frames_up_to_the_next_key_frame(tmp_path):
     with pytest.raises(ValueError, match=r"plain\.ts: frame 15 "):
         list(read_frames(path, 15))
     assert damaged_in(path) == [*range(10, 20)]
+
+
+@pytest.mark.parametrize("name", ["plain.ts", "hevc.ts"])
+def test_losses_that_the_decoder_overlooks_are_found_in_a_transport_stream(tmp_path, name):
+    data = (path := write(tmp_path / name)).read_bytes()
+    with av.open(path) as video:
+        at = [packet.pos for packet in video.demux()]
+    path.write_bytes(data[: at[14]] + data[at[15] :])  # a whole frame
+    assert damaged_in(path) == [*range(14, 19)]
+    path.write_bytes(data[: at[20] + 4 * 188] + data[at[20] + 5 * 188 :])
+    assert damaged_in(path) == [*range(20, 30)]
 
 
 @pytest.mark.parametrize("at", [0, 13, 20, 49])
