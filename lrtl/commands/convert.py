@@ -21,11 +21,12 @@ def convert(
     """Turn what the authors of one of the papers released into a run.
 
     Args:
-        checkpoints: before all flags; one as released, for instance davis_best_ckpt.pth, or
-            gwm_davis.pth as the workflow fetches it, or OCLR's; or a selector's and a corrector's.
-        out: the run's folder, a new one, also -o.
-        backbone_weights: the published file of DINO's ViT-B/8, on which all but OCLR are built, or
-            those of ViT-S/8 and ViT-S/16 for a selector and a corrector.
+        checkpoints: one of the authors' checkpoints, such as davis_best_ckpt.pth, gwm_davis.pth
+            (as the workflow downloads it) or OCLR's; or two, a selector's and a corrector's. Give
+            them before any flag.
+        out: or -o, the run folder to create.
+        backbone_weights: the pretrained weights of DINO's ViT-B/8, or of ViT-S/8 and ViT-S/16 for
+            a selector and a corrector. OCLR needs none.
 
     Raises:
         ValueError: `out` is there already, or one of the files is not what it should be.

@@ -32,7 +32,7 @@ def export(
             (a JSON file), mots (a text file per clip), yolo (a dataset with frames), cvat (an XML
             file per shot), colmap (a mask per frame), alpha (a transparent video per shot), or
             onnx (the network).
-        out: the new file or folder, also -o.
+        out: or -o, the file or folder to create.
         with_frames: write a dataset folder that also holds the frames.
         polygons: for coco, write polygons instead of run lengths.
         results: for coco and youtube-vis, write predictions with scores instead of annotations.

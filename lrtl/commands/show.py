@@ -55,15 +55,16 @@ SHOWN = (
 def show(
     path: Path, out: Path | None = None, sequence: Path | None = None, rerun: bool = False
 ) -> Path:
-    """Draw a product of the pipeline: frames, motion, masks, training curves, scores, tables.
+    """Draw an output of the workflow: frames, motion, masks, training curves, scores, tables.
 
     Args:
-        path: the product; what it is its content says, wherever it lies.
-        out: the picture, a PNG, also -o; by default a new file here, called as the product.
-        sequence: the prepared sequence that flow, tracks or masks are of. By default the one in
-            the same folder of results, and where there is none they are drawn without frames.
-        rerun: write a recording of all frames, an .rrd for the viewer of rerun.io, in place of a
-            picture of some; needs `pip install rerun-sdk`.
+        path: an output file or folder. Its kind is detected from its content.
+        out: or -o, the PNG file to write. The default is a new file in the current folder, named
+            after the input.
+        sequence: the prepared sequence that the flow, tracks or masks belong to. The default is the
+            one in the same results folder. Without one, no frames are drawn.
+        rerun: write all frames to an .rrd recording for the Rerun viewer (rerun.io), instead of a
+            picture of some frames. Needs `pip install rerun-sdk`.
 
     Returns:
         Where the picture is.

@@ -16,6 +16,12 @@ REACH = 10  # frames either way that trails are drawn through; longer ones hide 
 def write_motion_sheet(sequence: Path, flow: Path, tracks: Path, out: Path) -> None:
     """Write a sheet (PNG) of frames, their flow at the smallest gap and their tracks.
 
+    Args:
+        sequence: the prepared sequence.
+        flow: the sequence's flow store.
+        tracks: the sequence's track store.
+        out: the PNG file to write.
+
     Raises:
         ValueError: a store is damaged or of another sequence; it is named.
     """

@@ -39,7 +39,7 @@ def write_page(product: Path) -> None:
     """
     body = {".csv": _table, ".mp4": _video}[product.suffix](product)
     with whole_file(product.with_suffix(".html")) as temporary:
-        temporary.write_text(PAGE.format(title=escape(product.name), body=body))
+        temporary.write_text(PAGE.format(title=escape(product.name), body=body), "utf-8")
 
 
 def _table(csv: Path) -> str:

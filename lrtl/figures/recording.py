@@ -1,4 +1,4 @@
-"""Products as recordings for the viewer of rerun.io: every frame, to step through and to zoom."""
+"""Write outputs as recordings for the rerun.io viewer, which steps through every frame."""
 
 from collections.abc import Callable
 from itertools import pairwise
@@ -11,7 +11,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.figures.motion import REACH
 from lrtl.figures.trails import time_colours
 from lrtl.figures.wheel import colour_flows
-from lrtl.files.images import read_mask
+from lrtl.files.images import read_ids
 from lrtl.files.whole import whole_file
 from lrtl.machine.packages import optional
 from lrtl.models.components import ComponentStore
@@ -19,11 +19,11 @@ from lrtl.motion.grids import resized_points
 from lrtl.motion.store import FlowStore, TrackStore
 
 RERUN = "pip install rerun-sdk, which takes 700 MB"
-Layers = Callable[[int], dict]  # what lies on a frame: a name to what rerun draws
+Layers = Callable[[int], dict]  # maps a frame's index to its rerun layers, by name
 
 
 def record(layers: Layers, length: int, sequence: Sequence | None, out: Path) -> None:
-    """Write a recording (.rrd) of what is on the frames of a clip, and of these if they are there.
+    """Write a recording (.rrd) of the layers of a clip, over its frames if they are given.
 
     Raises:
         ValueError: rerun is not installed.
@@ -37,7 +37,7 @@ def record(layers: Layers, length: int, sequence: Sequence | None, out: Path) ->
             if sequence:
                 stream.log("frame", rerun.Image(sequence.frame(index)).compress())
             here = layers(index)
-            for name in shown - here.keys():  # else it would stay
+            for name in shown - here.keys():  # rerun would keep showing it
                 stream.log(f"frame/{name}", rerun.Clear(recursive=False))
             for name, layer in here.items():
                 stream.log(f"frame/{name}", layer)
@@ -45,7 +45,7 @@ def record(layers: Layers, length: int, sequence: Sequence | None, out: Path) ->
 
 
 def truth_layers(sequence: Sequence) -> Layers:
-    """The ground truth of frames that have one."""
+    """Show the ground truth of the annotated frames."""
     rerun = optional("rerun", RERUN)
 
     def layers(index: int) -> dict:
@@ -56,7 +56,7 @@ def truth_layers(sequence: Sequence) -> Layers:
 
 
 def flow_layers(store: FlowStore, size: tuple[int, int]) -> Layers:
-    """Flow at the smallest gap, every frame by a wheel of its own, at a size (H, W)."""
+    """Show the flow of the smallest gap at a size (H, W), with colours scaled for each frame."""
     rerun, gaps = optional("rerun", RERUN), store.attributes["gaps"]
     gap = min(gaps, key=lambda gap: (abs(gap), gap < 0))
 
@@ -70,7 +70,7 @@ def flow_layers(store: FlowStore, size: tuple[int, int]) -> Layers:
 
 
 def track_layers(store: TrackStore, size: tuple[int, int]) -> Layers:
-    """Where points that are visible in a frame of a size (H, W) were and will be."""
+    """Show the trails of the points that are visible in each frame of a size (H, W)."""
     rerun, colours, about = optional("rerun", RERUN), time_colours(REACH), store.attributes
     stored = about["height"], about["width"]
 
@@ -89,17 +89,17 @@ def track_layers(store: TrackStore, size: tuple[int, int]) -> Layers:
 
 
 def component_layers(store: ComponentStore, size: tuple[int, int]) -> Layers:
-    """The likeliest component of every pixel, at a size (H, W)."""
+    """Show the most probable component of each pixel, at a size (H, W)."""
     rerun, names = optional("rerun", RERUN), store.attributes["names"]
     return lambda index: {"components": rerun.SegmentationImage(store.labels(names[index], size))}
 
 
 def mask_layers(folder: Path, names: list[str]) -> Layers:
-    """Masks, or ids of objects, of frames of some names; not all need have one."""
+    """Show the masks or object ids of the named frames; a frame may lack its mask."""
     rerun = optional("rerun", RERUN)
 
     def layers(index: int) -> dict:
         path = folder / f"{names[index]}.png"
-        return {"segments": rerun.SegmentationImage(read_mask(path))} if path.exists() else {}
+        return {"segments": rerun.SegmentationImage(read_ids(path))} if path.exists() else {}
 
     return layers

@@ -19,7 +19,7 @@ from lrtl.figures.overlays import (
 from lrtl.figures.pages import write_page
 from lrtl.figures.sheets import SHEET_FRAMES, Legend, outline_width, spaced, swatch, write_sheet
 from lrtl.figures.videos import write_video
-from lrtl.files.images import natural, read_mask
+from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.models.components import ComponentStore
 
@@ -30,6 +30,7 @@ COMPONENTS = np.array(
     ],
     np.float32,
 )
+MAX_LEGEND_IDS = 24
 LEGEND = [("foreground", swatch(FOREGROUND, 6)), ("ground truth", swatch(TRUTH, 2))]
 
 
@@ -41,10 +42,10 @@ def write_pictures(
     Args:
         sequence: the prepared sequence.
         masks: the folder of its foreground masks.
-        components: the store of its components.
-        objects: the folder of its objects.
-        overlay: the video, beside which is a page with it.
-        sheet: the contact sheet.
+        components: the sequence's component store.
+        objects: the folder of its object masks.
+        overlay: the overlay video to write. An HTML page that shows it is written beside it.
+        sheet: the contact sheet to write.
     """
     opened = Sequence.open(sequence)
     draw_overlay(opened, masks, overlay)
@@ -92,7 +93,7 @@ def contact_sheet(
         labels = components.labels(stem, size)
         mask = read_mask(masks / f"{stem}.png", size) > 0
         tinted = draw_foreground(frame, mask, sequence.mask(index), outline_width(frame))
-        ids = read_mask(objects / f"{stem}.png", size)
+        ids = read_ids(objects / f"{stem}.png", size)
         pictures = (frame, draw_components(frame, labels), tinted, draw_objects(frame, ids))
         for row, picture in zip(rows, pictures, strict=True):
             rows[row].append(picture)
@@ -109,11 +110,12 @@ def compare(
     Rows are the frame, the ground truth and the foreground of every run.
 
     Args:
-        sequences: prepared, with ground truth; of more than fit, evenly spaced ones are taken.
+        sequences: prepared sequences with ground truth. If there are more than six, six evenly
+            spaced ones are shown.
         runs: folders of masks, `results/masks/{dataset}/{experiment}/seed{seed}`.
-        title: of the sheet.
-        out: the picture.
-        objects: whether every id has a colour of its own.
+        title: the title of the contact sheet.
+        out: the picture to write.
+        objects: draw each object id in its own colour.
 
     Raises:
         ValueError: a mask is missing, damaged or of another size; the file is named.
@@ -179,7 +181,7 @@ def segment_sheet(folder: Path, sequence: Sequence | None, out: Path) -> None:
     paths = sorted(folder.glob("*.png"), key=lambda path: natural(path.stem))
     paths = [paths[i] for i in spaced(len(paths), SHEET_FRAMES)]
     size = sequence.size if sequence else None
-    masks = [read_mask(path, size) for path in paths]
+    masks = [read_ids(path, size) for path in paths]
     ids = [int(i) for i in sorted(set().union(*map(np.unique, masks))) if i > 0]
     several = len(ids) > 1
     pictures = []
@@ -191,7 +193,7 @@ def segment_sheet(folder: Path, sequence: Sequence | None, out: Path) -> None:
         else:
             picture = draw_foreground(frame, mask > 0, truth, outline_width(frame))
         pictures.append(picture)
-    colours = [(f"id {i}", swatch(object_colour(i), 6)) for i in ids]
+    colours = [(f"id {i}", swatch(object_colour(i), 6)) for i in ids[:MAX_LEGEND_IDS]]
     legend = (colours if several else LEGEND[:1]) + _truth_legend(sequence)
     rows = {"segments" if several else "foreground": pictures}
     aspect, captions = sequence.aspect if sequence else 1.0, [path.stem for path in paths]

@@ -1,4 +1,4 @@
-"""Still images and what was found in them: some of a benchmark, and the worst."""
+"""Draw a contact sheet of a benchmark's still images: a sample of the masks, and the worst."""
 
 from pathlib import Path
 from typing import NamedTuple
@@ -16,12 +16,12 @@ class Shown(NamedTuple):
 
     overlap: float
     caption: str
-    image: np.ndarray  # (h, w, 3) uint8, of one shape for all
+    image: np.ndarray  # (h, w, 3) uint8, the same shape in every column
     found: np.ndarray
 
 
 class StillsSheet:
-    """A sheet whose pictures are chosen as images come: evenly spaced ones, then the worst."""
+    """A contact sheet that keeps evenly spaced images, and those with the lowest J."""
 
     def __init__(self, count: int) -> None:
         self.spaced = set(spaced(count, SHEET_FRAMES).tolist())
@@ -29,7 +29,7 @@ class StillsSheet:
         self.worst: list[Shown] = []
 
     def add(self, index: int, still: Still, mask: np.ndarray, overlap: float) -> None:
-        """Take the next image with its mask (H, W) bool, and the J of that, if it is to be seen."""
+        """Add the next image with its mask (H, W) bool and that mask's J, if the sheet shows it."""
         bad = len(self.worst) < SHEET_FRAMES or overlap < self.worst[-1].overlap
         if not bad and index not in self.spaced:
             return
@@ -53,7 +53,7 @@ class StillsSheet:
 
 
 def _framed(picture: np.ndarray) -> np.ndarray:
-    """A picture (H, W, 3) as large as fits into white of 4 to 3."""
+    """Scale a picture (H, W, 3) to fit into a white 4:3 rectangle."""
     width, height = SHEET_WIDTH, SHEET_WIDTH * 3 // 4
     scale = min(width / picture.shape[1], height / picture.shape[0])
     small = cv2.resize(picture, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
