@@ -383,7 +383,7 @@ presets:
   sam2:
     <<: *light
     flow: *instant
-    merge: {<<: *any_camera, refinement: probe, tracking: sam2}
+    merge: {<<: *any_camera, refinement: probe, tracking: sam2, tracking_side: 448, tracking_stride: 3}
 
 # A dataset states what differs from the preset.
 datasets:

@@ -14,12 +14,12 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.files.weights import load_weights
-from lrtl.machine.packages import optional
+from lrtl.machine.packages import TRANSFORMERS, optional
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.inputs import RGB_MEAN, RGB_STD
 
 WEIGHTS = "sam2.1_hiera_tiny.safetensors"
-INSTALL = "SAM 2.1 needs the extra sam2; run: pip install 'transformers>=5.23'"
+INSTALL = f"SAM 2.1 needs the extra sam2; run: {TRANSFORMERS.install}"
 FULL_SIDE = 1024  # pixels of the square input that the model was trained on
 MASK_LOGIT = 6.0  # magnitude of a mask prompt
 MEAN, DEVIATION = np.array([RGB_MEAN, RGB_STD], np.float32)
@@ -131,14 +131,25 @@ class Sam2:
         pointers = torch.stack([one.pointer for one in memories]).view(-1, 1, model.mem_dim)
         positions = [one.positions + times[slot] for one, slot in zip(memories, slots, strict=True)]
         with autocast(self.device, self.precision):
-            tokens = model.memory_attention(
-                current_vision_features=features.tokens,
-                current_vision_position_embeddings=features.positions,
-                memory=torch.cat([*(one.tokens for one in memories), pointers]),
-                memory_posision_embeddings=torch.cat([*positions, self._pointer_times(ages)]),
+            tokens = model.memory_attention(  # by position, because one name is misspelt
+                features.tokens,
+                torch.cat([*(one.tokens for one in memories), pointers]),
+                features.positions,
+                torch.cat([*positions, self._pointer_times(ages)]),
                 num_object_pointer_tokens=len(pointers),
             )
         return self._decode(features, tokens.reshape(features.tokens.shape))
+
+    def pack(self, memory: Memory) -> list[tuple[str, np.ndarray]]:
+        """Convert a memory to float32 arrays without loss, each with the name of its type."""
+        return [(str(t.dtype).removeprefix("torch."), t.float().cpu().numpy()) for t in memory]
+
+    def unpack(self, packed: Sequence[tuple[str, np.ndarray]]) -> Memory:
+        """Convert a result of `pack` back."""
+        parts = (
+            torch.tensor(array).to(self.device, getattr(torch, kind)) for kind, array in packed
+        )
+        return Memory(*parts)
 
     def _pointer_times(self, ages: list[int]) -> Tensor:
         """Encode the ages in frames of object pointers, each of which is several tokens."""

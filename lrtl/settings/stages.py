@@ -114,7 +114,7 @@ class SamplesConfig:
     track_filter: PositiveInt
     """Length in frames of the moving average along a track; an odd number."""
     context: PositiveInt
-    """Frames in each direction that the track losses see, f."""
+    """Frames in each direction that the track losses use, f."""
     boundary: Literal["paper", "released"]
     """Whether windows are reflected (paper) or shifted (released) at the ends of a video."""
     neighbours: Annotated[int, Field(ge=0, le=1)]
@@ -131,9 +131,9 @@ class SamplesConfig:
     This and window_sides are ignored if losses.smoothness or losses.track_use is released.
     """
     window_sides: Literal["both", "one"] = "both"
-    """With one, each sample sees only the past or only the future of its frame."""
+    """With one, each sample uses only the past or only the future of its frame."""
     moving_share: Annotated[float, Field(ge=0, lt=1)] = 0.0
-    """Fraction of the tracks that are sampled in proportion to their speed against the camera."""
+    """Fraction of the tracks sampled in proportion to their speed relative to the camera."""
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility
@@ -179,7 +179,7 @@ class NetworkConfig:
     backbone_weights: Path | None = None
     """The pretrained weights of the backbone, if there is one."""
     window: PositiveInt = 7
-    """Frames that a refiner corrects together, or that `layered` sees in a training step."""
+    """Frames that a refiner corrects together, or that `layered` takes in a training step."""
     exemplars: Annotated[int, Field(ge=3)] = 10
     """Exemplar frames per object that a refiner uses."""
     background: PositiveInt = 4
@@ -245,15 +245,15 @@ class LossConfig:
     rank: PositiveInt
     """Singular values that are not penalised."""
     track_use: Literal["exact", "released"]
-    """How masks are sampled at tracks and visibility is measured: exactly, or as released."""
+    """How masks are sampled at tracks and visibility measured: exactly, or as the authors' code."""
     robust_flow_weight: NonNegativeFloat = 0.0
     """Weight of the robust flow loss, no unit."""
     trust_inconsistent: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """Weight in that loss of a pixel whose forward and backward flow disagree."""
+    """Weight in the robust flow loss of a pixel whose forward and backward flow disagree."""
     trust_interior: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """Weight in that loss of a pixel far from motion boundaries."""
+    """Weight in the robust flow loss of a pixel far from motion boundaries."""
     dropped_pairs: Annotated[float, Field(ge=0, lt=1)] = 0.0
-    """Fraction of a step's frame pairs, those with the worst fit, that it drops."""
+    """Fraction of a step's frame pairs that the robust flow loss drops, worst fit first."""
     target_confidence: Share = 0.0
     """Minimum |2 p - 1| of a pseudo-label p. Above 0, flickering labels are ignored too."""
     target_fade: NonNegativeInt = 0
@@ -345,7 +345,7 @@ class MergeConfig:
     proposed: Share
     """Weight with which the proposals are blended into the foreground."""
     still: NonNegativeFloat
-    """Minimum foreground motion against the background, in px at 854 x 480; 0 disables it."""
+    """Minimum foreground motion relative to the background, in px at 854 x 480; 0 is off."""
     parallax: Literal["kept", "background"] = "kept"
     """Whether static objects that appear to move by parallax are kept or become background."""
     affinity_weights: Path | None = None
@@ -357,7 +357,7 @@ class MergeConfig:
     proposals: Path | None = None
     """The proposer's components, if they choose the foreground."""
     field_of_view: Literal["whole", "detect"] = "whole"
-    """With detect, the still surround of an endoscope, a fisheye lens or a vignette is ignored."""
+    """With detect, the static surround of an endoscope, fisheye lens or vignette is ignored."""
     fixed_camera: Literal["ignore", "detect"] = "ignore"
     """With detect, a background model corrects the masks wherever the camera is fixed."""
     tracking: Annotated[str, OneOf(TRACKING)] = "none"
@@ -365,7 +365,11 @@ class MergeConfig:
     tracking_weights: Path | None = None
     """SAM 2.1's pretrained weights, if it tracks the objects."""
     features: Path | None = None
-    """Stored features. With them, proposals choose nothing that looks like background."""
+    """The feature store. With it, proposals select no component that resembles background."""
+    tracking_side: Annotated[int, Field(ge=64, le=1024, multiple_of=32)] = 448
+    """Side in px of the crops that SAM 2.1 takes as input; it was trained on 1024."""
+    tracking_stride: PositiveInt = 3
+    """SAM 2.1 segments one of this many frames, and flow propagates its masks to the others."""
 
 
 @dataclass(frozen=True, config=STRICT)

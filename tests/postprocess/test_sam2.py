@@ -1,5 +1,6 @@
 """The SAM 2.1 step. A stand-in that knows colours tests its logic; the real weights, its masks."""
 
+import copy
 import sys
 from types import SimpleNamespace
 
@@ -39,6 +40,11 @@ class ByColour:
     def follow(self, image, prompts, recent):
         return self._segment(image, prompts[0])
 
+    def pack(self, colour):
+        return colour
+
+    unpack = pack
+
     def _segment(self, image, colour):
         mask = (np.abs(image - colour).max(2) < 60) & (not self.blind)
         logits = torch.from_numpy(20 * mask - 10.0)
@@ -63,13 +69,38 @@ def line(start, end, frames=36):
     return np.linspace(start, end, frames)
 
 
-def tracked(tracking, frames, masks, length=None):
+def plain(tree):
+    """Copy a state as a file would give it back."""
+    if isinstance(tree, dict):
+        return {key: plain(value) for key, value in tree.items()}
+    if isinstance(tree, list | tuple):
+        return [*map(plain, tree)]
+    assert type(tree) in (int, str, np.ndarray)
+    return copy.copy(tree)
+
+
+def alike(*paths):
+    """Film objects of one colour."""
+    textures = [scenes.plain(RED)] * len(paths)
+    frames, truth = scenes.film(scenes.plain(128), paths, textures, (20, 13))
+    return frames, truth, truth > 0
+
+
+def ids_of(result, truth):
+    return [set(np.unique(result.ids[truth == n])) - {0} for n in range(1, truth.max() + 1)]
+
+
+def tracked(tracking, frames, masks, length=None, resume=False, fixed=True):
     results = []
     for start in range(0, len(frames), length := length or len(frames)):
         some, given = frames[start : start + length], masks[start : start + length]
         flows = np.zeros((len(some) - 1, 2, 36, 64), np.float32)
         soft = np.stack([cv2.resize(mask.astype(np.float32), (64, 36)) for mask in given])
-        results += tracking(Window(some, soft, flows, flows, start=start), given, True, SERIAL)
+        results += tracking(Window(some, soft, flows, flows, start=start), given, fixed, SERIAL)
+        if resume:
+            state = plain(tracking.state())
+            tracking.tracks, tracking.started = [], 0
+            tracking.restore(state)
     return SimpleNamespace(
         foreground=np.stack([one.foreground for one in results]),
         ids=np.stack([one.identities for one in results]),
@@ -114,6 +145,76 @@ def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first
     results = [*tracking(window, wide[12:], True, SERIAL)]
     np.testing.assert_array_equal([one.foreground for one in results], wide[12:])
     assert all(one.fell_back for one in results)
+
+
+@pytest.mark.parametrize("length", [None, 12])
+@pytest.mark.parametrize(
+    "second",
+    [
+        line((-260, 90), (160, 90)),  # enters on the other side as the first leaves
+        line((-340, 90), (150, 90)),  # a moment later
+    ],
+)
+def test_a_similar_newcomer_does_not_get_the_id_of_an_object_that_has_left(
+    tracking, second, length
+):
+    frames, truth, masks = alike(line((150, 90), (570, 90)), second)
+    first, second = ids_of(tracked(tracking, frames, masks, length), truth)
+    assert first and second and not first & second
+
+
+@pytest.mark.parametrize("length", [None, 12])
+def test_the_next_object_on_a_conveyor_is_not_the_one_that_went_out_of_sight(tracking, length):
+    path = line((50, 90), (270, 90), 18)
+    frames, truth, masks = alike(np.concatenate([path, path[-1:].repeat(12, 0), path]))
+    frames[18:30], truth[18:30], masks[18:30] = 128, 0, False
+    truth[30:] *= 2
+    first, second = ids_of(tracked(tracking, frames, masks, length), truth)
+    assert first and second and not first & second
+
+
+@pytest.mark.parametrize("fixed", [True, False])
+def test_a_brief_object_stays_foreground_beside_a_tracked_one(tracking, fixed):
+    frames, truth, wide = clip(line((70, 40), (130, 40), 18), line((-300, 140), (650, 140), 18))
+    assert 3 < (truth == 2).any((1, 2)).sum() < 8
+    result = tracked(tracking, frames, wide, fixed=fixed)
+    assert result.foreground[truth == 2].mean() > 0.95 and not result.ids[truth == 2].any()
+    assert jaccard(result.foreground[:, :90], truth[:, :90] > 0) > 0.9
+
+
+def test_track_numbers_go_beyond_255(tracking):
+    frames, truth, wide = clip(line((60, 50), (120, 50)), line((440, 130), (200, 130)))
+    tracking.restore({"started": 300, "tracks": []})
+    flows = np.zeros((35, 2, 36, 64), np.float32)
+    window = Window(frames, np.zeros((36, 36, 64), np.float32), flows, flows, start=1)
+    *_, last = tracking(window, wide, True, SERIAL)
+    assert [np.median(last.identities[truth[-1] == n]) for n in (1, 2)] == [301, 302]
+
+
+def test_a_restored_state_gives_the_results_of_an_unbroken_run(tracking):
+    frames, _, wide = clip(line((40, 60), (280, 60), 48), line((440, 130), (60, 130), 48))
+    frames[12:36, :90], wide[12:36, :90] = 128, False
+    unbroken, resumed = (tracked(tracking, frames, wide, 12, resume) for resume in (False, True))
+    np.testing.assert_array_equal(unbroken.ids, resumed.ids)
+    assert unbroken.ids.max() == 2
+
+
+@pytest.mark.parametrize("stride", [1, 3])
+def test_patience_is_counted_in_frames(tracking, stride):
+    tracking.stride = stride
+    frames, _, wide = clip(line((100, 90), (124, 90), 25))
+    frames[19:], wide[19:] = 128, False
+    tracked(tracking, frames, wide)
+    assert [track.missed for track in tracking.tracks] == [6]
+
+
+def test_the_device_does_not_change_the_method(monkeypatch):
+    asked = []
+    monkeypatch.setattr(step, "load_sam2", lambda weights, side, device: asked.append(side))
+    for name in ("cpu", "cuda"):
+        monkeypatch.setattr(step, "device", lambda name=name: torch.device(name))
+        asked.append(step.Sam2Tracking(merge_config()).stride)
+    assert asked == [448, 3, 448, 3]
 
 
 def test_what_is_remembered_does_not_grow_with_the_clip(tracking, monkeypatch):
@@ -162,6 +263,7 @@ def pretrained():
         pytest.skip(f"SAM 2.1 cannot be fetched: {error}")
 
 
+@pytest.mark.long
 def test_following_agrees_with_the_session_of_transformers(pretrained):
     from transformers import Sam2VideoInferenceSession
 
@@ -184,13 +286,25 @@ def test_following_agrees_with_the_session_of_transformers(pretrained):
         torch.testing.assert_close(prediction.logits, logits, atol=0.05, rtol=0.01)  # it rounds
 
 
-def test_the_pretrained_model_tightens_masks_and_separates_touching_objects(
-    pretrained, monkeypatch
-):
-    monkeypatch.setattr(step, "CPU_SIDE", 224)
+@pytest.mark.long
+def test_the_pretrained_model_tightens_masks_and_separates_touching_objects(pretrained):
     frames, truth = scenes.crossing(0, frames=28)
     frames, truth = frames[:16], truth[:16]
     wide = np.stack([cv2.dilate(ids, np.ones((7, 7))) > 0 for ids in truth])
-    result = tracked(step.Sam2Tracking(merge_config(tracking_weights=pretrained)), frames, wide)
+    config = merge_config(tracking_weights=pretrained, tracking_side=224)
+    result = tracked(step.Sam2Tracking(config), frames, wide)
     assert jaccard(wide, truth > 0) < 0.75 < 0.85 < jaccard(result.foreground, truth > 0)
     assert result.ids.max() == 2 and scenes.id_switches(result.ids, truth) == 0
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("precision", ["float32", "bfloat16"])
+def test_the_pretrained_model_resumes_bit_for_bit(pretrained, precision):
+    frames, truth = (part[:8] for part in scenes.crossing(0, frames=28))
+    tracking = step.Sam2Tracking(merge_config(tracking_weights=pretrained, tracking_side=64))
+    tracking.sam.precision, logits = precision, []
+    for resume in (False, True):
+        tracked(tracking, frames, truth > 0, 4, resume)
+        logits.append([track.last.logits for track in tracking.tracks])
+    assert logits[0]
+    np.testing.assert_array_equal(*logits)

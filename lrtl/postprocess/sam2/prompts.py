@@ -13,11 +13,14 @@ from lrtl.postprocess.window import Window
 from lrtl.settings.stages import ObjectsConfig
 
 PROMPT_FRAMES = 24  # an object is prompted once in this many frames
+MIN_DISTANCE = 0.01  # of a region from all tracks, as a fraction of the frame's longer side
+MIN_AREA, MIN_FIXED_AREA = 0.002, 0.0002  # of such a region, with a moving and a fixed camera
+MIN_CONFIDENCE = 0.5  # its mean probability from motion alone, with a moving camera
 CANDIDATES = ObjectsConfig(smallest=0.002, gap=10, overlap=0.1, shortest=8, touching="components")
 
 
 def link_objects(window: Window, masks: Iterable[np.ndarray], fixed_camera: bool) -> Packed:
-    """Give the regions of masks ids (H, W) uint8 along the window's flow, or else `BRIEF`."""
+    """Give the regions of masks ids (H, W) uint16 along the window's flow, or else `BRIEF`."""
     linker, packed = ObjectLinker(CANDIDATES), Packed()
     for t, mask in enumerate(masks):
         past = slice(max(t - CANDIDATES.gap, 0), t)
@@ -26,7 +29,30 @@ def link_objects(window: Window, masks: Iterable[np.ndarray], fixed_camera: bool
         linker.add(mask, points, fixed_camera=fixed_camera)
         packed.append(mask.view(np.uint8))
     pairs = zip(linker.objects(), packed, strict=True)
-    return Packed(np.where(ids, ids, BRIEF * mask) for ids, mask in pairs)
+    return Packed(
+        np.where(ids, ids, np.uint16(BRIEF) * mask).astype(np.uint16) for ids, mask in pairs
+    )
+
+
+def regions_apart(moving: np.ndarray, tracked: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
+    """Find the clear regions of a motion mask that lie away from all tracked objects.
+
+    Args:
+        moving: (H, W) bool, the motion mask.
+        tracked: (H, W) bool, the tracked objects.
+        motion: (h, w) probabilities from motion alone. None if a background model made the mask.
+    """
+    if not (moving & ~tracked).any():
+        return np.zeros_like(moving)
+    count, regions, stats, _ = cv2.connectedComponentsWithStats(moving.view(np.uint8))
+    areas, labels = stats[:, cv2.CC_STAT_AREA], regions[moving]
+    distances = cv2.distanceTransform((~tracked).view(np.uint8), cv2.DIST_L2, 3)
+    near = np.bincount(labels, distances[moving] < MIN_DISTANCE * max(moving.shape), count)
+    is_clear = (near == 0) & (areas >= MIN_FIXED_AREA * moving.size)
+    if motion is not None:
+        confidence = np.bincount(labels, cv2.resize(motion, moving.shape[::-1])[moving], count)
+        is_clear &= (confidence > MIN_CONFIDENCE * areas) & (areas >= MIN_AREA * moving.size)
+    return is_clear[regions] & moving
 
 
 def choose_prompts(

@@ -1,15 +1,16 @@
 """The post-processing step in which motion finds objects, and SAM 2.1 segments and tracks them."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import NamedTuple
+from dataclasses import replace
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 
 from lrtl.machine.device import device
-from lrtl.models.sam2 import FULL_SIDE, load_sam2
+from lrtl.models.sam2 import load_sam2
 from lrtl.postprocess.sam2.crops import Patch, interpolate
-from lrtl.postprocess.sam2.prompts import choose_prompts, link_objects
+from lrtl.postprocess.sam2.prompts import choose_prompts, link_objects, regions_apart
 from lrtl.postprocess.sam2.tracks import (
     MIN_IOU,
     PATIENCE,
@@ -21,11 +22,10 @@ from lrtl.postprocess.sam2.tracks import (
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
-CPU_SIDE, CPU_STRIDE = 448, 3  # pixels of a crop, and frames between key frames, without a GPU
 MAX_TRACKS = 8  # that a window starts or continues; further objects keep their motion masks
 MAX_LOST = 8  # tracks that are remembered after their object has disappeared
-MAX_NUMBER = 255  # of a track, which an indexed PNG holds
 FRAGMENT = 0.05  # area of a motion object, relative to a track, below which it may be a part of it
+ENTRY_FRAMES = 4  # before its first sighting, in which an object may have crossed the frame's edge
 MIN_SUPPORT = 24  # frames that agree with the motion, before a further object is followed at rest
 
 
@@ -33,7 +33,7 @@ class Tracked(NamedTuple):
     """The result for a frame."""
 
     foreground: np.ndarray  # (H, W) bool
-    identities: np.ndarray  # (H, W) uint8, the number of the track; 0 where there is none
+    identities: np.ndarray  # (H, W), the number of the track; 0 where there is none
     fell_back: bool  # whether an object has its motion mask, because SAM 2.1 did not hold it
 
 
@@ -41,9 +41,8 @@ class Sam2Tracking:
     """Track the objects of successive windows. Memory does not grow with their number."""
 
     def __init__(self, config: MergeConfig) -> None:
-        on_cpu = device().type == "cpu"
-        self.sam = load_sam2(config.tracking_weights, CPU_SIDE if on_cpu else FULL_SIDE, device())
-        self.stride = CPU_STRIDE if on_cpu else 1
+        self.sam = load_sam2(config.tracking_weights, config.tracking_side, device())
+        self.stride = config.tracking_stride
         self.tracks: list[Track] = []
         self.started = 0
 
@@ -63,16 +62,27 @@ class Sam2Tracking:
         objects = link_objects(window, masks, fixed_camera)
         keys = sorted({*range(0, len(objects), self.stride), len(objects) - 1})
         with runner.all_cores():
-            follower = Follower(self.sam, window, objects)
+            follower = Follower(self.sam, window, objects, self.stride)
             sightings, untracked = runner.timed("sam", self._track)(follower, keys)
 
         def compose(t: int) -> Tracked:
             tracked = _compose(window, objects[t], t, self.stride, sightings, untracked)
             if not tracked.foreground.any():  # too brief to be an object, or the start of one
                 return tracked._replace(foreground=objects[t] > 0)
-            return tracked
+            motion = None if fixed_camera else window.foreground[t]
+            apart = regions_apart(objects[t] > 0, tracked.foreground, motion)
+            return tracked._replace(foreground=tracked.foreground | apart)
 
         return runner.map("sam", compose, range(len(objects)))
+
+    def state(self) -> dict[str, Any]:
+        """Return what the next window needs, as lists, dicts, scalars and arrays."""
+        return {"started": self.started, "tracks": [track.state(self.sam) for track in self.tracks]}
+
+    def restore(self, state: dict[str, Any]) -> None:
+        """Continue from a result of `state`."""
+        self.started = state["started"]
+        self.tracks = [Track.restore(track, self.sam) for track in state["tracks"]]
 
     def _track(
         self, follower: Follower, keys: list[int]
@@ -89,10 +99,11 @@ class Sam2Tracking:
             if _is_covered(source, follower.objects, keys, sightings):
                 continue
             found = None
-            if len(sightings) < MAX_TRACKS and self.started < MAX_NUMBER:
+            if len(sightings) < MAX_TRACKS:
                 found = self._add(follower, source, best, keys, prompts, sightings)
             if not found:
                 untracked.append(source)
+        self.tracks = [track for track in self.tracks if not track.has_left(follower.size)]
         lost = [track for track in self.tracks if track.missed >= PATIENCE]
         forgotten = {track.number for track in lost[:-MAX_LOST]}
         self.tracks = [track for track in self.tracks if track.number not in forgotten]
@@ -108,12 +119,11 @@ class Sam2Tracking:
         sightings: dict[int, dict[int, Sighting]],
     ) -> bool:
         """Track a motion object both ways from its best frame; tell whether SAM 2.1 holds it."""
-        track = Track(self.started + 1, source=source)
-        first = follower.start(track, best)
-        if first.patch is None:
+        if not (started := follower.start(self.started + 1, source, best)):
             return False
+        track, first = started
         present = [t for t in keys if (follower.objects[t] == source).any()]
-        ends = [track.copy(), track]
+        ends = [replace(track), track]
         seen = {best: first}
         seen |= follower.follow(ends[0], best, [t for t in present[::-1] if t < best], prompts)
         seen |= follower.follow(ends[1], best, [t for t in present if t > best], prompts)
@@ -135,9 +145,16 @@ class Sam2Tracking:
             own = sightings.get(other.number, {})
             return sum(t in own and own[t].patch is not None for t in visible) > 1
 
-        lost = [other for other in self.tracks if not coexists(other)]
+        track.origin = ends[0].place
+        lost = [
+            other
+            for other in self.tracks
+            if not coexists(other) and _may_be_one(track, other, follower.size)
+        ]
         if same := follower.recognise(lost, source, best):
-            track.number = same.number
+            origin = min(track.origin, same.origin, key=lambda place: place.time)
+            track = max(track, same, key=lambda one: one.place.time)
+            track.number, track.origin = same.number, origin
             self.tracks = [other for other in self.tracks if other is not same]
             earlier = sightings.get(same.number, {})
             seen |= {t: one for t, one in earlier.items() if one.patch or t not in seen}
@@ -145,6 +162,16 @@ class Sam2Tracking:
         self.tracks.append(track)
         sightings[track.number] = seen
         return True
+
+
+def _may_be_one(one: Track, other: Track, size: tuple[int, ...]) -> bool:
+    """Tell whether place, time and direction allow two tracks in frames (H, W) to be one object."""
+    earlier, later = sorted((one, other), key=lambda track: track.origin.time)
+    if later.origin.is_outside(later.origin.time - ENTRY_FRAMES, size):  # it came from outside
+        return False
+    if later.place.time <= earlier.place.time:  # it fills a gap of the other
+        return True
+    return not earlier.has_left(size) and earlier.place.can_reach(later.origin)
 
 
 def _is_covered(
@@ -184,7 +211,8 @@ def _compose(
     untracked: list[int],
 ) -> Tracked:
     """Draw every track in a frame; where two overlap, the more confident one wins."""
-    identities, strongest = np.zeros_like(objects), np.zeros(objects.shape, np.float32)
+    identities = np.zeros(objects.shape, np.min_scalar_type(max(sightings, default=0)))
+    strongest = np.zeros(objects.shape, np.float32)
     foreground = np.isin(objects, untracked)
     fell_back, fallbacks = bool(foreground.any()), {}
     for number, track in sightings.items():

@@ -1,9 +1,8 @@
 """Follow one object through the key frames of a window, in crops that move with it."""
 
-from collections import deque
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field, replace
-from typing import NamedTuple, Self
+from dataclasses import dataclass, replace
+from typing import Any, NamedTuple, Self
 
 import cv2
 import numpy as np
@@ -12,15 +11,17 @@ from lrtl.models.sam2 import Features, Memory, Prediction, Sam2
 from lrtl.motion.chaining import chain_flow
 from lrtl.postprocess.sam import point_prompts
 from lrtl.postprocess.sam2.crops import Crop, Patch, crop_around
+from lrtl.postprocess.sam2.places import Place
 from lrtl.postprocess.window import Window
 
-PROMPTS, RECENT = 2, 2  # memories of an object; each costs time in every key frame
+PROMPTS = 2  # memories of prompted frames; each memory costs time in every key frame
+RECENT_FRAMES = 6  # whose key frames are remembered too
 MIN_IOU = 0.2  # with the motion mask or with the previous mask; less is a jump to another object
 SAME_OBJECT = 0.5  # IoU above which two masks show the same thing
 RIGID = 0.7  # IoU of two centred masks; below it the frames between them are segmented too
 NEWCOMER_REACH = 3  # sides of a lost object, within which it may reappear behind an occluder
-BRIEF = 255  # the id of all motion regions that are too brief to be objects
-PATIENCE = 3  # key frames in which a lost object is looked for where it was
+BRIEF = 2**16 - 1  # the id of all motion regions that are too brief to be objects
+PATIENCE = 9  # frames in which a lost object is looked for where it was
 
 
 @dataclass
@@ -28,16 +29,35 @@ class Track:
     """An object that SAM 2.1 follows, with all that it remembers."""
 
     number: int
-    prompts: deque[Memory] = field(default_factory=lambda: deque(maxlen=PROMPTS))
-    recent: deque[Memory] = field(default_factory=lambda: deque(maxlen=RECENT))  # the latest first
-    last: Patch | None = None  # where it was seen last
+    origin: Place  # where it was seen first
+    place: Place  # where it was seen last
+    last: Patch  # its mask there
+    prompts: tuple[Memory, ...]
+    recent: tuple[Memory, ...] = ()  # the latest first
     seen: int = 0  # in which frame of the window, or 0 if before it
-    missed: int = 0  # key frames since then
+    missed: int = 0  # frames since then in which it was looked for
     source: int = 0  # its id among the motion objects of the current window, or 0
 
-    def copy(self) -> Self:
-        """Return a track that goes on independently."""
-        return replace(self, prompts=self.prompts.copy(), recent=self.recent.copy())
+    def has_left(self, size: tuple[int, ...], direction: int = 1) -> bool:
+        """Tell whether it was lost because it left a frame (H, W), forward or backward in time."""
+        frames = direction * min(self.missed, PATIENCE)
+        return self.missed > 0 and self.place.is_outside(self.place.time + frames, size)
+
+    def state(self, sam: Sam2) -> dict[str, Any]:
+        """Return what outlasts a window, as lists, scalars and arrays."""
+        places = {"origin": [*self.origin], "place": [*self.place]}
+        memories = {"prompts": self.prompts, "recent": self.recent}
+        stored = {key: [sam.pack(memory) for memory in some] for key, some in memories.items()}
+        last = {"crop": [*self.last.crop], "logits": self.last.logits}
+        return {"number": self.number, "missed": self.missed} | places | stored | last
+
+    @classmethod
+    def restore(cls, state: dict[str, Any], sam: Sam2) -> Self:
+        """Make a track from a result of `state`."""
+        origin, place = Place(*state["origin"]), Place(*state["place"])
+        last = Patch(Crop(*state["crop"]), state["logits"])
+        prompts, recent = (tuple(map(sam.unpack, state[key])) for key in ("prompts", "recent"))
+        return cls(state["number"], origin, place, last, prompts, recent, missed=state["missed"])
 
 
 class Sighting(NamedTuple):
@@ -49,24 +69,26 @@ class Sighting(NamedTuple):
 
 
 class Follower:
-    """Run SAM 2.1 on the frames of a window, given its motion objects (H, W) uint8."""
+    """Run SAM 2.1 on the frames of a window, given its motion objects (H, W) uint16."""
 
-    def __init__(self, sam: Sam2, window: Window, objects: Sequence[np.ndarray]) -> None:
+    def __init__(
+        self, sam: Sam2, window: Window, objects: Sequence[np.ndarray], stride: int
+    ) -> None:
         self.sam, self.window, self.objects = sam, window, objects
+        self.size, self.recent = objects[0].shape, -(-RECENT_FRAMES // stride)
 
-    def start(self, track: Track, t: int) -> Sighting:
-        """Prompt with the track's motion object in a frame."""
-        hint = self.objects[t] == track.source
+    def start(self, number: int, source: int, t: int) -> tuple[Track, Sighting] | None:
+        """Start a track by prompting with a motion object in a frame; None if SAM 2.1 fails."""
+        hint = self.objects[t] == source
         features = self._encode(t, crop := crop_around(hint))
         prediction = self._prompt(features, crop, hint)
         patch = _patch(crop, prediction)
-        agreement = iou(patch.in_frame(hint.shape), hint)
-        if agreement < MIN_IOU:
-            return Sighting(None, track.source, 0)
-        track.prompts.append(self.sam.remember(features, prediction, prompted=True))
-        track.recent.clear()
-        track.last, track.seen, track.missed = patch, t, 0
-        return Sighting(patch, track.source, agreement)
+        if (agreement := iou(mask := patch.in_frame(self.size), hint)) < MIN_IOU:
+            return None
+        place = Place.of(mask, self.window.start + t)._replace(velocity=self._velocity(source, t))
+        prompts = (self.sam.remember(features, prediction, prompted=True),)
+        track = Track(number, place, place, patch, prompts, seen=t, source=source)
+        return track, Sighting(patch, source, agreement)
 
     def recognise(self, tracks: Iterable[Track], source: int, t: int) -> Track | None:
         """Find the lost track, if any, that SAM 2.1 sees in a motion object."""
@@ -74,7 +96,7 @@ class Follower:
         crop = crop_around(hint)
         for track in tracks:
             features = features or self._encode(t, crop)
-            prediction = self.sam.follow(features, [*track.prompts], [])
+            prediction = self.sam.follow(features, track.prompts, [])
             if iou(_patch(crop, prediction).in_frame(hint.shape), hint) > SAME_OBJECT:
                 scores.append((prediction.presence.item(), track))
         presence, best = max(scores, key=lambda score: score[0], default=(0, None))
@@ -96,7 +118,7 @@ class Follower:
             before = None if track.missed else track.last
             sightings[t] = self._step(track, previous, t, (track.source, t) in prompts)
             if before and (after := sightings[t].patch) and self._deforms(before, after):
-                branch, way = track.copy(), 1 if previous > t else -1
+                branch, way = replace(track), 1 if previous > t else -1
                 for between in range(t + way, previous, way):
                     sightings[between] = self._step(branch, between - way, between, False)
             previous = t
@@ -104,9 +126,13 @@ class Follower:
 
     def _step(self, track: Track, previous: int, t: int, prompted: bool) -> Sighting:
         """Look for a track where it is expected, and else in a region that has just appeared."""
-        objects = self.objects[t]
+        objects, time = self.objects[t], self.window.start + t
+        direction = -1 if t < previous else 1
+        if track.has_left(self.size, direction):  # whatever comes there now is another object
+            track.missed, track.source = PATIENCE, 0
+            return Sighting(None, 0, 0)
         expected = np.zeros(objects.shape, bool)
-        if track.last and track.missed < PATIENCE:
+        if track.missed < PATIENCE and not track.place.is_outside(time, self.size):
             expected = self._carry(track.last.in_frame(objects.shape), previous, t)
         hint = (objects == track.source) & (objects > 0) & (objects != BRIEF)
         found = self._look(track, t, hint, expected, prompted)
@@ -114,10 +140,11 @@ class Follower:
             hint = self._newcomer(track, t, expected)
             found = self._look(track, t, hint, np.zeros_like(hint), False)
         if not found:
-            track.missed += 1
+            track.missed += max(abs(t - previous), 1)
             return Sighting(None, track.source if track.source != BRIEF else 0, 0)
-        track.last, track.seen, track.missed = found, t, 0
         mask = found.in_frame(objects.shape)
+        track.last, track.place = found, Place.of(mask, time, track.place)
+        track.seen, track.missed = t, 0
         agreement = iou(mask, (objects == track.source) & (objects > 0))
         if agreement < SAME_OBJECT and (covered := objects[mask & (objects > 0)]).size:
             source = int(np.bincount(covered).argmax())  # the motion masks gave it another id
@@ -133,7 +160,7 @@ class Follower:
         if not (hint | expected).any():
             return None
         features = self._encode(t, crop := crop_around(hint | expected))
-        prediction = self.sam.follow(features, [*track.prompts], [*track.recent])
+        prediction = self.sam.follow(features, track.prompts, track.recent)
         mask = _patch(crop, prediction).in_frame(hint.shape)
         found = prediction.presence > 0 and max(iou(mask, hint), iou(mask, expected)) > MIN_IOU
         if prompted:
@@ -146,7 +173,10 @@ class Follower:
         if not (found and (prediction.logits > 1).any()):
             return None
         memory = self.sam.remember(features, prediction, prompted)
-        (track.prompts.append if prompted else track.recent.appendleft)(memory)
+        if prompted:
+            track.prompts = (*track.prompts, memory)[-PROMPTS:]
+        else:
+            track.recent = (memory, *track.recent)[: self.recent]
         return _patch(crop, prediction)
 
     def _newcomer(self, track: Track, t: int, expected: np.ndarray) -> np.ndarray:
@@ -160,9 +190,15 @@ class Follower:
         distances[0] = NEWCOMER_REACH * max(cv2.boundingRect(expected.view(np.uint8))[2:])
         return (regions == distances.argmin()) & (regions > 0)
 
+    def _velocity(self, source: int, t: int) -> np.ndarray:
+        """Measure the velocity (2,) of a motion object from the frames on either side of one."""
+        near = range(max(t - 1, 0), min(t + 2, len(self.objects)))
+        shown = [(mask, k) for k in near if (mask := self.objects[k] == source).any()]
+        return Place.of(*shown[-1], Place.of(*shown[0])).velocity
+
     def _deforms(self, before: Patch, after: Patch) -> bool:
         """Tell whether a shape changes too much between two key frames to be interpolated."""
-        masks = [patch.in_frame(self.objects[0].shape) for patch in (before, after)]
+        masks = [patch.in_frame(self.size) for patch in (before, after)]
         first, second = (np.argwhere(mask).mean(0) for mask in masks)
         return (
             iou(np.roll(masks[0], (second - first).round().astype(int), (0, 1)), masks[1]) < RIGID
