@@ -419,6 +419,8 @@ datasets:
       field_of_view: whole
       fixed_camera: ignore
       tracking: none
+      tracking_side: 448
+      tracking_stride: 3
   sprites:
     <<: *light
     tracks: {<<: *dense, size: [270, 480]}

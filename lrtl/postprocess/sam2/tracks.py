@@ -127,12 +127,10 @@ class Follower:
     def _step(self, track: Track, previous: int, t: int, prompted: bool) -> Sighting:
         """Look for a track where it is expected, and else in a region that has just appeared."""
         objects, time = self.objects[t], self.window.start + t
-        direction = -1 if t < previous else 1
-        if track.has_left(self.size, direction):  # whatever comes there now is another object
-            track.missed, track.source = PATIENCE, 0
-            return Sighting(None, 0, 0)
+        # Once it has left, only the motion masks can say that it is back.
+        has_left = track.has_left(self.size, -1 if t < previous else 1)
         expected = np.zeros(objects.shape, bool)
-        if track.missed < PATIENCE and not track.place.is_outside(time, self.size):
+        if track.missed < PATIENCE and not (has_left or track.place.is_outside(time, self.size)):
             expected = self._carry(track.last.in_frame(objects.shape), previous, t)
         hint = (objects == track.source) & (objects > 0) & (objects != BRIEF)
         found = self._look(track, t, hint, expected, prompted)
