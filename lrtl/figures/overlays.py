@@ -12,7 +12,8 @@ Box = tuple[slice, slice]
 
 FOREGROUND = (255, 64, 64)
 TRUTH = (0, 230, 255)
-WHITE = (255, 255, 255)
+WHITE, BLACK = (255, 255, 255), (0, 0, 0)
+LUMA, MAX_DARK = (0.299, 0.587, 0.114), 150  # an id on a brighter colour is written in black
 FOREGROUND_OPACITY, OBJECT_OPACITY = 0.45, 0.65
 LABEL_WIDTH = 1400  # px of a frame on which an id has OpenCV's unit font size
 
@@ -144,4 +145,5 @@ def _draw_id(picture: np.ndarray, number: int, x: int, y: int) -> None:
     corner = x + width + 2 * margin, top + height + 2 * margin
     cv2.rectangle(picture, (x, top), corner, object_colour(number), cv2.FILLED)
     origin = x + margin, top + height + margin
-    cv2.putText(picture, str(number), origin, font, scale, WHITE, stroke, cv2.LINE_AA)
+    ink = BLACK if np.dot(object_colour(number), LUMA) > MAX_DARK else WHITE
+    cv2.putText(picture, str(number), origin, font, scale, ink, stroke, cv2.LINE_AA)

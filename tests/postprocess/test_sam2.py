@@ -153,6 +153,7 @@ def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first
     [
         line((-260, 90), (160, 90)),  # enters on the other side as the first leaves
         line((-340, 90), (150, 90)),  # a moment later
+        line((640, 90), (150, 90)),  # enters where the first has left
     ],
 )
 def test_a_similar_newcomer_does_not_get_the_id_of_an_object_that_has_left(
