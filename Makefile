@@ -31,7 +31,8 @@ paper: python-version  ## everything that the papers' setting needs: torch for t
 	pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)'
 	lrtl plan results/davis_table.csv
 
-PYTEST = pytest --dist loadfile --no-loadscope-reorder
+# A test that hangs ends its worker, and a new worker would start the same test again.
+PYTEST = pytest --dist loadfile --no-loadscope-reorder --max-worker-restart 0
 test: .venv/installed  ## unit tests, which download nothing; tests/tiers.py assigns the tiers
 	$(PYTEST) --numprocesses 2 -m "not long"
 

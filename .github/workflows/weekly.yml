@@ -29,7 +29,7 @@ jobs:
       - if: matrix.change != ''
         run: pip install --upgrade ${{ matrix.change }}
       - run: pip freeze
-      - run: pytest --numprocesses auto --dist loadfile -m "not faults and not slurm"
+      - run: pytest --numprocesses auto --dist loadfile --max-worker-restart 0 -m "not faults and not slurm"
 
   real-data:
     runs-on: ubuntu-latest
