@@ -15,6 +15,7 @@ demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.c
 		case $$line in *" steps ("*") done") printf '\r%s' "$$line";; esac; done || \
 		{ echo; tail -n 30 logs/demo.log; exit 1; }
 	@python -c "import pandas; print('\n' + pandas.read_csv('results/demo_table.csv')[['experiment', 'J', 'F']].to_string(index=False))"
+	@echo "The rows score three synthetic clips. proposals is the bundled network; lrtl was trained on the clips without labels."
 	@echo "The table is results/demo_table.csv. Overlays and contact sheets are in results/pictures/demo/."
 
 report: demo  ## the demo's tables, pictures and videos in one file, report.html
