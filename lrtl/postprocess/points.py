@@ -56,9 +56,10 @@ def nearest_owners(inside: np.ndarray, points: np.ndarray, owners: np.ndarray) -
     from scipy.spatial import KDTree  # a slow import, needed only where objects touch
 
     side = max(1, round(max(inside.shape) / CELLS))  # of a cell, in pixels
-    cells = np.argwhere(inside) // side
-    unique, inverse = np.unique(cells, axis=0, return_inverse=True)
-    centres = unique[:, ::-1] * side + (side - 1) / 2  # (n, 2), (x, y)
+    rows, columns = np.nonzero(inside)
+    width = inside.shape[1]  # sorting numbers is many times faster than sorting pairs
+    cells, inverse = np.unique(rows // side * width + columns // side, return_inverse=True)
+    centres = np.stack([cells % width, cells // width], 1) * side + (side - 1) / 2  # (n, 2), (x, y)
     near = KDTree(points.T).query(centres, range(1, min(NEIGHBOURS, len(owners)) + 1))[1]
     numbers = np.unique(owners)
     votes = [(owners[near] == number).sum(1) for number in numbers]  # (numbers, n)
