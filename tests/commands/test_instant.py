@@ -57,7 +57,9 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
     assert about["objects"] == 1 and about["scene"].keys() == {"agreement", "continuity"}
     (tmp_path / "linked").mkdir()
     linker.save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
-    for path in (tmp_path / "linked").iterdir():  # as the workflow writes them
+    assert [about["found"]["1"].pop(key) for key in ("first_time", "last_time")] == [None, None]
+    assert json.loads((tmp_path / "linked/objects.json").read_text()) == about
+    for path in (tmp_path / "linked").glob("*.png"):  # as the workflow writes them
         assert path.read_bytes() == (out / "clip_objects" / path.name).read_bytes(), path.name
     assert {path.name for path in out.iterdir()} == {
         *("clip", "clip_objects", "clip.mp4", "clip.png", "clip_motion.png", "index.html"),
