@@ -14,6 +14,7 @@ MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds
 MAX_PART = 0.1  # area of a part, such as a tail, relative to its object's
 PART_REACH = 1.0  # gap between a part and its object, in square roots of the object's area
 PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of the smaller area
+MAX_PIECE_AGE = 0.25  # frames of a piece that never touched its object, relative to the object's
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
 
 logger = logging.getLogger(__name__)
@@ -144,8 +145,7 @@ def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tra
     present = (pairs & 0xFFFFFFFF).tolist()
     waiting = {number for number, is_alone in zip(present, alone, strict=True) if is_alone}
     for host in sorted(present, key=lambda number: -tracklets[number].area):
-        area = tracklets[host].area
-        reaches = {number: _reach(tracklets[number], host, area) for number in waiting - {host}}
+        reaches = {number: _reach(tracklets, number, host) for number in waiting - {host}}
         if not (widest := round(max(reaches.values(), default=0))):
             continue
         around = bounding_box(labels == host)
@@ -158,11 +158,17 @@ def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tra
                 waiting.remove(number)
 
 
-def _reach(tracklet: Tracklet, host: int, area: int) -> float:
-    """Return the gap in pixels within which a tracklet looks like a part of a host of some area."""
-    if tracklet.area < MAX_PART * area:
-        return PART_REACH * area**0.5
-    return PIECE_REACH * min(area, tracklet.area) ** 0.5 if tracklet.joins == host else 0
+def _reach(tracklets: dict[int, Tracklet], number: int, host: int) -> float:
+    """Return the gap in pixels within which a tracklet looks like a part of another.
+
+    A large piece must have split off, or be smaller and far briefer, like a reflection in a wall.
+    """
+    part, whole = tracklets[number], tracklets[host]
+    if part.area < MAX_PART * whole.area:
+        return PART_REACH * whole.area**0.5
+    if part.area < whole.area and part.alone < MAX_PIECE_AGE * whole.alone:
+        return PART_REACH * part.area**0.5
+    return PIECE_REACH * min(part.area, whole.area) ** 0.5 if part.joins == host else 0
 
 
 def number_objects(tracklets: dict[int, Tracklet], shortest: int) -> np.ndarray:

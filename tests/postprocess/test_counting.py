@@ -49,6 +49,16 @@ def test_an_object_that_fades_at_rest_gets_its_id_back(colour, count):
     assert ids_of(75, things, np.s_[20:60])[0].max() == count
 
 
+def test_an_animal_that_is_lost_while_it_sniffs_about_gets_its_id_back():
+    ids, _ = ids_of(45, lambda t: [(60 + 2 * abs(t % 12 - 6), 90, CAR, DARK)], np.s_[16:34])
+    assert ids.max() == 1
+
+
+def test_a_lookalike_that_comes_out_of_a_door_later_is_a_newcomer():
+    ids, _ = ids_of(75, lambda t: [(200 - 3 * abs(t - 37), 90, CAR, DARK)], np.s_[..., 150:])
+    assert ids.max() == 2
+
+
 @pytest.mark.parametrize("tail", [(9, 1), (3, 3)])
 def test_a_detached_tail_belongs_to_its_animal(tail):
     ids, truth = ids_of(30, lambda t: [(90 + 3 * t, 90, CAR, DARK), (52 + 3 * t, 90, tail, DARK)])

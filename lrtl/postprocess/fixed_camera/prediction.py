@@ -18,6 +18,8 @@ REACH = 1.5  # distance from a predicted shape at which a region may continue it
 EDGE = 2  # pixels from the edge of the frame within which an object touches it
 MIN_SPEED = 0.3  # pixels a frame; a slower object rests
 MIN_VISIBLE = 0.4  # of its largest area; an object at the edge that shows less is leaving
+MAX_LINGERING = 0.15  # square roots of its area a frame, for an object that vanishes at once
+AREA_SMOOTHING = 0.05  # weight of the latest frame in the usual area
 MAX_RESTING = 32  # objects that are remembered where they disappeared at rest
 MAX_JITTER, MAX_SHRINKING = 3, 0.25  # of the box of a region in place: pixels, and of its sides
 PALETTE = 128  # colours that describe an object
@@ -38,6 +40,8 @@ class Body:
     colours: np.ndarray | None = None  # (n, 3) uint8, from before it began to leave
     leaving: bool = False
     home: np.ndarray | None = None  # its first box (2, 2), until it moves or touches the edge
+    usual: float = 0.0  # running mean of its area
+    dwindles: bool = False  # whether it shows much less than that, as when it enters a door
 
 
 class Predictor:
@@ -119,7 +123,7 @@ class Predictor:
                 continue
             if body.missed < self.gap:
                 kept[number] = body
-            elif body.seen >= self.gap and np.hypot(*_velocity(body)) < MIN_SPEED:
+            elif body.seen >= self.gap and _may_rest(body):
                 resting[number] = replace(body, velocity=None)
         latest = sorted(resting, key=lambda number: resting[number].missed)[:MAX_RESTING]
         self.bodies = kept | {number: resting[number] for number in latest}
@@ -143,7 +147,7 @@ def _observe(
     room = np.concatenate([box[0], np.subtract(size[::-1], 1) - box[1]])
     if body is None:
         home = box if room.min() > EDGE else None
-        return Body(shape, centre, largest=area, colours=colours, home=home)
+        return Body(shape, centre, largest=area, colours=colours, home=home, usual=area)
     step = (centre - body.centre) / body.missed
     velocity = step if body.velocity is None else body.velocity + SMOOTHING * (step - body.velocity)
     outward = np.concatenate([-velocity, velocity])
@@ -157,7 +161,15 @@ def _observe(
     leaving &= not is_whole or bool((outward[room <= EDGE + outward] > MIN_SPEED).any())
     stays = body.home is not None and _stays(body.home, box, 2 * area > largest)
     home = body.home if stays else None
-    return Body(shape, centre, velocity, 0, body.seen + 1, largest, colours, leaving, home)
+    usual = body.usual + AREA_SMOOTHING * (area - body.usual)
+    past = body.seen + 1, largest, colours, leaving, home, usual
+    return Body(shape, centre, velocity, 0, *past, area < MIN_VISIBLE * usual)
+
+
+def _may_rest(body: Body) -> bool:
+    """Tell whether an object that disappeared is probably still there, and only not seen."""
+    speed = np.hypot(*_velocity(body))
+    return speed < MIN_SPEED or (speed < MAX_LINGERING * body.usual**0.5 and not body.dwindles)
 
 
 def _stays(home: np.ndarray, box: np.ndarray, is_whole: bool) -> bool:
