@@ -185,6 +185,9 @@ merge:
   still: 0.0
   # background removes static objects that appear to move because of parallax.
   parallax: kept
+  # With tracking sam2: the side of its crops in pixels, and the frames between its key frames.
+  tracking_side: 448
+  tracking_stride: 3
 
 objects:
   # Regions smaller than this fraction of the frame are not objects.
@@ -383,7 +386,7 @@ presets:
   sam2:
     <<: *light
     flow: *instant
-    merge: {<<: *any_camera, refinement: probe, tracking: sam2, tracking_side: 448, tracking_stride: 3}
+    merge: {<<: *any_camera, refinement: probe, tracking: sam2}
 
 # A dataset states what differs from the preset.
 datasets:
@@ -419,8 +422,6 @@ datasets:
       field_of_view: whole
       fixed_camera: ignore
       tracking: none
-      tracking_side: 448
-      tracking_stride: 3
   sprites:
     <<: *light
     tracks: {<<: *dense, size: [270, 480]}
