@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 from lrtl.datasets import demo
+from lrtl.files.whole import RECORD, STAMP
 from tests.conftest import command_line, environment, lay_out, snakemake
 from tests.faults.interruptions import misdate
 from tests.faults.undisturbed import Outcome, contents
@@ -49,5 +50,6 @@ def _whole(folder: Path, fair: bool, said: str) -> Outcome:
     demo.prepare("box", None, folder / "alone" / "box")
     expected = contents(folder / "alone", ("box",))
     found = contents(folder / PRODUCT / "..", ("box",))
-    found.pop("box/.snakemake_timestamp", None)
+    for name in (STAMP, RECORD):  # only the workflow writes these
+        found.pop(f"box/{name}", None)
     return Outcome(fair and found == expected, 0, int(found != expected), said)
