@@ -121,7 +121,8 @@ def _to_frame(picture: Picture, height: int, width: int, kind: VideoKind) -> av.
     if not isinstance(picture, np.ndarray):
         picture.pict_type = PictureType.NONE  # or the encoder would follow the source's types
         return picture
-    frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(picture[:height, :width]), kind.given)
+    pixels = np.ascontiguousarray(picture[:height, :width])
+    frame = av.VideoFrame.from_numpy_buffer(pixels, kind.given)  # without a copy
     return convert(frame, kind.pixels, dst_colorspace="ITU709" if kind.matrix == BT709 else None)
 
 
