@@ -3,6 +3,11 @@
 import cv2
 import numpy as np
 
+from lrtl.inference.survey import Survey, Surveyor
+from lrtl.postprocess.fixed_camera.camera import ALIGN_AREA
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
+from lrtl.postprocess.pixels import reduce
+
 RED, GREEN, DARK = (210, 40, 40), (40, 210, 40), (20, 20, 60)
 CAR, WALKER = (22, 11), (7, 20)  # half axes
 
@@ -49,6 +54,15 @@ def at_dusk(frames, first, length):
     night = (frames @ np.float32([0.6, 0.3, 0.1]) * lamp.astype(np.float32))[..., None]
     share = ((np.arange(len(frames), dtype=np.float32) - first) / length).clip(0, 1)
     return (frames + share[:, None, None, None] * (night - frames)).clip(0, 255).astype(np.uint8)
+
+
+def survey_frames(frames):
+    """Survey the frames (H, W, 3) uint8 of one shot, and keep the samples in memory."""
+    stretches = []
+    surveyor = Surveyor(stretches.append)
+    for frame in frames:
+        surveyor.add(image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
+    return Survey(surveyor.count, surveyor.close(), stretches)
 
 
 def id_on(ids, truth, number):

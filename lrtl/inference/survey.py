@@ -1,14 +1,13 @@
 """What a first pass over small frames finds out about a shot, for the streaming driver."""
 
 from array import array
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.postprocess.fixed_camera.camera import ALIGN_AREA
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA, StretchFinder
-from lrtl.postprocess.pixels import difference, reduce
+from lrtl.postprocess.fixed_camera.stretches import StretchFinder
+from lrtl.postprocess.pixels import difference
 from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
@@ -52,15 +51,6 @@ class Surveyor:
         """End the shot, and return `Survey.active`."""
         self.finder.close()
         return np.array(self.active)
-
-
-def survey_frames(frames: Iterable[np.ndarray]) -> Survey:
-    """Survey the frames (H, W, 3) uint8 of one shot, and keep the samples in memory."""
-    stretches: list[Stretch] = []
-    surveyor = Surveyor(stretches.append)
-    for frame in frames:
-        surveyor.add(image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
-    return Survey(surveyor.count, surveyor.close(), stretches)
 
 
 def _differs(one: np.ndarray, other: np.ndarray) -> bool:

@@ -7,11 +7,11 @@ import pytest
 from lrtl.clips import survey as survey_module
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.files.journal import Journal
-from lrtl.inference.survey import IDLE_AFTER, survey_frames
+from lrtl.inference.survey import IDLE_AFTER
 from lrtl.media.bars import Bars
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES
 from tests.datasets.test_clips import find_cuts, write_video
-from tests.recordings import CAR, DARK, RED, at_dusk, record, turned, walk, yard
+from tests.recordings import CAR, DARK, RED, at_dusk, record, survey_frames, turned, walk, yard
 
 
 def stretches(frames):

@@ -16,7 +16,6 @@ from lrtl.inference import proposals, streaming
 from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
-from lrtl.inference.survey import survey_frames
 from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
 from lrtl.models.components import ComponentStore
@@ -26,6 +25,7 @@ from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config
 from tests.inference.test_sequences import merged
+from tests.recordings import survey_frames
 from tests.small import read_config
 
 FLOW = FlowConfig("dis_fast", (120, 216), (-1, 1), 1, "float32")
