@@ -12,6 +12,7 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
 """
 
+import gc
 import logging
 import os
 from collections.abc import Callable, Generator, Iterable
@@ -124,7 +125,12 @@ class Adapter:
         _require(dag, DAG_INTERNALS)
         for name in ("update_needrun", "postprocess", "register_running", "finish", "clean"):
             _wrap(dag, name, getattr(self, name))
-        build()
+        gc.disable()  # the graph stays, so looking for garbage in it only takes time
+        try:
+            build()
+        finally:
+            gc.freeze()
+            gc.enable()
         if not self.has_judged:
             raise _unsupported("has bypassed lrtl's choice of jobs")
 
