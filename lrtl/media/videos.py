@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, Protocol
 
 import av
 import numpy as np
+from av.sidedata.sidedata import SideDataContainer
 from av.video.reformatter import VideoReformatter
 
 from lrtl.files.images import resize_frame
@@ -248,7 +249,9 @@ def _chroma_grid(frame: av.VideoFrame) -> tuple[int, int]:
 
 def _matrix(frame: av.VideoFrame) -> np.ndarray:
     """Return the display matrix (2, 2) of a frame, or the identity if it has none."""
-    data = frame.side_data.get("DISPLAYMATRIX")
+    # `frame.side_data` would make a reference cycle, which keeps hundreds of frames in memory.
+    side_data = SideDataContainer(frame)  # ty: ignore[too-many-positional-arguments]
+    data = side_data.get("DISPLAYMATRIX")
     matrix = np.frombuffer(bytes(data), np.int32)[:9].reshape(3, 3)[:2, :2] if data else np.eye(2)
     return matrix / 65536 if data and np.linalg.matrix_rank(matrix) == 2 else np.eye(2)
 

@@ -1,5 +1,6 @@
 """Clips of every kind a person has: what is read is what was written, or an error says why not."""
 
+import gc
 import json
 import os
 import struct
@@ -204,6 +205,15 @@ def test_frames_after_a_long_gap_are_the_right_ones(tmp_path):
     (shot,), numbers = find_shots(tmp_path / "clip.avi"), [0, 1, 90, 91, 149]
     expected = np.stack([*decode(tmp_path / "clip.avi")])[numbers]
     np.testing.assert_array_equal([*ShotReader().pictures(shot, numbers)], expected)
+
+
+def test_decoded_frames_are_freed_without_the_garbage_collector(tmp_path, request):
+    write_video(tmp_path / "clip.mp4", [scene(0, t) for t in range(30)])
+    gc.collect()
+    gc.disable()
+    request.addfinalizer(gc.enable)
+    assert len([*decode(tmp_path / "clip.mp4")]) == 30
+    assert sum(type(one) is av.VideoFrame for one in gc.get_objects()) < 5
 
 
 def test_letters_of_any_alphabet_stay_in_names():
