@@ -130,10 +130,10 @@ def main() -> int:
 
 def _choose_help(words: list[str]) -> list[str]:
     """Leave the workflow's steps out of the help, unless `--help-all` asks for them."""
-    if words in ([], ["--help"], ["-h"]):
+    if words[:1] in ([], ["--help"], ["-h"]) and RULES.keys().isdisjoint(words):
         for step in RULES:
             del app[step]
-    return ["--help"] if words == ["--help-all"] else words
+    return ["--help" if word == "--help-all" else word for word in words]
 
 
 @app.meta.default
