@@ -11,16 +11,30 @@ import sys
 import time
 import traceback
 from importlib import import_module
+from importlib.machinery import ModuleSpec
 from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import MagicMock
 
-STAND_INS = ("av", "av.stream", "av.video.reformatter")
-for name in STAND_INS:
-    try:
-        import_module(name)
-    except ModuleNotFoundError:
-        sys.modules[name] = MagicMock()
+
+class StandIns:
+    """Import PyAV and any of its modules as mocks."""
+
+    def find_spec(self, name, *_):
+        return ModuleSpec(name, self, is_package=True) if name.split(".")[0] == "av" else None
+
+    def create_module(self, spec):
+        return MagicMock(__path__=[])
+
+    def exec_module(self, module):
+        pass
+
+
+try:
+    import_module("av")
+except ModuleNotFoundError:
+    sys.modules.pop("av", None)
+    sys.meta_path.insert(0, StandIns())
 
 import torch  # noqa: E402
 
