@@ -84,11 +84,13 @@ class Results:
     def __init__(self, journal: Journal, view: View, active: np.ndarray) -> None:
         self.journal, self.view, self.active = journal, view, active
 
-    def put(
-        self, index: int, labels: Labels, unrefined: np.ndarray | None, soft: np.ndarray | None
-    ) -> None:
-        """Store a frame's tracklets, and any unrefined mask and probabilities (h, w)."""
-        self.journal.put("labels", index, labels)
+    def put_labels(self, end: int, labels: Sequence[Labels]) -> None:
+        """Store the tracklets of the last few of the first `end` active frames."""
+        for index, one in zip(self.active[end - len(labels) : end].tolist(), labels, strict=True):
+            self.journal.put("labels", index, one)
+
+    def put(self, index: int, unrefined: np.ndarray | None, soft: np.ndarray | None) -> None:
+        """Store any unrefined mask and probabilities (h, w) of a frame."""
         if unrefined is not None:
             self.journal.put("unrefined", index, Labels.pack(unrefined.view(np.uint8), unrefined))
         if soft is not None:

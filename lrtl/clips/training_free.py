@@ -34,7 +34,7 @@ from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 1  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 2  # of unfinished work; a call with another format starts the shot again
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
 logger = logging.getLogger(__name__)
@@ -160,14 +160,18 @@ class _Linked:
         findings = {"tracked": mask.tracked, "fixed_camera": mask.fixed_camera, "frame": one.frame}
         linker.add(mask.soft > 0.5, one.points, **findings)
         soft = mask.soft if self.keep_soft else None
-        self.results.put(one.index, linker.labels.pop(), unrefined, soft)
+        self.results.put(one.index, unrefined, soft)
         following = int(active[linker.count]) if linker.count < len(active) else len(self.numbers)
         self.scene.add(mask)
         self.scene.repeat(following - one.index - 1)
-        linker.predictor.wait(following - one.index - 1, hidden=False)
+        linker.wait(following - one.index - 1, hidden=False)
         if following < len(self.numbers):
             step = self.numbers[following] - self.numbers[following - 1]
-            linker.predictor.wait(step // view.shot.every - 1, hidden=True)
+            linker.wait(step // view.shot.every - 1, hidden=True)
+        else:
+            linker.finish()
+        self.results.put_labels(linker.linked, linker.labels)
+        linker.labels.clear()
 
     def state(self) -> list[Any]:
         return [self.linker.state(), vars(self.scene), self.sheet.state()]

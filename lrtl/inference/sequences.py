@@ -122,7 +122,7 @@ def write_objects(
     `objects` and the temporal `stability` of the foreground.
 
     Args:
-        sequence: the prepared sequence. Only its frame names and size are used, not ground truth.
+        sequence: the prepared sequence. Only its frames are used, not ground truth.
         masks: the folder of the sequence's foreground masks.
         tracks: the sequence's track store.
         out: the folder to write, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
@@ -152,7 +152,7 @@ def write_objects(
             labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
             identities = labels.astype(np.uint8) + 1
         points, own = read_points(store, t, config.gap, size), tracked[t] if tracked else None
-        frame = video.frame(t) if t in fixed else None
+        frame = None if predicted else video.frame(t)
         linker.add(
             foreground, points, identities, tracked=own, fixed_camera=t in fixed, frame=frame
         )

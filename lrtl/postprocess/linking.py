@@ -1,20 +1,21 @@
-"""Split foreground masks into objects whose ids are stable over a clip, using point tracks.
+"""Split foreground masks into objects whose ids are stable over a clip.
 
-Each connected region of a frame is matched one to one with a tracklet. A point in the region votes
-for the tracklet in which it last lay, at most `gap` frames earlier. Components are not used, since
-those of a trained network split one object as often as they separate two. Before a fixed
-camera, the points vote for the tracklet whose predicted shape is nearest.
+Long point tracks on the foreground are grouped into objects, a block of frames at a time; see
+`grouping`. A frame waits until its block is full, so objects that touch are also separated before
+they part. Blocks overlap, and a group continues the tracklet on which most of its tracks lay.
+Components are not used, since those of a trained network split one object as often as they
+separate two.
 
-A tracklet that has its own region in `shortest` frames is an object. A shorter one belongs to the
-object that it split from or merged into, or else is dropped. Where objects share a region, each
-pixel goes to the object of its nearest points. Objects that touch from the start count as one until
-they separate, unless the network predicts identities itself. Before a fixed camera, a small
-tracklet that stays close to a large one is a part of it, as a tail is. One that
-disappears without ever having moved, as a caption or a lamp does, is no object.
+Before a fixed camera, the groups only cut the regions. Each piece continues the tracklet whose
+predicted shape is nearest, which needs no flow. A small tracklet that stays close to a large one is
+a part of it, as a tail is. One that disappears without ever having moved, as a caption or a lamp
+does, is no object.
+
+A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the
+object that it split from or merged into, or else is dropped.
 """
 
 import json
-from collections import deque
 from collections.abc import Iterable, Sequence
 from dataclasses import fields, replace
 from operator import attrgetter
@@ -24,17 +25,29 @@ from typing import Any
 import numpy as np
 
 from lrtl.files.images import write_mask
-from lrtl.postprocess.fixed_camera.prediction import Body, Predictor, sample_pixels
+from lrtl.postprocess.fixed_camera.prediction import Body, Predictor
+from lrtl.postprocess.held import Held
 from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.points import Points
+from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
+from lrtl.postprocess.points import NO_POINTS, Points, values_at
 from lrtl.postprocess.regions import find_regions
+from lrtl.postprocess.splitting import cut, label_tracks, paint
 from lrtl.postprocess.stability import Stability
-from lrtl.postprocess.tracklets import Tracklet, continue_tracklets, note_parts, number_objects
+from lrtl.postprocess.tracklets import (
+    Tracklet,
+    continue_groups,
+    continue_tracklets,
+    inherit,
+    note_parts,
+    number_objects,
+)
 from lrtl.postprocess.window import OnDemand
 from lrtl.settings.stages import ObjectsConfig
 
 OBJECTS_FILE = "objects.json"  # beside the PNGs
 FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
+BLOCK = 128  # frames whose tracks are grouped together
+OVERLAP = 24  # frames at either end of a block that belong to its neighbours
 
 
 class ObjectLinker:
@@ -42,12 +55,13 @@ class ObjectLinker:
 
     def __init__(self, config: ObjectsConfig) -> None:
         self.config, self.stability = config, Stability(config.gap)
+        self.tracker, self.predictor = Tracker(config.gap), Predictor(config.gap)
         self.tracklets: dict[int, Tracklet] = {}
-        self.earlier: deque[np.ndarray] = deque(maxlen=config.gap)  # the latest frame first
-        self.labels: list[Labels] = []  # of all frames, unless a driver takes them out
-        self.predictor = Predictor(config.gap)
+        self.block: list[Held] = []
+        self.labels: list[Labels] = []  # of all linked frames, unless a driver takes them out
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
-        self.count = self.fixed_since = 0  # frames so far, and the one after the camera last moved
+        self.count = self.linked = 0  # frames that were added, and those that have their labels
+        self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
         self,
@@ -59,86 +73,124 @@ class ObjectLinker:
         fixed_camera: bool = False,
         frame: np.ndarray | None = None,
     ) -> None:
-        """Add the next mask (H, W) bool, with its frame's points.
+        """Add the next mask (H, W) bool, with its frame's points. Its labels may come later.
 
         Args:
-            foreground, points: the mask and the points.
+            foreground, points: the mask and the points, which are `NO_POINTS` without flow.
             identities: (H, W) from 1 upwards, for every frame, if a network predicts objects.
             tracked: (H, W) numbers of the objects that a tracker follows; 0 on other foreground.
             fixed_camera: link by position and velocity, and keep the smallest regions.
-            frame: (H, W, 3) uint8, whose colours tell newcomers from missed objects.
+            frame: (H, W, 3) uint8, whose colours help to tell objects apart.
         """
         self.stability.add(foreground, points)
+        self.count += 1
         if identities is not None:
-            labels = identities.astype(np.int32) * foreground
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0)).alone += 1
+            self.labels.append(Labels.pack(identities.astype(np.int32) * foreground, foreground))
+            self.linked += 1
+            return
+        rest = foreground if tracked is None else foreground & (tracked == 0)
+        regions = find_regions(rest, self._config(fixed_camera).smallest)[0]
+        has_flow = not fixed_camera or points is not NO_POINTS
+        tracks = self.tracker.follow(regions, points, frame) if has_flow else NO_TRACKS
+        self.block.append(Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera))
+        if not has_flow:
+            self.finish()
+        elif len(self.block) == BLOCK:
+            self._link_block(BLOCK - OVERLAP)
+
+    def wait(self, frames: int, hidden: bool) -> None:
+        """Let frames pass that repeat the last one, or that are `hidden` by damage."""
+        if self.linked < self.count:
+            self.block[-1].waits.append((frames, hidden))
         else:
-            rest = foreground if tracked is None else foreground & (tracked == 0)
-            labels = self._link(rest, points, fixed_camera, frame)
-            for number in [] if tracked is None else np.unique(tracked[tracked > 0]).tolist():
-                own = self.tracked.setdefault(number, len(self.tracklets) + 1)
-                labels[inside := tracked == number] = own
-                self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
-            self.earlier.appendleft(labels)
-        self.labels.append(Labels.pack(labels, foreground))
-        self.count += 1
+            self.predictor.wait(frames, hidden)
+
+    def finish(self) -> None:
+        """Link all frames that are waiting."""
+        if self.linked < self.count:
+            self._link_block(len(self.block))
+            self.block, self.tracker = [], Tracker(self.config.gap)
+
+    def _config(self, fixed_camera: bool) -> ObjectsConfig:
+        factor = FIXED_CAMERA_SMALLEST if fixed_camera else 1
+        return replace(self.config, smallest=self.config.smallest * factor)
+
+    def _link_block(self, end: int) -> None:
+        """Group the tracks of the block, and link its waiting frames before the index `end`."""
+        block, first = self.block, len(self.block) - (self.count - self.linked)
+        known = {
+            name: owner
+            for one in block[:first]
+            for name, owner in zip(one.tracks.names.tolist(), one.owners.tolist(), strict=True)
+            if owner and self.tracklets[owner].parted >= self.config.shortest
+        }
+        tracks = [one.tracks for one in block]
+        groups = [one.names for one in tracks]
+        if any(map(len, groups)):
+            cells = [on_grid(one.regions()) for one in block]
+            groups = label_tracks(tracks, cells, known, self.config)
+        numbers = inherit(groups[:first], [one.owners for one in block[:first]])
+        for t in range(first, end):
+            will_stand = any(one.fixed_camera for one in block[t : t + self.config.gap])
+            self._link(block[t], groups[t], numbers, will_stand)
+        del block[: max(end - OVERLAP, 0)]
 
     def _link(
-        self, foreground: np.ndarray, points: Points, fixed_camera: bool, frame: np.ndarray | None
-    ) -> np.ndarray:
-        """Assign the regions of a mask to tracklets (H, W) int32."""
-        config = self.config
-        if fixed_camera:
-            config = replace(config, smallest=config.smallest * FIXED_CAMERA_SMALLEST)
-        else:
+        self, one: Held, groups: np.ndarray, numbers: dict[int, int], will_stand: bool
+    ) -> None:
+        """Label a frame, given the groups (N,) of its tracks and the tracklets of those groups."""
+        regions, foreground = one.regions(), one.packed.foreground()
+        painted = paint(regions, one.tracks, groups)
+        # Objects keep their ids when the camera stops or starts, because the predictor sees both.
+        self.since_fixed = 0 if one.fixed_camera else self.since_fixed + 1
+        predicts = will_stand or self.since_fixed <= self.config.gap
+        frame = one.frame(foreground) if predicts else None
+        if not predicts:
             self.predictor.bodies.clear()
-            self.fixed_since = self.count + 1
-        regions, areas = find_regions(foreground, config.smallest)
-        labels = np.zeros(foreground.shape, np.int32)
+        if one.fixed_camera:
+            numbers.clear()
+            labels = self._by_prediction(cut(regions, painted), frame)
+        else:
+            present = np.unique(groups).tolist()
+            if self.predictor.bodies and (new := [g for g in present if g not in numbers]):
+                points, owners = self.predictor.owners(painted, frame)
+                at = values_at(painted, points)
+                free = np.isin(at, new) & ~np.isin(owners, [numbers.get(g, 0) for g in present])
+                numbers |= inherit([at[free]], [owners[free]])
+            labels = continue_groups(regions, painted, numbers, self.tracklets)
+            if predicts:
+                self.predictor.update(labels, labels, frame)
+        for frames, hidden in one.waits:
+            self.predictor.wait(frames, hidden)
+        one.owners = values_at(on_grid(labels), one.tracks.positions)
+        for number, inside in one.tracked().items():
+            labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
+            self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
+        self.labels.append(Labels.pack(labels, foreground))
+        self.linked += 1
+
+    def _by_prediction(self, regions: np.ndarray, frame: np.ndarray | None) -> np.ndarray:
+        """Assign regions (H, W) to the tracklets (H, W) int32 whose shapes are expected there."""
+        areas, labels = np.bincount(regions[regions > 0])[1:], np.zeros_like(regions)
         if len(areas):
-            inside, owners = self._vote(regions, points, fixed_camera, frame)
-            labels = continue_tracklets(regions, areas, inside, owners, self.tracklets, config)
-        if fixed_camera:
-            self.predictor.update(labels, regions, frame)
-            for number, body in self.predictor.bodies.items():
-                tracklet = self.tracklets[number]
-                tracklet.stayed = body.home is not None and body.seen >= tracklet.alone
-            if len(areas) > 1:
-                note_parts(labels, regions, self.tracklets)
+            points, owners = self.predictor.owners(regions, frame)
+            config = self._config(fixed_camera=True)
+            labels = continue_tracklets(regions, areas, points, owners, self.tracklets, config)
+        self.predictor.update(labels, regions, frame)
+        for number, body in self.predictor.bodies.items():
+            tracklet = self.tracklets[number]
+            tracklet.stayed = body.home is not None and body.seen >= tracklet.alone
+        if len(areas) > 1:
+            note_parts(labels, regions, self.tracklets)
         return labels
 
-    def _vote(
-        self, regions: np.ndarray, points: Points, fixed_camera: bool, frame: np.ndarray | None
-    ) -> tuple[np.ndarray, np.ndarray]:
-        """Choose pixels (2, N) inside regions, and name the tracklet (N,) of each, or 0."""
-        if not fixed_camera:
-            return self._follow(regions, points)
-        inside, owners = self.predictor.owners(regions, frame)
-        if (moved := self.count - self.fixed_since) >= self.config.gap or not self.fixed_since:
-            return inside, owners
-        # The predictor does not know objects that were last seen while the camera moved.
-        known = np.isin(regions, regions[inside[1], inside[0]][owners > 0])
-        others, theirs = self._follow(regions * ~known, points)
-        recent = [np.unique(self.earlier[t]) for t in range(moved)]
-        theirs[np.isin(theirs, np.concatenate([[0], *recent]))] = 0
-        kept = known[inside[1], inside[0]]
-        return np.hstack([inside[:, kept], others]), np.concatenate([owners[kept], theirs])
-
-    def _follow(self, regions: np.ndarray, points: Points) -> tuple[np.ndarray, np.ndarray]:
-        """Vote by tracked points. Where flow begins or ends, pixels are taken to stay in place."""
-        pixels, visible = points
-        if len(pixels) < 2:
-            pixels = np.stack([sample_pixels(regions > 0)[0]] * (1 + len(self.earlier)))
-            visible = np.ones((len(pixels), pixels.shape[2]), bool)
-        chosen = regions[pixels[0, 1], pixels[0, 0]] > 0
-        pixels, visible = pixels[..., chosen], visible[..., chosen]
-        return pixels[0], find_owners(self.earlier, pixels[1:], visible[1:])
-
     def ids(self) -> np.ndarray:
-        """Return the object id of each tracklet number; see `number_objects`."""
-        for number in np.unique(self.earlier[0]).tolist() if self.earlier else ():
-            if number:  # it may only be waiting
+        """End the clip, and return the object id of each tracklet number; see `number_objects`."""
+        self.finish()
+        for number, body in self.predictor.bodies.items():
+            if not body.missed:  # it may only be waiting
                 self.tracklets[number].stayed = False
         return number_objects(self.tracklets, min(self.config.shortest, self.count))
 
@@ -150,25 +202,24 @@ class ObjectLinker:
     def state(self) -> dict[str, Any]:
         """Return what the next frame needs, as lists, dicts, scalars and arrays."""
         row_of = attrgetter(*(field.name for field in fields(Tracklet)))
-        recent = zip(self.earlier, reversed(self.stability.earlier), strict=True)
         return {
             "tracklets": np.array([*map(row_of, self.tracklets.values())]),
-            "earlier": [Labels.pack(*pair) for pair in recent],
+            "block": [one.state() for one in self.block],
+            "tracker": self.tracker.state(),
+            "stability": self.stability.state(),
             "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
             "tracked": self.tracked,
-            "counts": [self.count, self.fixed_since],
-            "overlap": [self.stability.intersection, self.stability.union],
+            "counts": [self.count, self.linked, self.since_fixed],
         }
 
     def restore(self, state: dict[str, Any]) -> None:
         """Continue from a result of `state`."""
         self.tracklets = {n: Tracklet(*row) for n, row in enumerate(state["tracklets"].tolist(), 1)}
-        for labels in (Labels(*packed) for packed in state["earlier"]):
-            self.earlier.append(labels.unpack())
-            self.stability.earlier.appendleft(labels.foreground())
+        self.block, self.tracked = [*map(Held.restore, state["block"])], state["tracked"]
+        self.tracker.restore(state["tracker"])
+        self.stability.restore(state["stability"])
         self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
-        self.tracked, (self.count, self.fixed_since) = state["tracked"], state["counts"]
-        self.stability.intersection, self.stability.union = state["overlap"]
+        self.count, self.linked, self.since_fixed = state["counts"]
 
     def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
@@ -200,14 +251,3 @@ class ObjectLinker:
         } | ({"scene": scene} if scene else {})
         (folder / OBJECTS_FILE).write_text(json.dumps(summary, indent=1) + "\n", "utf-8")
         return summary
-
-
-def find_owners(
-    earlier: Iterable[np.ndarray], pixels: np.ndarray, visible: np.ndarray
-) -> np.ndarray:
-    """Find the tracklet (N,) in which each point last lay, or 0."""
-    owners = np.zeros(pixels.shape[-1], int)
-    for labels, (x, y), seen in zip(earlier, pixels, visible, strict=False):
-        asked = seen & (owners == 0)
-        owners[asked] = labels[y[asked], x[asked]]
-    return owners

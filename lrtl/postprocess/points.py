@@ -8,9 +8,9 @@ import numpy as np
 from lrtl.motion.chaining import chain_flow, pixel_grid
 from lrtl.motion.grids import resized_points
 
-# Pixels (n, 2, N) int as (x, y), and visibility (n, N) bool, in a frame and the n - 1 before it.
+# Positions (n, 2, N) as (x, y), and visibility (n, N) bool, in a frame and the n - 1 before it.
 Points = tuple[np.ndarray, np.ndarray]
-NO_POINTS: Points = np.zeros((1, 2, 0), np.int32), np.zeros((1, 0), bool)
+NO_POINTS: Points = np.zeros((1, 2, 0), np.float32), np.zeros((1, 0), bool)
 POINTS = 6000  # approximate number of points that `track_back` tracks
 NEIGHBOURS = 5  # nearest points that vote on a pixel where objects touch
 CELLS = 480  # along the frame's longer side; the pixels of a cell share one vote
@@ -19,7 +19,7 @@ CELLS = 480  # along the frame's longer side; the pixels of a cell share one vot
 def as_pixels(
     positions: np.ndarray, visible: np.ndarray, tracked_size: tuple[int, int], size: tuple[int, int]
 ) -> Points:
-    """Scale tracks from frames of `tracked_size` to frames of `size`, and round them.
+    """Scale tracks from frames of `tracked_size` to frames of `size`.
 
     Points outside the frame are invisible. Points that are invisible in the first row, or in all
     other rows, are dropped.
@@ -29,8 +29,8 @@ def as_pixels(
         visible: (n, N) bool.
         tracked_size, size: heights and widths.
     """
-    pixels = np.rint(resized_points(positions, tracked_size, size)).astype(np.int32)  # (n, 2, N)
-    inside = (pixels >= 0) & (pixels < np.array(size[::-1])[:, None])
+    pixels = resized_points(positions, tracked_size, size).astype(np.float32)  # (n, 2, N)
+    inside = (pixels > -0.5) & (pixels < np.array(size[::-1])[:, None] - 0.5)
     visible = visible & inside[:, 0] & inside[:, 1]  # (n, N)
     chosen = visible[0] & visible[1:].any(0)
     return pixels.compress(chosen, 2), visible.compress(chosen, 1)
@@ -49,6 +49,12 @@ def track_back(
     positions, visible = (np.stack(parts) for parts in zip(*track, strict=True))
     count = len(track)
     return as_pixels(positions.reshape(count, 2, -1), visible.reshape(count, -1), flow_size, size)
+
+
+def values_at(image: np.ndarray, positions: np.ndarray) -> np.ndarray:
+    """Read an image (H, W, ...) at the pixels that are nearest to positions (2, N)."""
+    x, y = np.rint(positions).astype(np.intp)
+    return image[y.clip(0, image.shape[0] - 1), x.clip(0, image.shape[1] - 1)]
 
 
 def nearest_owners(inside: np.ndarray, points: np.ndarray, owners: np.ndarray) -> np.ndarray:

@@ -5,10 +5,12 @@ were in it some frames earlier.
 """
 
 from collections import deque
+from typing import Any
 
 import numpy as np
 
-from lrtl.postprocess.points import Points
+from lrtl.postprocess.labels import Labels
+from lrtl.postprocess.points import Points, values_at
 
 MIN_STABILITY = 0.4  # runs below this had a mean J of 13 on DAVIS, and the others 61
 
@@ -28,11 +30,21 @@ class Stability:
         pixels, visible = points
         if len(pixels) > len(self.earlier) > 0:  # frames without flow have no points
             pair = [0, len(self.earlier)]
-            (x, y), (x0, y0) = pixels[pair][:, :, visible[pair].all(0)]
-            now, then = foreground[y, x], self.earlier[0][y0, x0]
+            ends = pixels[pair][:, :, visible[pair].all(0)]
+            now, then = map(values_at, (foreground, self.earlier[0]), ends)
             self.intersection += int(np.count_nonzero(now & then))
             self.union += int(np.count_nonzero(now | then))
         self.earlier.append(foreground)
+
+    def state(self) -> list[Any]:
+        """Return what the next frame needs."""
+        masks = [Labels.pack(mask.view(np.uint8), mask) for mask in self.earlier]
+        return [masks, self.intersection, self.union]
+
+    def restore(self, state: list[Any]) -> None:
+        """Continue from a result of `state`."""
+        masks, self.intersection, self.union = state
+        self.earlier.extend(Labels(*packed).foreground() for packed in masks)
 
     @property
     def value(self) -> float | None:

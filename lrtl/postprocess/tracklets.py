@@ -1,11 +1,13 @@
 """Continue tracklets from frame to frame, and number those that are objects."""
 
 import logging
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
+from lrtl.postprocess.grouping import tally
 from lrtl.postprocess.points import nearest_owners
 from lrtl.postprocess.regions import bounding_box, min_area
 from lrtl.settings.stages import ObjectsConfig
@@ -30,6 +32,37 @@ class Tracklet:
     attached: int = 0  # frames in which its own region looked like a part of another tracklet
     host: int = 0  # the latest such tracklet
     stayed: bool = False  # whether it never moved before a fixed camera
+    parted: int = 0  # frames with a moving camera in which it touched no other
+
+
+def continue_groups(
+    regions: np.ndarray, groups: np.ndarray, numbers: dict[int, int], tracklets: dict[int, Tracklet]
+) -> np.ndarray:
+    """Label the groups (H, W) in some regions (H, W) with their tracklets (H, W) int32.
+
+    `numbers` has the tracklet of each group. It and `tracklets` are updated.
+    """
+    inside = groups > 0
+    pairs, areas = np.unique(
+        regions[inside].astype(np.int64) << 32 | groups[inside], return_counts=True
+    )
+    at, present = pairs >> 32, pairs & 0xFFFFFFFF
+    touches, table = np.bincount(at)[at] > 1, np.zeros(present.max(initial=0) + 1, np.int32)
+    for group in dict.fromkeys(present.tolist()):
+        table[group] = number = numbers.setdefault(group, len(tracklets) + 1)
+        tracklet = tracklets.setdefault(number, Tracklet(0))
+        tracklet.area, tracklet.stayed = int(areas[present == group].sum()), False
+        tracklet.alone += 1
+        tracklet.parted += not touches[present == group].any()
+    return table.take(groups)
+
+
+def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[int, int]:
+    """Match groups with tracklets one to one, given both (N,) for some points of some frames."""
+    rows, columns = (np.concatenate([[0], *values]).astype(int) for values in (groups, owners))
+    numbers, columns = np.unique(columns, return_inverse=True)
+    votes = tally(rows, columns, (rows > 0) & (columns > 0))
+    return {int(group): int(numbers[column]) for group, column in best_matching(votes)}
 
 
 def continue_tracklets(
@@ -46,7 +79,7 @@ def continue_tracklets(
         regions: (H, W) labels from 1 to R.
         areas: (R,) in pixels.
         points: (2, N) pixels (x, y) inside regions.
-        owners: (N,) from `find_owners`.
+        owners: (N,) the tracklet that is expected at each, or 0.
         tracklets: by their numbers, which start at 1.
 
     Returns:

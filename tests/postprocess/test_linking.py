@@ -110,18 +110,14 @@ def test_an_object_that_is_covered_keeps_its_id():
     assert objects[-1][30, 90] == objects[0][30, 10] == 1
 
 
-def test_what_splits_off_for_long_is_an_object_and_a_flicker_is_none():
-    """The foreground falls in two at column 30: for three frames, or until the end."""
-    places = [[(30, 30)]] * 12
-    for length, ids in ((3, 1), (9, 2)):
-        masks = [square(30) for _ in range(12)]
-        for t in range(3, 3 + length):
-            masks[t][:, 31] = False
-        objects, _ = found(places, masks)
-        assert objects.max() == ids
-        assert (objects[0][masks[0]] == 1).all()
-        np.testing.assert_array_equal(objects > 0, masks)
-        assert len(np.unique(objects[4][masks[4]])) == ids
+@pytest.mark.parametrize("length", [3, 9])
+def test_halves_that_never_move_apart_are_one_object(length):
+    """The foreground falls in two at column 31: for three frames, or until the end."""
+    masks = [square(30) for _ in range(12)]
+    for t in range(3, 3 + length):
+        masks[t][:, 31] = False
+    objects, _ = found([[(30, 30)]] * 12, masks)
+    np.testing.assert_array_equal(objects, masks)
 
 
 def test_what_joins_soon_belongs_to_what_it_joins():

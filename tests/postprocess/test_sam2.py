@@ -14,6 +14,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.cache import cached_weights
 from lrtl.models import sam2
 from lrtl.postprocess.linking import ObjectLinker
+from lrtl.postprocess.points import NO_POINTS
 from lrtl.postprocess.sam2 import prompts, step
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import WEIGHTS
@@ -228,9 +229,8 @@ def test_what_is_remembered_does_not_grow_with_the_clip(tracking, monkeypatch):
 def test_tracked_and_other_foreground_get_separate_ids():
     linker, ids = ObjectLinker(prompts.CANDIDATES), np.zeros((40, 60), np.uint8)
     ids[5:15, 5:15], ids[5:15, 15:25], ids[25:35, 5:15] = 7, 3, 1
-    linker.stability.add = lambda *_: None
     for _ in range(8):
-        linker.add(ids > 0, (), tracked=ids * (ids > 1), fixed_camera=True)
+        linker.add(ids > 0, NO_POINTS, tracked=ids * (ids > 1), fixed_camera=True)
     assert all(len({*zip(ids.flat, one.flat, strict=True)}) == 4 for one in linker.objects())
     assert linker.objects()[0].max() == 3
 

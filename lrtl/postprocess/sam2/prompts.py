@@ -26,8 +26,7 @@ def link_objects(window: Window, masks: Iterable[np.ndarray], fixed_camera: bool
         past = slice(max(t - CANDIDATES.gap, 0), t)
         flows = window.backward[past][::-1], window.forward[past][::-1]
         points = track_back(*flows, window.foreground.shape[1:], mask.shape)
-        frame = window.frames[t] if fixed_camera else None
-        linker.add(mask, points, fixed_camera=fixed_camera, frame=frame)
+        linker.add(mask, points, fixed_camera=fixed_camera, frame=window.frames[t])
         packed.append(mask.view(np.uint8))
     pairs = zip(linker.objects(), packed, strict=True)
     return Packed(

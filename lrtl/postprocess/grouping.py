@@ -1,0 +1,181 @@
+"""Merge bundles of long tracks into objects. Things that move differently over time stay apart.
+
+The closest pair of groups is merged first, unless the evidence says that they are two objects. The
+evidence is the time that they spend in different regions, the shear between them, and their
+colours. Shear is measured against each group's own deformation, so a slight difference separates
+two cars, while a swinging leg stays with its walker.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+import numpy as np
+
+from lrtl.postprocess.bundles import Trajectories, find_bundles
+from lrtl.postprocess.points import values_at
+from lrtl.settings.stages import ObjectsConfig
+
+# Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
+# colours, and without any of these.
+APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, PRIOR_ODDS = 1.6, 2.3, 3.4, -7.6
+MIN_SHEAR = 0.2  # less is no further evidence of one object
+FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
+STIFFNESS = 50  # square cells, which keep the rotation and scaling of a tiny group small
+MIN_SHOWN = 0.3  # of a group's most tracks; a frame with fewer counts less
+COLOUR_BINS = (16, 8, 8)  # widths, in the units of `Tracks.colours`
+MAX_PART = 0.05  # area of a group, relative to one that it mostly touches, below which it is a part
+END_FRAMES = 6  # over which the velocity is averaged where a group appears or disappears
+MAX_OVERLAP = 3  # frames in which an object shows well on both sides of an occluder
+MAX_DETOUR = 1.0  # of a hidden object from its course, in square roots of its area
+MIN_LIKENESS = 0.5  # Bhattacharyya coefficient of its colours before and after
+
+
+class End(NamedTuple):
+    """Where a group first or last shows well."""
+
+    time: int
+    position: complex
+    velocity: complex
+
+
+class Groups:
+    """K groups of tracks, with sums over their tracks from which all comparisons are made.
+
+    Args:
+        tracks: they start as bundles.
+        known: (N,) the object that a track is known to be on, or 0. Two objects are never merged.
+    """
+
+    def __init__(self, tracks: Trajectories, known: np.ndarray) -> None:
+        self.of_track, self.linkage = find_bundles(tracks)
+        member = self.of_track == np.arange(len(self.linkage.masses))[:, None]
+        steps = tracks.velocities
+        seen = ~np.isnan(steps)
+        p, v = np.where(seen, tracks.positions, 0), np.where(seen, steps, 0)
+        terms = seen, p, v, abs(p) ** 2, p.conj() * v, abs(v) ** 2
+        self.moments = np.stack([member @ term.astype(complex) for term in terms], 1)  # (K, 6, F)
+        self.areas, lives = member @ tracks.areas, seen.sum(1)
+        bins = np.unique(tracks.colours // COLOUR_BINS, axis=0, return_inverse=True)[1]
+        self.palettes = tally(self.of_track, bins, lives)
+        self.known = tally(
+            self.of_track, np.unique([0, *known], return_inverse=True)[1][1:], known > 0
+        )
+
+    def __len__(self) -> int:
+        return len(self.areas)
+
+    def merge_while(
+        self, costs: Callable[[], np.ndarray], agree: Callable[[int, int], bool]
+    ) -> None:
+        """Merge the pair of the lowest finite cost (K, K) that agrees, until there is none."""
+        refused, table = np.eye(len(self), dtype=bool), costs()
+        while np.isfinite(table := np.where(refused, np.inf, table)).any():
+            kept, gone = sorted(divmod(int(table.argmin()), len(self)))
+            first, second = self.known[[kept, gone]].argmax(1)
+            if (first and second and first != second) or not agree(kept, gone):
+                refused[kept, gone] = refused[gone, kept] = True
+                continue
+            self.of_track = self.linkage.merge(np.array([kept]), np.array([gone]))[self.of_track]
+            for name in ("moments", "areas", "palettes", "known"):
+                sums = getattr(self, name)
+                sums[kept] += sums[gone]
+                setattr(self, name, np.delete(sums, gone, 0))
+            refused[kept] = refused[:, kept] = np.arange(len(refused)) == kept
+            refused, table = np.delete(np.delete(refused, gone, 0), gone, 1), costs()
+
+    def odds(self, one: int, other: int) -> float:
+        """Estimate the log-odds that two groups which meet are two objects."""
+        count, p, v, pp, pv, vv = self.moments[[one, other]].transpose(1, 0, 2)  # each (2, F)
+        count = count.real
+        weights = (count / (MIN_SHOWN * count.max(1, keepdims=True) + 1)).clip(max=1).min(0)
+        p, v = p / count.clip(1), v / count.clip(1)
+        spread = (pp.real - count * abs(p) ** 2).clip(0)
+        pv, vv = (pv - count * p.conj() * v).sum(0), (vv.real - count * abs(v) ** 2).sum(0)
+        # Each group may turn and grow about its centre, and at the same rate if they are one.
+        rate = pv / (spread.sum(0) + STIFFNESS)
+        slip = abs(v[0] - v[1] - rate * (p[0] - p[1]))
+        deformation = np.sqrt((vv - (rate * pv.conj()).real).clip(0) / count.sum(0).clip(1))
+        noise = deformation + FLOW_NOISE * (1 + abs(v.mean(0)))
+        lever = abs(p[0] - p[1]) / (np.sqrt(spread / count.clip(1)).sum(0) + 1) + 0.2
+        slip, noise, lever = np.average([slip, noise, lever], 1, weights)
+        shared, _, apart = self.linkage.sums[:, one, other]
+        return float(
+            APART_ODDS * np.log1p(apart / shared * weights.sum())
+            + SHEAR_ODDS * np.log1p(slip / (noise * lever * MIN_SHEAR))
+            + COLOUR_ODDS * (1 - self.likeness(one, other))
+            + PRIOR_ODDS
+        )
+
+    def likeness(self, one: int, other: int) -> float:
+        """Compare the colours of two groups, from 0 for disjoint to 1 for equal histograms."""
+        first, second = self.palettes[[one, other]]
+        return float(np.sqrt(first * second / max(first.sum() * second.sum(), 1)).sum())
+
+    def ends(self, group: int) -> tuple[End, End, float]:
+        """Return a group's first and last end, and the square root of its usual area."""
+        areas, (count, p, v) = self.areas[group], self.moments[group, :3]
+        shown = count.real > 0
+        usual = areas @ areas / max(areas.sum(), 1)  # a few stray tracks hardly lower it
+        times = np.flatnonzero(shown & (areas >= usual / 2))
+        if not len(times):
+            return End(0, 0, 0), End(len(areas), 0, 0), 0
+        first, last = (
+            End(some[0], p[some[0]] / count[some[0]], v[some].sum() / count[some].sum())
+            for some in (times[:END_FRAMES], times[::-1][:END_FRAMES])
+        )
+        return first, last, usual**0.5
+
+
+def group_tracks(
+    tracks: Trajectories, known: np.ndarray, regions: Sequence[np.ndarray], config: ObjectsConfig
+) -> np.ndarray:
+    """Return the object (N,) of each track, from 0, given the regions (h, w) of its frames."""
+    if not len(tracks.names):
+        return np.zeros(0, int)
+    groups = Groups(tracks, known)
+
+    def is_part(one: int, other: int) -> bool:
+        areas = groups.areas[[one, other]]
+        if min(np.count_nonzero(areas, 1)) < min(config.shortest, len(regions)):
+            return True
+        small, large = np.sort(areas[:, areas.all(0)].sum(1))
+        shared, _, apart = groups.linkage.sums[:, one, other]
+        return bool(small < MAX_PART * large and apart < shared / 2)
+
+    groups.merge_while(groups.linkage.costs, lambda *pair: groups.odds(*pair) < 0)
+    groups.merge_while(lambda: _detours(groups, regions, config.gap), lambda *_: True)
+    groups.merge_while(groups.linkage.costs, is_part)
+    return groups.of_track
+
+
+def _detours(groups: Groups, regions: Sequence[np.ndarray], gap: int) -> np.ndarray:
+    """Measure (K, K) how far a group appears from the course of one that disappeared before.
+
+    The detour is infinite if it is too long, if the two look different, if the course leaves the
+    frame, or if it is not covered by other foreground in `gap` or more frames.
+    """
+    firsts, lasts, sides = zip(*map(groups.ends, range(len(groups))), strict=True)
+    t0, p0, v0 = (np.array(values)[:, None] for values in zip(*lasts, strict=True))
+    t1, p1, v1 = (np.array(values) for values in zip(*firsts, strict=True))
+    frames, (height, width) = (t1 - t0).clip(0), regions[0].shape
+    detours = abs(p1 - p0 - (t1 - t0) * (v0 + v1) / 2) + frames * abs(v1 - v0) / 4
+    detours /= np.maximum.outer(sides, sides).clip(1)
+    possible = (detours < MAX_DETOUR) & (t1 - t0 > -MAX_OVERLAP) & (t1 > t1[:, None])
+    for end in (p0 + frames * v0, p1 - frames * v1):
+        possible &= (end.real > 0) & (end.real < width) & (end.imag > 0) & (end.imag < height)
+    for one, other in np.argwhere(possible):
+        times = np.arange(t0[one, 0] + 1, t1[other])
+        course = np.linspace(p0[one, 0], p1[other], len(times) + 2)[1:-1]
+        missed = sum(
+            not (groups.areas[[one, other], t].any() or values_at(regions[t], at))
+            for t, at in zip(times, np.column_stack([course.real, course.imag]), strict=True)
+        )
+        possible[one, other] = missed < gap and groups.likeness(one, other) > MIN_LIKENESS
+    return np.where(possible, detours, np.inf)
+
+
+def tally(rows: np.ndarray, columns: np.ndarray, weights: np.ndarray | float = 1) -> np.ndarray:
+    """Add up weights (N,) in a table, by their rows and columns (N,)."""
+    table = np.zeros((rows.max(initial=0) + 1, columns.max(initial=0) + 1))
+    np.add.at(table, (rows, columns), weights)
+    return table

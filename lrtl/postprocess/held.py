@@ -1,0 +1,73 @@
+"""A frame that waits for its object ids, in a few kilobytes."""
+
+from dataclasses import dataclass, field
+from typing import Any, Self
+
+import numpy as np
+
+from lrtl.postprocess.labels import Labels
+from lrtl.postprocess.long_tracks import Tracks
+
+MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
+
+
+@dataclass
+class Held:
+    """The regions of a frame, with their tracks and colours."""
+
+    packed: Labels  # regions from 1 to `count`, and above that the objects of a tracking step
+    count: int
+    tracks: Tracks
+    colours: np.ndarray | None  # (n, 3) uint8
+    fixed_camera: bool
+    owners: np.ndarray  # (N,) the tracklet of each track, once the frame is linked
+    waits: list[tuple[int, bool]] = field(default_factory=list)  # see `ObjectLinker.wait`
+
+    @classmethod
+    def pack(
+        cls,
+        foreground: np.ndarray,
+        regions: np.ndarray,
+        tracked: np.ndarray | None,
+        tracks: Tracks,
+        frame: np.ndarray | None,
+        fixed_camera: bool,
+    ) -> Self:
+        """Pack a foreground (H, W) bool, its regions (H, W) and arguments of `ObjectLinker.add`."""
+        count, colours = int(regions.max()), None
+        if tracked is not None:
+            regions = np.where(tracked > 0, tracked.astype(np.int32) + count, regions)
+        if frame is not None:
+            pixels = np.flatnonzero(foreground)
+            colours = frame[np.divmod(pixels[:: 1 + len(pixels) // MAX_COLOURS], frame.shape[1])]
+        owners = np.zeros_like(tracks.names)
+        return cls(Labels.pack(regions, foreground), count, tracks, colours, fixed_camera, owners)
+
+    def regions(self) -> np.ndarray:
+        """Return the regions (H, W) int32 that are to be linked."""
+        codes = self.packed.tracklets
+        return self.packed._replace(tracklets=codes * (codes <= self.count)).unpack()
+
+    def tracked(self) -> dict[int, np.ndarray]:
+        """Return the mask (H, W) of each object of a tracking step, by its number."""
+        codes = self.packed.tracklets[self.packed.tracklets > self.count].tolist()
+        image = self.packed.unpack() if codes else None
+        return {code - self.count: np.asarray(image == code) for code in codes}
+
+    def frame(self, foreground: np.ndarray) -> np.ndarray | None:
+        """Return an image (H, W, 3) uint8 that has the colours of the foreground (H, W) bool."""
+        if self.colours is None:
+            return None
+        image, pixels = np.zeros((foreground.size, 3), np.uint8), np.flatnonzero(foreground)
+        image[pixels] = self.colours.repeat(1 + len(pixels) // MAX_COLOURS, 0)[: len(pixels)]
+        return image.reshape(*foreground.shape, 3)
+
+    def state(self) -> list[Any]:
+        """Return the fields as lists, scalars and arrays."""
+        return [*vars(self).values()]
+
+    @classmethod
+    def restore(cls, state: list[Any]) -> Self:
+        """Make a frame from a result of `state`."""
+        packed, count, tracks, *others = state
+        return cls(Labels(*packed), count, Tracks(*tracks), *others)

@@ -1,0 +1,99 @@
+"""Objects from long tracks: in contact, behind each other, and across the ends of blocks."""
+
+import numpy as np
+import pytest
+
+from lrtl.files.journal import decode, encode
+from lrtl.postprocess import linking
+from lrtl.postprocess.bundles import UNSEEN, Trajectories, _linkage
+from lrtl.postprocess.linking import ObjectLinker
+from lrtl.postprocess.points import NO_POINTS
+from tests.postprocess.test_linking import CONFIG, points_of
+
+PARTING = [[(35 - max(t - 12, 0), 30), (50 + max(t - 12, 0), 30)] for t in range(24)]
+
+
+@pytest.fixture
+def short_blocks(monkeypatch):
+    monkeypatch.setattr(linking, "BLOCK", 16)
+    monkeypatch.setattr(linking, "OVERLAP", 4)
+
+
+def linked(places, fixed=(), flowless=(), restart=False):
+    """Link squares that have one colour each; return the objects and the ground truth."""
+    of, layers = points_of(places)
+    linker, colours = ObjectLinker(CONFIG), np.uint8([[0, 0, 0], [200, 40, 40], [40, 40, 200]])
+    for t, layer in enumerate(layers):
+        points = NO_POINTS if t in flowless else of(t)
+        linker.add(layer > 0, points, fixed_camera=t in fixed, frame=colours[layer])
+        assert len(linker.block) < linking.BLOCK
+        if restart:
+            state, labels, linker = encode(linker.state()), linker.labels, ObjectLinker(CONFIG)
+            linker.restore(decode(state))
+            linker.labels = labels
+    return np.asarray(linker.objects()), np.stack(layers)
+
+
+def assert_match(objects, truth):
+    """Each true object has an id of its own, on most of its pixels in every frame."""
+    ids = [0, *(np.bincount(objects[truth == n]).argmax() for n in range(1, truth.max() + 1))]
+    assert sorted(ids) == [*range(objects.max() + 1)]
+    for found, true in zip(objects, np.take(ids, truth), strict=True):
+        assert (found == true)[true > 0].mean() > 0.85
+
+
+@pytest.mark.parametrize("fixed", [(), range(99)])
+def test_objects_are_separate_before_they_part(fixed):
+    assert_match(*linked(PARTING, fixed))
+
+
+def test_objects_that_slide_along_each_other_are_two():
+    assert_match(*linked([[(35 + t, 23), (47, 38)] for t in range(24)]))
+
+
+def test_a_walker_whose_legs_swing_is_one_object():
+    swings = np.rint(5 * np.sin(np.arange(30) / 2)).astype(int)
+    walker = [
+        [(15 + 2 * t + x, 38), (15 + 2 * t - x, 38), (15 + 2 * t, 24)] for t, x in enumerate(swings)
+    ]
+    of, layers = points_of(walker)
+    linker = ObjectLinker(CONFIG)
+    for t, layer in enumerate(layers):
+        linker.add(layer > 0, of(t))
+    np.testing.assert_array_equal(linker.objects(), np.stack(layers) > 0)
+
+
+def test_an_object_that_is_hidden_for_longer_than_the_gap_keeps_its_id():
+    """It waits behind the other, which has no effect on its course before and after."""
+    xs = [*range(20, 50, 2), *[50] * CONFIG.gap, *range(52, 82, 2)]
+    assert_match(*linked([[(x, 30), (50, 30)] for x in xs]))
+
+
+def test_objects_that_were_apart_stay_two_through_blocks_of_contact(short_blocks):
+    assert_match(*linked([[(min(20 + t, 35), 30), (50, 30)] for t in range(50)]))
+
+
+@pytest.mark.parametrize("has_flow", [True, False])
+def test_ids_last_while_the_camera_stops_and_starts(has_flow, short_blocks):
+    fixed = range(14, 26)
+    places = [[(15 + t, 15), (85 - t, 45)] for t in range(40)]
+    assert_match(*linked(places, fixed, () if has_flow else fixed))
+
+
+@pytest.mark.parametrize("fixed", [(), range(9, 18)])
+def test_a_restored_linker_continues_as_an_unbroken_one(fixed, short_blocks):
+    resumed, unbroken = (linked(PARTING, fixed, restart=restart)[0] for restart in (True, False))
+    assert unbroken.max() == 2
+    np.testing.assert_array_equal(resumed, unbroken)
+
+
+def test_shared_frames_and_frames_apart_are_those_of_a_loop():
+    rng = np.random.default_rng(0)
+    seen, regions = rng.random((6, 9)) < 0.8, rng.integers(1, 3, (6, 9))
+    positions = np.where(seen, rng.normal(size=(6, 9)) + 1j, UNSEEN)
+    tracks = Trajectories(np.arange(6), positions, regions, seen * 1.0, np.zeros((6, 3)))
+    shared, _, apart = _linkage(tracks).sums
+    for i, j in np.ndindex(6, 6):
+        both = [t for t in range(8) if seen[[i, j], t : t + 2].all()]
+        assert shared[i, j] == len(both)
+        assert apart[i, j] == sum(regions[i, t] != regions[j, t] for t in both)
