@@ -20,6 +20,7 @@ SMOOTHED_FRAMES = 5  # over which velocities are averaged
 VELOCITY_WEIGHT = 15  # frames, after which a difference in velocity counts as a distance
 COLOUR_WEIGHT = 0.3  # cells for a unit of colour
 REGION_DISTANCE = 60  # cells that count for lying in different regions
+CHUNK = 32  # frames whose regions are compared at a time, which bounds memory in a crowd
 UNSEEN = complex(np.nan, np.nan)
 
 
@@ -126,13 +127,14 @@ def _linkage(tracks: Trajectories) -> Linkage:
     squares = _squared_distances(np.stack(motion, 2), seen)
     colours = COLOUR_WEIGHT * (tracks.colours - tracks.colours.mean(0))
     squares += shared * _squared_distances(colours[:, None], np.ones((len(seen), 1), np.float32))
-    rows, frames = np.nonzero(seen)
-    columns = np.unique(tracks.regions[rows, frames] * seen.shape[1] + frames, return_inverse=True)[
-        1
-    ]
-    member = np.zeros((len(seen), columns.max(initial=0) + 1), np.float32)
-    member[rows, columns] = 1
-    apart = shared - member @ member.T
+    apart = shared.copy()
+    for start in range(0, seen.shape[1], CHUNK):
+        rows, frames = np.nonzero(seen[:, start : start + CHUNK])
+        places = tracks.regions[rows, start + frames] * CHUNK + frames
+        columns = np.unique(places, return_inverse=True)[1]
+        member = np.zeros((len(seen), columns.max(initial=0) + 1), np.float32)
+        member[rows, columns] = 1
+        apart -= member @ member.T
     distances = np.sqrt((squares + REGION_DISTANCE**2 * apart) * shared)
     return Linkage(np.stack([shared, distances, apart]), seen.sum(1))
 

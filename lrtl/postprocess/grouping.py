@@ -17,7 +17,8 @@ from lrtl.settings.stages import ObjectsConfig
 
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
 # colours, and without any of these.
-APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, PRIOR_ODDS = 1.6, 2.3, 3.4, -7.6
+APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, PRIOR_ODDS = 1.6, 3.0, 3.4, -8.5
+STRIDE_FRAMES = 15  # over which shear is averaged, so that a limb's swing cancels out
 MIN_SHEAR = 0.2  # less is no further evidence of one object
 FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
 STIFFNESS = 50  # square cells, which keep the rotation and scaling of a tiny group small
@@ -25,9 +26,9 @@ MIN_SHOWN = 0.3  # of a group's most tracks; a frame with fewer counts less
 COLOUR_BINS = (16, 8, 8)  # widths, in the units of `Tracks.colours`
 MAX_PART = 0.05  # area of a group, relative to one that it mostly touches, below which it is a part
 END_FRAMES = 6  # over which the velocity is averaged where a group appears or disappears
-MAX_OVERLAP = 3  # frames in which an object shows well on both sides of an occluder
+MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
 MAX_DETOUR = 1.0  # of a hidden object from its course, in square roots of its area
-MIN_LIKENESS = 0.5  # Bhattacharyya coefficient of its colours before and after
+MIN_LIKENESS = 0.4  # Bhattacharyya coefficient of its colours before and after
 
 
 class End(NamedTuple):
@@ -93,7 +94,8 @@ class Groups:
         pv, vv = (pv - count * p.conj() * v).sum(0), (vv.real - count * abs(v) ** 2).sum(0)
         # Each group may turn and grow about its centre, and at the same rate if they are one.
         rate = pv / (spread.sum(0) + STIFFNESS)
-        slip = abs(v[0] - v[1] - rate * (p[0] - p[1]))
+        slip = v[0] - v[1] - rate * (p[0] - p[1])
+        slip = abs(_nearby_sum(slip * weights)) / _nearby_sum(weights).clip(1e-9)
         deformation = np.sqrt((vv - (rate * pv.conj()).real).clip(0) / count.sum(0).clip(1))
         noise = deformation + FLOW_NOISE * (1 + abs(v.mean(0)))
         lever = abs(p[0] - p[1]) / (np.sqrt(spread / count.clip(1)).sum(0) + 1) + 0.2
@@ -158,7 +160,8 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], gap: int) -> np.ndar
     t0, p0, v0 = (np.array(values)[:, None] for values in zip(*lasts, strict=True))
     t1, p1, v1 = (np.array(values) for values in zip(*firsts, strict=True))
     frames, (height, width) = (t1 - t0).clip(0), regions[0].shape
-    detours = abs(p1 - p0 - (t1 - t0) * (v0 + v1) / 2) + frames * abs(v1 - v0) / 4
+    detours = abs(p1 - p0 - (t1 - t0) * (v0 + v1) / 2)
+    detours += (abs(t1 - t0) + END_FRAMES) * abs(v1 - v0) / 4
     detours /= np.maximum.outer(sides, sides).clip(1)
     possible = (detours < MAX_DETOUR) & (t1 - t0 > -MAX_OVERLAP) & (t1 > t1[:, None])
     for end in (p0 + frames * v0, p1 - frames * v1):
@@ -172,6 +175,11 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], gap: int) -> np.ndar
         )
         possible[one, other] = missed < gap and groups.likeness(one, other) > MIN_LIKENESS
     return np.where(possible, detours, np.inf)
+
+
+def _nearby_sum(values: np.ndarray) -> np.ndarray:
+    """Sum values (F,) over the `STRIDE_FRAMES` around each frame."""
+    return np.convolve(values, np.ones(STRIDE_FRAMES))[STRIDE_FRAMES // 2 :][: len(values)]
 
 
 def tally(rows: np.ndarray, columns: np.ndarray, weights: np.ndarray | float = 1) -> np.ndarray:

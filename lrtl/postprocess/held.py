@@ -6,7 +6,7 @@ from typing import Any, Self
 import numpy as np
 
 from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.long_tracks import Tracks
+from lrtl.postprocess.long_tracks import Tracks, on_grid
 
 MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
 
@@ -17,6 +17,7 @@ class Held:
 
     packed: Labels  # regions from 1 to `count`, and above that the objects of a tracking step
     count: int
+    cells: Labels  # the regions alone, at the cells of the tracks
     tracks: Tracks
     colours: np.ndarray | None  # (n, 3) uint8
     fixed_camera: bool
@@ -34,14 +35,15 @@ class Held:
         fixed_camera: bool,
     ) -> Self:
         """Pack a foreground (H, W) bool, its regions (H, W) and arguments of `ObjectLinker.add`."""
-        count, colours = int(regions.max()), None
+        count, colours, cells = int(regions.max()), None, on_grid(regions)
         if tracked is not None:
             regions = np.where(tracked > 0, tracked.astype(np.int32) + count, regions)
         if frame is not None:
             pixels = np.flatnonzero(foreground)
-            colours = frame[np.divmod(pixels[:: 1 + len(pixels) // MAX_COLOURS], frame.shape[1])]
+            colours = frame.reshape(-1, 3).take(pixels[:: 1 + len(pixels) // MAX_COLOURS], 0)
         owners = np.zeros_like(tracks.names)
-        return cls(Labels.pack(regions, foreground), count, tracks, colours, fixed_camera, owners)
+        packed, cells = Labels.pack(regions, foreground), Labels.pack(cells, cells > 0)
+        return cls(packed, count, cells, tracks, colours, fixed_camera, owners)
 
     def regions(self) -> np.ndarray:
         """Return the regions (H, W) int32 that are to be linked."""
@@ -58,9 +60,10 @@ class Held:
         """Return an image (H, W, 3) uint8 that has the colours of the foreground (H, W) bool."""
         if self.colours is None:
             return None
-        image, pixels = np.zeros((foreground.size, 3), np.uint8), np.flatnonzero(foreground)
-        image[pixels] = self.colours.repeat(1 + len(pixels) // MAX_COLOURS, 0)[: len(pixels)]
-        return image.reshape(*foreground.shape, 3)
+        image, area = np.zeros((*foreground.shape, 3), np.uint8), np.count_nonzero(foreground)
+        pixels = self.colours.view("V3")[:, 0]  # copied whole, which is faster than by channel
+        image.view("V3")[..., 0][foreground] = pixels.repeat(1 + area // MAX_COLOURS)[:area]
+        return image
 
     def state(self) -> list[Any]:
         """Return the fields as lists, scalars and arrays."""
@@ -69,5 +72,5 @@ class Held:
     @classmethod
     def restore(cls, state: list[Any]) -> Self:
         """Make a frame from a result of `state`."""
-        packed, count, tracks, *others = state
-        return cls(Labels(*packed), count, Tracks(*tracks), *others)
+        packed, count, cells, tracks, *others = state
+        return cls(Labels(*packed), count, Labels(*cells), Tracks(*tracks), *others)

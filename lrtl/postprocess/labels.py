@@ -27,9 +27,10 @@ class Labels(NamedTuple):
         box = bounding_box(foreground)
         inside = foreground[box]
         numbers = labels[box][inside]
-        tracklets = np.unique(numbers[np.diff(numbers, prepend=-1) != 0])  # the first of each run
+        starts = np.flatnonzero(np.append(len(numbers) > 0, numbers[1:] != numbers[:-1]))  # of runs
+        tracklets, runs = np.unique(numbers[starts], return_inverse=True)
         codes = np.zeros(inside.shape, np.uint8 if len(tracklets) < 256 else np.uint16)
-        codes[inside] = np.searchsorted(tracklets, numbers) + 1
+        codes[inside] = (runs + 1).astype(codes.dtype).repeat(np.diff(starts, append=len(numbers)))
         corner = box[0].start, box[1].start
         return cls(foreground.shape[:2], corner, cv2.imencode(".png", codes)[1], tracklets)
 
@@ -45,5 +46,14 @@ class Labels(NamedTuple):
         image, (top, left) = np.zeros(self.size, values.dtype), self.corner
         codes = np.asarray(cv2.imdecode(self.png, cv2.IMREAD_UNCHANGED))
         box = np.s_[top : top + codes.shape[0], left : left + codes.shape[1]]
-        image[box] = np.insert(values, 0, 0).take(codes)
+        image[box] = look_up(np.insert(values, 0, 0), codes)
         return image
+
+
+def look_up(table: np.ndarray, codes: np.ndarray) -> np.ndarray:
+    """Compute `table[codes]` for an image of codes; several times faster for a short table."""
+    if len(table) > 256 or table.dtype not in (bool, np.uint8, np.uint16, np.int32):
+        return table.take(codes)
+    padded = np.zeros(256, np.uint8 if table.dtype == bool else table.dtype)
+    padded[: len(table)] = table
+    return cv2.LUT(codes.astype(np.uint8, copy=False), padded).view(table.dtype)

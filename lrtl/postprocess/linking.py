@@ -3,13 +3,8 @@
 Long point tracks on the foreground are grouped into objects, a block of frames at a time; see
 `grouping`. A frame waits until its block is full, so objects that touch are also separated before
 they part. Blocks overlap, and a group continues the tracklet on which most of its tracks lay.
-Components are not used, since those of a trained network split one object as often as they
-separate two.
-
-Before a fixed camera, the groups only cut the regions. Each piece continues the tracklet whose
-predicted shape is nearest, which needs no flow. A small tracklet that stays close to a large one is
-a part of it, as a tail is. One that disappears without ever having moved, as a caption or a lamp
-does, is no object.
+Before a fixed camera, predicted shapes link objects too; see `standing`. Components are not used,
+since those of a trained network split one object as often as they separate two.
 
 A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the
 object that it split from or merged into, or else is dropped.
@@ -17,7 +12,7 @@ object that it split from or merged into, or else is dropped.
 
 import json
 from collections.abc import Iterable, Sequence
-from dataclasses import fields, replace
+from dataclasses import fields
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
@@ -31,21 +26,19 @@ from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
 from lrtl.postprocess.points import NO_POINTS, Points, values_at
 from lrtl.postprocess.regions import find_regions
-from lrtl.postprocess.splitting import cut, label_tracks, paint
+from lrtl.postprocess.splitting import label_tracks, paint
 from lrtl.postprocess.stability import Stability
+from lrtl.postprocess.standing import FIXED_CAMERA_SMALLEST, continue_standing, worth_tracking
 from lrtl.postprocess.tracklets import (
     Tracklet,
     continue_groups,
-    continue_tracklets,
     inherit,
-    note_parts,
     number_objects,
 )
 from lrtl.postprocess.window import OnDemand
 from lrtl.settings.stages import ObjectsConfig
 
 OBJECTS_FILE = "objects.json"  # beside the PNGs
-FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
 BLOCK = 128  # frames whose tracks are grouped together
 OVERLAP = 24  # frames at either end of a block that belong to its neighbours
 
@@ -61,6 +54,10 @@ class ObjectLinker:
         self.labels: list[Labels] = []  # of all linked frames, unless a driver takes them out
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
         self.count = self.linked = 0  # frames that were added, and those that have their labels
+        self.opening, self.latest = (
+            list[int](),
+            list[int](),
+        )  # tracklets of the first and last frame
         self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
@@ -91,9 +88,11 @@ class ObjectLinker:
             self.linked += 1
             return
         rest = foreground if tracked is None else foreground & (tracked == 0)
-        regions = find_regions(rest, self._config(fixed_camera).smallest)[0]
-        has_flow = not fixed_camera or points is not NO_POINTS
-        tracks = self.tracker.follow(regions, points, frame) if has_flow else NO_TRACKS
+        smallest = self.config.smallest * (FIXED_CAMERA_SMALLEST if fixed_camera else 1)
+        (regions, areas), tracks = find_regions(rest, smallest), NO_TRACKS
+        if has_flow := not fixed_camera or points is not NO_POINTS:
+            followed = worth_tracking(regions, areas) if fixed_camera else regions
+            tracks = self.tracker.follow(followed, points, frame)
         self.block.append(Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera))
         if not has_flow:
             self.finish()
@@ -113,10 +112,6 @@ class ObjectLinker:
             self._link_block(len(self.block))
             self.block, self.tracker = [], Tracker(self.config.gap)
 
-    def _config(self, fixed_camera: bool) -> ObjectsConfig:
-        factor = FIXED_CAMERA_SMALLEST if fixed_camera else 1
-        return replace(self.config, smallest=self.config.smallest * factor)
-
     def _link_block(self, end: int) -> None:
         """Group the tracks of the block, and link its waiting frames before the index `end`."""
         block, first = self.block, len(self.block) - (self.count - self.linked)
@@ -129,7 +124,7 @@ class ObjectLinker:
         tracks = [one.tracks for one in block]
         groups = [one.names for one in tracks]
         if any(map(len, groups)):
-            cells = [on_grid(one.regions()) for one in block]
+            cells = [one.cells.unpack() for one in block]
             groups = label_tracks(tracks, cells, known, self.config)
         numbers = inherit(groups[:first], [one.owners for one in block[:first]])
         for t in range(first, end):
@@ -150,8 +145,9 @@ class ObjectLinker:
         if not predicts:
             self.predictor.bodies.clear()
         if one.fixed_camera:
-            numbers.clear()
-            labels = self._by_prediction(cut(regions, painted), frame)
+            labels = continue_standing(
+                regions, painted, numbers, self.tracklets, self.predictor, frame, self.config
+            )
         else:
             present = np.unique(groups).tolist()
             if self.predictor.bodies and (new := [g for g in present if g not in numbers]):
@@ -168,31 +164,18 @@ class ObjectLinker:
         for number, inside in one.tracked().items():
             labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
             self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
-        self.labels.append(Labels.pack(labels, foreground))
+        self.labels.append(packed := Labels.pack(labels, foreground))
+        self.latest = packed.tracklets[packed.tracklets > 0].tolist()
+        self.opening = self.opening if self.linked else self.latest
         self.linked += 1
-
-    def _by_prediction(self, regions: np.ndarray, frame: np.ndarray | None) -> np.ndarray:
-        """Assign regions (H, W) to the tracklets (H, W) int32 whose shapes are expected there."""
-        areas, labels = np.bincount(regions[regions > 0])[1:], np.zeros_like(regions)
-        if len(areas):
-            points, owners = self.predictor.owners(regions, frame)
-            config = self._config(fixed_camera=True)
-            labels = continue_tracklets(regions, areas, points, owners, self.tracklets, config)
-        self.predictor.update(labels, regions, frame)
-        for number, body in self.predictor.bodies.items():
-            tracklet = self.tracklets[number]
-            tracklet.stayed = body.home is not None and body.seen >= tracklet.alone
-        if len(areas) > 1:
-            note_parts(labels, regions, self.tracklets)
-        return labels
 
     def ids(self) -> np.ndarray:
         """End the clip, and return the object id of each tracklet number; see `number_objects`."""
         self.finish()
-        for number, body in self.predictor.bodies.items():
-            if not body.missed:  # it may only be waiting
-                self.tracklets[number].stayed = False
-        return number_objects(self.tracklets, min(self.config.shortest, self.count))
+        for number in self.latest:  # it may only be waiting
+            self.tracklets[number].stayed = False
+        shortest = min(self.config.shortest, self.count)
+        return number_objects(self.tracklets, shortest, {*self.opening, *self.latest})
 
     def objects(self) -> Sequence[np.ndarray]:
         """Return the ids (H, W) of all frames. Objects lie within the foreground."""
@@ -209,6 +192,7 @@ class ObjectLinker:
             "stability": self.stability.state(),
             "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
             "tracked": self.tracked,
+            "ends": [self.opening, self.latest],
             "counts": [self.count, self.linked, self.since_fixed],
         }
 
@@ -220,6 +204,7 @@ class ObjectLinker:
         self.stability.restore(state["stability"])
         self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
         self.count, self.linked, self.since_fixed = state["counts"]
+        self.opening, self.latest = state["ends"]
 
     def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.

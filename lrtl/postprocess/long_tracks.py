@@ -58,12 +58,18 @@ class Tracker:
         lab = np.zeros((1, 1, 3), np.uint8)
         if frame is not None:
             lab = cv2.cvtColor(cv2.blur(on_grid(frame), (3, 3)), cv2.COLOR_RGB2Lab)
-        moved, found = _move(old, self.missed + 1, points, regions)
-        change = (values_at(lab, moved) * LAB_WEIGHTS).T - old.colours
-        at = values_at(cells, moved)
-        found &= (at > 0) & (np.square(change).sum(0) < MAX_COLOUR_CHANGE**2)
+        moved, found = old.positions.copy(), np.zeros(len(old.names), bool)
+        change, empty = np.zeros_like(old.colours), np.bincount(cells[cells > 0], minlength=1) > 0
         # Beside an occluder a lost track may land on it, so it returns only in an empty region.
-        found &= (self.missed == 0) | ~np.isin(at, at[found & (self.missed == 0)])
+        for some in (self.missed == 0, self.missed > 0):
+            if some.any() and empty.any():
+                ends, found[some] = _move(old.only(some), self.missed[some] + 1, points, regions)
+                moved[:, some], at = ends, values_at(cells, ends)
+                change[:, some] = (values_at(lab, ends) * LAB_WEIGHTS).T - old.colours[:, some]
+                found[some] &= empty[at] & (
+                    np.square(change[:, some]).sum(0) < MAX_COLOUR_CHANGE**2
+                )
+                empty[at[found[some]]] = False
         steps = np.where(self.missed == 0, moved - old.positions, np.nan)
         seen = Tracks(old.names, moved, steps, old.colours + COLOUR_SMOOTHING * change).only(found)
         seen, seeds = _thin_and_fill(seen, cells)
@@ -95,6 +101,10 @@ def cell_side(size: tuple[int, ...]) -> int:
 def on_grid(image: np.ndarray) -> np.ndarray:
     """Sample an image (H, W, ...) at the cells; the first cell is the first pixel."""
     side = cell_side(image.shape)
+    size = tuple(-(-length // side) for length in image.shape[1::-1])
+    if image.ndim == 3:  # NumPy copies the channels one by one
+        flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
+        return cv2.warpAffine(image, side * np.eye(2, 3), size, flags=flags)
     return np.ascontiguousarray(image[::side, ::side])
 
 
@@ -124,7 +134,8 @@ def _move(
     inside = np.flatnonzero(values_at(regions, pixels[0]))
     if not len(inside):
         return positions, np.zeros(len(ages), bool)
-    pixels, visible, before = pixels[..., inside], visible[:, inside], positions * side
+    needed, before = slice(max(ages.max(), 2) + 1), positions * side
+    pixels, visible = pixels[needed].take(inside, 2), visible[needed].take(inside, 1)
     # A table of the point in each square of each frame is many times faster than a k-d tree.
     table = np.full((len(pixels), *(int(length / spacing) + 4 for length in regions.shape)), -1)
     rows, columns = np.nonzero(visible)
@@ -148,10 +159,10 @@ def _move(
 
 def _thin_and_fill(tracks: Tracks, cells: np.ndarray) -> tuple[Tracks, np.ndarray]:
     """End the younger of tracks that have converged, and list seeds (2, n) where none is near."""
-    areas = np.bincount(cells.ravel())
-    spacings = np.sqrt(np.sqrt(areas * areas[1:].sum()) / TRACKS).round().astype(int)
+    areas = np.bincount(cells[cells > 0], minlength=1)
+    spacings = np.sqrt(np.sqrt(areas * areas.sum()) / TRACKS).round().astype(int)
     spacings = np.maximum(spacings, np.where(areas < (3 * MIN_SPACING) ** 2, 1, MIN_SPACING))
-    own = values_at(spacings.take(cells), tracks.positions)
+    own = spacings[values_at(cells, tracks.positions)]
     x, y = (2 * tracks.positions // own).astype(int)
     tracks = tracks.only(np.sort(np.unique((own << 40) + (y << 20) + x, return_index=True)[1]))
     y, x = np.nonzero(cells)

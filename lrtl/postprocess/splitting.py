@@ -2,13 +2,14 @@
 
 from collections.abc import Sequence
 
-import cv2
 import numpy as np
 
 from lrtl.postprocess.bundles import Trajectories
 from lrtl.postprocess.grouping import group_tracks, tally
+from lrtl.postprocess.labels import look_up
 from lrtl.postprocess.long_tracks import Tracks, cell_side, nearest_track, on_grid
 from lrtl.postprocess.points import values_at
+from lrtl.postprocess.regions import bounding_box
 from lrtl.settings.stages import ObjectsConfig
 
 
@@ -59,22 +60,13 @@ def paint(regions: np.ndarray, tracks: Tracks, groups: np.ndarray) -> np.ndarray
     at, groups = values_at(cells, positions), groups[groups > 0]
     single = np.zeros(regions.max() + 1, np.int32)
     single[at] = groups
-    painted, side = single.take(regions), cell_side(regions.shape)
+    painted, side = look_up(single, regions), cell_side(regions.shape)
     for region in np.unique(at[single[at] != groups]):
-        inside = regions == region
-        left, top, width, height = cv2.boundingRect(inside.view(np.uint8))
-        box = np.s_[top : top + height, left : left + width]
-        own = side * positions[:, at == region] - [[left], [top]]
-        nearest = groups[at == region].take(nearest_track(own, (height, width))[1])
-        np.copyto(painted[box], nearest, where=inside[box])
+        box = bounding_box(inside := regions == region)
+        corner, (height, width) = [[box[1].start], [box[0].start]], inside[box].shape
+        own = positions[:, at == region] - np.divide(corner, side)
+        nearest = nearest_track(own, (-(-height // side), -(-width // side)))[1]
+        small = groups[at == region].astype(np.int32).take(nearest)
+        large = small.repeat(side, 1).repeat(side, 0)[:height, :width]
+        np.copyto(painted[box], large, where=inside[box])
     return painted
-
-
-def cut(regions: np.ndarray, groups: np.ndarray) -> np.ndarray:
-    """Number the pieces (H, W) into which groups (H, W) cut regions (H, W), from 1."""
-    if not groups.any():
-        return regions
-    inside, pieces = regions > 0, np.zeros_like(regions)
-    pairs = regions[inside].astype(np.int64) << 32 | groups[inside]
-    pieces[inside] = 1 + np.unique(pairs).searchsorted(pairs)
-    return pieces

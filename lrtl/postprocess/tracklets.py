@@ -1,13 +1,15 @@
 """Continue tracklets from frame to frame, and number those that are objects."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 
 from lrtl.postprocess.grouping import tally
+from lrtl.postprocess.labels import look_up
+from lrtl.postprocess.long_tracks import cell_side, on_grid
 from lrtl.postprocess.points import nearest_owners
 from lrtl.postprocess.regions import bounding_box, min_area
 from lrtl.settings.stages import ObjectsConfig
@@ -42,19 +44,18 @@ def continue_groups(
 
     `numbers` has the tracklet of each group. It and `tracklets` are updated.
     """
-    inside = groups > 0
-    pairs, areas = np.unique(
-        regions[inside].astype(np.int64) << 32 | groups[inside], return_counts=True
-    )
+    side = cell_side(regions.shape)
+    pairs = on_grid(regions).astype(np.int64) << 32 | on_grid(groups)
+    pairs, areas = np.unique(pairs[on_grid(groups) > 0], return_counts=True)
     at, present = pairs >> 32, pairs & 0xFFFFFFFF
-    touches, table = np.bincount(at)[at] > 1, np.zeros(present.max(initial=0) + 1, np.int32)
+    touches, table = np.bincount(at)[at] > 1, np.zeros(groups.max() + 1, np.int32)
     for group in dict.fromkeys(present.tolist()):
         table[group] = number = numbers.setdefault(group, len(tracklets) + 1)
         tracklet = tracklets.setdefault(number, Tracklet(0))
-        tracklet.area, tracklet.stayed = int(areas[present == group].sum()), False
+        tracklet.area, tracklet.stayed = side**2 * int(areas[present == group].sum()), False
         tracklet.alone += 1
         tracklet.parted += not touches[present == group].any()
-    return table.take(groups)
+    return look_up(table, groups)
 
 
 def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[int, int]:
@@ -204,15 +205,24 @@ def _reach(tracklets: dict[int, Tracklet], number: int, host: int) -> float:
     return PIECE_REACH * min(part.area, whole.area) ** 0.5 if part.joins == host else 0
 
 
-def number_objects(tracklets: dict[int, Tracklet], shortest: int) -> np.ndarray:
+def number_objects(
+    tracklets: dict[int, Tracklet], shortest: int, at_ends: Container[int] = ()
+) -> np.ndarray:
     """Map tracklet numbers to object ids, which count from 1 in order of appearance.
+
+    An object lasts `shortest` frames, or half as many if it is `at_ends` of the clip and joins no
+    other, because it may last beyond them.
 
     The ids are uint8 for up to 255 objects, and else uint16. Of more than `MAX_OBJECTS`, those with
     their own region in the most frames are kept.
     """
     ids = np.zeros(max(tracklets, default=0) + 1, int)
     parts = {n for n, one in tracklets.items() if one.attached > MIN_ATTACHED * one.alone}
-    lasting = {n for n, one in tracklets.items() if one.alone >= shortest and not one.stayed}
+    lasting = {
+        n
+        for n, one in tracklets.items()
+        if one.alone * (2 if n in at_ends and not one.joins else 1) >= shortest and not one.stayed
+    }
     whole = lasting - parts
 
     def owner(number: int) -> int:

@@ -1,14 +1,19 @@
 """Objects from long tracks: in contact, behind each other, and across the ends of blocks."""
 
+from itertools import pairwise
+
 import numpy as np
 import pytest
 
 from lrtl.files.journal import decode, encode
+from lrtl.motion.estimators.dis import DisFlow
 from lrtl.postprocess import linking
 from lrtl.postprocess.bundles import UNSEEN, Trajectories, _linkage
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.points import NO_POINTS
-from tests.postprocess.test_linking import CONFIG, points_of
+from lrtl.postprocess.points import NO_POINTS, track_back
+from tests import scenes
+from tests.postprocess.test_linking import CONFIG, found, points_of, square
+from tests.recordings import CAR, DARK, RED, id_on, record
 
 PARTING = [[(35 - max(t - 12, 0), 30), (50 + max(t - 12, 0), 30)] for t in range(24)]
 
@@ -38,8 +43,8 @@ def assert_match(objects, truth):
     """Each true object has an id of its own, on most of its pixels in every frame."""
     ids = [0, *(np.bincount(objects[truth == n]).argmax() for n in range(1, truth.max() + 1))]
     assert sorted(ids) == [*range(objects.max() + 1)]
-    for found, true in zip(objects, np.take(ids, truth), strict=True):
-        assert (found == true)[true > 0].mean() > 0.85
+    for one, true in zip(objects, np.take(ids, truth), strict=True):
+        assert (one == true)[true > 0].mean() > 0.85
 
 
 @pytest.mark.parametrize("fixed", [(), range(99)])
@@ -85,6 +90,43 @@ def test_a_restored_linker_continues_as_an_unbroken_one(fixed, short_blocks):
     resumed, unbroken = (linked(PARTING, fixed, restart=restart)[0] for restart in (True, False))
     assert unbroken.max() == 2
     np.testing.assert_array_equal(resumed, unbroken)
+
+
+@pytest.mark.parametrize(("shown", "count"), [((0, 1), 2), ((10, 11), 2), ((5, 6), 1), ((0,), 1)])
+def test_an_object_at_an_end_of_the_clip_needs_half_as_many_frames(shown, count):
+    masks = [square(30) | square(70) & (t in shown) for t in range(12)]
+    assert found([[(30, 30)]] * 12, masks)[0].max() == count
+
+
+def before_a_fixed_camera(frames, truth):
+    """Link the true foreground along estimated flow."""
+    dis, linker, size = DisFlow(), ObjectLinker(CONFIG), truth.shape[1:]
+    pairs = pairwise(dis.encode(frame[::2, ::2].copy()) for frame in frames)
+    flows = np.stack([dis.flow([a, b], [b, a]) for a, b in pairs])
+    for t, frame in enumerate(frames):
+        past = flows[max(t - CONFIG.gap, 0) : t][::-1]
+        points = track_back(past[:, 1], past[:, 0], flows.shape[-2:], size)
+        linker.add(truth[t] > 0, points, fixed_camera=True, frame=frame)
+    return np.asarray(linker.objects())
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("enters", "colour"), [(16, RED), (10, DARK)])
+def test_tracks_do_not_hand_a_leaver_s_id_to_a_newcomer(enters, colour):
+    def things(t):
+        return [(250 + 6 * t, 120, CAR, RED), (320 + CAR[0] - 4 * (t - enters), 115, CAR, colour)]
+
+    frames, truth = record(36, things)
+    ids = before_a_fixed_camera(frames, truth)
+    assert (id_on(ids, truth, 1), id_on(ids, truth, 2), ids.max()) == (1, 2, 2)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("axes", [(9, 4), (20, 13)])
+def test_lookalikes_of_any_size_keep_their_ids_when_they_cross(axes):
+    frames, truth = scenes.crossing(0, scenes.plain(215), axes=axes, alike=True)
+    first, second = scenes.ids_on(before_a_fixed_camera(frames, truth), truth)
+    assert first[0] == first[-1] != second[0] == second[-1]
 
 
 def test_shared_frames_and_frames_apart_are_those_of_a_loop():
