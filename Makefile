@@ -58,9 +58,9 @@ site: .venv/installed  ## the documentation as a site, in site/
 GALLERY = demo/box demo/duet demo/pause sprites/sprites02 sprites/sprites01
 gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 	snakemake --cores 2 --config preset=cpu -- \
-		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))proposals/seed0/$(notdir $(clip)).png)
+		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))gap_proposals/seed0/$(notdir $(clip)).png)
 	for clip in $(GALLERY); do python -c "import cv2, sys; cv2.imwrite(sys.argv[2], cv2.imread(sys.argv[1]), [1, 75])" \
-		results/pictures/$${clip%/*}/proposals/seed0/$${clip#*/}.png docs/gallery/$${clip#*/}.jpg; done
+		results/pictures/$${clip%/*}/gap_proposals/seed0/$${clip#*/}.png docs/gallery/$${clip#*/}.jpg; done
 	python -m tests.benchmarks.footage gallery docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme
 	python -c "import cv2; cv2.imwrite('docs/gallery/readme.jpg', cv2.imread('results/readme/box.png'), [1, 80])"

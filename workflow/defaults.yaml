@@ -174,8 +174,8 @@ merge:
   # probe corrects the masks with a linear probe on DINOv2 features, fitted to the video itself.
   refinement: none
   # Boundaries come from the components (the papers), from the video's colours (appearance), from a
-  # dense CRF (crf, needs pydensecrf2) or from Segment Anything (sam, sam_base, sam_hq), which was
-  # trained on annotated masks.
+  # bundled network that also sees those (learned), from a dense CRF (crf, needs pydensecrf2) or from
+  # Segment Anything (sam, sam_base, sam_hq), which was trained on annotated masks.
   outlines: components
   # Temporal smoothing radius in frames. 0 disables smoothing, as in the papers.
   steady: 0
@@ -367,7 +367,7 @@ presets:
   instant:
     <<: *light
     flow: &instant {<<: *quick, size: [160, 288]}
-    merge: &any_camera {<<: *looks, field_of_view: detect, fixed_camera: detect}
+    merge: &any_camera {<<: *looks, outlines: learned, field_of_view: detect, fixed_camera: detect}
   # The same with RAFT-small in place of DIS.
   raft:
     <<: *light

@@ -13,7 +13,7 @@ experiments:
     # Tracks serve only to link objects here, so chained flow is enough.
     tracks: chained_flow
     network: {network: flow_unet, width: 16, components: 2, input_size: [64, 112]}
-    training:
+    training: &pretraining
       # Training stops before the learning rate reaches zero. Longer runs may overfit to the
       # appearance of the synthetic scenes.
       steps: 2500
@@ -37,8 +37,25 @@ experiments:
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
 
+  # The proposer of `lrtl segment` compares a frame with its neighbours at three gaps. It is pretrained
+  # on synthetic videos, and its seed 0 is bundled too.
+  gap_proposals:
+    trained_on: synthetic
+    flow: instant
+    tracks: chained_flow
+    network: {network: gaps_net, width: 16, components: 2, input_size: [80, 144]}
+    training: {<<: *pretraining, steps: 12000, decay_steps: 12000, precision: float32}
+    merge: {<<: *proposed, outlines: learned}
+  # This trains the network of `outlines: learned`, which always uses the bundled seed 0. It has no
+  # masks of its own.
+  boundaries:
+    trained_on: synthetic
+    tracks: chained_flow
+    network: {network: boundary_net, width: 16, components: 2, input_size: [80, 144]}
+    training: {<<: *pretraining, steps: 7000, decay_steps: 7000, precision: float32}
+
   # The settings of `lrtl segment`, also with `--refine` and with `--quality sam2`.
-  segment: {of: proposals, flow: instant, merge: {field_of_view: detect, fixed_camera: detect}}
+  segment: {of: gap_proposals, merge: {field_of_view: detect, fixed_camera: detect}}
   segment_refined: {of: segment, merge: {refinement: probe}}
   # SAM 2.1 was trained on masks that people annotated, so this experiment is not label-free.
   segment_sam2: {of: segment_refined, merge: {tracking: sam2}}

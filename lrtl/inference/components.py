@@ -1,7 +1,7 @@
 """Predict the soft components of frames with a trained network, from RGB or from flow."""
 
 from collections.abc import Iterator, Sequence
-from functools import partial
+from functools import lru_cache, partial
 
 import numpy as np
 import torch
@@ -9,13 +9,16 @@ from torch import Tensor, nn
 from tqdm import tqdm
 
 from lrtl.datasets import layout
+from lrtl.files.images import resize_frame
 from lrtl.inference.layers import predict_layers
-from lrtl.inference.proposer import propose
+from lrtl.inference.proposer import REACH, Side, compare_sides, propose, propose_by_gaps
 from lrtl.machine.device import device
 from lrtl.models.feature_store import FeatureStore
+from lrtl.models.gaps_input import DETAIL
+from lrtl.models.gaps_net import GapsNet
 from lrtl.models.inputs import network_input
 from lrtl.models.layered import Layered
-from lrtl.motion.reading import flow_around
+from lrtl.motion.reading import flow_around, steps_from
 from lrtl.motion.store import FlowStore
 from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import NetworkConfig
@@ -76,7 +79,30 @@ def predict_from_flow(
         yield from (components for t, components in enumerate(found) if t in frames)
         return
     model = model.to(device())
+    if isinstance(model, GapsNet):
+        yield from _predict_by_gaps(model, sequence, flow, gap, size, frames)
+        return
     for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
         batch = frames[start : start + BATCH]
         flows = [flow_around(flow, t, gap, size) for t in batch]
         yield from propose(model, flows, [sequence.frame(t) for t in batch])
+
+
+def _predict_by_gaps(
+    model: GapsNet,
+    sequence: layout.Sequence,
+    flow: FlowStore,
+    gap: int,
+    size: tuple[int, int],
+    frames: Sequence[int],
+) -> Iterator[Tensor]:
+    @lru_cache(maxsize=4 * REACH)
+    def picture(t: int) -> np.ndarray:
+        return resize_frame(sequence.frame(t), (DETAIL * size[0], DETAIL * size[1]))
+
+    def side(frame: int, way: int) -> Side:
+        steps = steps_from(flow, frame, way * gap, size, REACH)
+        return Side(steps, [picture(frame + way * (t + gap)) for t in range(len(steps))])
+
+    for t in tqdm(frames, f"components {sequence.name}"):
+        yield propose_by_gaps(model, compare_sides(picture(t), side(t, 1), side(t, -1)))

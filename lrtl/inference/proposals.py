@@ -13,9 +13,16 @@ import numpy as np
 from torch import nn
 
 from lrtl.files.images import resize_frame, with_aspect
-from lrtl.inference.proposer import load_bundled_proposer, propose
+from lrtl.inference.proposer import (
+    REACH,
+    Side,
+    compare_sides,
+    load_bundled_proposer,
+    propose_by_gaps,
+)
 from lrtl.models.flow_unet import input_size
-from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
+from lrtl.models.gaps_input import DETAIL
+from lrtl.motion.neighbours import FlowStep, summarise_step
 from lrtl.postprocess.field_of_view import Correction
 from lrtl.postprocess.points import Points, track_back
 from lrtl.postprocess.window import Runner, Window
@@ -40,6 +47,7 @@ class Pair(NamedTuple):
     """Two consecutive frames and the flow between them."""
 
     frames: tuple[np.ndarray, ...]
+    pictures: tuple[np.ndarray, np.ndarray]  # the frames at the size that the proposer compares
     flows: np.ndarray  # (2, 2, H, W), forward and backward, at the estimator's size
     forward: FlowStep  # at the proposer's size
     backward: FlowStep
@@ -60,18 +68,20 @@ class Estimator(local):
         self.built = self.built or ESTIMATORS[self.config.estimator](self.config)
         return self.built
 
-    def encode(self, frame: np.ndarray) -> tuple[np.ndarray, Any]:
-        """Pair a frame with its encoding, which the flow to and from it shares."""
-        return frame, self.estimator.encode(resize_frame(frame, self.size))
+    def encode(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray, Any]:
+        """Return a frame, its picture, and its encoding, which the flow to and from it shares."""
+        picture = resize_frame(frame, (DETAIL * self.small[0], DETAIL * self.small[1]))
+        reduced = picture if picture.shape[:2] == self.size else resize_frame(frame, self.size)
+        return frame, picture, self.estimator.encode(reduced)
 
     def pair(self, encoded: tuple) -> Pair:
         """Estimate the flow in both directions between two results of `encode`."""
-        (first, a), (second, b) = encoded
+        frames, pictures, (a, b) = zip(*encoded, strict=True)
         flows = self.estimator.flow([a, b], [b, a])
         if self.correct:
             flows = np.stack([*map(self.correct, flows)])
         steps = (summarise_step(flows[way], flows[1 - way], self.small) for way in (0, 1))
-        return Pair((first, second), flows, *steps)
+        return Pair(frames, pictures, flows, *steps)
 
 
 class FlowProposer:
@@ -119,22 +129,25 @@ class FlowProposer:
         flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
         small = input_size(network, size)
         estimator = Estimator(replace(self.flow, size=flow_size), small, correct)
-        encode, pair, predict = estimator.encode, estimator.pair, runner.on_device(propose)
+        encode, pair, predict = estimator.encode, estimator.pair, runner.on_device(propose_by_gaps)
         if ESTIMATORS[self.flow.estimator].weights:
             encode, pair = runner.on_device(encode), runner.on_device(pair)
         pairs = runner.map("flow", pair, pairwise(runner.map("flow", encode, frames)))
 
         def analyse(around: tuple[np.ndarray, list[Pair], list[Pair]]) -> Proposal:
             frame, earlier, later = around
-            ahead = [pair.forward for pair in later]
-            behind = [pair.backward for pair in earlier[:MAX_REPEATS]]
-            nearest = [step.flow for step in ahead[:1]] + [-step.flow for step in behind[:1]]
-            soft = predict(model, [flow_either_way(ahead, behind, small)], [frame])[0, 1]
+            ahead = Side([one.forward for one in later], [one.pictures[1] for one in later])
+            behind = Side([one.backward for one in earlier], [one.pictures[0] for one in earlier])
+            picture = later[0].pictures[0] if later else earlier[0].pictures[1]
+            soft = predict(model, compare_sides(picture, ahead, behind, correct))[1]
+            nearest = [one.flow for one in ahead.steps[:1]] + [
+                -one.flow for one in behind.steps[:1]
+            ]
             flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
             points = track_back(*flows, flow_size, size)
             return Proposal(frame, np.stack((nearest * 2)[:2]), soft.numpy(), points, None)
 
-        around = islice(_around(pairs, max(self.gap, MAX_REPEATS)), skip, None)
+        around = islice(_around(pairs, max(self.gap, REACH)), skip, None)
         yield from runner.map("proposals", analyse, around)
 
 
@@ -156,9 +169,9 @@ def as_window(before: list[Proposal], held: list[Proposal], start: int, lookahea
 def _around(
     pairs: Iterator[Pair], back: int
 ) -> Iterator[tuple[np.ndarray, list[Pair], list[Pair]]]:
-    """Yield each frame with `back` earlier and `MAX_REPEATS` later pairs, the nearest first."""
+    """Yield each frame with `back` earlier and `REACH` later pairs, the nearest first."""
     earlier: deque[Pair] = deque(maxlen=back)
-    later = deque(islice(pairs, MAX_REPEATS))
+    later = deque(islice(pairs, REACH))
     yield later[0].frames[0], [], [*later]
     while later:
         pair = later.popleft()

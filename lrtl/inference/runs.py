@@ -51,6 +51,9 @@ def load_run(
         reason = explain(error) if isinstance(error, ValidationError) else error
         remedy = f"make it again, in the workflow with --forcerun {weights}"
         raise ValueError(f"{run} is not a finished run ({reason}); {remedy}") from error
+    if network.network == "boundary_net":
+        remedy = "set merge.outlines to learned in an experiment that has masks"
+        raise ValueError(f"{run} only refines boundaries; {remedy}")
     found = checked_sha256(network.backbone_weights)
     if found != expected:
         made = f"{run} was trained on backbone weights with sha256 {expected}"

@@ -13,9 +13,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.inference.proposals import FlowProposer, Proposal, as_window
+from lrtl.inference.proposer import REACH
 from lrtl.inference.survey import Survey
 from lrtl.inference.threads import PoolRunner
-from lrtl.motion.neighbours import MAX_REPEATS
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.regions import NEARBY_FRAMES
@@ -166,7 +166,7 @@ class StreamingSegmenter:
             for frame in read(numbers[first:]):
                 yield Proposal(frame, None, NO_FOREGROUND, NO_POINTS, None)
             return
-        lead = min(first, max(self.proposer.gap, MAX_REPEATS))  # frames whose flow `first` needs
+        lead = min(first, max(self.proposer.gap, REACH))  # frames whose flow `first` needs
         proposals = self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)
         for index, one in enumerate(proposals, first):
             if self.chain.config.refinement != "none":  # not awaited, so that no core is idle

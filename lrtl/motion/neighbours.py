@@ -46,16 +46,16 @@ def flow_either_way(
     flows, nearest = [], []
     for sign, steps in ((1, ahead), (-1, behind)):
         within = [*takewhile(lambda step: step.same_scene, steps)]
-        flows += [sign * first_moving(within).flow] if within else []
+        flows += [sign * within[first_moving(within)].flow] if within else []
         nearest += [sign * step.flow for step in steps[:1]]
     chosen = flows or nearest
     return np.stack((chosen * 2)[:2]) if chosen else np.zeros((2, 2, *size), np.float32)
 
 
-def first_moving(steps: Sequence[FlowStep]) -> FlowStep:
-    """Return the first of consecutive steps that is not between two copies of one picture."""
+def first_moving(steps: Sequence[FlowStep]) -> int:
+    """Find the first of consecutive steps that is not between two copies of one picture."""
     largest = max(step.motion for step in steps)
-    return next(step for step in steps if step.motion >= MIN_MOTION * largest)
+    return next(index for index, step in enumerate(steps) if step.motion >= MIN_MOTION * largest)
 
 
 def is_same_scene(flow: np.ndarray, opposite: np.ndarray) -> bool:

@@ -102,28 +102,29 @@ def flow_around(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -
     """Flow (2, 2, h, w) to a frame `gap` later, and from one as much earlier, in px of `size`.
 
     See `flow_either_way`.
+    """
+    ahead, behind = (steps_from(store, frame, way * gap, size, MAX_REPEATS) for way in (1, -1))
+    return flow_either_way(ahead, behind, size)
+
+
+def steps_from(
+    store: FlowStore, frame: int, gap: int, size: tuple[int, int], most: int
+) -> list[FlowStep]:
+    """Read the flow over a signed gap from a frame and the next ones that way, up to `most`.
 
     Raises:
         ValueError: the store has no flow of this gap, both ways.
     """
     if not {-gap, gap} <= set(store.attributes["gaps"]):
         stored, remedy = store.attributes["gaps"], "set flow.gaps and run its rule again"
-        raise ValueError(
-            f"{store.path} has flow of gaps {stored}, but needs {gap} and -{gap}; {remedy}"
-        )
-    last = store.attributes["frames"] - 1
-
-    def steps(way: int) -> list[FlowStep]:
-        starts = range(frame, frame + way * MAX_REPEATS, way)
-        return [_step(store, t, way * gap, tuple(size)) for t in starts if inside(t, t + way * gap)]
-
-    def inside(*frames: int) -> bool:
-        return min(frames) >= 0 and max(frames) <= last
-
-    return flow_either_way(steps(1), steps(-1), size)
+        needed = f"needs {abs(gap)} and -{abs(gap)}"
+        raise ValueError(f"{store.path} has flow of gaps {stored}, but {needed}; {remedy}")
+    way, frames = 1 if gap > 0 else -1, range(store.attributes["frames"])
+    starts = range(frame, frame + way * most, way)
+    return [_step(store, t, gap, tuple(size)) for t in starts if t in frames and t + gap in frames]
 
 
-@lru_cache(maxsize=4 * MAX_REPEATS)
+@lru_cache(maxsize=64)
 def _step(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> FlowStep:
     """Read a step, which neighbouring frames need too."""
     return summarise_step(store.read(frame, gap), store.read(frame + gap, -gap), size)

@@ -5,18 +5,34 @@ with a window. It returns a soft mask (H, W) float32 for each frame before the w
 """
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, cast
 
+import cv2
 import numpy as np
 import torch
 import torch.nn.functional as F
 
+from lrtl.files.images import resize_frame, with_aspect
+from lrtl.machine.device import device
+from lrtl.models.boundary_net import (
+    MULTIPLE,
+    BoundaryNet,
+    apply_functions,
+    boundary_input,
+    colour_map,
+    standard_colours,
+)
+from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.regions import NEARBY_FRAMES, nearby_motion
 from lrtl.postprocess.sam import Sam
 from lrtl.postprocess.window import Runner, Window
+from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import MergeConfig
+
+BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
+WORKING_SIZE = (80, 144)  # the boundary network runs at this area, in the aspect of the frames
 
 
 class BilinearBoundaries:
@@ -62,9 +78,12 @@ class ColourBoundaries:
         self.fitted = window.start + len(window)
         self.earlier = [*self.earlier, *soft[:count]][-NEARBY_FRAMES:]
         masks = runner.map(
-            "outlines", lambda t: model.refine(window.frames[t], soft[t]), range(count)
+            "outlines", lambda t: self._refine(window.frames[t], soft[t], runner), range(count)
         )
         return map(runner.timed("outlines", model.drop_lookalikes), masks, soft, support)
+
+    def _refine(self, frame: np.ndarray, soft: np.ndarray, runner: Runner) -> np.ndarray:
+        return self.model.refine(frame, soft)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
@@ -78,8 +97,29 @@ class ColourBoundaries:
         vars(self.model).update(state["model"], rng=self.model.rng)
 
 
-class SamBoundaries(ColourBoundaries):
-    """Redraw the masks of `ColourBoundaries` with Segment Anything."""
+class LearnedBoundaries(ColourBoundaries):
+    """Refine the probabilities with the bundled `BoundaryNet` and the colour model."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        super().__init__(config)
+        self.network = cast(BoundaryNet, load_bundled(BUNDLED_RUN)[0])
+
+    def _refine(self, frame: np.ndarray, soft: np.ndarray, runner: Runner) -> np.ndarray:
+        size = with_aspect(WORKING_SIZE, frame.shape[:2], MULTIPLE)
+        picture = resize_frame(frame, (2 * size[0], 2 * size[1]))
+        soft, ratios = cv2.resize(soft, size[::-1]), self.model.ratios(picture, size)
+        seen = boundary_input(standard_colours(picture), soft, ratios)
+        functions = runner.on_device(self._functions)(seen)
+        return apply_functions(functions, colour_map(picture), frame)
+
+    @torch.inference_mode()
+    def _functions(self, seen: np.ndarray) -> np.ndarray:
+        inputs = torch.from_numpy(seen[None]).permute(0, 3, 1, 2).to(device())
+        return self.network.functions(inputs)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+class SamBoundaries(LearnedBoundaries):
+    """Redraw the masks of `LearnedBoundaries` with Segment Anything."""
 
     def __init__(self, config: MergeConfig) -> None:
         super().__init__(config)

@@ -16,6 +16,7 @@ from lrtl.files.packed import Packed
 from lrtl.postprocess.field_of_view import Proposer, find_field, look_inside, paste
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.parallax import remove_parallax
+from lrtl.postprocess.scene import match_colours
 from lrtl.postprocess.static_scene import remove_static
 from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
 from lrtl.postprocess.window import SERIAL, Mask, Runner, Stretch, Window
@@ -54,15 +55,16 @@ class Chain:
     ) -> None:
         self.config, self.propose = config, propose
         self.refinement = REFINEMENTS[config.refinement](config)
-        self.boundaries = OUTLINES[config.outlines](config), BackgroundSubtraction(propose)
+        self.boundaries = OUTLINES[config.outlines](config), BackgroundSubtraction(propose, config)
         self.tracking = TRACKING[config.tracking](config)
         self.unrefined_boundaries = None
         if keep_unrefined and config.refinement != "none":
             # Running a pretrained network twice would double the cost, for a by-product.
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines
+            plain = replace(config, refinement="none")
             self.unrefined_boundaries = (
-                OUTLINES[outlines](replace(config, refinement="none")),
-                BackgroundSubtraction(propose),
+                OUTLINES[outlines](plain),
+                BackgroundSubtraction(propose, plain),
             )
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
@@ -90,7 +92,10 @@ class Chain:
         masks = self._draw(self.boundaries, window, field, runner)
         if self.tracking:
             masks = self._track(moving, masks, runner)
-        masks = (mask._replace(given=one) for mask, one in zip(masks, given, strict=False))
+        masks = (
+            mask._replace(given=given[t], matched=match_colours(moving, t))
+            for t, mask in enumerate(masks)
+        )
         return Masks(masks, unrefined, motion)
 
     def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:

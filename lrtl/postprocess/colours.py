@@ -16,6 +16,7 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
+from lrtl.files.images import resize_frame
 from lrtl.postprocess.regions import keep_supported
 from lrtl.postprocess.window import SERIAL, Runner
 
@@ -109,6 +110,13 @@ class ColourModel:
     def _choose(self, length: int, count: int) -> np.ndarray:
         """Choose up to `count` of `length` rows at random."""
         return self.rng.choice(length, min(count, length), replace=False)
+
+    def ratios(self, frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+        """Look up `logits` (2, h, w) for a frame (H, W, 3) uint8; 0 if there is no model."""
+        if self.logits is None:
+            return np.zeros((2, *size), np.float32)
+        pixels = colour_features(resize_frame(frame, size) / np.float32(255))
+        return self.logits.take(self._cells(pixels.reshape(-1, 4)).reshape(size), 1)
 
     def refine(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
         """Combine the probabilities (h, w) of a frame (H, W, 3) uint8 with its colours.

@@ -6,10 +6,13 @@ from typing import Any
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.stability import MIN_STABILITY
 
-MIN_AGREEMENT = 0.55  # IoU of the masks before and after post-processing; see docs/results.md
+MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
+# A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
+STABLE = 0.75  # stability above which its masks are trusted all the same
+MIN_MATCHED = 0.5  # fraction of the foreground that flow finds in the next frame
 MIN_CONTINUITY = 0.15  # IoU of consecutive masks
 ENOUGH_FRAMES = 8  # for a background model that needs no flow
-MAX_AREA = 0.4  # of the frame; the camera's motion is estimated from the larger part
+MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part
 
 
 def find_doubts(
@@ -29,15 +32,14 @@ def find_doubts(
         doubts.append(
             f"the foreground comes and goes (stability {stability:.2f}, below {MIN_STABILITY})"
         )
-    if agreement < MIN_AGREEMENT and not is_fixed:
+    if agreement < MIN_AGREEMENT and not (is_fixed and (stability or 1) > STABLE):
         doubts.append(
-            "motion alone shows the objects poorly, as with spray, smoke or "
+            "motion alone shows the objects poorly, as with water, smoke or "
             f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
         )
-    untracked = (
-        stability is None and "continuity" in scene
-    )  # there are masks, but no points on them
-    if (untracked or scene.get("continuity", 1) < MIN_CONTINUITY) and not is_fixed:
+    untracked = stability is None and "continuity" in scene  # masks, but no points on them
+    jumps = scene.get("continuity", 1) < MIN_CONTINUITY or scene.get("matched", 1) < MIN_MATCHED
+    if (untracked or jumps) and not is_fixed:
         doubts.append("the objects move too far between frames for optical flow")
     if area > MAX_AREA:
         doubts.append(f"they cover {area:.0%} of the frame, so they may show the background")

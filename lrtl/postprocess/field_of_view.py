@@ -6,11 +6,13 @@ its edge: the scene slides past that edge, whereas a moving object takes its out
 """
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
 from lrtl.models.flow_unet import fit_planar_flow
+from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.postprocess.pixels import difference, disc, extend, largest_channel, shrink
 from lrtl.postprocess.regions import bounding_box
 from lrtl.postprocess.window import Runner, Window, spread_over
@@ -60,13 +62,12 @@ def find_field(window: Window) -> np.ndarray | None:
 def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Runner) -> Window:
     """Run the proposer on the bounding box of a field, with the surround painted over.
 
-    The surround gets smooth colours, and the flow of the camera's motion.
+    The surround gets smooth colours, and the flow of the camera's motion. So do the pixels that
+    this motion takes behind it. The foreground at its edge continues that further inside.
     """
     box = bounding_box(field)
-    inner, reliable = (
-        cv2.erode(field.view(np.uint8), disc(margin))[box].astype(np.float32)
-        for margin in (2, FLOW_MARGIN)
-    )
+    inner = cv2.erode(field.astype(np.float32), disc(2))[box]
+    reliable = cv2.erode(field.astype(np.float32), disc(FLOW_MARGIN), borderValue=0)[box]
     height, width = window.frames[0].shape[:2]
     rows, columns = scaled_box(field, (height, width))
 
@@ -81,10 +82,15 @@ def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Ru
     def continue_flow(flow: np.ndarray) -> np.ndarray:
         weights = cv2.resize(reliable, flow.shape[:0:-1])
         extended = extend(flow.transpose(1, 2, 0), weights).transpose(2, 0, 1)
-        return (weights * flow + (1 - weights) * fit_planar_flow(extended)).astype(np.float32)
+        camera = fit_planar_flow(extended).astype(np.float32)
+        weights *= warp(weights[None], pixel_grid(weights.shape) + camera)[0]
+        return weights * flow + (1 - weights) * camera
 
     frames = [*runner.map("proposals", paint_over, range(len(window)))]
-    return propose(frames, runner, continue_flow)
+    inside = propose(frames, runner, continue_flow)
+    weights = cv2.resize(reliable, inside.foreground.shape[:0:-1])
+    soft = [extend(np.dstack([one, one]), weights)[..., 0] for one in inside.foreground]
+    return replace(inside, foreground=np.stack(soft))
 
 
 def paste(soft: np.ndarray, field: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

@@ -6,19 +6,23 @@ from typing import Any
 import cv2
 import numpy as np
 
-from lrtl.postprocess.window import Mask
+from lrtl.motion.chaining import pixel_grid, warp
+from lrtl.postprocess.window import Mask, Window
 
 SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
+MEASURES = ("agreement", "continuity", "matched")
+MATCH_EVERY = 8  # frames
+LIKE_COLOUR = 30  # largest difference in any channel, of 255
 
 
 class Scene:
-    """Collect the frames of a clip to which each of `FINDINGS` applies, and two measures."""
+    """Collect the frames of a clip to which each of `FINDINGS` applies, and `MEASURES`."""
 
     def __init__(self) -> None:
         self.count, self.spans = 0, {finding: list[list[int]]() for finding in FINDINGS}
-        self.overlaps = {"agreement": np.zeros(2, int), "continuity": np.zeros(2, int)}
+        self.overlaps = {name: np.zeros(2, int) for name in MEASURES}
         self.previous: np.ndarray | None = None
 
     def repeat(self, times: int) -> None:
@@ -39,9 +43,9 @@ class Scene:
         if mask.given is None:
             return
         small = cv2.resize(mask.soft, mask.given.shape[::-1]) > 0.5
-        overruled = mask.fixed_camera or mask.masked_view
-        others = {"agreement": None if overruled else mask.given > 0.5, "continuity": self.previous}
-        for name, other in others.items():
+        given = None if mask.masked_view else mask.given > 0.5  # it shows the field's rim
+        matched = None if mask.matched is None else mask.matched & small
+        for name, other in zip(MEASURES, (given, self.previous, matched), strict=True):
             if other is not None:
                 self.overlaps[name] += np.count_nonzero([small & other, small | other], (1, 2))
         self.previous = small
@@ -50,11 +54,29 @@ class Scene:
         """Return the `spans` of each finding that applies to any frame, and the measures.
 
         `agreement` is the IoU of the masks with those before post-processing. `continuity` is the
-        IoU of each mask with the next. Both are left out if there is no foreground to compare.
+        IoU of each mask with the next. `matched` is the fraction of the foreground that passes
+        `match_colours`. Each is left out if there is no foreground to compare.
         """
         found = {finding: own for finding, own in self.spans.items() if own}
         sums = self.overlaps.items()
         return found | {name: round(float(both / any_), 3) for name, (both, any_) in sums if any_}
+
+
+def match_colours(window: Window, t: int) -> np.ndarray | None:
+    """Find the pixels (h, w) of a frame whose flow leads to a like colour in the next frame.
+
+    Flow that has lost an object is often zero in both directions, so a round trip cannot tell.
+    The result is None for all but every `MATCH_EVERY`th frame of a clip.
+    """
+    if (window.start + t) % MATCH_EVERY or t >= len(window.forward):
+        return None
+    size = window.foreground.shape[1:]
+    now, then = (
+        cv2.resize(frame, size[::-1], interpolation=cv2.INTER_AREA).transpose(2, 0, 1)
+        for frame in window.frames[t : t + 2]
+    )
+    reached = warp(then.astype(np.float32), pixel_grid(size) + window.forward[t])
+    return np.abs(now - reached).max(0) < LIKE_COLOUR
 
 
 def spans(frames: Iterable[int]) -> list[list[int]]:

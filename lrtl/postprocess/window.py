@@ -119,6 +119,8 @@ class Mask(NamedTuple):
     """Whether the tracking step left the motion mask of an object."""
     given: np.ndarray | None = None
     """(h, w) the probabilities before post-processing."""
+    matched: np.ndarray | None = None
+    """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
 
 
 class Runner:

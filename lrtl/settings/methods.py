@@ -71,6 +71,8 @@ NETWORKS = {
     "unet_dino": Method("lrtl.models.unet_dino:build_unet_dino", "dinov2_small.safetensors"),
     "dino_decoder": Method("lrtl.models.dino_decoder:DinoDecoder", "dinov2_small.safetensors"),
     "flow_unet": Method("lrtl.models.flow_unet:build_flow_unet"),
+    "gaps_net": Method("lrtl.models.gaps_net:GapsNet"),
+    "boundary_net": Method("lrtl.models.boundary_net:BoundaryNet"),
     "layered": Method("lrtl.models.layered:build_layered"),
     "layered_released": Method("lrtl.models.layered:build_layered_released"),
     "refiner_correspondence": Method("lrtl.models.refiner:build_correspondence_refiner"),
@@ -93,10 +95,11 @@ NETWORKS = {
 # They are trained on stored features, see lrtl/models/feature_store.py.
 READ_FEATURES = ("dino_decoder",)
 # They see the flow at a frame, see lrtl/models/flow_unet.py.
-SEE_FLOW = ("flow_unet", "layered", "layered_released")
+SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
 # They see masks of another experiment beside frames.
 REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))
-# Networks of both kinds are trained on synthetic videos; their first component is the background.
+# These are trained on synthetic videos; their first component is the background.
+PRETRAINED = (*SEE_FLOW, *REFINE, "boundary_net")
 SYNTHETIC = "synthetic"  # the data set that stands for it
 TELL_APART = ("layered", "layered_released", *REFINE)  # those with a component for each object
 SHIPPED = Path(__file__).parents[1] / "models/shipped"  # runs on it that come with lrtl
@@ -127,6 +130,7 @@ _SAM = "lrtl.postprocess.boundaries:SamBoundaries"
 OUTLINES = {
     "components": Method("lrtl.postprocess.boundaries:BilinearBoundaries"),
     "appearance": Method("lrtl.postprocess.boundaries:ColourBoundaries"),
+    "learned": Method("lrtl.postprocess.boundaries:LearnedBoundaries"),
     "crf": Method("lrtl.postprocess.boundaries:CrfBoundaries"),
     "sam": Method(_SAM, "sam_vit_huge.safetensors"),
     "sam_base": Method(_SAM, "sam_vit_base.safetensors"),

@@ -17,7 +17,8 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
     settings = resolve(config, dataset, experiment)
     network = settings["network"]["network"]
     losses, merge = LossConfig(**settings["losses"]), MergeConfig(**settings["merge"])
-    if network == "flow_unet" or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
+    is_proposer = network in ("flow_unet", "gaps_net")
+    if is_proposer or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
         return OURS
     if network in (*SEE_FLOW, *REFINE):
         return PAPERS

@@ -16,6 +16,7 @@ from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import (
     MERGING,
     NETWORKS,
+    PRETRAINED,
     READ_FEATURES,
     REFINE,
     SEE_FLOW,
@@ -234,7 +235,7 @@ class Paths:
 
     def adapting(self, yes: bool) -> str:
         """Regex of the experiments that go on from a run on synthetic videos, or of all others."""
-        experiments, known = self.config["experiments"], (*SEE_FLOW, *REFINE)
+        experiments, known = self.config["experiments"], PRETRAINED
         begun = [name for name, stated in experiments.items() if stated.get("start")]
         used = {name: resolve(self.config, "davis", name)["network"]["network"] for name in begun}
         return "|".join(name for name in experiments if (used.get(name) in known) == yes)
@@ -287,7 +288,7 @@ class Paths:
             if self.settings(wildcards)["merge"]["affinity"] != "proposals":
                 return []
             run = f"proposals/seed{first_seed(self.config, wildcards.dataset)}"
-            if self.architecture(wildcards) in (*SEE_FLOW, *REFINE):
+            if self.architecture(wildcards) in PRETRAINED:
                 run = "{components}/seed{seed}"
             return self.every(pattern.replace("{run}", run))(wildcards)
 

@@ -4,7 +4,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from lrtl.settings.methods import READ_FEATURES, REFINE, SEE_FLOW, SYNTHETIC, TELL_APART
+from lrtl.settings.methods import PRETRAINED, READ_FEATURES, REFINE, SEE_FLOW, SYNTHETIC, TELL_APART
 from lrtl.settings.resolve import components_of, resolve, run_of, stores_of, tracks_follow
 from lrtl.settings.stages import CLUSTERED, SECTIONS
 from lrtl.settings.types import explain, require
@@ -18,7 +18,7 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
     except ValidationError as error:
         raise ValueError(f"config of {where}: {explain(error)}") from error
     network, samples, losses = stages["network"], stages["samples"], stages["losses"]
-    reads_tracks = losses.reads_tracks and network.network not in (*SEE_FLOW, *REFINE)
+    reads_tracks = losses.reads_tracks and network.network not in PRETRAINED
     _check_experiment(config, dataset, experiment, network.network, bool(losses.target_weight))
     _check_stores(config, dataset, experiment, stages, reads_tracks)
     require(
@@ -56,7 +56,7 @@ def _check_experiment(
     trained_on, trained = run_of(config, dataset, experiment)
     source = components_of(config, dataset, experiment)
     experiments, run = config["experiments"], config["experiments"][trained]
-    start, synthetic = run.get("start"), network in (*SEE_FLOW, *REFINE)
+    start, synthetic = run.get("start"), network in PRETRAINED
     goes_on = synthetic and bool(start)
     require(
         not start or {*run.get("network", {})} <= ({"composes"} if network in REFINE else set()),

@@ -4,7 +4,7 @@ from typing import Any
 
 from snakemake.io import expand
 
-from lrtl.settings.methods import REFINE, RIGID, SEE_FLOW, SYNTHETIC
+from lrtl.settings.methods import PRETRAINED, RIGID, SYNTHETIC
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
@@ -56,7 +56,7 @@ class Tables:
             return expand(
                 pattern,
                 benchmark=self.config["stills"],
-                experiment=[name for name, kind in networks if kind not in (*SEE_FLOW, *REFINE)],
+                experiment=[name for name, kind in networks if kind not in PRETRAINED],
                 seed=run_seeds(self.config, dataset),
                 dataset=dataset,
             )

@@ -33,8 +33,10 @@ from lrtl.settings.types import require
 from lrtl.synthetic.images import draw_field
 from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
+from lrtl.train.boundaries import boundary_objective, draw_boundaries
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
 from lrtl.train.runs import network_settings, settings_text, training_settings
+from lrtl.train.videos import draw_gaps
 
 FIELDS = 16  # samples per step
 IMITATED = 4  # one of this many samples has simulated flow; DIS estimates the flow of the others
@@ -245,6 +247,8 @@ def correction_terms(
 REFINERS = ("refiner_descriptors", "refiner_correspondence", *PUBLISHED)
 TASKS = {
     "flow_unet": Task(draw_fields, foreground_objective, 2),
+    "gaps_net": Task(draw_gaps, foreground_objective, 2),
+    "boundary_net": Task(draw_boundaries, boundary_objective, 2),
     "layered": Task(draw_clips, layers_objective),
     **dict.fromkeys(REFINERS, Task(draw_refinement, refinement_objective)),
 }

@@ -3,7 +3,8 @@
 python -m tests.benchmarks.footage fixed highway.zip      # a sequence of CDnet 2014
 python -m tests.benchmarks.footage crossing instant sam2  # id switches, by quality
 python -m tests.benchmarks.footage doubts DAVIS-data.zip  # the warning against real scores
-    python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
+python -m tests.benchmarks.footage annotated FOLDER       # J, J per object and warnings
+python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
 """
 
 import logging
@@ -18,6 +19,7 @@ import cv2
 import numpy as np
 import pandas as pd
 from cyclopts import App
+from scipy.optimize import linear_sum_assignment
 
 import lrtl
 from lrtl.evaluate.metrics import jaccard
@@ -28,7 +30,8 @@ from lrtl.postprocess.pixels import shrink
 from tests import scenes
 
 ROOT = Path(__file__).parents[2]
-POOR = 60  # J below which masks deserve a warning
+POOR, GOOD = 50, 70  # J below which masks deserve a warning, and above which they do not
+UNSCORED = 255
 BURSTS = {"whole": slice(None), "8 frames, 4 apart": slice(2, 34, 4), "3, 9 apart": slice(2, 29, 9)}
 
 app = App()
@@ -111,6 +114,50 @@ def doubts(archive: Path):
     print(table.round(1).to_string(index=False))
     groups = table.assign(poor=table["J"] < POOR).groupby(["clip", "poor"])
     print(groups.agg(clips=("J", "size"), warned=("warned", "sum"), J=("J", "mean")).round(1))
+
+
+def clip_score(masks, truth):
+    """Return the J of masks (F, H, W) bool. Frames that are empty in both do not count."""
+    pairs = zip(masks, truth, strict=True)
+    return 100 * np.mean([jaccard(*pair) for pair in pairs if np.any(pair)])
+
+
+def object_score(found, truth):
+    """Return the mean J of the true objects, each with its own id, if there are several."""
+    wanted, ids = np.setdiff1d(truth, 0), np.setdiff1d(found[truth > 0], 0)
+    if len(wanted) < 2:
+        return np.nan
+    table = np.array([[clip_score(found == i, truth == one) for i in ids] for one in wanted])
+    return table[linear_sum_assignment(table, maximize=True)].sum() / len(wanted)
+
+
+def read_annotated(clip):
+    """Read the frames of a video, the indices of the annotated ones, and their ids."""
+    with np.load(clip.with_suffix(".npz")) as stored:
+        return np.stack([*decode(clip)]), stored["frames"], stored["ids"]
+
+
+@app.command
+def annotated(folder: Path, quality: str = "instant", refine: bool = False):
+    """Score videos GROUP/NAME.mp4 by the arrays `frames` (indices) and `ids` of GROUP/NAME.npz."""
+    logging.getLogger("lrtl").addHandler(heard := Mock(level=logging.WARNING))
+    rows = {}
+    for clip in sorted(folder.glob("*/*.mp4")):
+        heard.reset_mock()
+        frames, indices, ids = read_annotated(clip)
+        result, scored = lrtl.segment(frames, quality, refine=refine, cores=1), ids != UNSCORED
+        masks, objects = (np.asarray(of)[indices] * scored for of in (result.masks, result.objects))
+        rows[clip.parent.name, clip.stem] = {
+            "J": clip_score(masks, ids * scored > 0),
+            "J per object": object_score(objects, ids * scored),
+            "warned": heard.handle.called,
+        }
+    table = pd.DataFrame(rows.values(), rows)
+    groups = table["J"].groupby(level=0).mean()
+    print(table.round(1).to_string(), groups.round(1).to_string(), sep="\n")
+    print(f"J {groups.mean():.1f}, per object {table['J per object'].mean():.1f}")
+    for name, some in {"poor": table["J"] < POOR, "good": table["J"] > GOOD}.items():
+        print(f"{table['warned'][some].sum()} of {some.sum()} {name} clips have a warning")
 
 
 @app.command

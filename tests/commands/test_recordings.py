@@ -75,8 +75,8 @@ def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed):
 @pytest.mark.long
 def test_idle_frames_and_a_plain_scene_need_no_flow(monkeypatch):
     monkeypatch.setattr(streaming, "MIN_FLOWLESS_FRAMES", 50)
-    calls, propose = [], proposals.propose
-    monkeypatch.setattr(proposals, "propose", lambda *a: calls.append(1) or propose(*a))
+    calls, propose = [], proposals.propose_by_gaps
+    monkeypatch.setattr(proposals, "propose_by_gaps", lambda *a: calls.append(1) or propose(*a))
     places = np.cumsum([not 40 < t < 160 for t in range(200)])
     frames, truth = record(200, lambda t: [(40 + 3 * int(places[t]), 120, CAR, RED)])
     ids = np.asarray(lrtl.segment(frames, cores=1).objects)

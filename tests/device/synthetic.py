@@ -36,20 +36,20 @@ def best_row(call):
     The second is `with_proposals_probed`. The probe refines all where LRTL_MIRROR has
     DINOv2's weights.
     """
-    from lrtl.inference.proposer import BUNDLED_RUN as RUN
-    from lrtl.settings.methods import NETWORKS, REFINEMENTS
+    from lrtl.settings.methods import NETWORKS, REFINEMENTS, SHIPPED
     from lrtl.train.loop import fit
     from lrtl.train.runs import network_settings, settings_text
     from lrtl.train.segmenter import train
     from lrtl.train.synthetic import TASKS
 
+    shipped = SHIPPED / "proposals/seed0"
     network, training, merge = stages(call, "proposals", "cpu")
     dino = Path(mirror(), str(REFINEMENTS["probe"].weights))
     if dino.is_file() and not call.short:
         merge = replace(merge, refinement="probe", refinement_weights=dino)
     settings = choose(call, "flow_only")._replace(merge=merge)
     folders, case = prepare(call, settings), f"refinement: {merge.refinement}"
-    yield "J_shipped", score(RUN, folders, settings), "0 to 100", case
+    yield "J_shipped", score(shipped, folders, settings), "0 to 100", case
 
     run, share = call.work / "flow_only", stages(call, "with_proposals_probed", "cpu")[2].proposed
     if not run.exists():
@@ -57,7 +57,7 @@ def best_row(call):
         with stopped_in_time(call) as stop:
             train([load(folder, settings) for folder in folders], *given, 0, run, stop)
     both = settings._replace(merge=replace(merge, proposed=share))
-    yield "J_with_segmenter", score(run, folders, both, RUN), "0 to 100", case
+    yield "J_with_segmenter", score(run, folders, both, shipped), "0 to 100", case
 
     task, run = TASKS[network.network], call.work / "proposer"
     if not run.exists():

@@ -19,6 +19,7 @@ from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
 from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
 from lrtl.models.components import ComponentStore
+from lrtl.models.gaps_input import CHANNELS
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import chain
 from lrtl.settings.resolve import resolve
@@ -29,7 +30,7 @@ from tests.recordings import survey_frames
 from tests.small import read_config
 
 FLOW = FlowConfig("dis_fast", (120, 216), (-1, 1), 1, "float32")
-MERGE = merge_config(affinity="proposals", steady=5, outlines="appearance")
+MERGE = merge_config(affinity="proposals", steady=5, outlines="learned")
 
 
 @pytest.fixture(scope="module")
@@ -120,7 +121,8 @@ def test_one_frame_is_refused(frames):
         next(stream(frames[:1]))
 
 
-def test_frames_are_read_as_they_are_needed(frames, request):
+def test_frames_are_read_as_they_are_needed(comet, request):
+    frames = np.stack([comet.frame(t) for t in range(36)])
     whole, taken = masks_of(stream(frames)), []
     request.getfixturevalue("short_windows")
     results = stream(frames, cores=1, taken=taken)
@@ -162,16 +164,18 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
 
 
 def test_two_threads_at_most_use_a_gpu(frames, monkeypatch):
-    users, propose = set(), proposals.propose
+    users, propose = set(), proposals.propose_by_gaps
     monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device("meta"))
-    monkeypatch.setattr(proposals, "propose", lambda *a: users.add(get_ident()) or propose(*a))
+    monkeypatch.setattr(
+        proposals, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
+    )
     assert masks_of(stream(frames[:12], cores=8)).any()
     assert 1 <= len(users) <= 2
 
 
 @torch.inference_mode()
 def test_folding_batch_norms_leaves_the_proposer_s_output():
-    inputs = torch.randn(1, 12, 32, 48, generator=torch.Generator().manual_seed(0))
+    inputs = torch.randn(1, CHANNELS, 32, 48, generator=torch.Generator().manual_seed(0))
     (folded, _), (plain, _) = load_bundled_proposer(), load_run(BUNDLED_RUN / WEIGHTS)
     assert not any(isinstance(module, torch.nn.BatchNorm2d) for module in folded.modules())
     torch.testing.assert_close(folded(inputs), plain(inputs), atol=1e-4, rtol=1e-4)

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from sklearn.datasets import load_sample_image
 
-from lrtl.inference.proposer import BUNDLED_RUN, propose
+from lrtl.inference.proposer import propose
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.models.flow_unet import (
     appearance_channels,
@@ -13,6 +13,7 @@ from lrtl.models.flow_unet import (
     input_size,
     proposer_input,
 )
+from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of
 from tests.small import NETWORK
@@ -101,5 +102,8 @@ def test_the_shipped_network_finds_an_object_however_it_is_filmed(change):
     scene, thing = (load_sample_image(name)[:384, :640] for name in ("china.jpg", "flower.jpg"))
     inside = np.hypot(*(np.mgrid[:384, :640] / [[[6]], [[640 / 112]]] - [[[28.5]], [[45.5]]])) < 14
     frame, flow, mask = CHANGES[change](np.where(inside[..., None], thing, scene), flow, mask)
-    found = propose(load_run(BUNDLED_RUN / WEIGHTS)[0], [flow], [frame])[0, 1].numpy() > 0.5
+    found = (
+        propose(load_run(SHIPPED / "proposals/seed0" / WEIGHTS)[0], [flow], [frame])[0, 1].numpy()
+        > 0.5
+    )
     assert (found & mask).sum() > 0.8 * (found | mask).sum()

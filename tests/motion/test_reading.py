@@ -154,7 +154,7 @@ def test_flow_of_repeated_frames_is_that_behind_them():
     flows = [length * np.ones((2, 4, 6), np.float32) for length in (0.0, 0.5, 3.0, 5.0)]
 
     def first(flows):
-        return first_moving([summarise_step(flow, -flow, (4, 6)) for flow in flows]).flow
+        return flows[first_moving([summarise_step(flow, -flow, (4, 6)) for flow in flows])]
 
     assert first(flows)[0, 0, 0] == 3
     assert first(flows[:2])[0, 0, 0] == 0.5

@@ -17,7 +17,12 @@ from tests import scenes
         (0.2, {"agreement": 0.8}, 0.1, ["stability"]),
         (0.9, {"continuity": 0.05}, 0.1, ["between frames"]),
         (0.9, {"agreement": 0.3}, 0.6, ["agreement", "60%"]),
-        (0.2, {"agreement": 0.3, "fixed_camera": [[0, 8]]}, 0.1, []),
+        (0.9, {"continuity": 0.6, "matched": 0.3}, 0.1, ["between frames"]),
+        (0.9, {"agreement": 0.8}, 0.45, []),
+        (0.2, {"agreement": 0.8, "matched": 0.3, "fixed_camera": [[0, 8]]}, 0.1, []),
+        (0.9, {"agreement": 0.3, "fixed_camera": [[0, 8]]}, 0.1, []),
+        (None, {"agreement": 0.3, "fixed_camera": [[0, 8]]}, 0.1, []),
+        (0.5, {"agreement": 0.3, "fixed_camera": [[0, 8]]}, 0.1, ["water"]),
     ],
 )
 def test_each_reason_is_named(stability, scene, area, named):

@@ -11,17 +11,19 @@ from lrtl.postprocess.fixed_camera.background import _quantile
 from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
+from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.pixels import boxes_around
 from lrtl.postprocess.points import NO_POINTS
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes
+from tests.conftest import merge_config
 
 
 def subtracted(frames, moving=None, length=None):
     """Masks of the step, given windows of some length; None if the camera never stands."""
-    step, found = BackgroundSubtraction(no_motion), []
+    step, found = BackgroundSubtraction(no_motion, merge_config()), []
     moving = np.zeros(frames.shape[:3]) if moving is None else moving
     whole = no_motion(frames)
     if length:
@@ -102,7 +104,7 @@ def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_th
     frames, truth = scenes.walker(frames=16)
     stretches = find_stretches(frames[:11])
     window = replace(no_motion(frames), numbers=range(16), stretches=stretches).crop(10, 16)
-    masks = [*BackgroundSubtraction(no_motion)(window, truth[10:], SERIAL)]
+    masks = [*BackgroundSubtraction(no_motion, merge_config())(window, truth[10:], SERIAL)]
     assert [one.fixed_camera for one in masks] == [True] + [False] * 5
     np.testing.assert_array_equal([one.soft for one in masks[1:]], truth[11:])
 
@@ -110,6 +112,22 @@ def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_th
 def test_the_motion_mask_decides_where_the_background_is_never_seen():
     frames, truth = scenes.walker(rests=range(24), frames=8)
     assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95
+
+
+@pytest.mark.parametrize(
+    ("shadow", "min_overlap", "stays"), [(5, 0.7, False), (40, 0.7, True), (40, 0.25, False)]
+)
+def test_a_motion_mask_removes_a_shadow_as_far_as_it_is_trusted(shadow, min_overlap, stays):
+    moving, changed = np.zeros((2, 200, 300), bool)
+    moving[50:100, 50:80] = changed[50:100, 50 : 80 + shadow] = True
+    moving[150:156, 200:206] = changed[150:156, 200:205] = True  # too small to be redrawn
+    changed[20:60, 200:240] = True  # at rest, so it has no motion mask
+    image = np.full((200, 300, 3), 150, np.uint8)
+    frame, expected = np.where(changed[..., None], image // 2, image), changed.copy()
+    expected[60:100, 80:150] &= stays
+    frame[50:60, 80 : 80 + shadow] = 200, 30, 30  # a part that the motion mask misses
+    redrawn = redraw(frame, image, changed, moving, min_overlap)
+    assert np.count_nonzero(redrawn != expected) <= 6  # the corners of that part are rounded
 
 
 @pytest.mark.parametrize("sky", [0, 130])

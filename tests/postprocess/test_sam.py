@@ -9,7 +9,7 @@ from safetensors.torch import save_file
 
 import lrtl
 from lrtl.postprocess import sam
-from lrtl.postprocess.boundaries import ColourBoundaries, SamBoundaries
+from lrtl.postprocess.boundaries import LearnedBoundaries, SamBoundaries
 from lrtl.postprocess.sam import (
     SIDE,
     Sam,
@@ -126,7 +126,7 @@ def test_it_draws_what_a_video_looks_like_anew(short, weights):
     window = Window([short.frame(0), short.frame(1)], soft, [], [])
     drawn = list(SamBoundaries(config)(window, SERIAL))
     asked = Sam("sam_base", config.outline_weights)
-    for t, mask in enumerate(ColourBoundaries(config)(window, SERIAL)):
+    for t, mask in enumerate(LearnedBoundaries(config)(window, SERIAL)):
         np.testing.assert_array_equal(drawn[t], asked.redraw(short.frame(t), mask > 0.5))
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from lrtl.settings.config import check
-from lrtl.settings.methods import REFINE, SEE_FLOW, SHIPPED
+from lrtl.settings.methods import PRETRAINED, SHIPPED
 from lrtl.settings.resolve import (
     as_paper,
     components_of,
@@ -134,9 +134,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     unlike = {name: s["tracks"] for name, s in names.items() if s["tracks"] != "cotracker2"}
     by_flow = {name for name, tracks in unlike.items() if tracks == "chained_flow"}
     assert by_flow == {"taught"} | {  # they learn from no tracks
-        name
-        for name in names
-        if resolve(config, "davis", name)["network"]["network"] in (*SEE_FLOW, *REFINE)
+        name for name in names if resolve(config, "davis", name)["network"]["network"] in PRETRAINED
     }
     unlike = {name: tracks for name, tracks in unlike.items() if name not in by_flow}
     assert unlike == {
@@ -195,3 +193,8 @@ def test_the_gpu_preset_has_the_networks_of_the_papers(config):
         )
         assert gpu["network"] == paper["network"] and gpu["flow"] == paper["flow"]
         assert gpu["training"]["steps"] == paper["training"]["steps"]
+
+
+@pytest.mark.parametrize("experiment", ["gap_proposals", "boundaries"])
+def test_the_networks_of_lrtl_segment_were_trained_as_their_experiments_state(config, experiment):
+    assert shipped_run(config, experiment, "0").name == "seed0"

@@ -131,3 +131,10 @@ def test_the_tracks_of_a_clip_stay_on_their_objects():
     inside = sample_masks(drawn["truth"][drawn["window"]], drawn["tracks"]).sum(1)
     first, last = inside[[0, -1]][:, drawn["visible"][[0, -1]].all(0)]
     assert (first > 0.99).any() and (last[first > 0.99] > 0.5).all()
+
+
+@pytest.mark.parametrize("name", ["gaps_net", "boundary_net"])
+def test_the_networks_of_lrtl_segment_learn_from_their_videos(name, tmp_path):
+    train_synthetic(tmp_path / "run", 0, replace(FLOW_NETWORK, network=name), SHORT)
+    losses = pd.read_csv(tmp_path / "run/metrics.csv")["loss"]
+    assert losses[-15:].mean() < 0.85 * losses[:15].mean()

@@ -101,7 +101,7 @@ rule train_synthetic:
     threads: 1 if not ON_GPU else 4
     resources:
         gpu=int(ON_GPU),
-        mem_mb=memory(3000 if not ON_GPU else 8000),
+        mem_mb=memory(5000 if not ON_GPU else 8000),
         runtime=time_limit(
             "train-synthetic", paths.flags("network", "training"), ON_GPU
         ),

@@ -23,15 +23,19 @@ from lrtl.postprocess.fixed_camera.camera import (
     to_reference,
 )
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.fixed_camera.subtraction import subtract
+from lrtl.postprocess.fixed_camera.subtraction import redraw, subtract
 from lrtl.postprocess.pixels import disc, reduce
 from lrtl.postprocess.window import Mask, Runner, Stretch, Window, spread_over
+from lrtl.settings.stages import MergeConfig
 
 UPDATE_FRAMES = 200  # after which the next window updates the model
 UPDATE_SAMPLES = 12  # frames of that window
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no flow
 MIN_AGREEMENT = 0.9  # their mean IoU between the masks with flow and those without
 MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
+# IoU with a blob of changed pixels above which a mask of the boundary network gives it its shape.
+# A refined mask is trusted against a shadow that is three times its size.
+LEARNED_OVERLAP, REFINED_OVERLAP = 0.7, 0.25
 NO_SWAYING = np.zeros((1, 1), bool)
 
 
@@ -61,10 +65,13 @@ class BackgroundSubtraction:
 
     Args:
         propose: finds the motion in those samples.
+        config: the settings that made the masks.
     """
 
-    def __init__(self, propose: Proposer) -> None:
+    def __init__(self, propose: Proposer, config: MergeConfig) -> None:
         self.propose = propose
+        unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
+        self.min_overlap = unrefined if config.refinement == "none" else REFINED_OVERLAP
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
@@ -148,7 +155,9 @@ class BackgroundSubtraction:
 
         def correct(t: int) -> np.ndarray:
             frame, motion = model.view(window.frames[t])
-            objects = subtract(frame, model.background, to_reference(moving(t), motion) > 127)
+            mask = to_reference(moving(t), motion) > 127
+            objects = subtract(frame, model.background, mask)
+            objects = redraw(frame, model.background.image, objects, mask, self.min_overlap)
             return cv2.resize(to_frame(objects.astype(np.float32), motion), size)
 
         return runner.map("background", correct, range(len(window)))

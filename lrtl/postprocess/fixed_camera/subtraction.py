@@ -30,6 +30,8 @@ MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim res
 # is half the outline of a sliver, where an object that is in the background has moved a little.
 MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
+MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
+SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
 
 
 def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> np.ndarray:
@@ -60,6 +62,40 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
         arrays = (one[box] for one in (frame, moving, changed, seeds, distance))
         objects[box] |= _clean(part, bridge, *arrays)
     return objects
+
+
+def redraw(
+    frame: np.ndarray,
+    image: np.ndarray,
+    objects: np.ndarray,
+    moving: np.ndarray,
+    min_overlap: float,
+) -> np.ndarray:
+    """Give the large blobs of `subtract` the shape of their motion masks, which lack most shadows.
+
+    A blob stays as it is unless the IoU of the two masks (h, w) bool there exceeds `min_overlap`.
+    So do pixels whose hue in the frame is far from that in the background image.
+    """
+    if not moving.any():
+        return objects
+    either, bridge = objects | moving, max(2, round(BRIDGE * max(moving.shape)))
+    count, blobs = label(cv2.dilate(either.view(np.uint8), disc(bridge)))
+    both, union, area = (
+        np.bincount(blobs[mask], minlength=count) for mask in (objects & moving, either, objects)
+    )
+    agrees = (both > min_overlap * union) & (area > MIN_REDRAWN * objects.size)
+    redrawn = np.where(agrees[blobs], moving, objects)
+    removed = objects & ~redrawn
+    now, before = (one[removed] + np.float32(4) for one in (frame, image))
+    kept = redrawn.copy()
+    kept[removed] = _tint(now, before)[1] > SURE_TINT * np.maximum(now, before).mean(1)
+    return redrawn | kept & cv2.medianBlur(kept.view(np.uint8), 5).view(bool)
+
+
+def _tint(now: np.ndarray, before: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the factor (N,) by which colours (N, 3) brightened, and the change that remains."""
+    factor = now.sum(1) / before.sum(1)
+    return factor, np.abs(now - factor[:, None] * before).max(1)
 
 
 def _clean(
@@ -99,8 +135,7 @@ def find_lighting(
         object, which are probably its shadow.
     """
     now, before = (one[changed] + np.float32(4) for one in (frame, image))
-    factor = now.sum(1) / before.sum(1)
-    tint = np.abs(now - factor[:, None] * before).max(1)
+    factor, tint = _tint(now, before)
     neutral = np.zeros_like(changed)
     neutral[changed] = (
         (factor > LIGHTING[0]) & (factor < LIGHTING[1]) & (tint < 3 + MAX_TINT * now.mean(1))

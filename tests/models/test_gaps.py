@@ -1,0 +1,123 @@
+"""The proposer of `lrtl segment`: its input, its augmentation, and its bundled weights."""
+
+import cv2
+import numpy as np
+import pytest
+import torch
+from sklearn.datasets import load_sample_image
+
+from lrtl.inference.proposals import FlowProposer
+from lrtl.inference.proposer import REACH, Side, compare_sides
+from lrtl.models.gaps_input import CHANNELS, COLOURS, PER_GAP, Neighbour, gaps_input
+from lrtl.models.gaps_net import GapsNet
+from lrtl.motion.neighbours import FlowStep
+from lrtl.postprocess.window import SERIAL
+from lrtl.settings.stages import NetworkConfig
+from lrtl.train.videos import LEVELS, varied
+
+SIZE = (32, 48)
+SCENE, THING = (load_sample_image(name) for name in ("china.jpg", "flower.jpg"))
+
+
+def shifted(image, x, y, size):
+    matrix = np.array([[1, 0, x], [0, 1, y]], np.float32)
+    return cv2.warpAffine(image, matrix, size[::-1], borderMode=cv2.BORDER_REFLECT)
+
+
+def panned(t):
+    """A picture whose scene moves by (2, 0) pixels of the input in each frame."""
+    return shifted(SCENE, 4 * t - 150, -200, (64, 96))
+
+
+def step(x, same_scene=True):
+    return FlowStep(
+        np.stack([np.full(SIZE, x), np.zeros(SIZE)], dtype=np.float32), same_scene, abs(x)
+    )
+
+
+def test_a_camera_that_pans_leaves_no_residual_and_no_error():
+    sides = ([Neighbour(panned(t), step(2 * t).flow) for t in (way, 4 * way)] for way in (1, -1))
+    seen = gaps_input(panned(0), *sides)
+    assert seen.shape == (*SIZE, CHANNELS) and seen.dtype == np.float32
+    for gap in seen[1:-1, 9:-9, : 3 * PER_GAP].reshape(-1, 3, PER_GAP).swapaxes(0, 1):
+        assert np.abs(gap[:, [0, 1, 4, 5]]).max() < 0.01
+        np.testing.assert_allclose(gap[:, [2, 3, 6, 7]], np.log(0.7) - 1, atol=0.01)
+
+
+def test_augmentation_equals_filming_the_scene_mirrored_and_backwards():
+    rng = np.random.default_rng(0)
+    flows = [step(2 * t).flow for t in (1, 4, -1, -4)]
+    for flow in flows:
+        flow[:, 10:18, 12:20] += rng.normal(0, 2, (2, 1, 1)).astype(np.float32)
+    others = [*map(Neighbour, map(panned, (1, 4, -1, -4)), flows)]
+    flip = np.array([-1, 1], np.float32)[:, None, None]
+    mirrored = [Neighbour(one[:, ::-1].copy(), flip * flow[..., ::-1]) for one, flow in others]
+    stored = np.rint(LEVELS * gaps_input(panned(0), others[:2], others[2:]))
+    expected = gaps_input(panned(0)[:, ::-1].copy(), mirrored[2:], mirrored[:2])
+
+    class Both:
+        random, uniform = staticmethod(lambda: 0.3), staticmethod(lambda low, _: float(low > 0))
+        normal = staticmethod(lambda *_: 0.0)
+
+    mask = rng.integers(255, size=SIZE, dtype=np.uint8)
+    seen, flipped = varied(Both(), stored, mask)
+    np.testing.assert_allclose(255 * flipped, mask[:, ::-1], atol=1e-3)
+    assert np.abs(seen - expected).mean((0, 1)).max() < 0.06
+
+
+def test_neighbours_are_neither_copies_nor_past_a_cut():
+    black = np.zeros_like(panned(0))
+    clean = Side([step(2)] * 2, [panned(1), panned(2)])
+    steps = [step(0), step(2), step(2), step(30, same_scene=False), *[step(0)] * (REACH - 4)]
+    spoilt = Side(steps, [panned(0), panned(1), panned(2), *[black] * (REACH - 3)])
+    seen = [compare_sides(panned(0), side, Side([], [])) for side in (clean, spoilt)]
+    assert np.array_equal(*seen)
+
+
+def test_a_single_frame_has_a_finite_input_without_motion():
+    seen = compare_sides(panned(0), Side([], []), Side([], []))
+    assert np.isfinite(seen).all() and not seen[..., :2].any() and seen[..., COLOURS].std() > 0.5
+
+
+def test_the_network_stays_on_its_device():
+    config = NetworkConfig("gaps_net", 16, 2, SIZE, "area", "paper")
+    logits = GapsNet(config).to("meta")(torch.zeros(2, CHANNELS, *SIZE, device="meta"))
+    assert logits.is_meta and logits.shape == (2, 2, *SIZE)
+
+
+def film(speeds, pan, change=lambda frame: frame):
+    """Film discs that move over a scene at some speeds; return 13 frames and the middle masks."""
+    y, x = np.mgrid[:240, :432]
+    frames, masks = [], []
+    for t in range(-6, 7):
+        frame, masks_now = shifted(SCENE, pan * t - 100, -150, (240, 432)), []
+        for index, speed in enumerate(speeds):
+            centre = 110 + 210 * index + (speed + pan) * t
+            inside = (45.5 - np.hypot(y - 130, x - centre)).clip(0, 1).astype(np.float32)
+            thing = shifted(THING, centre - 320, -90, (240, 432))
+            frame = cv2.blendLinear(thing, frame, inside, 1 - inside)
+            masks_now.append(inside > 0.5)
+        frames.append(change(frame))
+        masks = masks_now if t == 0 else masks
+    return frames, masks
+
+
+CHANGES = {
+    "colour": lambda frame: frame,
+    "grey and faint": lambda frame: frame[..., [1, 1, 1]] // 3 + 80,
+}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("change", CHANGES)
+def test_the_bundled_weights_find_a_slow_object_beside_a_fast_one(change):
+    frames, masks = film((6, -0.25), 1.5, CHANGES[change])
+    found = cv2.resize(FlowProposer()(frames, SERIAL, None).foreground[6], (432, 240)) > 0.5
+    fast, slow = (found[mask].mean() for mask in masks)
+    assert fast > 0.75 and slow > 0.85  # flow loses the leading and trailing edges of a fast one
+    assert found[~np.any(masks, 0)].mean() < 0.02
+
+
+@pytest.mark.long
+def test_the_bundled_weights_find_nothing_in_a_panned_scene():
+    assert (FlowProposer()(film((), 3)[0], SERIAL, None).foreground > 0.5).mean() < 0.002
