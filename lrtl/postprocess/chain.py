@@ -92,8 +92,9 @@ class Chain:
         masks = self._draw(self.boundaries, window, field, runner)
         if self.tracking:
             masks = self._track(moving, masks, runner)
+        has_steps = config.steady > 0  # else the flow store may lack a gap of 1
         masks = (
-            mask._replace(given=given[t], matched=match_colours(moving, t))
+            mask._replace(given=given[t], matched=match_colours(moving, t) if has_steps else None)
             for t, mask in enumerate(masks)
         )
         return Masks(masks, unrefined, motion)
