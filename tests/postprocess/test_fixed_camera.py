@@ -127,7 +127,9 @@ def test_a_motion_mask_removes_a_shadow_as_far_as_it_is_trusted(shadow, min_over
     expected[60:100, 80:150] &= stays
     frame[50:60, 80 : 80 + shadow] = 200, 30, 30  # a part that the motion mask misses
     redrawn = redraw(frame, image, changed, moving, min_overlap)
-    assert np.count_nonzero(redrawn != expected) <= 6  # the corners of that part are rounded
+    corners = np.ix_([50, 51, 58, 59], range(78 + shadow, 80 + shadow))  # a median rounds them
+    redrawn[corners] = expected[corners]
+    np.testing.assert_array_equal(redrawn, expected)
 
 
 @pytest.mark.parametrize("sky", [0, 130])

@@ -65,7 +65,8 @@ def test_coarse_masks_are_worse_with_a_larger_error():
     y, x = np.mgrid[:64, :64]
     radius = np.hypot(y - 30, x - 34)
     mask = (12.5 - radius).clip(0, 1).astype(np.float32)
-    assert np.abs(signed_distance(mask) - (12 - radius))[radius < 16].max() < 1.1
+    error, exact = np.abs(signed_distance(mask) - (12 - radius)), np.abs(12 - radius)
+    assert (error < 0.5 + 0.05 * exact).all()  # half a pixel, and the error of a 3 x 3 chamfer
 
     def overlap(error, seed):
         rng = np.random.default_rng(seed)

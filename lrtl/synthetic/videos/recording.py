@@ -1,4 +1,4 @@
-"""What a camera and a codec do to frames: blur, exposure, noise, compression and captions."""
+"""Simulate recording artifacts in frames: blur, exposure, noise, compression and captions."""
 
 import cv2
 import numpy as np
