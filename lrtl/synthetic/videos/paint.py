@@ -53,7 +53,7 @@ def tile(number: int) -> np.ndarray:
 def draw_palette(
     rng: np.random.Generator, light: np.ndarray, contrast: float, kinship: float
 ) -> np.ndarray:
-    """Sample a palette (256, 1, 3) uint8 whose colour has the fraction `kinship` of `light` (3,)."""
+    """Sample a palette (256, 1, 3) uint8, mixed with `light` (3,) by the fraction `kinship`."""
     own = rng.uniform(5, 240) + rng.normal(0, log_uniform(rng, 3, 55), 3)
     hues = np.sin(rng.uniform(0.3, 3, 3) * LEVELS + rng.uniform(0, 7, 3)) * rng.uniform() ** 2
     colours = own + kinship * (light - own) + contrast * (LEVELS + hues)
