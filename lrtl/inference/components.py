@@ -11,7 +11,7 @@ from tqdm import tqdm
 from lrtl.datasets import layout
 from lrtl.files.images import resize_frame
 from lrtl.inference.layers import predict_layers
-from lrtl.inference.proposer import REACH, Side, compare_sides, propose, propose_by_gaps
+from lrtl.inference.proposer import REACH, Side, gather_motion, propose, propose_by_gaps
 from lrtl.machine.device import device
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.gaps_input import DETAIL
@@ -105,4 +105,6 @@ def _predict_by_gaps(
         return Side(steps, [picture(frame + way * (t + gap)) for t in range(len(steps))])
 
     for t in tqdm(frames, f"components {sequence.name}"):
-        yield propose_by_gaps(model, compare_sides(picture(t), side(t, 1), side(t, -1)))
+        seen = gather_motion(sequence.frame(t), picture(t), (side(t, 1), side(t, -1)))
+        soft = torch.from_numpy(propose_by_gaps(model, seen))
+        yield torch.stack([1 - soft, soft])

@@ -16,7 +16,7 @@ from lrtl.files.images import resize_frame, with_aspect
 from lrtl.inference.proposer import (
     REACH,
     Side,
-    compare_sides,
+    gather_motion,
     load_bundled_proposer,
     propose_by_gaps,
 )
@@ -139,13 +139,13 @@ class FlowProposer:
             ahead = Side([one.forward for one in later], [one.pictures[1] for one in later])
             behind = Side([one.backward for one in earlier], [one.pictures[0] for one in earlier])
             picture = later[0].pictures[0] if later else earlier[0].pictures[1]
-            soft = predict(model, compare_sides(picture, ahead, behind, correct))[1]
+            soft = predict(model, gather_motion(frame, picture, (ahead, behind), correct))
             nearest = [one.flow for one in ahead.steps[:1]] + [
                 -one.flow for one in behind.steps[:1]
             ]
             flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
             points = track_back(*flows, flow_size, size)
-            return Proposal(frame, np.stack((nearest * 2)[:2]), soft.numpy(), points, None)
+            return Proposal(frame, np.stack((nearest * 2)[:2]), soft, points, None)
 
         around = islice(_around(pairs, max(self.gap, REACH)), skip, None)
         yield from runner.map("proposals", analyse, around)

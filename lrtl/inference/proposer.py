@@ -1,22 +1,35 @@
 """Run the proposers, which predict independent motion from a frame and its flow."""
 
 from collections.abc import Callable, Sequence
+from functools import cache
 from itertools import takewhile
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 import torch
 from torch import Tensor, nn
 
+from lrtl.machine.device import device
 from lrtl.models.bundled import load_bundled
-from lrtl.models.flow_unet import appearance_channels, proposer_input
-from lrtl.models.gaps_input import GAPS, Neighbour, distant_neighbour, gaps_input
-from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, first_moving
+from lrtl.models.flow_unet import appearance_channels, input_size, proposer_input
+from lrtl.models.gaps_input import GAPS, Neighbour, distant_neighbour, flow_advantage, gaps_input
+from lrtl.motion.neighbours import (
+    MAX_REPEATS,
+    FlowStep,
+    first_moving,
+    flow_either_way,
+    smaller_flow,
+)
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig
 
 BUNDLED_RUN = SHIPPED / "gap_proposals/seed0"  # pretrained on synthetic videos
+ONE_GAP_RUN = SHIPPED / "proposals/seed0"  # pretrained on synthetic frames
 REACH = GAPS[-1]  # frames on either side that `GapsNet` looks at
+COVERED = (0.2, 0.6)  # fractions of an object at which `GapsNet` has missed it, and has found it
+ADVANTAGE = (0.2, 0.6)  # values of `flow_advantage` at which flow is noise, and is confirmed
+ADVANTAGE_BLUR = 9  # side in pixels of the square over which it is averaged
 
 
 class Side(NamedTuple):
@@ -24,6 +37,13 @@ class Side(NamedTuple):
 
     steps: Sequence[FlowStep]  # the flow that arrives at each of them from the one before
     pictures: Sequence[np.ndarray]  # (2h, 2w, 3) uint8
+
+
+class MotionInputs(NamedTuple):
+    """The inputs of both proposers for one frame."""
+
+    by_gaps: np.ndarray  # from `gaps_input`
+    one_gap: np.ndarray  # from `proposer_input`
 
 
 def load_bundled_proposer() -> tuple[nn.Module, NetworkConfig]:
@@ -61,11 +81,55 @@ def compare_sides(
     return gaps_input(picture, *map(neighbours, (ahead, behind), counts))
 
 
+def gather_motion(
+    frame: np.ndarray,
+    picture: np.ndarray,
+    sides: tuple[Side, Side],
+    correct: Callable[[np.ndarray], np.ndarray] | None = None,
+) -> MotionInputs:
+    """Build both proposers' inputs for a frame (H, W, 3) uint8; see `compare_sides`."""
+    by_gaps = compare_sides(picture, *sides, correct)
+    ahead, behind = (side.steps[:MAX_REPEATS] for side in sides)
+    size = input_size(_one_gap_proposer(device())[1], frame.shape[:2])
+    flows = np.stack([smaller_flow(flow, size) for flow in flow_either_way(ahead, behind, size)])
+    return MotionInputs(by_gaps, proposer_input(flows, appearance_channels(frame, size)))
+
+
 @torch.inference_mode()
-def propose_by_gaps(model: nn.Module, seen: np.ndarray) -> Tensor:
-    """Predict components (K, h, w) from a `gaps_input`."""
-    inputs = torch.from_numpy(seen[None]).permute(0, 3, 1, 2)
-    return model(inputs.to(next(model.parameters()).device))[0].softmax(0).cpu()
+def propose_by_gaps(model: nn.Module, seen: MotionInputs) -> np.ndarray:
+    """Predict foreground probabilities (h, w) with a `GapsNet` and the bundled one-gap proposer."""
+    where = next(model.parameters()).device
+
+    def run(network: nn.Module, inputs: np.ndarray) -> np.ndarray:
+        return network(torch.from_numpy(inputs)[None].to(where))[0].softmax(0)[1].cpu().numpy()
+
+    soft = run(model, seen.by_gaps.transpose(2, 0, 1))
+    other = cv2.resize(run(_one_gap_proposer(where)[0], seen.one_gap), soft.shape[::-1])
+    return add_missed(soft, other, flow_advantage(seen.by_gaps))
+
+
+def add_missed(soft: np.ndarray, other: np.ndarray, advantage: np.ndarray) -> np.ndarray:
+    """Raise the probabilities of `GapsNet` towards those of the one-gap proposer.
+
+    A fast or deforming object does not match its flow over a long gap, so `GapsNet` may take it
+    for water. The one-gap proposer finds it, but also responds to errors of the flow. It counts
+    half where both have found the same objects, and only where the pixels confirm the flow.
+
+    Args:
+        soft: (h, w) of `GapsNet`.
+        other: (h, w) of the one-gap proposer.
+        advantage: (h, w) from `flow_advantage`.
+    """
+    found = other * (other > 0.5)
+    weight = np.interp((soft * found).sum() / (found.sum() + 1), COVERED, (1, 0.5))
+    confirmed = np.interp(cv2.blur(advantage, (ADVANTAGE_BLUR,) * 2), ADVANTAGE, (0, 1))
+    return (soft + weight * confirmed * (other - soft).clip(0)).astype(np.float32)
+
+
+@cache
+def _one_gap_proposer(where: torch.device) -> tuple[nn.Module, NetworkConfig]:
+    model, network = load_bundled(ONE_GAP_RUN)
+    return model.to(where), network
 
 
 @torch.inference_mode()

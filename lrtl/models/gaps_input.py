@@ -77,6 +77,15 @@ def gaps_input(
     return np.stack(np.broadcast_arrays(*channels), -1, dtype=np.float32)
 
 
+def flow_advantage(seen: np.ndarray) -> np.ndarray:
+    """Read from an input how much better flow matches the nearest frames than the camera's motion.
+
+    The result (h, w) is the logarithm of the ratio of their photometric errors.
+    """
+    sides = seen[..., :PER_SIDE] + seen[..., PER_SIDE : 2 * PER_SIDE]
+    return (sides[..., 3] - sides[..., 2]) / 2
+
+
 def _compare(grey: np.ndarray, neighbour: Neighbour, sign: int) -> np.ndarray:
     """Return the residual flow, two photometric errors and the planar flow (6, h, w)."""
     other, flow = cv2.cvtColor(neighbour.picture, cv2.COLOR_RGB2GRAY), neighbour.flow

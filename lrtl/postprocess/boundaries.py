@@ -32,7 +32,7 @@ from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import MergeConfig
 
 BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
-WORKING_SIZE = (80, 144)  # the boundary network runs at this area, in the aspect of the frames
+WORKING_SIZE = (96, 168)  # the boundary network runs at this area, in the aspect of the frames
 
 
 class BilinearBoundaries:

@@ -7,8 +7,8 @@ import torch
 from sklearn.datasets import load_sample_image
 
 from lrtl.inference.proposals import FlowProposer
-from lrtl.inference.proposer import REACH, Side, compare_sides
-from lrtl.models.gaps_input import CHANNELS, COLOURS, PER_GAP, Neighbour, gaps_input
+from lrtl.inference.proposer import REACH, Side, add_missed, compare_sides
+from lrtl.models.gaps_input import CHANNELS, COLOURS, PER_GAP, Neighbour, flow_advantage, gaps_input
 from lrtl.models.gaps_net import GapsNet
 from lrtl.motion.neighbours import FlowStep
 from lrtl.postprocess.window import SERIAL
@@ -114,10 +114,36 @@ def test_the_bundled_weights_find_a_slow_object_beside_a_fast_one(change):
     frames, masks = film((6, -0.25), 1.5, CHANGES[change])
     found = cv2.resize(FlowProposer()(frames, SERIAL, None).foreground[6], (432, 240)) > 0.5
     fast, slow = (found[mask].mean() for mask in masks)
-    assert fast > 0.75 and slow > 0.85  # flow loses the leading and trailing edges of a fast one
+    assert fast > 0.85 and slow > 0.85
     assert found[~np.any(masks, 0)].mean() < 0.02
 
 
 @pytest.mark.long
 def test_the_bundled_weights_find_nothing_in_a_panned_scene():
     assert (FlowProposer()(film((), 3)[0], SERIAL, None).foreground > 0.5).mean() < 0.002
+
+
+def square(value=1.0, left=10):
+    soft = np.zeros(SIZE, np.float32)
+    soft[10:20, left : left + 10] = value
+    return soft
+
+
+def test_the_one_gap_proposer_adds_a_missed_object_only_if_the_pixels_confirm_its_flow():
+    confirmed, noise = np.ones(SIZE, np.float32), np.full(SIZE, 0.1, np.float32)
+    slow, fast = square(left=30), square(0.9)
+    np.testing.assert_allclose(add_missed(slow, fast, confirmed), slow + fast)
+    np.testing.assert_allclose(add_missed(slow, fast, noise), slow)
+
+
+def test_the_one_gap_proposer_does_not_widen_an_object_that_both_found():
+    blended = add_missed(square(), square(0.9, left=12), np.ones(SIZE, np.float32))
+    assert np.array_equal(blended > 0.5, square() > 0)
+
+
+def test_flow_has_an_advantage_only_where_it_follows_an_object():
+    now, then, flow = panned(0), panned(0), step(0).flow
+    now[20:40, 20:40] = then[20:40, 26:46] = THING[200:220, 300:320]
+    flow[0] = square(3) + square(3, left=30)  # the second square is an error of the flow
+    advantage = flow_advantage(gaps_input(now, [Neighbour(then, flow)], []))
+    assert advantage[11:19, 11:19].mean() > 1 and advantage[11:19, 31:39].mean() < -1
