@@ -15,6 +15,7 @@ from lrtl.inference.components import (
 )
 from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
+from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.flow_unet import input_size
 from lrtl.models.refiner import Refiner
@@ -55,10 +56,10 @@ def write_components(
     frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
     takes_flow = network.network in SEE_FLOW
     size = input_size(network, frames.size) if takes_flow else network.output_size
-    adapts_to_flow = adapt and not isinstance(model, Refiner)
+    adapts_to_flow = adapt and not isinstance(model, Refiner | CueRefiner)
     if (takes_flow or adapts_to_flow) and flow is None:
         raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
-    if isinstance(model, Refiner) and masks is None:
+    if isinstance(model, Refiner | CueRefiner) and masks is None:
         raise ValueError(f"{weights} refines masks; pass --masks")
     if mirrored and (takes_flow or masks):
         raise ValueError(f"{weights} takes flow or masks as input; omit `mirrored`")
@@ -79,10 +80,10 @@ def write_components(
         model = adapted(weights, network, sequence, flow, adapt, features)
     store = ComponentStore.build(out, frames.frames, network.components, size, about)
     todo = [frame for frame in range(len(frames.frames)) if not store.is_done(frame)]
-    if isinstance(model, Refiner) and masks:
+    if isinstance(model, Refiner | CueRefiner) and masks:
         from lrtl.train.adaptation import adapt_and_refine  # a slow import
 
-        found = enumerate(adapt_and_refine(model, frames, masks, network, adapt))
+        found = enumerate(adapt_and_refine(model, frames, masks, network, adapt, features))
         predicted = (components for t, components in found if t in todo)
     elif flow and takes_flow:
         predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)

@@ -11,9 +11,11 @@ from torch import Tensor
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.segments import draw_components, draw_objects
 from lrtl.figures.sheets import SHEET_FRAMES, spaced, swatch, write_sheet
+from lrtl.inference.cue_refiner import correct_clip, read_clips, select_exemplars
 from lrtl.inference.refiner import correct, read_parts, refine
 from lrtl.inference.runs import load_run
 from lrtl.machine.device import device
+from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.refiner import MISSED, WRONG, Refiner
 from lrtl.train.adaptation import adapt_to_video
 
@@ -47,16 +49,23 @@ def write_refinement_sheet(
         ValueError: the run's network refines no masks.
     """
     video, (model, network) = Sequence.open(sequence), load_run(weights, backbone_weights)
-    if not isinstance(model, Refiner):
+    if isinstance(model, CueRefiner):
+        clip, covered = next(read_clips(model, video, masks, network))
+        (errors, *_), scores, exemplars = select_exemplars(model, clip, covered)
+        best = int(scores[0].masked_fill(~exemplars[:, 0], -torch.inf).argmax())
+        refined = correct_clip(model, clip, covered, exemplars, adapt)
+        chosen, shares = _columns(len(covered), best), None
+    elif isinstance(model, Refiner):
+        frames, covered = next(read_parts(video, masks, network, model.objects))
+        model = adapt_to_video(model, frames, covered, adapt)
+        _, exemplars, scores = correct(model, frames, covered.round())
+        best, refined = int(exemplars[0, scores[0].argmax()]), refine(model, frames, covered)
+        chosen = _columns(len(frames), best)
+        errors, shares = _inside(
+            model, frames, covered.round(), torch.tensor(chosen), exemplars, scores
+        )
+    else:
         raise ValueError(f"{weights} is a {network.network}; pass a run that refines masks")
-    frames, covered = next(read_parts(video, masks, network, model.objects))
-    model = adapt_to_video(model, frames, covered, adapt)
-    _, exemplars, scores = correct(model, frames, covered.round())
-    best, refined = int(exemplars[0, scores[0].argmax()]), refine(model, frames, covered)
-    chosen = sorted({best, *spaced(len(frames), SHEET_FRAMES - 1).tolist()})
-    errors, shares = _inside(
-        model, frames, covered.round(), torch.tensor(chosen), exemplars, scores
-    )
     proposed, rows = torch.cat([1 - covered.sum(1, keepdim=True), covered], 1), defaultdict(list)
 
     def enlarged(maps: Tensor) -> np.ndarray:
@@ -72,6 +81,10 @@ def write_refinement_sheet(
         rows["refined"].append(draw_objects(frame, enlarged(refined[t]).argmax(0)))
     captions = [video.frames[t] + ", best exemplar" * (t == best) for t in chosen]
     write_sheet(video.name, captions, rows, LEGEND, out, video.aspect)
+
+
+def _columns(count: int, best: int) -> list[int]:
+    return sorted({best, *spaced(count, SHEET_FRAMES - 1).tolist()})
 
 
 def draw_errors(frame: np.ndarray, errors: np.ndarray) -> np.ndarray:

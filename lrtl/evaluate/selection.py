@@ -12,9 +12,12 @@ from torch import Tensor
 
 from lrtl.datasets.layout import VOID, Sequence
 from lrtl.files.tables import write_csv
+from lrtl.inference.cue_refiner import read_clips, select_exemplars
 from lrtl.inference.refiner import read_parts, score_masks
 from lrtl.inference.runs import load_run
+from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.refiner import Refiner
+from lrtl.settings.stages import NetworkConfig
 
 RANKED = 10  # frames, the best of an object and as many of the worst
 CONTEXT_FRAMES, NEIGHBOURS, SEARCH_RADIUS, TEMPERATURE = 3, 5, 0.2, 0.1  # of `propagation_errors`
@@ -53,18 +56,17 @@ def score_selection(
         ValueError: the run's network judges no masks, or no object has any.
     """
     model, network = load_run(weights, backbone_weights)
-    if not isinstance(model, Refiner):
+    if not isinstance(model, Refiner | CueRefiner):
         raise ValueError(f"{weights} is a {network.network}, which has no selector")
     rows, about = [], {"dataset": dataset, "experiment": experiment, "seed": seed}
     for name in names.split(","):
         sequence, first = Sequence.open(data / name), 0
-        for frames, covered in read_parts(sequence, objects / name, network, model.objects):
-            masks, times = covered.round(), range(first, first + len(frames))
-            first += len(frames)
-            features, scores = score_masks(model, frames, masks)
+        for masks, features, scores in _scored_parts(model, sequence, objects / name, network):
+            times = range(first, first + len(masks))
+            first += len(masks)
             propagated = propagation_errors(features, masks.to(features.device).transpose(0, 1))
             scored = {"AP": scores.cpu().numpy(), "AP_propagation": -propagated.cpu().numpy()}
-            truth = read_truth(sequence, times, network.input_size)
+            truth = read_truth(sequence, times, network.output_size)
             found = precisions(masks.numpy() > 0, truth, scored)
             rows += [about | {"sequence": name} | row for row in found]
     if not rows:
@@ -73,6 +75,19 @@ def score_selection(
     table = table.round(6).reset_index()
     write_csv(table, out)
     print(f"{len(table)} objects: average precision {table['AP'].mean():.3f}")
+
+
+def _scored_parts(
+    model: Refiner | CueRefiner, sequence: Sequence, objects: Path, network: NetworkConfig
+) -> Iterator[tuple[Tensor, Tensor, Tensor]]:
+    """Yield binary masks (T, K, H, W), features (T, C, h, w) and scores (K, T) of each part."""
+    if isinstance(model, CueRefiner):
+        for clip, covered in read_clips(model, sequence, objects, network):
+            scores = select_exemplars(model, clip, covered).scores
+            yield covered.round(), clip.tokens.permute(0, 3, 1, 2), scores
+    else:
+        for frames, covered in read_parts(sequence, objects, network, model.objects):
+            yield covered.round(), *score_masks(model, frames, covered.round())
 
 
 def read_truth(sequence: Sequence, times: range, size: tuple[int, int]) -> dict[int, np.ndarray]:

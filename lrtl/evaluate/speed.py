@@ -13,6 +13,7 @@ from lrtl.files.tables import read_csv, write_csv, write_text
 from lrtl.inference.components import predict
 from lrtl.inference.runs import load_run
 from lrtl.machine.device import device
+from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.refiner import Refiner
 from lrtl.settings.methods import REFINE, SEE_FLOW
 from lrtl.train.adaptation import adapt_and_refine
@@ -57,7 +58,7 @@ def measure_speed(
     frames = range(len(opened.frames))
     for _ in range(2):
         start = time.perf_counter()
-        if isinstance(model, Refiner) and masks:
+        if isinstance(model, Refiner | CueRefiner) and masks:
             deque(adapt_and_refine(model, opened, masks, network, adapt), 0)
             published = round(1 / (ADAPTING if adapt else REFINING), 2)
         else:

@@ -88,6 +88,11 @@ def refine(model: Refiner, frames: Tensor, covered: Tensor) -> Tensor:
     )
     confirmed = ((covered - masks).abs() > MIN_COVERAGE) & ((logits > 0) == (masks > 0))
     logits = torch.where(confirmed, covered.logit(MIN_COVERAGE), logits)
+    return as_components(logits)
+
+
+def as_components(logits: Tensor) -> Tensor:
+    """Convert the logits of objects (T, K, h, w) to components (T, 1 + K, h, w)."""
     top = logits.amax(1, keepdim=True)  # a pixel is foreground by its most confident object
     return torch.cat([(-top).sigmoid(), top.sigmoid() * logits.softmax(1)], 1)
 

@@ -24,7 +24,7 @@ from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES
+from lrtl.settings.methods import AFFINITIES, TELL_APART
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
@@ -43,7 +43,8 @@ def select_foreground(
     Trailing frames without an affinity follow the last decision.
     """
     decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
-    if config.features and config.affinity == "proposals":
+    has_objects = components.attributes.get("network") in TELL_APART  # they need not look alike
+    if config.features and config.affinity == "proposals" and not has_objects:
         appearance = _mean_appearance(components, FeatureStore.open(config.features))
         decisions = drop_background_lookalikes(decisions, *appearance)
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)

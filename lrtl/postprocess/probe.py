@@ -23,6 +23,7 @@ from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
+from lrtl.models.regression import principal_components, regress
 from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.window import Runner, Window
@@ -32,10 +33,7 @@ KEY_STRIDE = 6  # frames from one key frame to the next
 DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
 MAX_FRAMES = 300  # that share a probe, which bounds memory
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
-DIMENSIONS = 32  # principal components of the keys
 ROUNDS = 10  # of self-training
-NEWTON_STEPS = 12  # in each round
-RIDGE = 1.5e-3  # L2 penalty of the regression, per unit of foreground
 FOREGROUND_WEIGHT = 2.0  # of a patch: motion has more false negatives than false positives
 FEEDBACK = 2.0  # weight of the probe's logits in the next labels
 MASK_EPS = 0.05  # masks are clipped this far from 0 and 1, which is a logit of 2.9
@@ -206,29 +204,6 @@ def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
         kept.append(keep_supported(mask, np.maximum(near, moved)))
         moved = keep_supported(kept[-1], np.maximum(own, moved))
     return np.stack(kept)
-
-
-def principal_components(keys: Tensor) -> Tensor:
-    """Project keys (N, C) to `DIMENSIONS` components, scaled by the total variance."""
-    keys = keys - keys.mean(0)
-    variances, axes = torch.linalg.eigh(keys.T @ keys / len(keys))
-    return keys @ axes[:, -DIMENSIONS:] / variances.sum().sqrt()
-
-
-def regress(features: Tensor, labels: Tensor, weights: Tensor) -> Tensor:
-    """Fit a weighted logistic regression from features (N, D) to N soft labels; return logits.
-
-    scikit-learn gives the same result, but takes a second to import.
-    """
-    x = F.pad(features, (0, 1), value=1)  # (N, D + 1), with an intercept that has no penalty
-    ridge = F.pad(RIDGE * labels.mean().expand(features.shape[1]), (0, 1))
-    weights, fit = weights.flatten() / weights.sum(), torch.zeros(len(ridge))
-    for _ in range(NEWTON_STEPS):
-        p = (x @ fit).sigmoid()
-        gradient = x.T @ (weights * (p - labels.flatten())) + ridge * fit
-        hessian = (x.T * (weights * p * (1 - p))) @ x + ridge.diag()
-        fit -= torch.linalg.solve(hessian, gradient)
-    return (x @ fit).view_as(labels)
 
 
 def _resized(maps: Tensor, like: Tensor, mode: str) -> Tensor:

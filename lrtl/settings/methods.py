@@ -76,6 +76,7 @@ NETWORKS = {
     "layered": Method("lrtl.models.layered:build_layered"),
     "layered_released": Method("lrtl.models.layered:build_layered_released"),
     "refiner_correspondence": Method("lrtl.models.refiner:build_correspondence_refiner"),
+    "refiner_cues": Method("lrtl.models.cue_refiner:CueRefiner", "dinov2_small.safetensors"),
     "refiner_descriptors": Method("lrtl.models.refiner:build_descriptor_refiner"),
     "refiner_dino": Method(_REFINER, "dino_deitsmall8_pretrain.pth"),
     "refiner_dinov2": Method(_REFINER, "dinov2_small.safetensors"),
@@ -92,8 +93,8 @@ NETWORKS = {
     "spectral_colour": Method(_CLUSTERS),
 }
 
-# They are trained on stored features, see lrtl/models/feature_store.py.
-READ_FEATURES = ("dino_decoder",)
+# They read stored features, see lrtl/models/feature_store.py.
+READ_FEATURES = ("dino_decoder", "refiner_cues")
 # They see the flow at a frame, see lrtl/models/flow_unet.py.
 SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
 # They see masks of another experiment beside frames.

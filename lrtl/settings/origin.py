@@ -21,7 +21,7 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
     if is_proposer or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
         return OURS
     if network in (*SEE_FLOW, *REFINE):
-        return PAPERS
+        return MODIFIED if network == "refiner_cues" else PAPERS
     if losses.target_weight or losses.robust_flow_weight or losses.robust_track_weight:
         return OURS
     changes_tracks = losses.reads_tracks and (losses.track_scale or losses.polynomial_basis)

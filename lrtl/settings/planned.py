@@ -71,6 +71,12 @@ def _check_experiment(
         "an experiment whose network separates objects",
     )
     require(
+        not goes_on or network not in READ_FEATURES,
+        f"config.experiments.{trained}.start",
+        start,
+        f"none, because {network} adapts to each video; use `of` with `adapt`",
+    )
+    require(
         (synthetic and not goes_on) == (trained_on == SYNTHETIC),
         f"config.experiments.{experiment}.trained_on",
         trained_on,

@@ -20,11 +20,13 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import sha256_of, sha256_of_folder
+from lrtl.inference.cue_refiner import read_clips, refine_clip
 from lrtl.inference.layers import CLIP_FRAMES
 from lrtl.inference.refiner import correct, has_enough_frames, read_objects, read_parts, refine
 from lrtl.inference.runs import load_run
 from lrtl.losses.layers import modal_loss
 from lrtl.machine.device import device
+from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.flow_unet import input_size
 from lrtl.models.layered import Layered
 from lrtl.models.refiner import Refiner
@@ -100,7 +102,12 @@ def adapt_network(
 
 
 def adapt_and_refine(
-    model: Refiner, frames: Sequence, masks: Path, network: NetworkConfig, steps: int
+    model: Refiner | CueRefiner,
+    frames: Sequence,
+    masks: Path,
+    network: NetworkConfig,
+    steps: int,
+    features: Path | None = None,
 ) -> Iterator[Tensor]:
     """Yield the refined components (1 + K, h, w) of every frame of a sequence.
 
@@ -108,7 +115,12 @@ def adapt_and_refine(
         model: in evaluation mode; it is not changed.
         frames, masks, network: as for `read_parts`.
         steps: of test-time adaptation to each part of the sequence; may be 0.
+        features: the sequence's feature store, for a `CueRefiner`.
     """
+    if isinstance(model, CueRefiner):
+        for clip, objects in read_clips(model, frames, masks, network, features):
+            yield from refine_clip(model, clip, objects, steps)
+        return
     for images, objects in read_parts(frames, masks, network, model.objects):
         yield from refine(adapt_to_video(model, images, objects, steps), images, objects)
 

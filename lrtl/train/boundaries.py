@@ -54,7 +54,7 @@ def draw_still(seed: int, index: int, size: tuple[int, int]) -> Still:
     """Render a frame at twice `size`, and fit a colour model to faulty masks of it."""
     rng = np.random.default_rng([seed, index, 2])
     while True:
-        (picture, _), mask = draw_video(rng, (2 * size[0], 2 * size[1]), np.array([0.0, 1.0]))
+        (picture, _), mask, _ = draw_video(rng, (2 * size[0], 2 * size[1]), np.array([0.0, 1.0]))
         if mask.mean() > MIN_AREA or rng.random() < EMPTY:
             break
     if rng.random() < GREY:

@@ -23,6 +23,7 @@ from lrtl.losses.refinement import (
     overlap_loss,
     selection_loss,
 )
+from lrtl.models import cue_refiner
 from lrtl.models.corrector import Correction
 from lrtl.models.flow_unet import FRAME, appearance_channels, flow_input, proposer_input
 from lrtl.models.refiner import JUDGED, PUBLISHED
@@ -34,6 +35,7 @@ from lrtl.synthetic.images import draw_field
 from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
 from lrtl.train.boundaries import boundary_objective, draw_boundaries
+from lrtl.train.cue_refiner import cue_objective, draw_cues
 from lrtl.train.loop import Batch, Forward, Objective, fit, stop_at_sigterm
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.videos import draw_gaps
@@ -249,6 +251,7 @@ TASKS = {
     "flow_unet": Task(draw_fields, foreground_objective, 2),
     "gaps_net": Task(draw_gaps, foreground_objective, 2),
     "boundary_net": Task(draw_boundaries, boundary_objective, 2),
+    "refiner_cues": Task(draw_cues, cue_objective, cue_refiner.OBJECTS + 1),
     "layered": Task(draw_clips, layers_objective),
     **dict.fromkeys(REFINERS, Task(draw_refinement, refinement_objective)),
 }

@@ -10,6 +10,7 @@ from sklearn.linear_model import LogisticRegression
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.fetch import fetch_file
 from lrtl.inference.sequences import read_window
+from lrtl.models import regression
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import probe
 from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
@@ -100,9 +101,11 @@ def test_the_regression_is_that_of_scikit_learn(sharpness, offset):
     labels = (sharpness * ((keys[:, 0] - 3) / 2 - offset)).sigmoid()
     ours = probe.regress(probe.principal_components(keys), labels, weights)
     x = keys.double().numpy()
-    x = PCA(probe.DIMENSIONS, svd_solver="full").fit_transform(x) / x.var(0).sum() ** 0.5
+    x = PCA(regression.DIMENSIONS, svd_solver="full").fit_transform(x) / x.var(0).sum() ** 0.5
     shares = torch.cat([(1 - labels) * weights, labels * weights]) / weights.mean()
-    model = LogisticRegression(C=1 / (probe.RIDGE * labels.sum().item()), tol=1e-12, max_iter=1000)
+    model = LogisticRegression(
+        C=1 / (regression.RIDGE * labels.sum().item()), tol=1e-12, max_iter=1000
+    )
     model.fit(np.tile(x, (2, 1)), np.repeat([0, 1], len(x)), shares.numpy())
     np.testing.assert_allclose(ours, model.decision_function(x), atol=5e-3)
 

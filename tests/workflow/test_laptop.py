@@ -22,6 +22,12 @@ SMALL = {
 }
 
 
+def save_random_dinov2(project):
+    weights = project / "resources/weights"
+    dinov2(channels=384, depth=12).save_pretrained(weights)
+    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+
+
 @pytest.mark.long
 def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_path):
     def table():
@@ -34,9 +40,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     init(project)
     config = {"datasets": {"mine": {"folder": "../my data", **SMALL}}}
     (project / "config.yaml").write_text(yaml.safe_dump(config))
-    weights = project / "resources/weights"
-    dinov2(channels=384, depth=12).save_pretrained(weights)
-    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+    save_random_dinov2(project)
     for name, size in SIZES.items():
         (data / "JPEGImages" / name).mkdir(parents=True)
         for t in range(8):
@@ -60,6 +64,22 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
 
     predict_paths(run, [data / "JPEGImages/007"], tmp_path / "out")
     assert read_mask(tmp_path / "out/007/0.png").shape == SIZES["007"]
+
+
+@pytest.mark.long
+def test_the_refiner_is_pretrained_and_reads_the_stored_features(checkout):
+    small = {"network": {"input_size": [64, 96]}, "training": {"steps": 20, "warmup_steps": 0}}
+    config = {"experiments": {"refined_dinov2": {"presets": {"laptop": small}}}}
+    (checkout / "brief.yaml").write_text(yaml.safe_dump(config))
+    save_random_dinov2(checkout)
+    run = "demo/refined_dinov2_adapted/seed0"
+    targets = f"results/object_scores/{run}.csv", f"results/selection/{run}.csv"
+    settings = ["preset=laptop", "sequences=comet"]
+    done = snakemake(checkout, *targets, "--configfile=brief.yaml", "-p", config=settings)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "--features results/features/demo/comet/" in done.stdout + done.stderr
+    assert read_csv(checkout / targets[0])["J"].min() > 0.6
+    assert len(read_csv(checkout / targets[1])) == 1
 
 
 def test_every_row_of_every_table_has_valid_settings():

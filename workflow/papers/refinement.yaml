@@ -96,7 +96,13 @@ experiments:
   refined_dinov2:
     <<: *refined
     network: {network: refiner_dinov2, components: 4}
-    presets: &by_others {paper: {network: *large, training: *released}, cpu: *small, fast: *small}
+    presets:
+      <<: &by_others {paper: {network: *large, training: *released}, cpu: *small, fast: *small}
+      # Small networks on stored features. Their masks are coarse, so the boundary network follows.
+      laptop:
+        network: {network: refiner_cues, width: 16, components: 7, input_size: [160, 288], exemplars: 10}
+        training: {<<: *quick, learning_rate: 1.0e-2, weight_decay: 0.05, workers: 0}
+        merge: {outlines: learned}
   # These features are trained along with the corrector, on the tracks of sprites.
   refined_correspondence:
     <<: *refined

@@ -1,5 +1,5 @@
 # Side study: the refinement paper's corrector on our proposals, beside the DINOv2 probe.
-# Status: the corrector gains nothing on real video at preset=cpu. The probe does.
+# Status: the corrector gains nothing on real video at preset=cpu. refined_dinov2 does at preset=laptop.
 
 experiments:
   # The corrector is adapted to each video at test time.
@@ -8,6 +8,11 @@ experiments:
     refines: proposals
     adapt: 200
     presets: {cpu: {adapt: 40}, fast: {adapt: 40}}
+  refined_dinov2_adapted:
+    of: refined_dinov2
+    refines: proposals
+    adapt: 200
+    presets: {cpu: {adapt: 40}, fast: {adapt: 40}, laptop: {adapt: 3}}
   # LRTL's network is fine-tuned with its own refined masks as pseudo-labels.
   lrtl_distilled:
     start: lrtl
@@ -18,6 +23,9 @@ experiments:
   proposals_sam: {of: proposals, merge: {outlines: sam}}
 
 paper_tables:
+  refining_dinov2:
+    datasets: [davis]
+    rows: {proposals: proposals, corrected: refined_dinov2, adapted: refined_dinov2_adapted, probed: probed}
   refining:
     datasets: [davis]
     rows:

@@ -30,10 +30,11 @@ MIN_SPEED = 0.04  # pixels a frame
 
 
 class Video(NamedTuple):
-    """Frames, and the ground truth of the first."""
+    """Frames and their ground truth."""
 
     frames: list[np.ndarray]  # (h, w, 3) uint8
-    mask: np.ndarray  # (h, w) float32, the fraction of each pixel that shows a moving object
+    mask: np.ndarray  # (h, w) float32, the fraction of the first frame's pixels that moves
+    ids: np.ndarray  # (T, h, w) uint8, the number of the moving object in each pixel, or 0
 
 
 class Place(NamedTuple):
@@ -97,16 +98,17 @@ def draw_video(
     if rng.random() < 0.45:
         _add_shadows(rng, frames, things)
     mask, shutter = np.zeros(size, np.float32), max(rng.uniform(-0.4, 0.7), 0)
-    for thing in things:
+    video = Video(frames, mask, np.zeros((len(times), *size), np.uint8))
+    for number, thing in enumerate(things, 1):
         if rng.random() < (0.45 if is_wet else 0.04):
             _add_reflection(rng, frames, thing)
         if thing.place.speed and rng.random() < (0.35 if is_wet else 0.1):
             _add_wake(rng, frames, view, moved, thing)
-        _add_thing(frames, mask, thing, view, shutter)
+        _add_thing(video, thing, number if thing.place.speed else 0, view, shutter)
     if rng.random() < 0.05:
         haze = (rng.uniform(0, 0.4) + 0.2 * smooth_noise(rng, size, 3)).clip(0, 0.6)
         scenery.add_mist(rng, frames, view, moved, haze, log_uniform(rng, 0.3, 4))
-    return Video(record(rng, frames, times), mask)
+    return video._replace(frames=record(rng, frames, times))
 
 
 def _draw_places(
@@ -266,10 +268,9 @@ def _add_wake(
     scenery.add_mist(rng, frames, view, carried, density, place.speed * rng.uniform(0.3, 1))
 
 
-def _add_thing(
-    frames: list[np.ndarray], mask: np.ndarray, thing: Thing, view: View, shutter: float
-) -> None:
-    """Paint a thing on every frame, and on the mask of the first."""
+def _add_thing(video: Video, thing: Thing, number: int, view: View, shutter: float) -> None:
+    """Paint a thing on every frame, and on the ground truth. A static one has number 0."""
+    frames, mask, ids = video
     for outline, surface, motion in thing.parts:
         to_tile = surface.to_tile @ thing.sliding @ motion[0] @ np.linalg.inv(motion)
         step = mapped(motion[1] - motion[0], outline.mean(0)) / view.times[1]
@@ -277,6 +278,8 @@ def _add_thing(
         for t, frame in enumerate(frames):
             moved, renewal = mapped(motion[t], outline), thing.renewal[t]
             painted = paint(frame, moved, surface, to_tile[t], (width, height), 1, renewal)
-            if painted and t == 0:
+            if painted:
                 box, weights = painted
-                mask[box] += weights * ((thing.place.speed > 0) - mask[box])
+                ids[t][box][weights > 0.5] = number
+                if t == 0:
+                    mask[box] += weights * ((number > 0) - mask[box])
