@@ -327,7 +327,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: {<<: *looks, steady: 0}
+    merge: {<<: *looks, steady: 0, outlines: learned}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:
