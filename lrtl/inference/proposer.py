@@ -10,10 +10,18 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from lrtl.inference.blending import likely_parallax, missed_objects
 from lrtl.machine.device import device
 from lrtl.models.bundled import load_bundled
 from lrtl.models.flow_unet import appearance_channels, input_size, proposer_input
-from lrtl.models.gaps_input import GAPS, Neighbour, distant_neighbour, flow_advantage, gaps_input
+from lrtl.models.gaps_input import (
+    GAPS,
+    Neighbour,
+    distant_neighbour,
+    flow_advantage,
+    gaps_input,
+    nearest_speeds,
+)
 from lrtl.motion.neighbours import (
     MAX_REPEATS,
     FlowStep,
@@ -27,9 +35,6 @@ from lrtl.settings.stages import NetworkConfig
 BUNDLED_RUN = SHIPPED / "gap_proposals/seed0"  # pretrained on synthetic videos
 ONE_GAP_RUN = SHIPPED / "proposals/seed0"  # pretrained on synthetic frames
 REACH = GAPS[-1]  # frames on either side that `GapsNet` looks at
-COVERED = (0.2, 0.6)  # fractions of an object at which `GapsNet` has missed it, and has found it
-ADVANTAGE = (0.2, 0.6)  # values of `flow_advantage` at which flow is noise, and is confirmed
-ADVANTAGE_BLUR = 9  # side in pixels of the square over which it is averaged
 
 
 class Side(NamedTuple):
@@ -105,25 +110,9 @@ def propose_by_gaps(model: nn.Module, seen: MotionInputs) -> np.ndarray:
 
     soft = run(model, seen.by_gaps.transpose(2, 0, 1))
     other = cv2.resize(run(_one_gap_proposer(where)[0], seen.one_gap), soft.shape[::-1])
-    return add_missed(soft, other, flow_advantage(seen.by_gaps))
-
-
-def add_missed(soft: np.ndarray, other: np.ndarray, advantage: np.ndarray) -> np.ndarray:
-    """Raise the probabilities of `GapsNet` towards those of the one-gap proposer.
-
-    A fast or deforming object does not match its flow over a long gap, so `GapsNet` may take it
-    for water. The one-gap proposer finds it, but also responds to errors of the flow. It counts
-    half where both have found the same objects, and only where the pixels confirm the flow.
-
-    Args:
-        soft: (h, w) of `GapsNet`.
-        other: (h, w) of the one-gap proposer.
-        advantage: (h, w) from `flow_advantage`.
-    """
-    found = other * (other > 0.5)
-    weight = np.interp((soft * found).sum() / (found.sum() + 1), COVERED, (1, 0.5))
-    confirmed = np.interp(cv2.blur(advantage, (ADVANTAGE_BLUR,) * 2), ADVANTAGE, (0, 1))
-    return (soft + weight * confirmed * (other - soft).clip(0)).astype(np.float32)
+    more = missed_objects(soft, other, flow_advantage(seen.by_gaps))
+    less = likely_parallax(soft, other, *nearest_speeds(seen.by_gaps))
+    return (soft + more - less).astype(np.float32)
 
 
 @cache

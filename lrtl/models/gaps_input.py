@@ -86,6 +86,12 @@ def flow_advantage(seen: np.ndarray) -> np.ndarray:
     return (sides[..., 3] - sides[..., 2]) / 2
 
 
+def nearest_speeds(seen: np.ndarray) -> tuple[np.ndarray, float]:
+    """Read from an input the residual flow's length (h, w) and the camera's speed, at one gap."""
+    typical, pace = np.exp(2 * seen[0, 0, [PER_GAP - 1, CAMERA + 2]] - (2, 1)).tolist()
+    return typical * np.expm1(np.hypot(seen[..., 0], seen[..., 1])), pace - 0.02
+
+
 def _compare(grey: np.ndarray, neighbour: Neighbour, sign: int) -> np.ndarray:
     """Return the residual flow, two photometric errors and the planar flow (6, h, w)."""
     other, flow = cv2.cvtColor(neighbour.picture, cv2.COLOR_RGB2GRAY), neighbour.flow

@@ -9,7 +9,7 @@ from lrtl.postprocess.stability import MIN_STABILITY
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
-MIN_MATCHED = 0.5  # fraction of the foreground that flow finds in the next frame
+MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame
 MIN_CONTINUITY = 0.15  # IoU of consecutive masks
 ENOUGH_FRAMES = 8  # for a background model that needs no flow
 MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part

@@ -6,9 +6,18 @@ import pytest
 import torch
 from sklearn.datasets import load_sample_image
 
+from lrtl.inference.blending import likely_parallax, missed_objects
 from lrtl.inference.proposals import FlowProposer
-from lrtl.inference.proposer import REACH, Side, add_missed, compare_sides
-from lrtl.models.gaps_input import CHANNELS, COLOURS, PER_GAP, Neighbour, flow_advantage, gaps_input
+from lrtl.inference.proposer import REACH, Side, compare_sides
+from lrtl.models.gaps_input import (
+    CHANNELS,
+    COLOURS,
+    PER_GAP,
+    Neighbour,
+    flow_advantage,
+    gaps_input,
+    nearest_speeds,
+)
 from lrtl.models.gaps_net import GapsNet
 from lrtl.motion.neighbours import FlowStep
 from lrtl.postprocess.window import SERIAL
@@ -132,13 +141,32 @@ def square(value=1.0, left=10):
 def test_the_one_gap_proposer_adds_a_missed_object_only_if_the_pixels_confirm_its_flow():
     confirmed, noise = np.ones(SIZE, np.float32), np.full(SIZE, 0.1, np.float32)
     slow, fast = square(left=30), square(0.9)
-    np.testing.assert_allclose(add_missed(slow, fast, confirmed), slow + fast)
-    np.testing.assert_allclose(add_missed(slow, fast, noise), slow)
+    np.testing.assert_allclose(missed_objects(slow, fast, confirmed), fast)
+    assert not missed_objects(slow, fast, noise).any()
 
 
 def test_the_one_gap_proposer_does_not_widen_an_object_that_both_found():
-    blended = add_missed(square(), square(0.9, left=12), np.ones(SIZE, np.float32))
+    blended = square() + missed_objects(square(), square(0.9, left=12), np.ones(SIZE, np.float32))
     assert np.array_equal(blended > 0.5, square() > 0)
+
+
+@pytest.mark.parametrize(
+    ("found", "speed", "camera", "is_kept"),
+    [(1, 1, 1, False), (0, 1, 1, True), (1, 0.05, 1, True), (1, 1, 0, True)],
+    ids=["parallax", "faint video", "slow object", "fixed camera"],
+)
+def test_a_region_is_dropped_only_if_one_gap_could_have_shown_it(found, speed, camera, is_kept):
+    soft = square() + square(left=35)
+    left = soft - likely_parallax(soft, square(found), np.full(SIZE, float(speed)), camera)
+    assert np.array_equal(left > 0.5, square() + square(is_kept, left=35))
+
+
+def test_speeds_are_recovered_from_the_input():
+    flow = step(2).flow
+    flow[1] = square(0.7)
+    speed, camera = nearest_speeds(gaps_input(panned(0), [Neighbour(panned(1), flow)], []))
+    np.testing.assert_allclose(speed, square(0.7), atol=0.01)
+    assert camera == pytest.approx(2, abs=0.01)
 
 
 def test_flow_has_an_advantage_only_where_it_follows_an_object():
