@@ -30,13 +30,13 @@ class Quality(NamedTuple):
 
 QUALITIES = {
     "instant": Quality(None, "DIS optical flow. 5 to 25 frames a second; no download."),
-    "raft": Quality(
-        None, "RAFT flow, for when instant misses parts. 5 to 10 times slower; downloads RAFT."
-    ),
     "sam2": Quality(
         None,
         "the best masks and ids: SAM 2.1, which was trained on annotated masks, tracks the "
-        "objects. 1 to 2 s a frame and object; downloads 244 MB.",
+        "objects. 1 to 2 s a frame and object; needs the extra sam2, and downloads 244 MB.",
+    ),
+    "raft": Quality(
+        None, "RAFT flow, for when instant misses parts. 5 to 10 times slower; downloads RAFT."
     ),
     "sam": Quality(
         None, "boundaries by Segment Anything. 30 s a frame without a GPU; downloads 375 MB."

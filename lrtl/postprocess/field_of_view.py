@@ -2,7 +2,9 @@
 
 The surround of an endoscope, a fisheye lens or a vignette stays still while the scene moves, so
 the proposer would take the whole scene for an object. The surround is told from a plain floor by
-its edge: the scene slides past that edge, whereas a moving object takes its outline along.
+its edge: the scene slides past that edge, whereas a moving object takes its outline along. It
+covers at least two corners. The frames are cropped to the visible part, and the surround gets
+smooth colours and the camera's flow.
 """
 
 from collections.abc import Callable, Sequence

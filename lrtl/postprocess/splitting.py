@@ -1,4 +1,14 @@
-"""Cut the regions of a block of frames into objects, by the groups of their long tracks."""
+"""Cut the regions of a block of frames into objects, by the groups of their long tracks.
+
+1. Points on the foreground are tracked through overlapping blocks of 128 frames, and clustered into
+   48 small bundles.
+2. Bundles are merged unless their shear, their colours or their time apart say that they are two
+   objects. Shear is measured against each group's own deformation, so two cars separate while a leg
+   stays with its walker.
+3. The groups cut the regions of the whole block, so objects are also separate before they part.
+4. A group continues the object on which most of its tracks lay, or one that was hidden on its
+   course.
+"""
 
 from collections.abc import Sequence
 
