@@ -3,8 +3,8 @@
 python -m tests.benchmarks.exemplars stages           # on DAVIS's training sequences
 python -m tests.benchmarks.exemplars objects FOLDER   # J per object; see `footage annotated`
 
-Both need the run below. `stages` also needs results/components/davis/refined_dinov2/seed0/NAME.zarr
-of each sequence. It reads ground-truth exemplars, as a diagnosis.
+Both need `RUN`. `stages` also needs the features of each sequence and its masks of `proposals`. It
+reads ground-truth exemplars, as a diagnosis.
 """
 
 from pathlib import Path
