@@ -327,7 +327,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: {<<: *looks, steady: 0, outlines: learned}
+    merge: {<<: *looks, steady: 0}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:
