@@ -196,6 +196,7 @@ def test_a_run_by_auto_goes_on_on_another_kind_of_machine(motions, tmp_path, mon
     steps = []
     monkeypatch.setattr(segmenter, "loss_terms", lambda *a: steps.append(a[3]) or original(*a))
     monkeypatch.setattr(module, "resolve_precision", lambda *asked: "float32")
+    monkeypatch.setattr(precision, "has_fast_bfloat16", lambda: False)
     train(motions, SAMPLES, NETWORK, LOSSES, training, 0, out)
     assert steps == list(range(5, 12))
     settings = yaml.safe_load((out / "config.yaml").read_text())
