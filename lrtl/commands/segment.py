@@ -39,7 +39,7 @@ OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
     show_default=False,
-    help="the method. Most clips need the default (instant), --refine or sam2.\n\n"
+    help="the method. The default, instant, suits most clips; then try --refine or sam2.\n\n"
     + "\n".join(f"- {name}: {quality.description}" for name, quality in QUALITIES.items())
     + "\n\nThe times are for two cores.",
 )

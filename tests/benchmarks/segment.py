@@ -102,7 +102,7 @@ def measure(given):
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder, "clip.mp4")
             write_video((cv2.resize(frame, size) if size else frame for frame in looped), path, 25)
-            yield from compare(case, {"this": ROOT} if flags else checkouts, path, count, flags)
+            yield from compare(case, checkouts, path, count, flags)
 
 
 def main():
