@@ -1,4 +1,4 @@
-"""What a first pass over small frames finds out about a shot, for the streaming driver.
+"""The survey of a shot: the findings of a first pass over small frames, for the streaming driver.
 
 - A frame is idle if neither it nor the 12 frames before it differ from the last frame that changed.
   The threshold is 10 to 18 grey levels in two pixels at 180 x 320, by the noise. An idle frame

@@ -98,7 +98,7 @@ experiments:
     network: {network: refiner_dinov2, components: 4}
     presets:
       <<: &by_others {paper: {network: *large, training: *released}, cpu: *small, fast: *small}
-      # Small networks on stored features. Their masks are coarse, so the boundary network follows.
+      # The networks are small and read stored features. Their masks need the boundary network.
       laptop:
         network: {network: refiner_cues, width: 16, components: 7, input_size: [160, 288], exemplars: 10}
         training: {<<: *quick, learning_rate: 1.0e-2, weight_decay: 0.05, workers: 0}
