@@ -96,7 +96,7 @@ network:
   # The network predicts this many components (K in the paper).
   components: 4
   # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer. dino_decoder has one token
-  # per 8 x 8 of these pixels, and predicts at half this size.
+  # per 8 x 8 of these pixels, and predicts at half this size. For inference, its sides grow by half.
   input_size: [192, 352]
   # area averages pixels. released uses bicubic filters, which differ for training and inference.
   resize: area
@@ -164,6 +164,7 @@ training:
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.
 merge:
   # Components are compared by motion, colour or DINO features, or with the masks of `proposals`.
+  # attention chooses those that DINOv2 attends to most, and needs stored features.
   affinity: motion
   # Feature similarities are at least this large (released: 1.0e-6).
   affinity_floor: 1.0e-12
@@ -327,7 +328,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: {<<: *looks, steady: 0}
+    merge: {<<: *looks, steady: 0, outlines: learned}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:

@@ -69,7 +69,7 @@ experiments:
     of: flow_only
     merge: &averaged {affinity: proposals, proposed: 0.5}
     # The proposer needs temporal smoothing, which this preset leaves out.
-    presets: &smoothed {laptop: {merge: {steady: 5, outlines: learned}}}
+    presets: &smoothed {laptop: {merge: {steady: 5}}}
   with_proposals_probed: {of: flow_only, merge: {<<: *averaged, refinement: probe}, presets: *smoothed}
 
   # The segmenter is trained with the flow loss and with the proposals as pseudo-labels. It then finds

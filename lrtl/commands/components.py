@@ -48,14 +48,15 @@ def write_components(
         adapt: steps of test-time adaptation, to the masks for a refiner and to the flow otherwise.
         masks: the folder of the sequence's object masks, if the network is a refiner.
         mirrored: average the predictions for each frame and its mirror image; RGB networks only.
-        features: the sequence's feature store, which saves running the backbone.
+        features: the sequence's feature store at the size of inference, which saves running the
+            backbone.
 
     Raises:
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
     """
     frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
     takes_flow = network.network in SEE_FLOW
-    size = input_size(network, frames.size) if takes_flow else network.output_size
+    size = input_size(network, frames.size) if takes_flow else network.at_inference.output_size
     adapts_to_flow = adapt and not isinstance(model, Refiner | CueRefiner)
     if (takes_flow or adapts_to_flow) and flow is None:
         raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
@@ -77,7 +78,7 @@ def write_components(
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import
 
-        model = adapted(weights, network, sequence, flow, adapt, features)
+        model = adapted(weights, network, sequence, flow, adapt)
     store = ComponentStore.build(out, frames.frames, network.components, size, about)
     todo = [frame for frame in range(len(frames.frames)) if not store.is_done(frame)]
     if isinstance(model, Refiner | CueRefiner) and masks:
@@ -88,7 +89,7 @@ def write_components(
     elif flow and takes_flow:
         predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)
     elif features and not mirrored:
-        stored = FeatureStore.open_for(features, frames, network)
+        stored = FeatureStore.open_for(features, frames, network.at_inference)
         predicted = predict_from_features(model, stored, todo)
     else:
         predicted = predict(FlipAveraged(model) if mirrored else model, frames, network, todo)

@@ -48,7 +48,7 @@ def predict(
 def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfig) -> Tensor:
     """Predict components (B, K, h, w) of RGB frames (H, W, 3) uint8, at the network's size."""
     resize = "area" if network.network in READ_FEATURES else network.resize  # as they are stored
-    images = network_input(frames, network.frame_size, resize)
+    images = network_input(frames, network.at_inference.frame_size, resize)
     where = device()
     return model.to(where)(images.to(where)).softmax(1).cpu()
 
@@ -60,7 +60,8 @@ def predict_from_features(
     """Yield the components (K, h, w) of some frames, from their stored features."""
     model = model.to(device())
     for frame in tqdm(frames, f"components {features.path.parent.name}"):
-        inputs = (torch.tensor(part, device=device())[None] for part in features.read(frame))
+        stored = features.read(frame, "colours", "keys")
+        inputs = (torch.tensor(part, device=device())[None] for part in stored)
         yield model(*inputs)[0].softmax(0).cpu()
 
 

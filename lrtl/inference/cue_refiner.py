@@ -46,9 +46,9 @@ def read_clips(
 
     def encode(t: int) -> list[Tensor]:
         if store:
-            return [*map(torch.tensor, store.read(t))]
+            return [*map(torch.tensor, store.read(t, "colours", "tokens"))]
         image = network_input([video.frame(t)], network.frame_size, "area").to(device())
-        return [part[0].cpu() for part in model.features(image)]
+        return [part[0].cpu() for part in model.features(image)[:2]]
 
     objects = torch.from_numpy(read_objects(video, masks, network.output_size, model.objects))
     parts = np.array_split(np.arange(len(objects)), -(-len(objects) // MAX_FRAMES))

@@ -17,6 +17,7 @@ from lrtl.files.whole import whole_folder
 from lrtl.inference.proposals import FlowProposer
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
 from lrtl.models.components import ComponentStore
+from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.windows import rows_of
@@ -82,11 +83,13 @@ def read_window(
     """Build the one window of a sequence. Frames and flow are read only when a step needs them.
 
     Raises:
-        ValueError: the components belong to other frames.
+        ValueError: the components or the features belong to other frames.
     """
     if store.attributes["names"] != list(video.frames):
         remedy = "delete the store and run its rule again"
         raise ValueError(f"{store.path} is not of the frames of {video.name}; {remedy}")
+    if config.features:
+        FeatureStore.open(config.features).check(video)
     count, size = len(video.frames), tuple(store.attributes["size"])
     foreground = select_foreground(store, video, flow, gap, config).numpy()
     from_flow, proposals = store.attributes.get("network") in SEE_FLOW, None

@@ -11,26 +11,21 @@ from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
-from lrtl.masks.merge import (
-    drop_background_lookalikes,
-    extents,
-    like_proposals,
-    merge_components,
-    overlaps,
-)
+from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess.regions import drop_static_regions
 from lrtl.settings.methods import AFFINITIES, TELL_APART
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
 
 BLOCK = 64  # frames whose components and flow are held together
-APPEARANCE_FRAMES = 16  # evenly spaced frames, at most, in which components' features are compared
+UNATTENDED = 0.05  # weight of the proposals where DINOv2 pays little attention
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -40,34 +35,21 @@ def select_foreground(
 ) -> Tensor:
     """Sum the components that `decide` selects to foreground probabilities (F, h, w).
 
-    Trailing frames without an affinity follow the last decision.
+    Trailing frames without an affinity follow the last decision. With proposals and stored
+    features, static regions of the selected components are left out.
     """
     decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
-    has_objects = components.attributes.get("network") in TELL_APART  # they need not look alike
-    if config.features and config.affinity == "proposals" and not has_objects:
-        appearance = _mean_appearance(components, FeatureStore.open(config.features))
-        decisions = drop_background_lookalikes(decisions, *appearance)
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
     chosen = ", ".join(shares)
     logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
     count = len(sequence.frames)
-    return torch.cat([_sum_of(components, block, decisions) for block in blocks(count)])
-
-
-def _mean_appearance(components: ComponentStore, features: FeatureStore) -> tuple[Tensor, Tensor]:
-    """Average the components' feature affinity (K, K) and border share (K,) over some frames.
-
-    Raises:
-        ValueError: the two stores are of different frames.
-    """
-    if features.attributes["content"] != components.attributes.get("content"):
-        remedy = "pass the features of the same sequence"
-        raise ValueError(f"{features.path} is not of the frames of {components.path}; {remedy}")
-    frames = range(0, len(features), -(-len(features) // APPEARANCE_FRAMES))
-    masks = torch.from_numpy(components.read_frames(frames))
-    tokens = torch.from_numpy(np.stack([features.read(t)[1] for t in frames])).float()
-    coarse = F.interpolate(masks, tokens.shape[-2:], mode="area")
-    return appearance_affinity(coarse, tokens, 0).mean(0), extents(masks)[0].mean(0)
+    soft = torch.cat([_sum_of(components, block, decisions) for block in blocks(count)])
+    if _uses_salient_motion(components, config):
+        for block in blocks(count):
+            motions = read_salient_motion(config, block, tuple(components.attributes["size"]))
+            for t, motion in zip(block, motions.numpy(), strict=True):
+                soft[t] = torch.from_numpy(drop_static_regions(soft[t].numpy(), motion))
+    return soft
 
 
 def blocks(count: int) -> list[range]:
@@ -100,6 +82,8 @@ def decide(
         return np.zeros((1, said[0].shape[1]), bool)
     if config.affinity == "proposals":
         return like_proposals(*said, config.decision)
+    if config.affinity == "attention":
+        return most_salient(said[0], said[1], config.decision)
     return choose_alike(*said, config)
 
 
@@ -112,7 +96,25 @@ def by_proposals(
 ) -> Compare:
     """Compare components with proposals."""
     size = tuple(components.attributes["size"])
-    return lambda masks, frames: overlaps(masks, read_proposals(config, frames, size))
+    read = read_salient_motion if _uses_salient_motion(components, config) else read_proposals
+    return lambda masks, frames: overlaps(masks, read(config, frames, size))
+
+
+def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
+    has_objects = components.attributes.get("network") in TELL_APART  # all of which count
+    return bool(config.features) and config.affinity == "proposals" and not has_objects
+
+
+def by_attention(
+    components: ComponentStore,
+    _sequence: Sequence,
+    _flow: FlowStore,
+    _gap: int,
+    config: MergeConfig,
+) -> Compare:
+    """Compare components with the salient patches."""
+    size = tuple(components.attributes["size"])
+    return lambda masks, frames: overlaps(masks, read_salient(config, frames, size))
 
 
 def by_motion(
@@ -200,3 +202,18 @@ def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) ->
         raise ValueError("merging by proposals needs their components; pass --proposals")
     found = ComponentStore.open(config.proposals).read_frames(frames)[:, 1:].sum(1)
     return F.interpolate(torch.from_numpy(found)[:, None], size, mode="bilinear")[:, 0]
+
+
+def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
+    """Mark the patches (n, h, w) that get more than the mean attention of DINOv2's class token."""
+    if config.features is None:
+        raise ValueError("merging by attention needs the feature store; pass --features")
+    store = FeatureStore.open(config.features)
+    attention = np.stack([store.read(t, "attention")[0] for t in frames])
+    return F.interpolate(torch.from_numpy(attention > 1).float(), size)[:, 0]
+
+
+def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
+    """Weight the proposals (n, h, w) by attention, of which ripples and reflections get little."""
+    weights = read_salient(config, frames, size).clamp(min=UNATTENDED)
+    return weights * read_proposals(config, frames, size)

@@ -16,6 +16,8 @@ from lrtl.settings.stages import CLUSTERED
 
 BORDER = 2  # px, the width of the frame's border
 DECISIONS = ("video", "frame")
+NEARLY_AS_SALIENT = 0.8  # relative to the most salient component
+PRIOR_AREA = 0.001  # of the frame, added to each component so that a speck cannot win
 
 
 def extents(masks: Tensor) -> tuple[Tensor, Tensor]:
@@ -90,21 +92,22 @@ def like_proposals(shared: Tensor, areas: Tensor, total: Tensor, decision: str) 
     return (order.argsort(1) < count[:, None]).numpy()
 
 
-def drop_background_lookalikes(chosen: np.ndarray, affinity: Tensor, share: Tensor) -> np.ndarray:
-    """Drop the chosen components that look more like the background than like the object.
-
-    Ripples, smoke and reflections move, so motion chooses them. The background is the component
-    with the most of the frame's border, and the object is the chosen one that is least like it.
+def most_salient(salient: Tensor, areas: Tensor, decision: str) -> np.ndarray:
+    """Choose the components whose salient fraction is close to the largest.
 
     Args:
-        chosen: (n, K) bool, n decisions on the foreground.
-        affinity: (K, K) similarity of the components' appearance.
-        share: (K,) each component's share of the frame's border.
+        salient: (F, K) the salient area of each component.
+        areas: (F, K) its whole area.
+        decision: one of `DECISIONS`.
+
+    Returns:
+        (1, K) or (F, K) bool; never all, and none where nothing is salient.
     """
-    alike = affinity.numpy()
-    to_background = alike[int(share.argmax())]
-    objects = np.where(chosen, to_background, np.inf).argmin(1)
-    return chosen & ((alike[objects] > to_background) | (np.arange(len(alike)) == objects[:, None]))
+    if decision == "video":
+        salient, areas = salient.sum(0, keepdim=True), areas.sum(0, keepdim=True)
+    fractions = salient / (areas + PRIOR_AREA * areas.sum(1, keepdim=True))
+    least, most = fractions.aminmax(dim=1, keepdim=True)
+    return (fractions > torch.maximum(least, NEARLY_AS_SALIENT * most)).numpy()
 
 
 def correlation_clustering(affinity: np.ndarray, share: np.ndarray, area: np.ndarray) -> np.ndarray:

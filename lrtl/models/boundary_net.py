@@ -67,6 +67,7 @@ def boundary_input(colours: np.ndarray, soft: np.ndarray, ratios: np.ndarray) ->
     small, contrast = (
         cv2.resize(one, size, None, 0, 0, cv2.INTER_AREA) for one in (colours, contrast)
     )
+    soft = soft.clip(0, 1)  # a sum of rounded components can exceed 1
     logits = np.log((soft + 1e-6) / (1 + 1e-6 - soft)).clip(-MAX_LOGIT, MAX_LOGIT) / LOGIT_UNIT
     planes = np.log(contrast + 0.03) + 2.3, logits, 4 * soft - 2, *2 * np.tanh(ratios / 4)
     return cv2.merge([*cv2.split(small), *(plane.astype(np.float32) for plane in planes)])

@@ -6,6 +6,7 @@ side, and so are those of DINOv2 (Oquab et al. 2023) and of a masked autoencoder
 Parameters carry the names of DINO's published checkpoints.
 """
 
+from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple, cast
 
@@ -15,6 +16,8 @@ from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights, renamed
 from lrtl.models.inputs import Normalise
+
+Attend = Callable[[Tensor, Tensor, Tensor], Tensor]  # of queries, keys and values (B, heads, N, d)
 
 
 class Architecture(NamedTuple):
@@ -111,12 +114,18 @@ class DinoKeys(nn.Module):
         *blocks, last = cast(list[Block], self.blocks)
         for block in blocks:
             x = block(x)
-        keys = last.keys(x[:, 1:])  # (B, C, N)
-        query = last.attn["qkv"](last.norm1(x[:, 0]))[:, : self.channels]
-        query = query.unflatten(1, (last.heads, -1))  # (B, heads, d)
-        logits = torch.einsum("bhd,bdhn->bhn", query, keys.unflatten(1, (-1, last.heads)))
-        attention = (logits / query.shape[2] ** 0.5).softmax(2).mean(1)  # (B, N)
+        keys, attention = last.class_attention(x)
         return keys.unflatten(2, size), attention.unflatten(1, size)
+
+    @torch.no_grad()
+    def describe(self, frames: Tensor, attend: Attend) -> tuple[Tensor, Tensor, Tensor]:
+        """Compute the results of `tokens` and `attended` in one pass, with an attention kernel."""
+        x, size = self._embed(frames)
+        *blocks, last = cast(list[Block], self.blocks)
+        for block in blocks:
+            x = block(x, attend)
+        tokens, (keys, attention) = self.norm(last(x, attend))[:, 1:].mT, last.class_attention(x)
+        return tokens.unflatten(2, size), keys.unflatten(2, size), attention.unflatten(1, size)
 
     def patches(self, frames: Tensor, height: int, width: int) -> Tensor:
         """The tokens (B, C, height, width) of frames that are brought to so many patches."""
@@ -157,10 +166,11 @@ class Block(nn.Module):
         fc1, fc2 = nn.Linear(channels, 4 * channels), nn.Linear(4 * channels, channels)
         self.mlp = nn.ModuleDict({"fc1": fc1, "fc2": fc2})
 
-    def forward(self, x: Tensor) -> Tensor:
+    def forward(self, x: Tensor, attend: Attend | None = None) -> Tensor:
         """Map tokens (B, N, C) to tokens."""
         qkv = self.attn["qkv"](self.norm1(x)).unflatten(2, (3, self.heads, -1))
-        attended = F.scaled_dot_product_attention(*qkv.permute(2, 0, 3, 1, 4))  # (B, heads, N, d)
+        attend = attend or F.scaled_dot_product_attention
+        attended = attend(*qkv.permute(2, 0, 3, 1, 4))  # (B, heads, N, d)
         x = x + self.attn["proj"](attended.transpose(1, 2).flatten(2))
         return x + self.mlp["fc2"](F.gelu(self.mlp["fc1"](self.norm2(x))))
 
@@ -169,6 +179,14 @@ class Block(nn.Module):
         weight, bias = (p.chunk(3)[1] for p in self.attn["qkv"].parameters())
         keys = F.linear(self.norm1(x), weight, bias)  # (B, N, C)
         return keys.unflatten(2, (self.heads, -1)).permute(0, 3, 2, 1).flatten(1, 2)
+
+    def class_attention(self, x: Tensor) -> tuple[Tensor, Tensor]:
+        """Compute the patches' keys (B, C, N), and the class token's attention to them (B, N)."""
+        keys = self.keys(x[:, 1:])
+        query = self.attn["qkv"](self.norm1(x[:, 0]))[:, : x.shape[2]]
+        query = query.unflatten(1, (self.heads, -1))  # (B, heads, d)
+        logits = torch.einsum("bhd,bdhn->bhn", query, keys.unflatten(1, (-1, self.heads)))
+        return keys, (logits / query.shape[2] ** 0.5).softmax(2).mean(1)
 
 
 def load_dino(architecture: str, path: Path | None, stride: int = 4) -> DinoKeys:

@@ -1,52 +1,22 @@
-"""A small decoder on the tokens of a frozen DINOv2.
+"""A small decoder on the keys of a frozen DINOv2.
 
 The papers train a decoder on frozen DINO features. This network has the same design at a size that
 a CPU can train, because `lrtl.models.feature_store` computes the features only once.
 """
-
-from functools import cached_property
-from pathlib import Path
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.machine.precision import autocast
-from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
-from lrtl.settings.stages import CELL, PATCH, NetworkConfig
+from lrtl.models.feature_encoder import STEP, FeatureEncoder
+from lrtl.settings.stages import NetworkConfig
 
-BACKBONE = "dinov2_vits14"
-TOKEN_SCALE = 0.25  # step of int8 tokens, a tenth of their standard deviation
-DROPOUT = 0.4  # of token channels
 GUIDE_CHANNELS = 8  # of the learned embedding of colours
 
 
-class FeatureEncoder:
-    """The frozen part of the network. It is no module, so it is not trained, averaged or saved."""
-
-    def __init__(self, weights: Path | None) -> None:
-        self.weights, self.channels = weights, ARCHITECTURES[BACKBONE].channels
-
-    @cached_property
-    def dino(self) -> DinoKeys:
-        """Load the backbone, which a job that reads stored features never needs."""
-        return load_dino(BACKBONE, self.weights, stride=PATCH)
-
-    def __call__(self, frames: Tensor) -> tuple[Tensor, Tensor]:
-        """Encode RGB frames (B, 3, 14h, 14w) in 0..255.
-
-        Returns:
-            Colours (B, 3, 8h, 8w) uint8, and tokens (B, C, h, w) int8 in units of `TOKEN_SCALE`.
-        """
-        with autocast(frames.device, "auto"):
-            tokens = self.dino.to(frames.device).tokens(frames).float()
-        size = [CELL * side for side in tokens.shape[-2:]]
-        colours = F.interpolate(frames, size, mode="bilinear", antialias=True)
-        return colours.round().byte(), (tokens / TOKEN_SCALE).round().clamp(-127, 127).char()
-
-
 class DinoDecoder(nn.Module):
-    """A perceptron classifies each token, and the frame's colours guide the upsampling.
+    """A perceptron classifies each patch, and the frame's colours guide the upsampling.
 
     Estimated flow spills over the boundary of an object. A convolutional decoder learns to copy
     that halo. This one can only move a boundary to where the colour changes.
@@ -59,18 +29,17 @@ class DinoDecoder(nn.Module):
         self.embed = _perceptron(3 * 2 * 2, config.width, GUIDE_CHANNELS)
         self.log_locality = nn.Parameter(torch.zeros(()))
 
-    def forward(self, frames: Tensor, tokens: Tensor | None = None) -> Tensor:
+    def forward(self, frames: Tensor, keys: Tensor | None = None) -> Tensor:
         """Predict logits (B, K, 4h, 4w) from frames, or from their stored features.
 
         Args:
-            frames: RGB in 0..255, (B, 3, 14h, 14w); with `tokens`, the colours (B, 3, 8h, 8w).
-            tokens: (B, C, h, w) int8; see `FeatureEncoder`.
+            frames: RGB in 0..255, (B, 3, 14h, 14w); with `keys`, the colours (B, 3, 8h, 8w).
+            keys: (B, C, h, w) int8; see `Features`.
         """
-        if tokens is None:
-            frames, tokens = self.features(frames)
+        if keys is None:
+            frames, _, keys, _ = self.features(frames)
         guide = self.embed(F.pixel_unshuffle(frames / 64 - 2, 2))
-        scales = guide.new_full((*tokens.shape[:2], 1, 1), TOKEN_SCALE)
-        logits = self.classify(tokens.to(guide.dtype) * F.dropout(scales, DROPOUT, self.training))
+        logits = self.classify(STEP * keys.to(guide.dtype))
         with autocast(logits.device, "float32"):
             return bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
 

@@ -12,7 +12,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.sources import checked_sha256
 from lrtl.files.store import Store
 from lrtl.machine.device import device
-from lrtl.models.dino_decoder import TOKEN_SCALE, FeatureEncoder
+from lrtl.models.feature_encoder import STEP, FeatureEncoder, Features
 from lrtl.models.inputs import network_input
 from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import CELL, PATCH, NetworkConfig
@@ -20,23 +20,30 @@ from lrtl.settings.types import Size, require
 
 
 class FeatureStore(Store):
-    """The input of `DinoDecoder` for every frame of a sequence.
+    """The `Features` of every frame of a sequence, as arrays with the channels last.
 
-    `tokens` (frame, row, column, channel) int8 holds the backbone's output in units of
-    `scale_factor`. `colours` (frame, y, x, rgb) uint8 holds the frame at eight pixels per patch,
-    so training keeps no frame in memory and decodes no JPEG.
+    The store includes the colours, so training keeps no frame in memory and decodes no JPEG.
     """
 
     @classmethod
     def build(cls, path: Path, shape: tuple[int, ...], attributes: dict[str, Any]) -> Self:
         """Begin or continue a store whose tokens have `shape` (frames, rows, columns, channels)."""
         frames, rows, columns, _ = shape
+        grid = ["frame", "row", "column"]
+        quantised = {
+            "shape": shape,
+            "dtype": "int8",
+            "dimensions": [*grid, "channel"],
+            "attributes": {"scale_factor": STEP},
+            "compressed": False,
+        }
         arrays = {
-            "tokens": {
-                "shape": shape,
-                "dtype": "int8",
-                "dimensions": ["frame", "row", "column", "channel"],
-                "attributes": {"scale_factor": TOKEN_SCALE},
+            "tokens": quantised,
+            "keys": quantised,
+            "attention": {
+                "shape": (frames, rows, columns, 1),
+                "dtype": "float32",
+                "dimensions": [*grid, "query"],
                 "compressed": False,
             },
             "colours": {
@@ -58,25 +65,30 @@ class FeatureStore(Store):
         if network.network not in READ_FEATURES:
             raise ValueError(f"{network.network} does not read features such as {path}; omit them")
         store = cls.open(path)
-        wanted = _origin(sequence, network.frame_size, network.backbone_weights)
-        if differing := [key for key in wanted if store.attributes.get(key) != wanted[key]]:
-            raise ValueError(
-                f"{path} does not fit {sequence.name} and the network, as its {differing[0]} "
-                "differs; delete the store and run its rule again"
-            )
+        store.check(sequence, **_origin(sequence, network.frame_size, network.backbone_weights))
         return store
+
+    def check(self, sequence: Sequence, **attributes: Any) -> None:
+        """Raise a ValueError unless the store is of a sequence, and has the given attributes."""
+        wanted = {"content": sequence.content} | attributes
+        if differing := [key for key in wanted if self.attributes.get(key) != wanted[key]]:
+            key = differing[0]
+            raise ValueError(
+                f"{self.path} has the {key} {self.attributes.get(key)}, but {sequence.name} needs "
+                f"{wanted[key]} here; pass another store, or delete it and run its rule again"
+            )
 
     def __len__(self) -> int:
         return self.attributes["frames"]
 
-    def write(self, frame: int, colours: np.ndarray, tokens: np.ndarray) -> None:
-        """Store the colours (3, 8h, 8w) uint8 and the tokens (C, h, w) int8 of a frame."""
-        self._put((frame,), colours=colours.transpose(1, 2, 0), tokens=tokens.transpose(1, 2, 0))
+    def write(self, frame: int, *features: np.ndarray) -> None:
+        """Store the arrays (channels, height, width) of a frame, in the order of `Features`."""
+        named = zip(Features._fields, features, strict=True)
+        self._put((frame,), **{name: array.transpose(1, 2, 0) for name, array in named})
 
-    def read(self, frame: int) -> tuple[np.ndarray, np.ndarray]:
-        """Read the colours (3, 8h, 8w) uint8 and the tokens (C, h, w) int8 of a frame."""
-        colours, tokens = (self._read(name, (frame,)) for name in ("colours", "tokens"))
-        return colours.transpose(2, 0, 1), tokens.transpose(2, 0, 1)
+    def read(self, frame: int, *names: str) -> list[np.ndarray]:
+        """Read the named `Features` of a frame, each as (channels, height, width)."""
+        return [self._read(name, (frame,)).transpose(2, 0, 1) for name in names]
 
 
 def write_features(sequence: Path, out: Path, weights: Path, size: Size) -> None:
@@ -108,4 +120,5 @@ def _origin(sequence: Sequence, size: Size, weights: Path | None) -> dict[str, A
         "weights_sha256": checked_sha256(weights),
         "height": size[0],
         "width": size[1],
+        "layout": [*Features._fields],
     }

@@ -7,7 +7,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.models.dino import DinoKeys
-from lrtl.models.dino_decoder import FeatureEncoder
+from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.inputs import Normalise
 from lrtl.models.unet import UNet
 from lrtl.settings.stages import NetworkConfig

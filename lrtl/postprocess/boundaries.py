@@ -33,6 +33,8 @@ from lrtl.settings.stages import MergeConfig
 
 BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
 WORKING_SIZE = (96, 168)  # the boundary network runs at this area, in the aspect of the frames
+FINE_SIZE = (160, 288)  # or at this one, for probabilities of at least `FINE_PIXELS`
+FINE_PIXELS = 25_000
 
 
 class BilinearBoundaries:
@@ -105,7 +107,8 @@ class LearnedBoundaries(ColourBoundaries):
         self.network = cast(BoundaryNet, load_bundled(BUNDLED_RUN)[0])
 
     def _refine(self, frame: np.ndarray, soft: np.ndarray, runner: Runner) -> np.ndarray:
-        size = with_aspect(WORKING_SIZE, frame.shape[:2], MULTIPLE)
+        area = FINE_SIZE if soft.size >= FINE_PIXELS else WORKING_SIZE
+        size = with_aspect(area, frame.shape[:2], MULTIPLE)
         picture = resize_frame(frame, (2 * size[0], 2 * size[1]))
         soft, ratios = cv2.resize(soft, size[::-1]), self.model.ratios(picture, size)
         seen = boundary_input(standard_colours(picture), soft, ratios)

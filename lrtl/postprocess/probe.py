@@ -7,6 +7,7 @@ DINOv2's class token, and the previous round's probe. Frames are weighted by how
 agree with the probe, so good frames correct bad ones, as in "Appearance-based refinement".
 
 Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
+With a feature store, every frame is a key frame.
 """
 
 from collections.abc import Mapping, Sequence
@@ -22,6 +23,7 @@ from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
+from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
 from lrtl.motion.chaining import chain_flow, pixel_grid, warp
@@ -32,6 +34,7 @@ from lrtl.settings.stages import MergeConfig
 KEY_STRIDE = 6  # frames from one key frame to the next
 DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
 MAX_FRAMES = 300  # that share a probe, which bounds memory
+MAX_STORED_FRAMES = 120  # the same with a feature store
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
 ROUNDS = 10  # of self-training
 FOREGROUND_WEIGHT = 2.0  # of a patch: motion has more false negatives than false positives
@@ -72,21 +75,25 @@ class Probe:
     def __init__(self, config: MergeConfig) -> None:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
         self.precision = resolve_precision("auto", device())
+        self.store = FeatureStore.open(config.features) if config.features else None
 
     def encode(self, index: int, frame: np.ndarray) -> Patches | None:
         """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
+        if self.store:
+            keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
+            return _patches(keys, attention[0])
         if index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE):
             return None
         size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
         images = network_input([frame], size, "area").to(device())
         with autocast(images.device, self.precision):
             keys, attention = self.dino.attended(images)
-        keys = F.normalize(keys.float(), dim=1)[0].permute(1, 2, 0)  # (h, w, C)
-        return Patches(keys.half().cpu(), attention[0].float().log().cpu())
+        return _patches(keys[0], attention[0])
 
     def __call__(self, window: Window, runner: Runner) -> np.ndarray:
         """Refine the window's probabilities (F, h, w), in parts of at most `MAX_FRAMES`."""
-        parts = np.array_split(np.arange(len(window)), -(-len(window) // MAX_FRAMES))
+        longest = MAX_STORED_FRAMES if self.store else MAX_FRAMES
+        parts = np.array_split(np.arange(len(window)), -(-len(window) // longest))
         refine = runner.timed("refinement", self._refine)
         return np.concatenate([refine(window.crop(int(p[0]), int(p[-1]) + 1)) for p in parts])
 
@@ -204,6 +211,11 @@ def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
         kept.append(keep_supported(mask, np.maximum(near, moved)))
         moved = keep_supported(kept[-1], np.maximum(own, moved))
     return np.stack(kept)
+
+
+def _patches(keys: Tensor, attention: Tensor) -> Patches:
+    keys = F.normalize(keys.float(), dim=0).permute(1, 2, 0)  # (h, w, C)
+    return Patches(keys.half().cpu(), attention.float().log().cpu())
 
 
 def _resized(maps: Tensor, like: Tensor, mode: str) -> Tensor:

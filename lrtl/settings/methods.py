@@ -114,6 +114,7 @@ _FEATURES = "lrtl.masks.foreground:by_features"
 AFFINITIES = {
     "motion": Method("lrtl.masks.foreground:by_motion"),
     "proposals": Method("lrtl.masks.foreground:by_proposals"),
+    "attention": Method("lrtl.masks.foreground:by_attention"),
     "dino_vits8": Method(_FEATURES, "dino_deitsmall8_pretrain.pth"),
     "dino_vitb8": Method(_FEATURES, "dino_vitbase8_pretrain.pth"),
     "colour": Method(_FEATURES),

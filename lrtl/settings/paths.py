@@ -184,7 +184,8 @@ class Paths:
             network = resolve(self.config, *run)["network"]
             if network["network"] not in READ_FEATURES:
                 return []
-            name = "dinov2-{}x{}".format(*NetworkConfig(**network).frame_size)
+            trained = NetworkConfig(**network)
+            name = "dinov2-{}x{}".format(*(trained if learnt else trained.at_inference).frame_size)
             return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
 
         return of

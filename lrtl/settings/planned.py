@@ -40,7 +40,14 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         f"false, because {network.network} is trained on stored features",
     )
     merge = stages["merge"]
-    compared = merge.grouping == "correlation_clustering" and merge.affinity != "proposals"
+    require(
+        merge.affinity != "attention" or network.network in READ_FEATURES,
+        f"config.merge.affinity of {where}",
+        merge.affinity,
+        f"another affinity, because {network.network} has no stored features",
+    )
+    is_grouped = merge.affinity not in ("proposals", "attention")
+    compared = is_grouped and merge.grouping == "correlation_clustering"
     require(
         not compared or network.components <= CLUSTERED,
         f"config.network.components of {dataset}",

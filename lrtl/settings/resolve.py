@@ -38,10 +38,13 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
         preset = "cpu"
     layers = [config, _look_up(config, "presets", preset), _of_dataset(config, dataset)]
     layers += _layers_of(config, experiment) if experiment else []
-    return {
+    settings = {
         name: {key: value for layer in layers for key, value in (layer.get(name) or {}).items()}
         for name in SECTIONS
     }
+    if preset != config["preset"] and settings["merge"]["affinity"] == "attention":
+        settings["merge"]["affinity"] = "motion"  # such a dataset has no stored attention
+    return settings
 
 
 def _layers_of(config: dict, experiment: str) -> list[dict]:

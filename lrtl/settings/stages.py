@@ -5,6 +5,7 @@ them, too. Values are in `workflow/defaults.yaml`. What has `None` for a default
 job is given, not a setting.
 """
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -30,6 +31,7 @@ RELEASED_REACH = 50  # frames either way that the released code tracks
 OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
 MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
+INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
 
 
 @dataclass(frozen=True, config=STRICT)
@@ -211,6 +213,18 @@ class NetworkConfig:
         height, width = self.input_size
         return (height // 2, width // 2) if self.network in READ_FEATURES else (height, width)
 
+    @property
+    def at_inference(self) -> "NetworkConfig":
+        """These settings with the input size of inference, which is larger for `dino_decoder`.
+
+        The flow's halo teaches it that a patch which touches an object is part of it. Smaller
+        patches make that error thinner.
+        """
+        if self.network != "dino_decoder":
+            return self
+        height, width = (16 * round(INFERENCE_SCALE * side / 16) for side in self.input_size)
+        return replace(self, input_size=(height, width))
+
 
 @dataclass(frozen=True, config=STRICT)
 class LossConfig:
@@ -365,7 +379,7 @@ class MergeConfig:
     tracking_weights: Path | None = None
     """SAM 2.1's pretrained weights, if it tracks the objects."""
     features: Path | None = None
-    """The feature store. With it, proposals select no component that resembles background."""
+    """The feature store. Its attention helps to choose components, and a probe reads its keys."""
     tracking_side: Annotated[int, Field(ge=64, le=1024, multiple_of=32)] = 448
     """Side in px of the crops that SAM 2.1 takes as input; it was trained on 1024."""
     tracking_stride: PositiveInt = 3

@@ -12,8 +12,8 @@ from torch import Tensor
 
 from lrtl.losses import foreground_loss
 from lrtl.losses.refinement import selection_loss
-from lrtl.models.dino_decoder import FeatureEncoder
 from lrtl.models.exemplar_cues import Appearance, exemplar_cues
+from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.inputs import network_input
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.mistakes import with_mistakes
@@ -42,7 +42,8 @@ def pooled_clip(seed: int, index: int, network: NetworkConfig) -> tuple[Appearan
             break
     frames = network_input(video.frames, network.frame_size, "area")
     truth = torch.from_numpy(video.ids[:, None] == np.append(numbers, -1)[:, None, None]).float()
-    return Appearance.of(*_encoder(network.backbone_weights)(frames)), F.avg_pool2d(truth, 2)
+    features = _encoder(network.backbone_weights)(frames)
+    return Appearance.of(features.colours, features.tokens), F.avg_pool2d(truth, 2)
 
 
 def draw_cues(seed: int, step: int, network: NetworkConfig) -> Batch:

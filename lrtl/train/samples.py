@@ -30,7 +30,7 @@ from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
 from lrtl.train.pseudo_labels import augment, smooth_targets
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
-PICTURES = ("frames", "tokens", "targets", "consistent")  # of a batch, what is mirrored as it is
+PICTURES = ("frames", "keys", "targets", "consistent")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
 SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
@@ -61,9 +61,10 @@ class Motion:
         return self.tracks
 
     def inputs(self, frame: int) -> dict[str, np.ndarray]:
-        """Read the network's input for a frame: `frames`, and `tokens` if features are stored."""
+        """Read the network's input for a frame: `frames`, and `keys` if features are stored."""
         if isinstance(self.frames, FeatureStore):
-            return dict(zip(("frames", "tokens"), self.frames.read(frame), strict=True))
+            colours, keys = self.frames.read(frame, "colours", "keys")
+            return {"frames": colours, "keys": keys}
         return {"frames": self.frames[frame]}
 
     @classmethod
@@ -216,7 +217,7 @@ class Quads:
 
         Returns:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
-            tokens (B, C, h / 8, w / 8) int8, if features are stored;
+            keys (B, C, h / 8, w / 8) int8, if features are stored;
             consistent (B, H, W) bool, see `read_consistent`, if a loss reads it;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
             2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points

@@ -130,20 +130,15 @@ def train(
         print(line, flush=True)
 
     def objective(forward: Forward, batch: dict[str, torch.Tensor], step: int) -> dict:
-        tokens = [batch["tokens"]] if "tokens" in batch else []
-        masks = forward(batch["frames"].float(), *tokens).float().softmax(1)  # (B, K, h, w)
+        keys = [batch["keys"]] if "keys" in batch else []
+        masks = forward(batch["frames"].float(), *keys).float().softmax(1)  # (B, K, h, w)
         return loss_terms(masks, batch, losses, step)
 
     fit(model, quads.batch, objective, training, seed, settings_text(settings), out, stop)
 
 
 def adapted(
-    weights: Path,
-    network: NetworkConfig,
-    sequence: Path,
-    flow: Path,
-    steps: int,
-    features: Path | None = None,
+    weights: Path, network: NetworkConfig, sequence: Path, flow: Path, steps: int
 ) -> nn.Module:
     """A run's network after some steps on one video that it may not have seen (GWM, C.1).
 
@@ -155,7 +150,6 @@ def adapted(
         sequence: the prepared sequence.
         flow: its store.
         steps: of this training.
-        features: their store, if the network reads them; by default they are computed.
 
     Raises:
         ValueError: the run was not trained on motion here, and does not say how to go on.
@@ -174,7 +168,8 @@ def adapted(
     training = settings["training"] | constant | {"ema_every": 0}
     pace = {"checkpoint_every": steps, "workers": 0}
     with TemporaryDirectory() as folder:
-        if network.network in READ_FEATURES and network.backbone_weights and not features:
+        features = None
+        if network.network in READ_FEATURES and network.backbone_weights:
             features = Path(folder) / "features.zarr"
             write_features(sequence, features, network.backbone_weights, network.frame_size)
         motion = Motion.load(Sequence.open(sequence), store, None, network, features=features)

@@ -102,7 +102,9 @@ def objects(folder: Path):
         ranks = np.argsort(np.argsort(-np.bincount(found.ravel())[1:]))
         places = np.r_[0, 1 + ranks.clip(max=model.objects - 1)].astype(np.uint8)[found]
         masks = [shrunk(places == k + 1, network.output_size) for k in range(model.objects)]
-        encoded = [model.features(network_input([f], network.frame_size, "area")) for f in frames]
+        encoded = [
+            model.features(network_input([f], network.frame_size, "area"))[:2] for f in frames
+        ]
         clip = Appearance.of(*map(torch.cat, zip(*encoded, strict=True)))
         results = {"proposed": found[indices]}
         for way, rounds in {"corrected": 0, "adapted": ROUNDS}.items():

@@ -13,11 +13,11 @@ from lrtl.datasets import demo
 from lrtl.masks.affinity import ALIKE, motion_affinity
 from lrtl.masks.merge import (
     GROUPINGS,
-    drop_background_lookalikes,
     extents,
     grouping_costs,
     like_proposals,
     merge_components,
+    most_salient,
     normalised_cut,
     overlaps,
 )
@@ -212,10 +212,9 @@ def test_a_decision_for_every_frame_follows_it(grouping):
         assert alone[0].tolist() == frames[t].tolist()
 
 
-def test_ripples_are_dropped_and_parts_of_the_object_stay():
-    # The components are water, ripples, a body and its head.
-    angles = torch.tensor([0.0, 0.3, 1.5, 1.1])
-    affinity, border = (angles[:, None] - angles).cos(), torch.tensor([0.9, 0.1, 0, 0])
-    chosen = np.array([[0, 1, 1, 1], [0, 1, 0, 0], [1, 0, 0, 0], [0, 0, 0, 0]], bool)
-    kept = drop_background_lookalikes(chosen, affinity, border)
-    assert kept.tolist() == [[0, 0, 1, 1], *chosen[1:].tolist()]
+def test_the_most_salient_components_are_chosen_but_never_a_speck_or_all():
+    areas = torch.tensor([[9000.0, 500, 500, 1], [9000, 500, 500, 1], [1, 1, 1, 1], [1, 1, 1, 1]])
+    salient = torch.tensor([[900.0, 300, 280, 1], [900, 300, 100, 1], [1, 1, 1, 1], [0, 0, 0, 0]])
+    expected = [[0, 1, 1, 0], [0, 1, 0, 0], [0, 0, 0, 0], [0, 0, 0, 0]]
+    assert most_salient(salient, areas, "frame").tolist() == expected
+    assert most_salient(salient, areas, "video").tolist() == [[0, 1, 0, 0]]

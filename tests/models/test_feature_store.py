@@ -11,13 +11,15 @@ from lrtl.commands.components import write_components
 from lrtl.commands.show import show
 from lrtl.files.images import read_image
 from lrtl.inference.runs import WEIGHTS
+from lrtl.inference.sequences import read_window
 from lrtl.masks.foreground import select_foreground
-from lrtl.models import dino_decoder
+from lrtl.models import dino_decoder, feature_encoder
 from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.inputs import network_input
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess.probe import Probe
 from lrtl.settings.stages import NetworkConfig
 from lrtl.train.samples import Motion, Quads
 from lrtl.train.segmenter import train, train_segmenter
@@ -56,6 +58,24 @@ def test_zarr_reads_the_tokens_of_the_backbone(short, network, stored):
     assert found.std() > 0.2
 
 
+def test_the_probe_reads_every_frame_as_it_would_compute_it(short, network, request, monkeypatch):
+    monkeypatch.setattr(feature_encoder, "STEP", 0.01)  # the random backbone has small keys
+    stored = request.getfixturevalue("stored")
+    monkeypatch.setattr("lrtl.postprocess.probe.with_aspect", lambda *_: network.frame_size)
+    config = merge_config(refinement="probe", refinement_weights=network.backbone_weights)
+    computed = Probe(config).encode(0, short.frame(1))
+    read = Probe(replace(config, features=stored)).encode(1, None)
+    assert (read.keys * computed.keys).sum(2).min() > 0.99
+    np.testing.assert_allclose(read.attention.exp(), 4 * 6 * computed.attention.exp(), rtol=0.1)
+
+
+def test_attention_in_blocks_equals_torch():
+    shape = (3, 2, feature_encoder.QUERIES + 7, 3, 8)
+    inputs = torch.randn(shape, generator=torch.Generator().manual_seed(0)).transpose(2, 3)
+    expected = torch.nn.functional.scaled_dot_product_attention(*inputs)
+    torch.testing.assert_close(feature_encoder.attend_in_blocks(*inputs), expected)
+
+
 def test_an_interrupted_store_resumes(short, network, stored, tmp_path, monkeypatch):
     written, write = [], FeatureStore.write
 
@@ -82,11 +102,11 @@ def test_features_of_other_frames_sizes_or_weights_are_refused(short, comet, net
             FeatureStore.open_for(stored, *wrong)
 
 
-def test_tokens_are_mirrored_with_their_frame(motion):
+def test_keys_are_mirrored_with_their_frame(motion):
     plain, mirrored = (
         Quads([motion], replace(SAMPLES, flip=flip), FLOW_ONLY).batch(0, 0) for flip in (0, 1)
     )
-    for name in ("frames", "tokens"):
+    for name in ("frames", "keys"):
         assert np.array_equal(mirrored[name], plain[name][..., ::-1])
 
 
@@ -98,22 +118,26 @@ def test_stored_and_computed_features_give_the_same_components(
         write_components(weights, short.folder, out, network.backbone_weights, **options)
         return ComponentStore.open(out).read_frames(range(6))
 
-    weights = tmp_path / "run" / WEIGHTS
+    weights, larger = tmp_path / "run" / WEIGHTS, tmp_path / "larger.zarr"
+    write_features(short.folder, larger, network.backbone_weights, (84, 112))
     with monkeypatch.context() as patch:
-        patch.delattr(dino_decoder, "load_dino")  # stored features need no backbone
+        patch.delattr(feature_encoder, "load_dino")  # stored features need no backbone
         train([motion], SAMPLES, network, FLOW_ONLY, TRAINING, 0, weights.parent)
-        from_store = components("stored", features=stored)
-    assert from_store.shape == (6, 3, 16, 24)
+        from_store = components("stored", features=larger)
+    assert from_store.shape == (6, 3, 24, 32)
+    with pytest.raises(ValueError, match=r"height 56, .* needs 84"):
+        components("small", features=stored)
     np.testing.assert_allclose(components("computed"), from_store, atol=5e-3)
-    assert not np.array_equal(components("adapted", flow=motion.flow.path, adapt=2), from_store)
+    adapted = components("adapted", flow=motion.flow.path, adapt=2, features=larger)
+    assert not np.array_equal(adapted, from_store)
 
 
-def test_the_decoder_depends_on_colours_and_tokens(network, motion):
+def test_the_decoder_depends_on_colours_and_keys(network, motion):
     model = dino_decoder.DinoDecoder(network).eval()
-    colours, tokens = (torch.tensor(part)[None] for part in motion.frames.read(0))
-    logits = model(colours, tokens)
-    assert not torch.equal(model(255 - colours, tokens), logits)
-    assert not torch.equal(model(colours, -tokens), logits)
+    colours, keys = (torch.tensor(part)[None] for part in motion.frames.read(0, "colours", "keys"))
+    logits = model(colours, keys)
+    assert not torch.equal(model(255 - colours, keys), logits)
+    assert not torch.equal(model(colours, -keys), logits)
 
 
 def test_training_without_features_names_the_flag(short, network, tmp_path):
@@ -135,18 +159,55 @@ def test_upsampling_equals_its_definition():
     np.testing.assert_allclose(dino_decoder.bilateral_upsample(*inputs)[0], expected)
 
 
-def test_features_veto_a_proposed_component_that_looks_like_background(short, tmp_path):
-    labels, about = np.zeros((6, 16, 24), int), {"content": short.content}
+@pytest.fixture
+def select(short, tmp_path):
+    def foreground(labels, moving, salient, affinity):
+        components = write_labels(tmp_path / "components", short.frames, labels)
+        proposals = write_labels(tmp_path / "proposals", short.frames, moving)
+        store = FeatureStore.build(tmp_path / "f", (6, 4, 6, 2), {})
+        for t, attention in enumerate(0.5 + salient[:, None, ::4, ::4]):
+            store.write(t, np.zeros((3, 32, 48)), *np.zeros((2, 2, 4, 6)), attention)
+        store.finish()
+        config = merge_config(affinity=affinity, proposals=proposals.path, features=store.path)
+        return select_foreground(components, short, None, 1, config).numpy() > 0.5
+
+    return foreground
+
+
+@pytest.mark.parametrize(
+    ("affinity", "moving", "salient", "expected"),
+    [
+        ("proposals", [1, 2], [1, 2], [1, 2]),
+        ("proposals", [1, 2], [2], [2]),  # an object and its wake
+        ("proposals", [1], [1, 2], [1]),  # a passing and a parked car
+        ("proposals", [1], [2], [1]),  # motion wins if the cues disagree
+        ("attention", [1], [2], [2]),
+    ],
+)
+def test_attention_helps_to_choose_components(select, affinity, moving, salient, expected):
+    labels = np.zeros((6, 16, 24), int)
     labels[:, 4:12, 4:12], labels[:, 4:12, 12:20] = 1, 2
-    components = write_labels(tmp_path / "components", short.frames, labels, about)
-    proposals = write_labels(tmp_path / "proposals", short.frames, labels > 0)
-    store, is_object = FeatureStore.build(tmp_path / "f", (6, 4, 6, 2), about), labels[0] == 2
-    for t in range(6):
-        store.write(t, np.zeros((3, 32, 48)), np.int8([is_object, ~is_object])[:, ::4, ::4])
-    store.finish()
-    for features, expected in ((None, labels > 0), (store.path, labels == 2)):
-        config = merge_config(affinity="proposals", proposals=proposals.path, features=features)
-        assert np.array_equal(select_foreground(components, short, None, 1, config) > 0.5, expected)
+    found = select(labels, np.isin(labels, moving), np.isin(labels, salient), affinity)
+    assert np.array_equal(found, np.isin(labels, expected))
+
+
+def test_a_static_region_is_left_out_only_while_another_moves(select):
+    labels = np.zeros((6, 16, 24), int)
+    labels[:, 4:12, 4:12] = labels[:, 4:12, 16:20] = 1
+    moving = labels > 0
+    moving[2:, :, 16:], moving[4:] = False, False
+    found = select(labels, moving, labels > 0, "proposals")
+    assert np.array_equal(found[:4], moving[:4])
+    assert np.array_equal(found[4:], labels[4:])
+
+
+def test_merging_refuses_missing_features_and_those_of_other_frames(comet, stored, tmp_path):
+    labels = np.ones((len(comet.frames), 16, 24), int)
+    components = write_labels(tmp_path / "components", comet.frames, labels)
+    for features, message in ((None, "--features"), (stored, stored.name)):
+        config = merge_config(affinity="attention", features=features)
+        with pytest.raises(ValueError, match=message):
+            read_window(components, comet, None, 1, config)
 
 
 def test_features_have_a_picture(stored, tmp_path):

@@ -57,6 +57,11 @@ def test_a_blurred_mask_gets_its_outline_back(star):
     assert overlap(refined(frame, soft), mask) > overlap(cv2.resize(soft, (640, 360)), mask) + 0.08
 
 
+def test_a_fine_mask_that_rounding_lifts_above_one_is_not_spoilt(star):
+    frame, mask = star
+    assert overlap(refined(frame, 1.004 * reduced(mask, (120, 216))), mask) > 0.93
+
+
 def test_an_empty_mask_stays_empty(star):
     assert refined(star[0], np.zeros((64, 112), np.float32)).max() < 0.5
 

@@ -10,6 +10,7 @@ from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
 from lrtl.settings.origin import MODIFIED, OURS, PAPERS, origin
 from lrtl.settings.planned import check_run
+from lrtl.settings.resolve import resolve
 from tests.conftest import snakemake
 from tests.models.published import dinov2
 from tests.small import read_config
@@ -90,6 +91,15 @@ def test_every_row_of_every_table_has_valid_settings():
     for table in config["paper_tables"].values():
         for name in table["rows"].values():
             check_run(config, table["datasets"][0], name)
+
+
+def test_only_a_network_with_stored_features_is_merged_by_attention():
+    config = read_config(preset="laptop")
+    for dataset, affinity in (("davis", "attention"), ("demo", "motion")):
+        assert resolve(config, dataset, "lrtl_plain")["merge"]["affinity"] == affinity
+    wrong = {"wrong": {"of": "unet", "merge": {"affinity": "attention"}}}
+    with pytest.raises(ValueError, match="no stored features"):
+        check_run(config | {"experiments": config["experiments"] | wrong}, "davis", "wrong")
 
 
 @pytest.mark.parametrize(("preset", "trained"), [("paper", PAPERS), ("laptop", MODIFIED)])

@@ -5,13 +5,15 @@ experiments:
   flow_only_plain:
     of: flow_only
     merge: &plain {affinity: motion, steady: 0, outlines: components}
-  tracks_only_plain: {of: tracks_only, merge: *plain}
-  flow_and_tracks_plain: {of: flow_and_tracks, merge: *plain}
-  lrtl_plain: {of: lrtl, merge: *plain}
-  rec3_plain: {of: rec3, merge: *plain}
-  perspective_plain: {of: perspective, merge: *plain}
-  rec5_plain: {of: rec5, merge: *plain}
-  tracks_as_flow_plain: {of: tracks_as_flow, merge: *plain}
+    # Motion would also choose the component that holds the halo of the flow.
+    presets: &salient {laptop: {merge: {affinity: attention}}}
+  tracks_only_plain: {of: tracks_only, merge: *plain, presets: *salient}
+  flow_and_tracks_plain: {of: flow_and_tracks, merge: *plain, presets: *salient}
+  lrtl_plain: {of: lrtl, merge: *plain, presets: *salient}
+  rec3_plain: {of: rec3, merge: *plain, presets: *salient}
+  perspective_plain: {of: perspective, merge: *plain, presets: *salient}
+  rec5_plain: {of: rec5, merge: *plain, presets: *salient}
+  tracks_as_flow_plain: {of: tracks_as_flow, merge: *plain, presets: *salient}
   # Eq. 4 as published, without the polynomial basis and the scale that small presets give it.
   tracks_unmodified:
     losses: {flow_weight: 0.0, smoothness_weight: 0.0, polynomial_basis: false, track_scale: 0.0}

@@ -1,0 +1,66 @@
+"""The frozen DINOv2 that encodes frames for the networks on stored features."""
+
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple
+
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from lrtl.machine.precision import autocast, cpu_features
+from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
+from lrtl.settings.stages import CELL, PATCH
+
+BACKBONE = "dinov2_vits14"
+STEP = 0.25  # of int8 features; tokens have a standard deviation of 2.5, and keys one of 0.8
+QUERIES = 512  # whose attention weights fit in a processor's cache
+
+
+class Features(NamedTuple):
+    """The features of B frames of h x w patches."""
+
+    colours: Tensor  # (B, 3, 8h, 8w) uint8
+    tokens: Tensor  # (B, C, h, w) int8 in units of `STEP`, the backbone's output
+    keys: Tensor  # likewise, the keys of its last block
+    attention: Tensor  # (B, 1, h, w) float32, of that block's class token, with a mean of 1
+
+
+class FeatureEncoder:
+    """The frozen part of a network. It is no module, so it is not trained, averaged or saved."""
+
+    def __init__(self, weights: Path | None) -> None:
+        self.weights, self.channels = weights, ARCHITECTURES[BACKBONE].channels
+
+    @cached_property
+    def dino(self) -> DinoKeys:
+        """Load the backbone, which a job that reads stored features never needs."""
+        return load_dino(BACKBONE, self.weights, stride=PATCH)
+
+    def __call__(self, frames: Tensor) -> Features:
+        """Encode RGB frames (B, 3, 14h, 14w) in 0..255."""
+        with autocast(frames.device, "auto"):
+            tokens, keys, attention = self.dino.to(frames.device).describe(frames, _attend)
+        size = [CELL * side for side in tokens.shape[-2:]]
+        colours = F.interpolate(frames, size, mode="bilinear", antialias=True).round().byte()
+        attention = attention.float()[:, None] * attention[0].numel()
+        return Features(colours, _quantise(tokens), _quantise(keys), attention)
+
+
+def attend_in_blocks(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
+    """Compute scaled dot-product attention (B, heads, N, d) for `QUERIES` queries at a time."""
+    parts = queries * queries.shape[3] ** -0.5, keys, values
+    heads = zip(*(part.flatten(0, 1).contiguous() for part in parts), strict=True)
+    blocks = [(some @ k.T).softmax(1) @ v for q, k, v in heads for some in q.split(QUERIES)]
+    return torch.cat(blocks).view(queries.shape)
+
+
+def _attend(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
+    """Choose the faster attention. On a CPU, torch's kernel needs AMX to gain from bfloat16."""
+    if queries.is_cpu and queries.dtype == torch.bfloat16 and not cpu_features().get("amx_bf16"):
+        return attend_in_blocks(queries, keys, values)
+    return F.scaled_dot_product_attention(queries, keys, values)
+
+
+def _quantise(features: Tensor) -> Tensor:
+    return (features.float() / STEP).round().clamp(-127, 127).char()
