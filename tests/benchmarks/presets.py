@@ -20,7 +20,7 @@ from lrtl.settings.loading import ROOT, load_config
 
 SEQUENCES = {"car-shadow": 40, "scooter-black": 43}
 FRAMES = dict.fromkeys(("prepare", "flow", "tracks", "features"), 3455)
-FRAMES |= dict.fromkeys(("components", "merge", "score"), 1376)
+FRAMES |= dict.fromkeys(("inference features", "components", "merge", "score"), 1376)
 FEW, MORE = 2, 62  # training steps
 
 
@@ -43,6 +43,7 @@ def whole_table(preset, mirror):
     with tempfile.TemporaryDirectory() as folder:
         first = cpu_minutes(Path(folder), settings, FEW, "--until", "train")
         second = cpu_minutes(Path(folder), settings, MORE)
+    second["inference features"] = second.pop("features", 0)
     both, frames = first + second, sum(SEQUENCES.values())
     minutes = {rule: both[rule] * count / frames for rule, count in FRAMES.items()}
     steps = load_config()["presets"][preset]["training"]["steps"]
