@@ -12,13 +12,13 @@ from tqdm import tqdm
 from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
+from lrtl.masks.static_regions import drop_static_regions
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess.regions import drop_static_regions
 from lrtl.settings.methods import AFFINITIES, TELL_APART
 from lrtl.settings.stages import MergeConfig
 

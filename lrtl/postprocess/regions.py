@@ -7,8 +7,6 @@ NEARBY_FRAMES = 20  # motion within this many frames supports a region
 NEARBY_WIDTH = 1 / 8  # and within this fraction of the frame's width, since the camera may turn
 SPECK_FRACTION = 0.02  # of the largest region's area; `keep_supported` drops smaller regions
 SIGNIFICANT_FRACTION = 0.1  # of the largest region's area; `find_regions` keeps larger regions
-STATIC_FRACTION = 0.2  # of the mean motion of the foreground, below which a region is static
-MOTION_MARGIN = 0.02  # so that no region is static in a frame where all of them rest
 
 
 def nearby_motion(soft: np.ndarray) -> np.ndarray:
@@ -30,22 +28,6 @@ def keep_supported(soft: np.ndarray, support: np.ndarray) -> np.ndarray:
     if dropped.any():
         soft = soft.copy()
         soft[box][dropped.take(regions)] = 0
-    return soft
-
-
-def drop_static_regions(soft: np.ndarray, motion: np.ndarray) -> np.ndarray:
-    """Zero the regions of a soft mask (h, w) with far less `motion` (h, w), 0 to 1, than the rest.
-
-    A quadratic flow model can fit an object and a distant static region at once. So the losses
-    hardly teach a segmenter to leave out a parked car.
-    """
-    box, regions, areas = _label(soft > 0.5)
-    if len(areas) <= 2:
-        return soft
-    totals = np.bincount(regions.ravel(), motion[box].ravel())
-    limit = STATIC_FRACTION * totals[1:].sum() / areas[1:].sum() - MOTION_MARGIN
-    soft = soft.copy()
-    soft[box][(totals < limit * areas).take(regions) & (regions > 0)] = 0
     return soft
 
 

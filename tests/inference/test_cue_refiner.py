@@ -11,6 +11,7 @@ from sklearn.decomposition import TruncatedSVD
 from lrtl.inference.cue_refiner import refine_clip, select_exemplars
 from lrtl.models.cue_refiner import OBJECTS, CueRefiner
 from lrtl.models.exemplar_cues import BACKGROUND_RANK, CUES, Appearance, exemplar_cues, novelty
+from lrtl.models.feature_encoder import Features
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.videos.scene import draw_video
 from lrtl.train import cue_refiner as training
@@ -121,7 +122,8 @@ def test_the_pool_is_encoded_once_while_its_masks_vary(monkeypatch):
 
     def encode(frames):
         calls.append(len(frames))
-        return F.interpolate(frames, network.input_size), F.pixel_unshuffle(frames, 14)[:, ::9]
+        tokens = F.pixel_unshuffle(frames, 14)[:, ::9]
+        return Features(F.interpolate(frames, network.input_size), tokens, None, None)
 
     monkeypatch.setattr(training, "_encoder", lambda _weights: encode)
     first, second = (training.draw_cues(0, step, network) for step in (0, training.POOL))
