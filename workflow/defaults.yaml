@@ -96,7 +96,7 @@ network:
   # The network predicts this many components (K in the paper).
   components: 4
   # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer. dino_decoder has one token
-  # per 8 x 8 of these pixels, and predicts at half this size. For inference, its sides grow by half.
+  # per 8 x 8 of these pixels, and predicts at half this size. Its inference uses 1.5 times each side.
   input_size: [192, 352]
   # area averages pixels. released uses bicubic filters, which differ for training and inference.
   resize: area

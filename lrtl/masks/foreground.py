@@ -25,7 +25,7 @@ from lrtl.settings.stages import MergeConfig
 logger = logging.getLogger(__name__)
 
 BLOCK = 64  # frames whose components and flow are held together
-UNATTENDED = 0.05  # weight of the proposals where DINOv2 pays little attention
+UNATTENDED_WEIGHT = 0.05  # of the proposals, where DINOv2 pays little attention
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -101,7 +101,7 @@ def by_proposals(
 
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
-    has_objects = components.attributes.get("network") in TELL_APART  # all of which count
+    has_objects = components.attributes.get("network") in TELL_APART  # keep all, salient or not
     return bool(config.features) and config.affinity == "proposals" and not has_objects
 
 
@@ -215,5 +215,5 @@ def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> T
 
 def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
     """Weight the proposals (n, h, w) by attention, of which ripples and reflections get little."""
-    weights = read_salient(config, frames, size).clamp(min=UNATTENDED)
+    weights = read_salient(config, frames, size).clamp(min=UNATTENDED_WEIGHT)
     return weights * read_proposals(config, frames, size)

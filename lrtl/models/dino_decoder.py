@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.machine.precision import autocast
-from lrtl.models.feature_encoder import STEP, FeatureEncoder
+from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder
 from lrtl.settings.stages import NetworkConfig
 
 GUIDE_CHANNELS = 8  # of the learned embedding of colours
@@ -19,13 +19,13 @@ class DinoDecoder(nn.Module):
     """A perceptron classifies each patch, and the frame's colours guide the upsampling.
 
     Estimated flow spills over the boundary of an object. A convolutional decoder learns to copy
-    that halo. This one can only move a boundary to where the colour changes.
+    that halo. This one learns less of it, because its boundaries follow colour edges.
     """
 
     def __init__(self, config: NetworkConfig) -> None:
         super().__init__()
         self.features = FeatureEncoder(config.backbone_weights)
-        self.classify = _perceptron(self.features.channels, 4 * config.width, config.components)
+        self.key_head = _perceptron(self.features.channels, 4 * config.width, config.components)
         self.embed = _perceptron(3 * 2 * 2, config.width, GUIDE_CHANNELS)
         self.log_locality = nn.Parameter(torch.zeros(()))
 
@@ -39,7 +39,7 @@ class DinoDecoder(nn.Module):
         if keys is None:
             frames, _, keys, _ = self.features(frames)
         guide = self.embed(F.pixel_unshuffle(frames / 64 - 2, 2))
-        logits = self.classify(STEP * keys.to(guide.dtype))
+        logits = self.key_head(INT8_STEP * keys.to(guide.dtype))
         with autocast(logits.device, "float32"):
             return bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
 

@@ -13,15 +13,15 @@ from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
 from lrtl.settings.stages import CELL, PATCH
 
 BACKBONE = "dinov2_vits14"
-STEP = 0.25  # of int8 features; tokens have a standard deviation of 2.5, and keys one of 0.8
-QUERIES = 512  # whose attention weights fit in a processor's cache
+INT8_STEP = 0.25  # tokens have a standard deviation of 2.5, and keys one of 0.8
+QUERY_BLOCK = 512  # queries whose attention weights fit in a processor's cache
 
 
 class Features(NamedTuple):
     """The features of B frames of h x w patches."""
 
     colours: Tensor  # (B, 3, 8h, 8w) uint8
-    tokens: Tensor  # (B, C, h, w) int8 in units of `STEP`, the backbone's output
+    tokens: Tensor  # (B, C, h, w) int8 in units of `INT8_STEP`, the backbone's output
     keys: Tensor  # likewise, the keys of its last block
     attention: Tensor  # (B, 1, h, w) float32, of that block's class token, with a mean of 1
 
@@ -48,10 +48,10 @@ class FeatureEncoder:
 
 
 def attend_in_blocks(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
-    """Compute scaled dot-product attention (B, heads, N, d) for `QUERIES` queries at a time."""
+    """Compute scaled dot-product attention (B, heads, N, d) for a block of queries at a time."""
     parts = queries * queries.shape[3] ** -0.5, keys, values
     heads = zip(*(part.flatten(0, 1).contiguous() for part in parts), strict=True)
-    blocks = [(some @ k.T).softmax(1) @ v for q, k, v in heads for some in q.split(QUERIES)]
+    blocks = [(some @ k.T).softmax(1) @ v for q, k, v in heads for some in q.split(QUERY_BLOCK)]
     return torch.cat(blocks).view(queries.shape)
 
 
@@ -63,4 +63,4 @@ def _attend(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
 
 
 def _quantise(features: Tensor) -> Tensor:
-    return (features.float() / STEP).round().clamp(-127, 127).char()
+    return (features.float() / INT8_STEP).round().clamp(-127, 127).char()

@@ -12,7 +12,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.sources import checked_sha256
 from lrtl.files.store import Store
 from lrtl.machine.device import device
-from lrtl.models.feature_encoder import STEP, FeatureEncoder, Features
+from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
 from lrtl.models.inputs import network_input
 from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import CELL, PATCH, NetworkConfig
@@ -34,7 +34,7 @@ class FeatureStore(Store):
             "shape": shape,
             "dtype": "int8",
             "dimensions": [*grid, "channel"],
-            "attributes": {"scale_factor": STEP},
+            "attributes": {"scale_factor": INT8_STEP},
             "compressed": False,
         }
         arrays = {

@@ -91,7 +91,7 @@ class Probe:
         return _patches(keys[0], attention[0])
 
     def __call__(self, window: Window, runner: Runner) -> np.ndarray:
-        """Refine the window's probabilities (F, h, w), in parts of at most `MAX_FRAMES`."""
+        """Refine the window's probabilities (F, h, w), in parts of bounded length."""
         longest = MAX_STORED_FRAMES if self.store else MAX_FRAMES
         parts = np.array_split(np.arange(len(window)), -(-len(window) // longest))
         refine = runner.timed("refinement", self._refine)

@@ -34,7 +34,8 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
         ValueError: an unknown preset, data set, experiment or store; the known ones are listed.
     """
     preset = config["preset"]
-    if preset == "laptop" and dataset in WITHOUT_FEATURES:
+    lacks_features = preset == "laptop" and dataset in WITHOUT_FEATURES
+    if lacks_features:
         preset = "cpu"
     layers = [config, _look_up(config, "presets", preset), _of_dataset(config, dataset)]
     layers += _layers_of(config, experiment) if experiment else []
@@ -42,8 +43,8 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
         name: {key: value for layer in layers for key, value in (layer.get(name) or {}).items()}
         for name in SECTIONS
     }
-    if preset != config["preset"] and settings["merge"]["affinity"] == "attention":
-        settings["merge"]["affinity"] = "motion"  # such a dataset has no stored attention
+    if lacks_features and settings["merge"]["affinity"] == "attention":
+        settings["merge"]["affinity"] = "motion"
     return settings
 
 

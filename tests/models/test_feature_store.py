@@ -59,18 +59,19 @@ def test_zarr_reads_the_tokens_of_the_backbone(short, network, stored):
 
 
 def test_the_probe_reads_every_frame_as_it_would_compute_it(short, network, request, monkeypatch):
-    monkeypatch.setattr(feature_encoder, "STEP", 0.01)  # the random backbone has small keys
+    monkeypatch.setattr(feature_encoder, "INT8_STEP", 0.01)  # the random backbone has small keys
+    monkeypatch.setattr("lrtl.machine.precision.has_fast_bfloat16", lambda: False)
     stored = request.getfixturevalue("stored")
     monkeypatch.setattr("lrtl.postprocess.probe.with_aspect", lambda *_: network.frame_size)
     config = merge_config(refinement="probe", refinement_weights=network.backbone_weights)
     computed = Probe(config).encode(0, short.frame(1))
     read = Probe(replace(config, features=stored)).encode(1, None)
     assert (read.keys * computed.keys).sum(2).min() > 0.99
-    np.testing.assert_allclose(read.attention.exp(), 4 * 6 * computed.attention.exp(), rtol=0.1)
+    np.testing.assert_allclose(read.attention.exp(), 4 * 6 * computed.attention.exp(), rtol=1e-4)
 
 
 def test_attention_in_blocks_equals_torch():
-    shape = (3, 2, feature_encoder.QUERIES + 7, 3, 8)
+    shape = (3, 2, feature_encoder.QUERY_BLOCK + 7, 3, 8)
     inputs = torch.randn(shape, generator=torch.Generator().manual_seed(0)).transpose(2, 3)
     expected = torch.nn.functional.scaled_dot_product_attention(*inputs)
     torch.testing.assert_close(feature_encoder.attend_in_blocks(*inputs), expected)
@@ -196,6 +197,7 @@ def test_a_static_region_is_left_out_only_while_another_moves(select):
     labels[:, 4:12, 4:12] = labels[:, 4:12, 16:20] = 1
     moving = labels > 0
     moving[2:, :, 16:], moving[4:] = False, False
+    moving[5, 8, 8] = True  # noise while both rest
     found = select(labels, moving, labels > 0, "proposals")
     assert np.array_equal(found[:4], moving[:4])
     assert np.array_equal(found[4:], labels[4:])
