@@ -85,6 +85,18 @@ samples:
   boundary: paper
   # 1 also uses the tracks queried in the two adjacent frames, as the paper does.
   neighbours: 1
+  # Images are cropped, pasted and recoloured. This is only for pseudo-labels without motion.
+  augment: false
+  # With true, the moving average stops at the window's ends, so that shorter tracks suffice.
+  filter_in_window: false
+  # With 2, the flow loss is averaged with that of a second gap, as the authors' code allows.
+  flows_per_image: 1
+  # Above 0, a frame's window ends where fewer than this fraction of its tracks are visible.
+  window_survival: 0.0
+  # With one, a sample uses only the past or only the future of its frame.
+  window_sides: both
+  # This fraction of the tracks is sampled in proportion to their speed relative to the camera.
+  moving_share: 0.0
 
 network:
   # The papers use maskformer_dino, MaskFormer on a frozen DINO ViT-B/8. Others are maskformer_swin,
@@ -103,6 +115,18 @@ network:
   # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes
   # Swin's patch embedding. The U-Net ignores this setting.
   decoder: paper
+  # A refiner corrects this many frames together, and `layered` takes as many in a training step.
+  window: 7
+  # The remaining keys are for refiners. These count exemplars per object and background queries.
+  exemplars: 10
+  background: 4
+  # The corrector's mask head reads attention maps (maps), the object queries' feature shares (shares)
+  # or correspondences with the exemplar frames (places).
+  draws_by: maps
+  # The selector predicts error maps (errors) or one score per mask (scores).
+  judges_by: errors
+  # With true, a refiner is also trained to reconstruct the features.
+  composes: true
 
 losses:
   # These weigh the flow loss (Eq. 2), the trajectory loss (Eq. 4) and temporal smoothness (Eq. 7).
@@ -135,6 +159,23 @@ losses:
   # exact samples masks at the tracks. released samples up to half a pixel further out, and measures
   # visibility over the whole video.
   track_use: exact
+  # Above 0, each image's tracks are scaled to this trajectory loss as one segment, in pixels.
+  track_scale: 0.0
+  # With true, the singular vectors that are not penalised are polynomials of position.
+  polynomial_basis: false
+  # Above 0, each image's flow is scaled to this flow loss as one segment, in squared pixels.
+  flow_scale: 0.0
+  # This weighs our robust loss for noisy flow, which the next three keys adjust.
+  robust_flow_weight: 0.0
+  # These weigh pixels whose forward and backward flow disagree, and those far from motion boundaries.
+  trust_inconsistent: 1.0
+  trust_interior: 1.0
+  # This fraction of a step's frame pairs is dropped, worst fit first.
+  dropped_pairs: 0.0
+  # A pseudo-label p counts if |2 p - 1| is at least this. Above 0, flickering labels are ignored too.
+  target_confidence: 0.0
+  # The weight of pseudo-labels falls to zero over this many steps. 0 keeps it constant.
+  target_fade: 0
 
 training:
   # The authors' code trains for 20000 steps.
@@ -186,6 +227,12 @@ merge:
   still: 0.0
   # background removes static objects that appear to move because of parallax.
   parallax: kept
+  # detect ignores the static surround of an endoscope, fisheye lens or vignette.
+  field_of_view: whole
+  # detect corrects the masks with a background model wherever the camera is fixed.
+  fixed_camera: ignore
+  # sam2 segments and tracks each object with SAM 2.1, which was trained on annotated masks.
+  tracking: none
   # With tracking sam2: the side of its crops in pixels, and the frames between its key frames.
   tracking_side: 448
   tracking_stride: 3
@@ -226,6 +273,16 @@ movi:
   clusters: [2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 14, 16, 18, 20, 22, 24]
   # Subspace clustering uses every n-th trajectory. Its memory is quadratic in their number.
   stride: 1
+  # Sparse subspace clustering weighs its fit by ssc_alpha. Its subspaces are affine or linear.
+  ssc_alpha: 100.0
+  ssc_subspaces: affine
+  # The low-rank representation weighs its errors by lrr_penalty (lambda). The penalty of its solver
+  # grows by lrr_growth (rho) in each of at most lrr_iterations.
+  lrr_penalty: 0.2
+  lrr_growth: 1.01
+  lrr_iterations: 10000
+  # This regularises least squares regression (lambda).
+  lsr_penalty: 0.01
 
 # These are the settings of Figure 3 and appendix D. The paper does not state video, tracks or logit.
 feasibility:
@@ -242,7 +299,8 @@ feasibility:
   temperature: [1.0, 1.5, 2.0, 3.0, 4.0]
   structure: [-3, -2, -1, 0, 1, 2, 3, 4]
 
-# The experiments are defined in papers/, methods.yaml and studies/ beside this file.
+# The experiments are defined in papers/, methods.yaml and studies/ beside this file. So are `stores`
+# (named flow and tracks), `paper_tables` (results/tables/) and `paper_merge` (the paper's merging).
 experiments: {}
 
 # results/{dataset}_table.csv has a row for each of these experiments, in this order.
