@@ -29,6 +29,7 @@ END_FRAMES = 6  # over which the velocity is averaged where a group appears or d
 MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
 MAX_DETOUR = 1.0  # of a hidden object from its course, in square roots of its area
 MIN_LIKENESS = 0.4  # Bhattacharyya coefficient of its colours before and after
+COURSE_OVERLAP = 0.1  # for which such a course counts, even if the two shapes overlap less
 
 
 class End(NamedTuple):
@@ -49,6 +50,7 @@ class Groups:
 
     def __init__(self, tracks: Trajectories, known: np.ndarray) -> None:
         self.of_track, self.linkage = find_bundles(tracks)
+        self.regions = tracks.regions
         member = self.of_track == np.arange(len(self.linkage.masses))[:, None]
         steps = tracks.velocities
         seen = ~np.isnan(steps)
@@ -113,6 +115,12 @@ class Groups:
         first, second = self.palettes[[one, other]]
         return float(np.sqrt(first * second / max(first.sum() * second.sum(), 1)).sum())
 
+    def cells(self, group: int, time: int, regions: Sequence[np.ndarray]) -> np.ndarray:
+        """List the cells (n,), as x + iy, of the regions in which a group lies in one frame."""
+        labels = self.regions[self.of_track == group, time]
+        y, x = np.nonzero(np.isin(regions[time], labels[labels > 0]))
+        return x + 1j * y
+
     def ends(self, group: int) -> tuple[End, End, float]:
         """Return a group's first and last end, and the square root of its usual area."""
         areas, (count, p, v) = self.areas[group], self.moments[group, :3]
@@ -145,16 +153,17 @@ def group_tracks(
         return bool(small < MAX_PART * large and apart < shared / 2)
 
     groups.merge_while(groups.linkage.costs, lambda *pair: groups.odds(*pair) < 0)
-    groups.merge_while(lambda: _detours(groups, regions, config.gap), lambda *_: True)
+    groups.merge_while(lambda: _detours(groups, regions, config), lambda *_: True)
     groups.merge_while(groups.linkage.costs, is_part)
     return groups.of_track
 
 
-def _detours(groups: Groups, regions: Sequence[np.ndarray], gap: int) -> np.ndarray:
+def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfig) -> np.ndarray:
     """Measure (K, K) how far a group appears from the course of one that disappeared before.
 
     The detour is infinite if it is too long, if the two look different, if the course leaves the
-    frame, or if it is not covered by other foreground in `gap` or more frames.
+    frame, or if it is not covered by other foreground in `gap` or more frames. It is also infinite
+    if the earlier shape, moved along the course, has less than `overlap` with the later one.
     """
     firsts, lasts, sides = zip(*map(groups.ends, range(len(groups))), strict=True)
     t0, p0, v0 = (np.array(values)[:, None] for values in zip(*lasts, strict=True))
@@ -173,7 +182,14 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], gap: int) -> np.ndar
             not (groups.areas[[one, other], t].any() or values_at(regions[t], at))
             for t, at in zip(times, np.column_stack([course.real, course.imag]), strict=True)
         )
-        possible[one, other] = missed < gap and groups.likeness(one, other) > MIN_LIKENESS
+        fits = missed < config.gap and groups.likeness(one, other) > MIN_LIKENESS
+        if fits and config.overlap > COURSE_OVERLAP:
+            start, end = t0[one, 0], t1[other]
+            moved = groups.cells(one, start, regions) + (end - start) * (v0[one] + v1[other]) / 2
+            shape = groups.cells(other, end, regions)
+            shared = np.isin(moved.round(), shape).sum()
+            fits = shared >= config.overlap * min(len(moved), len(shape))
+        possible[one, other] = fits
     return np.where(possible, detours, np.inf)
 
 

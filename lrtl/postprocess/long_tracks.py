@@ -1,11 +1,14 @@
 """Chain the short point tracks of successive frames into long tracks on the foreground."""
 
 import math
+from collections import deque
+from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
 
+from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.points import Points, values_at
 
 GRID_AREA = 160 * 288  # cells to which a frame is reduced, roughly
@@ -45,14 +48,18 @@ class Tracker:
     def __init__(self, gap: int) -> None:
         self.gap, self.started = gap, 0
         self.tracks, self.missed = NO_TRACKS, np.zeros(0, int)  # as they were last seen
+        self.earlier: deque[np.ndarray] = deque(maxlen=gap)  # regions at the cells, latest first
 
-    def follow(self, regions: np.ndarray, points: Points, frame: np.ndarray | None) -> Tracks:
+    def follow(
+        self, regions: np.ndarray, points: Points, frame: np.ndarray | None, overlap: float = 0.0
+    ) -> Tracks:
         """Continue the tracks into the regions (H, W) of a frame, and start new ones in the gaps.
 
         Args:
             regions: labels from 1, and 0 on the background.
             points: of the frame. Without any, tracks stay in place.
             frame: (H, W, 3) uint8. A track ends if its colour changes.
+            overlap: tracks enter a region only if it overlaps this much with where they were.
         """
         cells, old = on_grid(regions), self.tracks
         lab = np.zeros((1, 1, 3), np.uint8)
@@ -60,8 +67,10 @@ class Tracker:
             lab = cv2.cvtColor(cv2.blur(on_grid(frame), (3, 3)), cv2.COLOR_RGB2Lab)
         moved, found = old.positions.copy(), np.zeros(len(old.names), bool)
         change, empty = np.zeros_like(old.colours), np.bincount(cells[cells > 0], minlength=1) > 0
+        side, earlier = cell_side(regions.shape), [*self.earlier]
+        self.earlier.appendleft(cells)
         # Beside an occluder a lost track may land on it, so it returns only in an empty region.
-        for some in (self.missed == 0, self.missed > 0):
+        for some, sources in ((self.missed == 0, earlier[:1]), (self.missed > 0, earlier)):
             if some.any() and empty.any():
                 ends, found[some] = _move(old.only(some), self.missed[some] + 1, points, regions)
                 moved[:, some], at = ends, values_at(cells, ends)
@@ -69,6 +78,8 @@ class Tracker:
                 found[some] &= empty[at] & (
                     np.square(change[:, some]).sum(0) < MAX_COLOUR_CHANGE**2
                 )
+                if overlap and found[some].any():
+                    found[some] &= _overlaps(cells, side, points, sources)[at] >= overlap
                 empty[at[found[some]]] = False
         steps = np.where(self.missed == 0, moved - old.positions, np.nan)
         seen = Tracks(old.names, moved, steps, old.colours + COLOUR_SMOOTHING * change).only(found)
@@ -86,11 +97,13 @@ class Tracker:
 
     def state(self) -> list[Any]:
         """Return what the next frame needs."""
-        return [self.started, self.tracks, self.missed]
+        earlier = [Labels.pack(cells, cells > 0) for cells in self.earlier]
+        return [self.started, self.tracks, self.missed, earlier]
 
     def restore(self, state: list[Any]) -> None:
         """Continue from a result of `state`."""
         self.started, self.tracks, self.missed = state[0], Tracks(*state[1]), state[2]
+        self.earlier = deque((Labels(*packed).unpack() for packed in state[3]), self.gap)
 
 
 def cell_side(size: tuple[int, ...]) -> int:
@@ -117,6 +130,26 @@ def nearest_track(positions: np.ndarray, size: tuple[int, ...]) -> tuple[np.ndar
         (indices < 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
     return distances, np.insert(indices[indices >= 0], 0, -1).take(np.asarray(nearest, int))
+
+
+def _overlaps(
+    cells: np.ndarray, side: int, points: Points, earlier: Iterable[np.ndarray]
+) -> np.ndarray:
+    """Measure how much of each region (h, w) comes from earlier ones, by its label.
+
+    The overlap is a fraction of the smaller of the two. It is 1 for a region without points.
+    """
+    (pixels, visible), areas = points, np.bincount(cells[cells > 0])
+    inside = np.flatnonzero(at := values_at(cells, pixels[0] / side))
+    at, pixels, visible = at[inside], pixels[1:].take(inside, 2), visible[1:].take(inside, 1)
+    sources = np.zeros(len(at))  # the area of the region in which each point last lay
+    for before, positions, seen in zip(earlier, pixels, visible, strict=False):
+        labels = values_at(before, positions / side) * (seen & (sources == 0))
+        if labels.any():
+            sources += np.bincount(before[before > 0])[labels]
+    count, shared, total = (np.bincount(at, w, len(areas)) for w in (None, sources > 0, sources))
+    smaller = np.minimum(areas, total / shared.clip(1))
+    return np.where(count, shared / count.clip(1) * areas / smaller.clip(1), 1)
 
 
 def _move(
