@@ -29,55 +29,9 @@ from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
 from lrtl.machine.system import require_linux
 from lrtl.machine.timings import timed_job
 from lrtl.settings.stages import SECTIONS
+from lrtl.settings.subcommands import PEOPLE, RULES
 from lrtl.settings.types import explain
 
-PEOPLE = {  # what they do is said here too, so that a list of them imports none
-    "segment": (
-        "lrtl.commands.segment:segment_clips",
-        "Segment the moving objects in your videos.",
-    ),
-    "predict": ("lrtl.commands.predict:predict_paths", "Apply a trained network to new images."),
-    "show": ("lrtl.commands.show:show", "Render any output file as a picture."),
-    "export": ("lrtl.commands.export:export", "Export masks to COCO, YOLO and more."),
-    "plan": ("lrtl.commands.plan:plan", "Estimate the time and memory of a target."),
-    "init": ("lrtl.commands.init:init", "Create a project folder for the workflow."),
-    "convert": ("lrtl.commands.convert:convert", "Import a checkpoint of the papers' authors."),
-    "score": ("lrtl.evaluate.score:score_masks", "Score masks against ground truth (J and F)."),
-    "verify": ("lrtl.files.verify:verify_products", "Check output files against their checksums."),
-}
-RULES = {
-    "fetch": "lrtl.commands.fetch:fetch",
-    "prepare": "lrtl.datasets.registry:prepare",
-    "flow": "lrtl.motion.flow:estimate_flow",
-    "tracks": "lrtl.motion.tracks:track_sequence",
-    "features": "lrtl.models.feature_store:write_features",
-    "train": "lrtl.train.segmenter:train_segmenter",
-    "train-synthetic": "lrtl.train.synthetic:train_synthetic",
-    "adapt": "lrtl.train.adaptation:adapt_network",
-    "components": "lrtl.commands.components:write_components",
-    "merge": "lrtl.inference.sequences:write_foreground",
-    "foreground": "lrtl.masks.shares:write_shares",
-    "objects": "lrtl.inference.sequences:write_objects",
-    "speed": "lrtl.evaluate.speed:measure_speed",
-    "score-objects": "lrtl.evaluate.objects:score_objects",
-    "score-selection": "lrtl.evaluate.selection:score_selection",
-    "objects-table": "lrtl.evaluate.objects:write_objects_table",
-    "stills": "lrtl.evaluate.stills:score_stills",
-    "stills-table": "lrtl.evaluate.stills:write_stills_table",
-    "landscape": "lrtl.evaluate.partitions:write_landscape",
-    "table": "lrtl.evaluate.tables:write_tables",
-    "paper-table": "lrtl.evaluate.papers:write_paper_table",
-    "speed-table": "lrtl.evaluate.speed:write_speed_table",
-    "landscape-table": "lrtl.evaluate.tables:write_landscape_table",
-    "pictures": "lrtl.figures.segments:write_pictures",
-    "comparison": "lrtl.figures.segments:compare",
-    "refinement-sheet": "lrtl.evaluate.refinement:write_refinement_sheet",
-    "motion-sheet": "lrtl.figures.motion:write_motion_sheet",
-    "exact-video": "lrtl.exact.movi:write_exact_video",
-    "exact-segment": "lrtl.exact.segmentation:segment_video",
-    "exact-table": "lrtl.exact.table:write_exact_table",
-    "feasibility": "lrtl.exact.feasibility:write_feasibility",
-}
 LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
 WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name what a verb makes
 LESS = {  # what takes the most memory of a verb

@@ -9,21 +9,23 @@ import lrtl
 from lrtl.files.digests import hash_values, remembered, stamp_of
 
 ROOT = Path(lrtl.__file__).parents[1]
-# These subpackages compute results. The others read, write and configure.
-COMPUTING = tuple(
+# These configure, schedule and download. A record has the settings and the data that they supply.
+UNWATCHED = tuple(
     f"lrtl.{name}."
     for name in (
-        *("evaluate", "exact", "inference", "losses", "masks", "models", "motion"),
-        *("postprocess", "synthetic", "train"),
+        *("settings", "workflow", "machine", "commands.fetch", "files.code"),
+        *("files.cache", "files.download", "files.fetch", "files.hub", "files.logins"),
     )
 )
+# It lists all datasets, of which a job uses one. Only its functions count, and no import.
+REGISTRY = "lrtl/datasets/registry.py"
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 Code = Mapping[str, Any]  # "version" of lrtl, and "files" with the digest of each
 
 
 def code_of(modules: Iterable[str]) -> dict[str, Any]:
-    """Hash modules and the computing modules that they import, without importing any.
+    """Hash modules and the modules of lrtl that they import, without importing any.
 
     Comments, docstrings and formatting do not count.
     """
@@ -31,7 +33,7 @@ def code_of(modules: Iterable[str]) -> dict[str, Any]:
     waiting, seen = [*modules], set()
     while waiting:
         module = waiting.pop()
-        if module in seen or not f"{module}.".startswith(COMPUTING):
+        if module in seen or not module.startswith("lrtl.") or f"{module}.".startswith(UNWATCHED):
             continue
         seen.add(module)
         stem = module.replace(".", "/")
@@ -58,6 +60,8 @@ def _read(path: Path) -> tuple[str, list[str]]:
         tree = ast.parse(source)
     except SyntaxError:  # the job that imports it reports that
         return hash_values(source)[:16], []
+    if path == ROOT / REGISTRY:
+        tree.body = [node for node in tree.body if isinstance(node, DEFINITIONS)]
     imported = []
     for node in ast.walk(tree):
         if isinstance(node, DEFINITIONS) and ast.get_docstring(node) is not None:

@@ -2,37 +2,28 @@
 
 from typing import Any
 
+from lrtl.datasets.folder import Folder
+from lrtl.datasets.registry import DATASETS
 from lrtl.files.code import code_of
-from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS
+from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, RIGID, TRACKERS
+from lrtl.settings.subcommands import FUNCTIONS
 from lrtl.workflow.jobs import Job
 
-MODULES = {  # by subcommand; a job also runs what they import
-    "flow": "lrtl.motion.flow",
-    "tracks": "lrtl.motion.tracks",
-    "features": "lrtl.models.feature_store",
-    "train": "lrtl.train.segmenter",
-    "train-synthetic": "lrtl.train.synthetic",
-    "adapt": "lrtl.train.adaptation",
-    "components": "lrtl.inference.components",
-    "merge": "lrtl.inference.sequences",
-    "objects": "lrtl.postprocess.linking",
-    "score": "lrtl.evaluate.score",
-    "score-objects": "lrtl.evaluate.objects",
-    "stills": "lrtl.evaluate.stills",
-    "table": "lrtl.evaluate.tables",
-    "exact-segment": "lrtl.exact.segmentation",
-}
 METHODS = {"estimator": ESTIMATORS, "tracker": TRACKERS, "network": NETWORKS, **MERGING}
 
 
 def modules_of(job: Job) -> tuple[str, ...]:
-    """Name the module of a job's subcommand, and those of the methods that its flags choose."""
+    """Name the module of a job's subcommand, and those of its methods and its dataset."""
     command = job.command
-    if command.verb not in MODULES:
+    if command.verb not in FUNCTIONS:
         return ()
     flags = () if command.verb == "score" else METHODS  # it only writes down the network's name
     methods = [METHODS[flag].get(command.value(flag)) for flag in flags]
-    return MODULES[command.verb], *(method.code.partition(":")[0] for method in methods if method)
+    functions = [FUNCTIONS[command.verb], *(method.code for method in methods if method)]
+    modules = [function.partition(":")[0] for function in functions]
+    if (dataset := command.value("dataset")) and dataset not in RIGID:
+        modules.append(DATASETS[dataset].__name__ if dataset in DATASETS else Folder.__module__)
+    return tuple(modules)
 
 
 def code_of_job(job: Job) -> dict[str, Any]:
