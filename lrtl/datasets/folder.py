@@ -1,58 +1,106 @@
 """A user's dataset: a folder in DAVIS's layout, named under `datasets` in config.yaml.
 
 Frames are in `JPEGImages/SEQUENCE/`, and any annotations in `Annotations/SEQUENCE/`. Both may have
-a level `480p` in between. `Folder` has the attributes of a module of `lrtl.datasets.registry`.
+a level such as `480p` in between. `Folder` has the attributes of a module of
+`lrtl.datasets.registry`.
 """
 
 import hashlib
 import json
+import logging
 import re
-from collections.abc import Iterator, Mapping
+import sys
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from lrtl.datasets.annotations import read_annotations
+import numpy as np
+
+from lrtl.datasets.annotations import Annotations
 from lrtl.datasets.layout import write_sequence
-from lrtl.files.images import encode_jpeg, natural
-from lrtl.files.whole import sha256_of
+from lrtl.datasets.listing import (
+    MASK_WORD,
+    SPLIT_VIDEO,
+    and_more,
+    check_sequence,
+    entries,
+    folded,
+    frames_in,
+    is_video,
+    masks_in,
+    subfolders,
+)
+from lrtl.files.images import encode_jpeg, read_mask
+from lrtl.files.whole import RECORD, sha256_of
 from lrtl.media.pictures import is_plain, pages_of, read_pictures
 
-FRAMES, ANNOTATIONS, LEVEL = "JPEGImages", "Annotations", "480p"
-SUFFIXES = (".jpg", ".jpeg", ".png", ".bmp", ".tif", ".tiff", ".webp")
+FRAMES, ANNOTATIONS, USUAL_LEVEL = "JPEGImages", "Annotations", "480p"
+LEVEL = re.compile(r"\d+[pk]|full.?res(olution)?", re.IGNORECASE)
 JPEG_START = b"\xff\xd8"
 # Commas separate names in flags, braces are Snakemake's wildcards, and a hyphen starts a flag.
 UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $")
+# The version of the rules by which files are read. It is a setting of each job of `prepare`, so a
+# new version makes the workflow compare prepared sequences with their source.
+READER = {"reader": "2"}
+
+logger = logging.getLogger(__name__)
 
 
 class Folder:
-    """The sequences of a folder. Listing them checks the layout, and reads no image.
+    """The sequences of a folder.
 
-    Raises:
-        ValueError: the layout is wrong. The message has the path that was expected.
+    Listing them reads no image and refuses nothing, so that a call can do without the folder.
+    `check` and `archive_of` refuse the parts that a call needs.
     """
 
     LENGTH, OVER_FRAMES = 69, False
+    SEQUENCES: tuple[str, ...] = ()
+    SCORED: tuple[str, ...] = ()
 
     def __init__(self, root: Path) -> None:
-        self.frames, self.annotations = _level(root / FRAMES), _level(root / ANNOTATIONS)
-        self.SEQUENCES = tuple(path.name for path in _entries(self.frames) if path.is_dir())
-        if not self.SEQUENCES:
-            found = "has no sequences" if root.is_dir() else "is not a folder"
-            raise ValueError(f"{root} {found}; expected frames in {self.frames}/SEQUENCE/")
-        for path in _entries(root):
-            if path.is_dir() and not self.annotations.exists() and _is_misspelt(path.name):
-                raise ValueError(f"{path} would be ignored; rename it to {root / ANNOTATIONS}")
-        if loose := _images(self.annotations):
-            raise ValueError(f"{loose[0]} has no sequence; move it to {self.annotations}/SEQUENCE/")
-        for path in _entries(self.annotations):
-            if _entries(path) and path.name not in self.SEQUENCES:
-                raise ValueError(f"{path} has no frames; expected {self.frames / path.name}/")
-        for name in self.SEQUENCES:
-            _check_sequence(self.frames / name, self.annotations / name)
-        self.SCORED = tuple(name for name in self.SEQUENCES if _images(self.annotations / name))
+        self.root, self.frames, self.annotations = root, root / FRAMES, root / ANNOTATIONS
+        self._problem: str | None = None
+        self._warned: set[str] = set()
+        self._needed: dict[tuple[Path, str], str] = {}
+        try:
+            self._list()
+        except (OSError, ValueError) as error:
+            self._problem = str(error)
+            if not self.SEQUENCES:  # no rule matches their outputs, so no error may say why
+                self._warn([f"A dataset is not available: {error}"])
+
+    def check(self, whole: bool = True) -> None:
+        """Check the layout, and warn of files that are left out.
+
+        Args:
+            whole: whether all sequences are needed. If not, a misnamed one is only a warning.
+
+        Raises:
+            ValueError: the layout is wrong. The message has the path that was expected.
+        """
+        if self._problem:
+            raise ValueError(self._problem)
+        if whole and self._misnamed:
+            raise ValueError(self._misnamed[0])
+        self._warn([*self._misnamed, *self._unread])
+
+    def check_case(self, sequence: str, prepared: Path) -> None:
+        """Refuse a sequence whose outputs in `prepared` could overwrite those of a needed one."""
+        other = self._needed.setdefault((prepared, folded(sequence)), sequence)
+        if other != sequence and not {other, sequence} <= {p.name for p in entries(prepared)}:
+            raise ValueError(
+                f"{self.frames / other} and {self.frames / sequence} differ only in case, so their "
+                "results would overwrite each other on some file systems; rename one"
+            )
 
     def archive_of(self, sequence: str) -> list[str]:
-        """Name the folder of a sequence's frames, and that of its annotations if it has any."""
+        """Name the folder of a sequence's frames, and that of its annotations if it has any.
+
+        Raises:
+            ValueError: the layout of the dataset or of this sequence is wrong.
+        """
+        self.check(whole=False)
+        self._warn(check_sequence(self.frames / sequence, self.annotations / sequence))
         folders = [self.frames, self.annotations] if sequence in self.SCORED else [self.frames]
         return [str(folder / sequence) for folder in folders]
 
@@ -61,55 +109,148 @@ class Folder:
         """Count every annotated frame, since sparse annotations may have only the first."""
         return {"benchmark": True, "released": True}
 
+    def _list(self) -> None:
+        root = self.root
+        if not root.is_dir():
+            raise ValueError(f"{root} is not a folder; correct `folder` in the config, or mount it")
+        self.frames = _level(root / FRAMES, USUAL_LEVEL)
+        self.annotations = _level(root / ANNOTATIONS, self.frames.name, USUAL_LEVEL)
+        names = [path.name for path in subfolders(self.frames)]
+        if not names:
+            raise ValueError(self._without_sequences())
+        self.SEQUENCES = tuple(name for name in names if not UNUSABLE_NAME.search(name))
+        self.SCORED = tuple(name for name in self.SEQUENCES if masks_in(self.annotations / name))
+        for path in subfolders(root):
+            if not self.annotations.exists() and path.name.lower().rstrip("s") == "annotation":
+                raise ValueError(f"{path} would be ignored; rename it to {root / ANNOTATIONS}")
+        if loose := masks_in(self.annotations):
+            raise ValueError(f"{loose[0]} has no sequence; move it to {self.annotations}/SEQUENCE/")
+        self._misnamed, self._unread = [*self._find_misnamed(names)], [*self._find_unread()]
+
+    def _without_sequences(self) -> str:
+        found = [*entries(self.frames), *entries(self.root)]
+        expected = f"expected frames in {self.frames}/SEQUENCE/"
+        if movies := [*filter(is_video, found)]:
+            return f"{movies[0]} is a video; {expected}, so {SPLIT_VIDEO}"
+        if self.root.name == FRAMES or self.root.parent.name == FRAMES:
+            return f"{self.root} is inside a dataset; set `folder` to the folder that has {FRAMES}"
+        nested = [path for path in subfolders(self.root) if (path / FRAMES).is_dir()]
+        if nested:
+            return f"{self.root} has no {FRAMES}; set `folder` to {nested[0]}"
+        found = [path for path in found if path not in (self.frames, self.root / ANNOTATIONS)]
+        return f"{self.root} has no sequences; {expected}" + (
+            f", and found {and_more(found)}" if found else ""
+        )
+
+    def _find_misnamed(self, names: list[str]) -> Iterator[str]:
+        for name in filter(UNUSABLE_NAME.search, names):
+            yield (
+                f"{self.frames / name}: a sequence's name cannot hold commas, braces or "
+                "backslashes, start with a hyphen, or start or end with a space; rename the folder"
+            )
+        alike = {folded(name): name for name in names}
+        for path in subfolders(self.annotations):
+            if path.name not in names and entries(path):
+                meant = alike.get(folded(path.name))
+                if meant and (self.annotations / meant).exists():  # the file system ignores case
+                    continue
+                remedy = f"rename it to {meant or 'the name of its sequence'}"
+                yield f"{path} has no frames in {self.frames / path.name}/; {remedy}, or remove it"
+
+    def _find_unread(self) -> Iterator[str]:
+        """Describe what lies beside the sequences, and may be meant as one or as annotations."""
+        places = dict.fromkeys([self.frames, self.root / FRAMES, self.root])
+        if movies := [path for place in places for path in entries(place) if is_video(path)]:
+            yield f"Left out: {and_more(movies)}; to use it, {SPLIT_VIDEO}"
+        loose = frames_in(self.frames)
+        for level in (self.frames, self.annotations):
+            if level.parent != self.root:
+                loose += [path for path in subfolders(level.parent) if masks_in(path)]
+        if loose:
+            yield f"Left out: {and_more(loose)}; only folders such as {self.frames}/SEQUENCE/ count"
+        if not (bare := {*self.SEQUENCES} - {*self.SCORED}):
+            return
+        unread = [p for p in entries(self.annotations) if p.is_file() and not self.SCORED]
+        for path in entries(self.root):
+            if path.name not in (FRAMES, ANNOTATIONS) and MASK_WORD.search(path.name):
+                below = [*subfolders(path), *(p for s in subfolders(path) for p in subfolders(s))]
+                unread += [path] * (not self.SCORED or any(p.name in bare for p in below))
+            elif path.name not in (FRAMES, ANNOTATIONS) and path.is_dir():
+                unread += [path / name for name in sorted(bare) if masks_in(path / name)]
+        if unread:
+            expected = f"{self.annotations}/SEQUENCE/FRAME.png"
+            yield f"Not scored: {and_more(unread)}; annotations are read only from {expected}"
+
+    def _warn(self, texts: Iterable[str]) -> None:
+        for text in texts:
+            if text not in self._warned:
+                self._warned.add(text)
+                logger.warning(text)
+
 
 def prepare_folder(
     dataset: str, sequence: str, out: Path, frames: Path, annotations: Path | None = None
 ) -> None:
-    """Lay out a sequence from the folders of its frames and annotations.
+    """Lay out a sequence from the folders of its frames and annotations, and report what was read.
 
     Raises:
-        ValueError: a file is unreadable, or its size differs from that of the first frame.
+        ValueError: a file is unreadable or ambiguous, or its size is not that of the first frame.
     """
-    _check_sequence(frames, annotations)
-    files = {FRAMES: _images(frames), ANNOTATIONS: _images(annotations)}
-    source = {kind: {"sha256": _digest(paths)} for kind, paths in files.items()}
-    height, width, _ = next(read_pictures(files[FRAMES][:1])).shape
-    masks = read_annotations(files[ANNOTATIONS], (height, width))
-    write_sequence(out, dataset, sequence, _jpegs(files[FRAMES], (height, width)), masks, source)
+    warnings = check_sequence(frames, annotations)
+    images, masks = frames_in(frames), masks_in(annotations)
+    source: dict[str, Any] = {FRAMES: {"sha256": _digest(images)}}
+    size = _size(images)
+    truth = Annotations(masks, images, size)
+    source[ANNOTATIONS] = {"sha256": _digest(masks), **READER, "warnings": truth.warnings}
+    write_sequence(out, dataset, sequence, _jpegs(images, size), truth.read(), source)
+    print(f"{dataset}/{sequence}: {len(images)} frames, {truth.summary()}", file=sys.stderr)
+    for text in (*warnings, *truth.warnings):
+        logger.warning(text)
 
 
 def folder_changes(
-    source: Mapping[str, Any], frames: Path, annotations: Path | None = None
+    source: Mapping[str, Any],
+    frames: Path,
+    annotations: Path | None = None,
+    *,
+    prepared: Path | None = None,
 ) -> list[str]:
-    """List how two folders differ from the `source` that `prepare_folder` recorded of them."""
-    folders = {FRAMES: frames, ANNOTATIONS: annotations}
-    return [
+    """List how two folders differ from the `source` that `prepare_folder` recorded of them.
+
+    If another version of the reader wrote the sequence `prepared`, its masks are compared too.
+    """
+    images, masks = frames_in(frames), masks_in(annotations)
+    changes = [
         f"{folder or kind} has changed"
-        for kind, folder in folders.items()
-        if source[kind]["sha256"] != _digest(_images(folder))
+        for kind, folder, paths in ((FRAMES, frames, images), (ANNOTATIONS, annotations, masks))
+        if source[kind]["sha256"] != _digest(paths)
     ]
+    if changes or not prepared or not masks or READER.items() <= source[ANNOTATIONS].items():
+        return changes
+    try:
+        truth = Annotations(masks, images, _size(images))
+    except ValueError as error:
+        return [f"an earlier release accepted an ambiguous annotation: {error}"]
+    for path, (stem, ids) in zip(masks, truth.read(), strict=True):
+        if not np.array_equal(ids, read_mask(prepared / "masks" / f"{stem}.png")):
+            return [f"an earlier release misread {path}"]
+    for text in truth.warnings:
+        logger.warning(text)
+    return []
 
 
-def _check_sequence(frames: Path, annotations: Path | None) -> None:
-    if UNUSABLE_NAME.search(frames.name):
-        raise ValueError(
-            f"{frames}: a sequence's name cannot hold commas, braces or backslashes, start with a "
-            "hyphen, or start or end with a space; rename the folder"
-        )
-    stems: dict[str, Path] = {}
-    for path in _images(frames):
-        if stems.setdefault(path.stem, path) != path:
-            raise ValueError(f"{stems[path.stem]} and {path} are the same frame; remove one")
-    if len(stems) < 2:
-        raise ValueError(f"{frames} needs two frames or more, such as {frames / '00000.jpg'}")
-    for path in _images(annotations):
-        if path.suffix.lower() != ".png":
-            raise ValueError(f"{path} is not a PNG; save it as {path.with_suffix('.png')}")
-        if path.stem not in stems:
-            raise ValueError(f"{path} has no frame; expected {frames / path.stem}.jpg")
-    if not _images(annotations) and any(map(_images, _entries(annotations))):
-        expected = f"{annotations}/{next(iter(stems))}.png"
-        raise ValueError(f"{annotations} has its masks in subfolders; expected {expected}")
+def annotation_warnings(prepared: Path) -> list[str]:
+    """List the doubts about the ground truth of a sequence that was prepared from a folder."""
+    source = json.loads((prepared / "sequence.json").read_bytes())["source"].get(ANNOTATIONS)
+    if not source or "warnings" in source:
+        return source["warnings"] if source else []
+    record = prepared / RECORD
+    if record.exists() and READER.items() <= json.loads(record.read_bytes())["settings"].items():
+        return []
+    return [
+        f"{prepared} is from an earlier release, which misread some kinds of mask; "
+        "let snakemake check it by asking for that folder, or run `lrtl prepare` again"
+    ]
 
 
 def _jpegs(paths: list[Path], size: tuple[int, int]) -> Iterator[tuple[str, bytes]]:
@@ -127,24 +268,24 @@ def _jpegs(paths: list[Path], size: tuple[int, int]) -> Iterator[tuple[str, byte
         yield path.stem, data if is_copied else encode_jpeg(pixels)
 
 
-def _is_misspelt(name: str) -> bool:
-    return name.lower().rstrip("s") == "annotation"
+def _size(frames: list[Path]) -> tuple[int, int]:
+    height, width, _ = next(read_pictures(frames[:1], lambda _text: None)).shape
+    return height, width
 
 
-def _level(folder: Path) -> Path:
-    """Step into `480p`, unless it is missing or is a sequence itself."""
-    return folder / LEVEL if (folder / LEVEL).is_dir() and not _images(folder / LEVEL) else folder
-
-
-def _entries(folder: Path | None) -> list[Path]:
-    """List a folder in natural order, without hidden entries. A missing folder is empty."""
-    paths = folder.iterdir() if folder and folder.is_dir() else ()
-    visible = (path for path in paths if not path.name.startswith((".", "__MACOSX")))
-    return sorted(visible, key=lambda path: natural(path.name))
-
-
-def _images(folder: Path | None) -> list[Path]:
-    return [path for path in _entries(folder) if path.suffix.lower() in SUFFIXES]
+def _level(folder: Path, *preferred: str) -> Path:
+    """Step into the folder of a resolution, if there is one that is not a sequence itself."""
+    found = subfolders(folder)
+    levels = {p.name: p for p in found if LEVEL.fullmatch(p.name) and not masks_in(p)}
+    if chosen := next((levels[name] for name in preferred if name in levels), None):
+        return chosen
+    if not levels or len(levels) < len(found):
+        return folder
+    if len(levels) > 1:
+        raise ValueError(
+            f"{folder} has the levels {', '.join(levels)}; keep one, or name one {USUAL_LEVEL}"
+        )
+    return found[0]
 
 
 def _digest(paths: list[Path]) -> str:

@@ -38,11 +38,7 @@ def folders_of(config: dict[str, Any]) -> dict[str, Path]:
 
 
 def datasets_of(config: dict[str, Any]) -> dict[str, Any]:
-    """Collect the built-in datasets and a config's folders, listing each folder once per process.
-
-    Raises:
-        ValueError: a folder's layout is wrong.
-    """
+    """Collect the built-in datasets and a config's folders, each listed once per process."""
     return DATASETS | {name: _listed(path.resolve()) for name, path in folders_of(config).items()}
 
 

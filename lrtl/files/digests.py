@@ -30,8 +30,12 @@ class Digest(NamedTuple):
     intact: bool | None  # whether it matches the checksums written with it; None without any
 
 
-def digest_of(path: Path) -> Digest | None:
-    """Hash a file or folder. The result is None if it does not exist."""
+def digest_of(path: Path, is_input: bool = False) -> Digest | None:
+    """Hash a file or folder. The result is None if it does not exist.
+
+    In a folder with checksums only the listed files count, because a file manager may have added
+    its own. In a user's folder of frames or annotations, which `is_input`, all files count.
+    """
     if path.is_dir():
         files, sums = dict(_files(str(path))), path / SUMS
     elif path.exists():
@@ -39,7 +43,8 @@ def digest_of(path: Path) -> Digest | None:
     else:
         return None
     stamp = stamp_of([*files.values(), *([str(sums)] if sums.exists() else [])])
-    return Digest(*remembered(str(path), stamp, lambda: _hash(path, files, sums)))
+    name = f"input {path}" if is_input and path.is_dir() else str(path)
+    return Digest(*remembered(name, stamp, lambda: _hash(path, files, sums, is_input)))
 
 
 def hash_values(values: Any) -> str:
@@ -84,10 +89,10 @@ def _files(folder: str, prefix: str = "") -> Iterator[tuple[str, str]]:
                 yield prefix + entry.name, entry.path
 
 
-def _hash(path: Path, files: dict[str, str], sums: Path) -> Digest:
+def _hash(path: Path, files: dict[str, str], sums: Path, is_input: bool) -> Digest:
     stated = _read_sums(sums)
     is_folder = path.is_dir()
-    if stated and is_folder:  # a file manager may have added files of its own
+    if stated and is_folder and not is_input:
         files = {name: file for name, file in files.items() if name in stated}
     found = {name: sha256_of(Path(file)) for name, file in sorted(files.items())}
     intact = None if stated is None else bool(stated) and found == stated

@@ -52,6 +52,8 @@ class Paths:
 
     def sequences(self, dataset: str, scored: bool = False) -> list[str]:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
+        if dataset in folders_of(self.config):
+            self.datasets[dataset].check(whole=self.config["sequences"] is None)
         available = self.config["clips"] if dataset == "clips" else self.datasets[dataset].SEQUENCES
         names = sequence_names(self.config, tuple(available))
         if scored:
@@ -334,7 +336,13 @@ class Paths:
 
     def archive(self, wildcards: Any) -> str | list:
         """Input: what a sequence is published in; nothing if the data set makes it itself."""
-        return self.datasets[wildcards.dataset].archive_of(wildcards.sequence) or []
+        dataset, sequence = self.datasets[wildcards.dataset], wildcards.sequence
+        if self.is_folder(wildcards):
+            if sequence not in dataset.SEQUENCES:  # the name is that of another dataset's sequence
+                dataset.check(whole=False)
+                raise ValueError(f"{dataset.frames} has no sequence {sequence}")
+            dataset.check_case(sequence, Path("results/datasets", wildcards.dataset))
+        return dataset.archive_of(sequence) or []
 
     def method(self, section: str, wildcards: Any) -> Method:
         """What does a job's work: its estimator, tracker or network, or a part of its merging."""

@@ -1,5 +1,6 @@
-"""A user's folder as a dataset: layouts, kinds of annotation, errors and later edits."""
+"""A user's folder as a dataset: layouts, errors and later edits."""
 
+import json
 import os
 import re
 import shutil
@@ -9,15 +10,17 @@ import pytest
 import yaml
 from PIL import Image
 
-from lrtl.datasets.folder import Folder, folder_changes
+from lrtl.datasets.folder import Folder, annotation_warnings, folder_changes
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import prepare
 from lrtl.evaluate.score import score_masks
+from lrtl.files.digests import digest_of
 from lrtl.files.images import write_mask
 from lrtl.files.tables import read_csv
+from lrtl.files.whole import write_sums
 from lrtl.settings.loading import load_config
 
-IDS = np.tile(np.arange(3, dtype=np.uint8).repeat(8), (16, 1))
+IDS = np.pad(np.tile(np.uint8([1, 2]).repeat(8), (16, 1)), ((4, 4), (0, 16)))
 
 
 def save(path, pixels=IDS):
@@ -38,35 +41,46 @@ def prepared(root):
     return Sequence.open(root / "out/a")
 
 
+def check(root):
+    folder = Folder(root)
+    folder.check()
+    for name in folder.SEQUENCES:
+        folder.check_case(name, root / "out")
+        folder.archive_of(name)
+
+
+@pytest.mark.parametrize("level", ["480p", "1080p", "Full-Resolution"])
 @pytest.mark.parametrize("levelled", [[], ["JPEGImages"], ["JPEGImages", "Annotations"]])
-def test_frames_are_in_natural_order_with_or_without_480p(root, levelled):
+def test_frames_are_in_natural_order_with_or_without_a_level(root, levelled, level, caplog):
     original = (root / "JPEGImages/a/1.jpg").read_bytes()
-    for name in ("._1.jpg", "Thumbs.db"):
-        (root / "JPEGImages/a" / name).touch()
+    for folder in ("JPEGImages", "JPEGImages/a", "Annotations", "Annotations/a"):
+        save(root / folder / "@eaDir/1.jpg/SYNOPHOTO_THUMB_M.jpg")
+        for name in ("._1.jpg", "Thumbs.db", "desktop.ini", "SHA256SUMS"):
+            (root / folder / name).touch()
+    (root / "Annotations/a/objects.json").touch()
     for kind in levelled:
-        os.renames(root / kind / "a", root / kind / "480p/a")
+        os.renames(root / kind / "a", root / kind / level / "a")
+    check(root)
     sequence = prepared(root)
     assert (sequence.frames, sequence.annotated) == (("1", "2", "10"), ("1",))
     assert (sequence.folder / "frames/1.jpg").read_bytes() == original
     assert np.array_equal(sequence.mask(0), IDS)
+    assert not caplog.text
 
 
-@pytest.mark.parametrize(
-    ("values", "ids"),
-    [
-        (np.array([False, True, True]), [0, 1, 1]),
-        (np.uint8([0, 255, 255]), [0, 1, 1]),
-        (np.uint8([0, 0, 0]), [0, 0, 0]),
-        (np.uint8([0, 3, 255]), [0, 3, 255]),
-        (np.uint8([0, 128, 255]), [0, 1, 2]),
-        (np.uint16([0, 1000, 65535]), [0, 1, 2]),
-        (np.uint8([[0, 0, 0], [0, 0, 255], [128, 0, 0]]), [0, 1, 2]),
-        (np.uint8([[255, 0], [255, 255], [0, 255]]), [0, 1, 0]),
-    ],
-)
-def test_kinds_of_annotation(root, values, ids):
-    save(root / "Annotations/a/1.png", values[IDS])
-    assert np.array_equal(prepared(root).mask(0), np.array(ids)[IDS])
+@pytest.mark.parametrize(("frame", "mask"), [(".ppm", ".pgm"), (".jfif", ".gif"), (".bmp", ".tif")])
+def test_other_formats_are_read(tmp_path, frame, mask):
+    for stem in "01":
+        save(tmp_path / f"JPEGImages/a/{stem}{frame}", np.dstack([100 * IDS] * 3))
+    save(tmp_path / f"Annotations/a/1{mask}")
+    assert np.array_equal(prepared(tmp_path).mask(1), IDS)
+
+
+def test_prepare_reports_what_it_read(root, capsys):
+    write_mask(root / "Annotations/a/2.png", np.uint8([0, 1, 255])[IDS])
+    prepared(root)
+    said = capsys.readouterr().err
+    assert re.findall(r"[\d.]+", said) == ["3", "2", "2", "25.0", "8.3"]
 
 
 @pytest.mark.parametrize(
@@ -76,7 +90,14 @@ def test_kinds_of_annotation(root, values, ids):
         ("Annotations", "annotation", "Annotations"),
         ("Annotations/a", "Annotations/b", "JPEGImages/b"),
         ("Annotations/a/1.png", "Annotations/1.png", "Annotations/SEQUENCE"),
-        ("Annotations/a/1.png", "Annotations/a/01.png", "JPEGImages/a/01.jpg"),
+        ("Annotations/a/1.png", "Annotations/a/01.png", "Annotations/a/1.png"),
+        ("Annotations/a/1.png", "Annotations/a/1_mask.png", "Annotations/a/1.png"),
+        ("Annotations/a/1.png", "Annotations/a/1.jpg.png", "Annotations/a/1.png"),
+        ("Annotations/a/1.png", "Annotations/a/7.png", "Annotations/a/7.png"),
+        ("Annotations/a/1.png", "JPEGImages/a/1_mask.png", "JPEGImages/a/1_mask.png"),
+        ("JPEGImages/a/10.png", "JPEGImages/b/images/10.png", "JPEGImages/b/images"),
+        ("JPEGImages/a/10.png", "JPEGImages/b/b.mp4", "JPEGImages/b/b.mp4"),
+        ("JPEGImages/a/10.png", "JPEGImages/A/10.png", "JPEGImages/A"),
         ("Annotations/a/1.png", "Annotations/a/1.jpg", "Annotations/a/1.png"),
         ("Annotations/a/1.png", "Annotations/a/cat/1.png", "Annotations/a/1.png"),
         ("JPEGImages/a/10.png", "JPEGImages/a/1.png", "JPEGImages/a/1.png"),
@@ -87,7 +108,49 @@ def test_kinds_of_annotation(root, values, ids):
 def test_a_wrong_layout_names_the_expected_path(root, old, new, named):
     os.renames(root / old, root / new)
     with pytest.raises(ValueError, match=re.escape(str(root / named))):
-        Folder(root)
+        check(root)
+
+
+@pytest.mark.parametrize(
+    ("added", "named"),
+    [
+        ("JPEGImages/b.mp4", None),
+        ("JPEGImages/a/take.mov", None),
+        ("JPEGImages/a/3.heic", None),
+        ("JPEGImages/a/2.json", None),
+        ("JPEGImages/a/cover.png", None),
+        ("JPEGImages/a/more/3.png", "JPEGImages/a/more"),
+        ("Annotations/a/all.json", None),
+        ("Annotations/instances.json", None),
+        ("Annotations_unsupervised/480p/a/1.png", "Annotations_unsupervised"),
+        ("Masks/a/1.png", "Masks"),
+        ("drawn/a/1.png", "drawn/a"),
+    ],
+)
+def test_a_file_that_is_left_out_or_odd_is_named(root, added, named, caplog):
+    shutil.rmtree(root / "Annotations")
+    (root / added).parent.mkdir(parents=True, exist_ok=True)
+    (root / added).touch()
+    check(root)
+    assert len(caplog.messages) == 1
+    assert (named or added).removeprefix("JPEGImages/a/") in caplog.text
+
+
+def test_a_folder_of_videos_gets_the_remedy(tmp_path):
+    (tmp_path / "b.mp4").touch()
+    with pytest.raises(ValueError, match=r"b\.mp4.*ffmpeg"):
+        check(tmp_path)
+
+
+def test_names_that_differ_in_case_are_refused_unless_both_are_prepared(root):
+    if (root / "JPEGImages/A").exists():
+        pytest.skip("needs a file system that tells case apart")
+    shutil.copytree(root / "JPEGImages/a", root / "JPEGImages/A")
+    with pytest.raises(ValueError, match=r"JPEGImages/A .*JPEGImages/a "):
+        check(root)
+    for name in "aA":
+        (root / "out" / name).mkdir(parents=True)
+    check(root)
 
 
 @pytest.mark.parametrize("name", ["JPEGImages/a/10.png", "Annotations/a/1.png"])
@@ -99,12 +162,6 @@ def test_a_bad_file_is_named(root, name, spoil):
     assert not (root / "out/a").exists()
 
 
-def test_a_soft_mask_is_refused(root):
-    save(root / "Annotations/a/1.png", np.arange(IDS.size).astype(np.uint8).reshape(IDS.shape))
-    with pytest.raises(ValueError, match="Annotations/a/1"):
-        prepared(root)
-
-
 def test_content_decides_what_has_changed(root):
     source = yaml.safe_load((prepared(root).folder / "sequence.json").read_text())["source"]
     folders = root / "JPEGImages/a", root / "Annotations/a"
@@ -113,6 +170,34 @@ def test_content_decides_what_has_changed(root):
     assert folder_changes(source, folders[0]) == ["Annotations has changed"]
     save(folders[0] / "1.jpg", 50 * IDS)
     assert str(folders[0]) in folder_changes(source, *folders)[0]
+
+
+def test_files_beside_checksums_count_in_an_input(root):
+    folder = root / "Annotations/a"
+    before = digest_of(folder).data
+    write_sums(folder)
+    assert digest_of(folder, is_input=True).data == before
+    write_mask(folder / "2.png", IDS)
+    assert digest_of(folder).data == before != digest_of(folder, is_input=True).data
+
+
+def test_masks_of_an_earlier_reader_are_compared_with_their_source(root):
+    out, folders = prepared(root).folder, (root / "JPEGImages/a", root / "Annotations/a")
+    about = json.loads((out / "sequence.json").read_text())
+    about["source"] = {kind: {"sha256": one["sha256"]} for kind, one in about["source"].items()}
+    (out / "sequence.json").write_text(json.dumps(about))
+    assert str(out) in annotation_warnings(out)[0]
+    assert folder_changes(about["source"], *folders, prepared=out) == []
+    write_mask(out / "masks/1.png", IDS == 0)
+    assert "Annotations/a/1.png" in folder_changes(about["source"], *folders, prepared=out)[0]
+
+
+def test_scoring_repeats_a_guess(root, capsys):
+    save(root / "Annotations/a/1.png", 100 * IDS)
+    prepared(root)
+    write_mask(root / "masks/a/1.png", IDS == 1)
+    score_masks(root / "masks", "mine", root / "out")
+    assert "Annotations/a/1.png" in capsys.readouterr().out
 
 
 def test_a_single_annotation_of_the_first_frame_is_scored(root):
