@@ -21,6 +21,7 @@ from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     MASK_WORD,
     SPLIT_VIDEO,
+    LayoutError,
     and_more,
     check_sequence,
     entries,
@@ -64,7 +65,7 @@ class Folder:
         self._needed: dict[tuple[Path, str], str] = {}
         try:
             self._list()
-        except (OSError, ValueError) as error:
+        except (OSError, LayoutError) as error:
             self._problem = str(error)
             if not self.SEQUENCES:  # no rule matches their outputs, so no error may say why
                 self._warn([f"A dataset is not available: {error}"])
@@ -76,19 +77,19 @@ class Folder:
             whole: whether all sequences are needed. If not, a misnamed one is only a warning.
 
         Raises:
-            ValueError: the layout is wrong. The message has the path that was expected.
+            LayoutError: the layout is wrong. The message has the path that was expected.
         """
         if self._problem:
-            raise ValueError(self._problem)
+            raise LayoutError(self._problem)
         if whole and self._misnamed:
-            raise ValueError(self._misnamed[0])
+            raise LayoutError(self._misnamed[0])
         self._warn([*self._misnamed, *self._unread])
 
     def check_case(self, sequence: str, prepared: Path) -> None:
         """Refuse a sequence whose outputs in `prepared` could overwrite those of a needed one."""
         other = self._needed.setdefault((prepared, folded(sequence)), sequence)
         if other != sequence and not {other, sequence} <= {p.name for p in entries(prepared)}:
-            raise ValueError(
+            raise LayoutError(
                 f"{self.frames / other} and {self.frames / sequence} differ only in case, so their "
                 "results would overwrite each other on some file systems; rename one"
             )
@@ -97,7 +98,7 @@ class Folder:
         """Name the folder of a sequence's frames, and that of its annotations if it has any.
 
         Raises:
-            ValueError: the layout of the dataset or of this sequence is wrong.
+            LayoutError: the layout of the dataset or of this sequence is wrong.
         """
         self.check(whole=False)
         self._warn(check_sequence(self.frames / sequence, self.annotations / sequence))
@@ -112,19 +113,23 @@ class Folder:
     def _list(self) -> None:
         root = self.root
         if not root.is_dir():
-            raise ValueError(f"{root} is not a folder; correct `folder` in the config, or mount it")
+            raise LayoutError(
+                f"{root} is not a folder; correct `folder` in the config, or mount it"
+            )
         self.frames = _level(root / FRAMES, USUAL_LEVEL)
         self.annotations = _level(root / ANNOTATIONS, self.frames.name, USUAL_LEVEL)
         names = [path.name for path in subfolders(self.frames)]
         if not names:
-            raise ValueError(self._without_sequences())
+            raise LayoutError(self._without_sequences())
         self.SEQUENCES = tuple(name for name in names if not UNUSABLE_NAME.search(name))
         self.SCORED = tuple(name for name in self.SEQUENCES if masks_in(self.annotations / name))
         for path in subfolders(root):
             if not self.annotations.exists() and path.name.lower().rstrip("s") == "annotation":
-                raise ValueError(f"{path} would be ignored; rename it to {root / ANNOTATIONS}")
+                raise LayoutError(f"{path} would be ignored; rename it to {root / ANNOTATIONS}")
         if loose := masks_in(self.annotations):
-            raise ValueError(f"{loose[0]} has no sequence; move it to {self.annotations}/SEQUENCE/")
+            raise LayoutError(
+                f"{loose[0]} has no sequence; move it to {self.annotations}/SEQUENCE/"
+            )
         self._misnamed, self._unread = [*self._find_misnamed(names)], [*self._find_unread()]
 
     def _without_sequences(self) -> str:
@@ -282,7 +287,7 @@ def _level(folder: Path, *preferred: str) -> Path:
     if not levels or len(levels) < len(found):
         return folder
     if len(levels) > 1:
-        raise ValueError(
+        raise LayoutError(
             f"{folder} has the levels {', '.join(levels)}; keep one, or name one {USUAL_LEVEL}"
         )
     return found[0]

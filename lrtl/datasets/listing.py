@@ -22,6 +22,10 @@ DIGITS = re.compile(r"\d+")
 SPLIT_VIDEO = "split a video into frames, as with `ffmpeg -i VIDEO -q:v 2 SEQUENCE/%05d.jpg`"
 
 
+class LayoutError(ValueError):
+    """The files of a user's dataset are misnamed or misplaced."""
+
+
 def entries(folder: Path | None) -> list[Path]:
     """List a folder in natural order, without clutter. A missing folder is empty."""
     paths = folder.iterdir() if folder and folder.is_dir() else ()
@@ -66,25 +70,25 @@ def check_sequence(frames: Path, annotations: Path | None) -> list[str]:
         Warnings about files that are left out, or that may not be frames.
 
     Raises:
-        ValueError: the files are no sequence. The message names one, and the remedy.
+        LayoutError: the files are no sequence. The message names one, and the remedy.
     """
     images, masks = frames_in(frames), masks_in(annotations)
     _check_distinct(images, "remove one, or move it to the annotations if it is a mask")
     if len(images) < 2:
-        raise ValueError(_too_few(frames, images))
+        raise LayoutError(_too_few(frames, images))
     mixed = _check_patterns(images)
     stems = dict.fromkeys(path.stem for path in images)
     for path in masks:
         if path.suffix.lower() in LOSSY_SUFFIXES:
-            raise ValueError(
+            raise LayoutError(
                 f"{path} has a lossy format, which adds noise to a mask; threshold it to black and "
                 f"white, and save it as {path.with_suffix('.png')}"
             )
         if path.stem not in stems:
-            raise ValueError(_without_frame(path, images))
+            raise LayoutError(_without_frame(path, images))
     _check_distinct(masks, "remove one")
     if not masks and (nested := [m for sub in subfolders(annotations) for m in masks_in(sub)]):
-        raise ValueError(
+        raise LayoutError(
             f"{nested[0]} is in a subfolder; join the objects of a frame in one mask, such as "
             f"{annotations}/{images[0].stem}.png"
         )
@@ -95,7 +99,7 @@ def _check_distinct(paths: list[Path], remedy: str) -> None:
     seen: dict[str, Path] = {}
     for path in paths:
         if (other := seen.setdefault(folded(path.stem), path)) != path:
-            raise ValueError(f"{other} and {path} are named after the same frame; {remedy}")
+            raise LayoutError(f"{other} and {path} are named after the same frame; {remedy}")
 
 
 def _too_few(folder: Path, images: list[Path]) -> str:
@@ -123,7 +127,7 @@ def _check_patterns(images: list[Path]) -> list[str]:
     examples = [*{_pattern(path): path for path in reversed(images)}.values()]
     masks = [path for path in examples if MASK_WORD.search(path.stem)]
     if masks and (others := [path for path in examples if path not in masks]):
-        raise ValueError(
+        raise LayoutError(
             f"{masks[0]} looks like a mask beside the frame {others[0].name}; move masks to "
             f"Annotations/{masks[0].parent.name}/, and name them after their frames"
         )

@@ -11,6 +11,7 @@ from typing import Any
 
 from snakemake.io import expand, local
 
+from lrtl.datasets.listing import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import (
@@ -60,7 +61,7 @@ class Paths:
             names = [name for name in names if name in self.datasets[dataset].SCORED]
             if not names and dataset in folders_of(self.config):
                 expected = self.datasets[dataset].annotations
-                raise ValueError(f"scores of {dataset} need ground truth in {expected}/SEQUENCE/")
+                raise LayoutError(f"scores of {dataset} need ground truth in {expected}/SEQUENCE/")
             if not names:
                 scored_on = ", ".join(self.datasets[dataset].SCORED)
                 remedy = f"add one of {scored_on} to config.sequences"
@@ -340,7 +341,7 @@ class Paths:
         if self.is_folder(wildcards):
             if sequence not in dataset.SEQUENCES:  # the name is that of another dataset's sequence
                 dataset.check(whole=False)
-                raise ValueError(f"{dataset.frames} has no sequence {sequence}")
+                raise LayoutError(f"{dataset.frames} has no sequence {sequence}")
             dataset.check_case(sequence, Path("results/datasets", wildcards.dataset))
         return dataset.archive_of(sequence) or []
 
