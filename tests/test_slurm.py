@@ -15,6 +15,7 @@ import pytest
 from tests.conftest import command_line, edit, environment, snakemake
 from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
 from tests.test_miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
+from tests.workflow.projects import NAME, RUN, lay_out_project
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
 MARK = "# Of tests/test_slurm.py\n"
@@ -188,6 +189,39 @@ def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkey
     log = (checkout / f"logs/{store}.log").read_text()
     assert run.returncode and "asked for a GPU" in log
     assert not (checkout / f"results/{store}.zarr").exists()
+
+
+def test_names_and_paths_stay_text(tmp_path, slurm):
+    """They pass through a group's job and a single one, and no shell reads them."""
+    project = ask_every_second(lay_out_project(tmp_path / 'it\'s a "$(touch ran)" project'))
+    (mirror := tmp_path / "bob's `touch ran` \\ mirror").mkdir()
+    flow = f"results/flow/mine/{NAME}/dis_fast.zarr"
+    run = snakemake(project, *THROUGH_SLURM, "--retries=0", flow, config=[f"mirror={mirror}"])
+    assert run.returncode == 0, run.stdout + run.stderr
+    assert run.stderr.count("has been submitted with SLURM jobid") == 2
+    assert (project / flow).exists() and not [*tmp_path.rglob("ran")]
+
+
+def test_a_node_runs_only_its_job_with_the_settings_of_its_submission(tmp_path, slurm):
+    project, config = ask_every_second(lay_out_project(tmp_path / "project")), ["preset=short"]
+    start, weights = (f"{RUN.format(name)}/weights.safetensors" for name in ("first", "second"))
+    assert snakemake(project, start, config=config).returncode == 0
+    (project / f"results/flow/mine/{NAME}/dis_fast.zarr/.snakemake_timestamp").touch()
+    trained, settings = (project / start).stat().st_mtime_ns, (project / "config.yaml").read_text()
+
+    output_of("scontrol", "update", f"nodename={NODE}", "state=drain", "reason=test")
+    command = command_line(*THROUGH_SLURM, "--retries=0", weights, config=config)
+    with subprocess.Popen(command, cwd=project, env=environment()) as through_slurm:
+        try:
+            wait_for(job_id)
+            edit(project, "{steps: 2", "{steps: 3")
+        finally:
+            output_of("scontrol", "update", f"nodename={NODE}", "state=resume")
+        assert through_slurm.wait() == 0
+    assert (project / start).stat().st_mtime_ns == trained
+    assert re.search(r"\bsteps: 2\b", (project / weights).with_name("config.yaml").read_text())
+    (project / "config.yaml").write_text(settings)
+    assert "Nothing to be done" in snakemake(project, "-n", weights, config=config).stdout
 
 
 def test_masks_and_scores_through_slurm(checkout, slurm, demo_run, monkeypatch):

@@ -1,4 +1,4 @@
-"""The only module that touches Snakemake's internals. It makes Snakemake follow the cache.
+"""Make Snakemake follow the cache. Only this module and `quoting` touch its internals.
 
 No public mechanism can do that. `ancient()` misses changed data, `update()` copies every output
 and queues an empty job for it, and the rerun triggers apply to all rules alike. So this module
@@ -8,6 +8,7 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 - `postprocess` is the first step under the folder's lock. Kept outputs are restored there.
 - `register_running` and `finish` come before and after each job.
 - `clean` is `--delete-all-output`.
+- `check_output_mtime` fails a job that has an input dated in the future.
 
 The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
 """
@@ -17,6 +18,7 @@ import logging
 import os
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager
+from copy import deepcopy
 from functools import partial
 from operator import attrgetter
 from pathlib import Path
@@ -24,21 +26,26 @@ from typing import Any
 
 import snakemake
 from snakemake.exceptions import WorkflowError
+from snakemake.settings.types import SharedFSUsage
 
 from lrtl.compat.commands import upgrade_rule_names
 from lrtl.files.formats import LaterFormatError
-from lrtl.machine.cores import GPU_REQUIRED
+from lrtl.machine.cores import FETCH_MIRROR, GPU_REQUIRED
+from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import Call, before_jobs
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.rules import describe, own_rules
+from lrtl.workflow.submission import SUBMISSION, Submission, check_submitted
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
 WORKFLOW_INTERNALS = ("_prepare_dag", "_build_dag", "dag_settings", "is_main_process")
+SHARED_FOLDER = {SharedFSUsage.SOURCES, SharedFSUsage.PERSISTENCE}
+WRAPPED = ("update_needrun", "postprocess", "register_running", "finish", "clean")
 DAG_INTERNALS = (
-    *("update_needrun", "postprocess", "register_running", "finish", "clean", "toposorted"),
+    *(*WRAPPED, "check_output_mtime", "toposorted"),
     *("_dependencies", "depending", "_finished", "_needrun", "_ready_jobs", "_running", "_reason"),
     *("_len", "forcerules", "forcefiles", "targetrules", "targetfiles"),
     *("workflow.persistence.metadata", "workflow.persistence.cleanup"),
@@ -47,8 +54,12 @@ DAG_INTERNALS = (
 logger = logging.getLogger(__name__)
 
 
-def attach(workflow: Any) -> None:
+def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
     """Put an adapter between a workflow and its DAG, unless there is one.
+
+    Args:
+        workflow: Snakemake's workflow.
+        config: the checked config, which a cluster's jobs receive.
 
     Raises:
         WorkflowError: this is not the Snakemake that the adapter was written for.
@@ -58,7 +69,8 @@ def attach(workflow: Any) -> None:
     if not snakemake.__version__.startswith(f"{TESTED_VERSION}."):
         raise _unsupported("is not the tested version")
     _require(workflow, WORKFLOW_INTERNALS)
-    workflow.lrtl_adapter = adapter = Adapter(workflow)
+    workflow.lrtl_adapter = adapter = Adapter(workflow, deepcopy(config))
+    quoting.install()
     _wrap(workflow, "_prepare_dag", adapter.prepare_dag)
     _wrap(workflow, "_build_dag", adapter.build_dag)
 
@@ -87,8 +99,9 @@ class Adapter:
     A `node` is one of Snakemake's jobs, and a `job` is one of lrtl's.
     """
 
-    def __init__(self, workflow: Any) -> None:
-        self.workflow = workflow
+    def __init__(self, workflow: Any, config: dict[str, Any] | None = None) -> None:
+        self.workflow, self.config = workflow, config
+        self.submission: Submission | None = None
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
@@ -107,23 +120,23 @@ class Adapter:
         return workflow.executor_plugin is not None and not (workflow.dryrun or workflow.touch)
 
     def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
-        """Translate the rule names of earlier releases."""
+        """Translate the rule names of earlier releases, and decode the wildcards of a job."""
         settings, rules = self.workflow.dag_settings, {rule.name for rule in self.workflow.rules}
         for option in ("forcerun", "until", "omit_from", "allowed_rules"):
             if names := getattr(settings, option):
                 setattr(settings, option, upgrade_rule_names(names, rules))
+        if not self.workflow.is_main_process:
+            settings.target_jobs = quoting.decode_targets(settings.target_jobs)
         prepare(*arguments, **options)
 
     def build_dag(self, build: Callable[[], None]) -> None:
-        """Wrap the DAG of the main process. A cluster's job only runs what it was given."""
-        workflow, dag = self.workflow, self.dag
-        if not workflow.is_main_process:
-            build()
-            if workflow.remote_exec and any(node.resources.get("gpu") for node in dag.targetjobs):
-                os.environ[GPU_REQUIRED] = "1"
-            return
+        """Wrap the DAG, and build it."""
+        dag = self.dag
         _require(dag, DAG_INTERNALS)
-        for name in ("update_needrun", "postprocess", "register_running", "finish", "clean"):
+        _wrap(dag, "check_output_mtime", self.check_output_mtime)
+        if not self.workflow.is_main_process:
+            return self._build_on_node(build)
+        for name in WRAPPED:
             _wrap(dag, name, getattr(self, name))
         gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
@@ -133,6 +146,11 @@ class Adapter:
             gc.enable()
         if not self.has_judged:
             raise _unsupported("has bypassed lrtl's choice of jobs")
+
+    async def check_output_mtime(self, check: Callable[..., Any], node: Any, outputs: Any) -> None:
+        """Compare dates only for the rules of users. Dates decide nothing for those of lrtl."""
+        if node not in self.described:
+            await check(node, outputs)
 
     async def update_needrun(self, update: Callable[..., Any], **options: Any) -> None:
         """Let the cache choose among lrtl's jobs, and Snakemake among the others."""
@@ -166,10 +184,10 @@ class Adapter:
             nodes = [n for n in self.described if dag.needrun(n) and not dag.finished(n)]
             jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
-            try:
+            with as_workflow_error():
                 before_jobs(self._call(), jobs, self.cache, [*planned.values()])
-            except ValueError as error:
-                raise WorkflowError(str(error)) from None
+                if self.writes and workflow.non_local_exec:
+                    self._prepare_submission()
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -220,20 +238,57 @@ class Adapter:
         for job in () if options.get("dryrun") else self.cached.values():
             remove_records(job)
 
-    def _read_dag(self) -> Verdicts:
-        """Turn Snakemake's jobs into data."""
+    def _prepare_submission(self) -> None:
+        """Check that jobs can be submitted, and give them this call's settings."""
+        workflow, given = self.workflow, self.workflow.config_settings
+        if missing := quoting.install():
+            problem = f"Snakemake's executors lack {missing[0]}, so names would not be safe"
+            raise ValueError(f"{problem}. Install the versions in envs/constraints.txt.")
+        if workflow.executor_plugin.name == "slurm":
+            logs = workflow.executor_settings.logdir or Path.cwd()
+            quoting.check_log_folder(Path(workflow.workdir_init, logs))
+        # Without a shared folder, jobs get an archive of the files as they are now.
+        if SHARED_FOLDER.issubset(workflow.storage_settings.shared_fs_usage):
+            submits_only = workflow.remote_execution_settings.immediate_submit
+            self.submission = self.submission or Submission(outlives_call=submits_only)
+            jobs = [self.described[node] for node in self.cached]
+            given.configfiles = [self.submission.write(given.overwrite_config, self.config, jobs)]
+            given.config_args = []
+        workflow.register_envvars(*{SUBMISSION, FETCH_MIRROR} & os.environ.keys())
+
+    def _build_on_node(self, build: Callable[[], None]) -> None:
+        """Plan only the given jobs. Snakemake would judge others of their rules by dates."""
         dag = self.dag
+
+        async def update_given(update: Callable[..., Any], **options: Any) -> None:
+            with _hidden(dag, {*dag.jobs} - dag.targetjobs - dag._finished):
+                await update(**options)
+
+        _wrap(dag, "update_needrun", update_given)
+        build()
+        self._describe(dag.targetjobs)
+        with as_workflow_error():
+            check_submitted(job for job in self.described.values() if job.outputs)
+        if self.workflow.remote_exec and any(node.resources.get("gpu") for node in dag.targetjobs):
+            os.environ[GPU_REQUIRED] = "1"
+
+    def _describe(self, nodes: Iterable[Any]) -> None:
+        """Turn the jobs of lrtl's rules into data."""
         rules = own_rules({rule.name: rule.shellcmd for rule in self.workflow.rules})
-        dag.update_jobids()  # a command cannot be formatted without
-        self.described, self.cached, nodes = {}, {}, {}
-        for node in (node for level in dag.toposorted() for node in level):
-            if node.rule.name in rules and (command := Command.from_shell(node.shellcmd)):
-                job = describe(
-                    node.rule.name, node.wildcards_dict, command, node.input, node.output
-                )
-                self.described[node] = job
-                if job.outputs and not any(file.is_storage for file in (*node.output, *node.input)):
-                    nodes[job.name] = node  # the job that finishes a store comes after its parts
+        self.dag.update_jobids()  # a command cannot be formatted without
+        self.described = {
+            node: describe(node.rule.name, node.wildcards_dict, command, node.input, node.output)
+            for node in nodes
+            if node.rule.name in rules and (command := Command.from_shell(node.shellcmd))
+        }
+
+    def _read_dag(self) -> Verdicts:
+        """Set up the cache for Snakemake's jobs."""
+        self._describe(node for level in self.dag.toposorted() for node in level)
+        self.cached, nodes = {}, {}
+        for node, job in self.described.items():
+            if job.outputs and not any(file.is_storage for file in (*node.output, *node.input)):
+                nodes[job.name] = node  # the job that finishes a store comes after its parts
         for node, job in self.described.items():
             if job.outputs and job.name in nodes:
                 self.cached[node] = self.described[nodes[job.name]]
@@ -337,6 +392,15 @@ class _Reasons(tuple[str, ...]):
 
     def __str__(self) -> str:
         return "; ".join(self)
+
+
+@contextmanager
+def as_workflow_error() -> Generator[None]:
+    """Have Snakemake print a `ValueError` as a message, without a traceback."""
+    try:
+        yield
+    except ValueError as error:
+        raise WorkflowError(str(error)) from None
 
 
 @contextmanager

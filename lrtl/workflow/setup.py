@@ -1,12 +1,10 @@
 """Set up the workflow when Snakemake reads the Snakefile."""
 
 import os
+import re
 import sys
 from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
-
-from snakemake.exceptions import WorkflowError
 
 from lrtl.datasets.registry import datasets_of
 from lrtl.machine.cores import FETCH_MIRROR
@@ -18,6 +16,7 @@ from lrtl.settings.loading import user_config
 from lrtl.settings.resolve import merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
+from lrtl.workflow.submission import SUBMISSION, submitted_config
 
 
 def configure(workflow: Any, config: dict[str, Any]) -> None:
@@ -25,41 +24,59 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
 
     The layers are the defaults beside the calling Snakefile, the user's `config.yaml`, the files of
     `--configfile` and the settings of `--config`. The user's file is that of the working folder, or
-    else the one beside the main Snakefile.
+    else the one beside the main Snakefile. A cluster's job takes the config of its submission.
 
     Raises:
         WorkflowError: a file or a setting is not valid.
     """
     collect_warnings()
+    with adapter.as_workflow_error():
+        require_linux("The workflow")
+        submitted = None if workflow.is_main_process else submitted_config()
+        stated = submitted or _read_config(workflow)
+    _hide_password(workflow, stated)
+    config |= stated
+    attach(workflow, stated)
+
+
+def _read_config(workflow: Any) -> dict[str, Any]:
     given = workflow.config_settings
     own = user_config(Path()) or user_config(Path(str(workflow.basedir)))
     files = [*([own] if own else []), *given.configfiles]
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
-    try:
-        require_linux("The workflow")
-        stated = layered(root, files, given.config)
-        check(stated)
-        datasets_of(stated)  # checks the layout of users' folders
-    except ValueError as error:
-        raise WorkflowError(str(error)) from None
+    stated = layered(root, files, given.config)
+    check(stated)
+    datasets_of(stated)  # checks the layout of users' folders
     stated["experiments"] |= merged_as_papers(stated)
-    config |= stated
     if own:
         workflow.configfiles.append(own)  # reports show it, and remote jobs receive it
-    attach(workflow)
+    return stated
 
 
-def attach(workflow: Any) -> None:
+def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
     """Make a workflow reuse outputs by their content, and check the machine before any job."""
     collect_warnings()
     os.environ[TIMINGS] = str(FOLDER)
     os.environ["LRTL_PYTHON"] = sys.executable  # for envs/*.post-deploy.sh
-    _hide_password(workflow.config)
-    adapter.attach(workflow)
+    if workflow.is_main_process:
+        os.environ.pop(SUBMISSION, None)  # that of a job which has started this call
+    _hide_password(workflow, workflow.config)
+    adapter.attach(workflow, config)
 
 
-def _hide_password(config: dict[str, Any]) -> None:
-    """Pass a mirror with a login through the environment, so that no printed command has it."""
-    mirror = config.get("mirror") or ""
-    if "://" in mirror and "@" in urlsplit(mirror).netloc:
-        os.environ[FETCH_MIRROR], config["mirror"] = mirror, None
+def _hide_password(workflow: Any, config: dict[str, Any]) -> None:
+    """Pass a mirror with a login through the environment, so that no command or log has it."""
+    if _has_login(config.get("mirror")):
+        os.environ[FETCH_MIRROR], config["mirror"] = config["mirror"], None
+    given = workflow.config_settings  # Snakemake hands these on to jobs, and logs `sys.argv`
+    if _has_login(given.overwrite_config.get("mirror")):
+        given.overwrite_config["mirror"] = None
+    for words in (given.config_args, sys.argv):
+        for index, word in enumerate(words):
+            flag, _, mirror = word.partition("mirror=")
+            if _has_login(mirror):
+                words[index] = f"{flag}mirror="
+
+
+def _has_login(mirror: Any) -> bool:
+    return isinstance(mirror, str) and bool(re.search(r"://[^/?#]*@", mirror))

@@ -1,0 +1,95 @@
+"""Keep names and paths intact in the commands by which Snakemake starts itself for a job.
+
+Such a command passes through up to three shells: that of `sbatch --wrap="..."` on the login node,
+the batch script, and that of `srun`. Snakemake quotes with `repr`, which lets a shell expand `$`
+and backticks. It has no option for that, so this module replaces the functions that do it.
+"""
+
+import base64
+import os
+import re
+import shlex
+import sys
+from collections.abc import Callable, Iterable
+from functools import cache, partial, partialmethod
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+from urllib.parse import unquote
+
+INTERFACE, SLURM = "snakemake_interface_executor_plugins", "snakemake_executor_plugin_slurm"
+LOST_IN_WILDCARD = re.compile(r"""[%,'"]""")  # `--target-jobs` splits at commas and strips quotes
+ACTIVE_IN_WRAP = re.compile(r'[$`"\\]')  # a shell reads these between double quotes
+LOG_PATTERN = re.compile(r"[%\\]")  # Slurm reads these in the path of a log
+
+
+@cache
+def install() -> list[str]:
+    """Replace the functions once per process, and list those that were not found."""
+    real = import_module(f"{INTERFACE}.executors.real")
+    wrappers = [
+        (import_module(f"{INTERFACE}.utils"), "format_cli_value", _format_value),
+        (real, "encode_target_jobs_cli_args", _encode_targets),
+        (real.RealExecutor, "format_job_exec", _format_command),
+    ]
+    if SLURM in sys.modules:  # Snakemake has imported every installed executor
+        wrappers.append((sys.modules[SLURM], "get_job_wildcards", _name_log_folder))
+    missing = [name for owner, name, _ in wrappers if not hasattr(owner, name)]
+    for owner, name, wrapper in wrappers:
+        if name not in missing:
+            bind = partialmethod if isinstance(owner, type) else partial
+            setattr(owner, name, bind(wrapper, getattr(owner, name)))
+    return missing
+
+
+def decode_targets(targets: Iterable[Any]) -> list[Any]:
+    """Restore the wildcards of the `--target-jobs` that a job has received."""
+    return _map_wildcards(unquote, targets)
+
+
+def check_log_folder(folder: Path) -> None:
+    """Check that Slurm can write its logs to a folder.
+
+    Raises:
+        ValueError: Slurm would take the path for a pattern.
+    """
+    if found := LOG_PATTERN.search(str(folder)):
+        raise ValueError(
+            f"Slurm cannot write logs to {folder}, because of the {found[0]} in that path. "
+            "Rename the folder, or choose another one with `--slurm-logdir`."
+        )
+
+
+def _format_value(
+    original: Callable[..., str], value: Any, quote: bool = False, base64_encode: bool = False
+) -> str:
+    if isinstance(value, str) and quote and not base64_encode:
+        return shlex.quote(str(value))
+    return original(value, quote=quote, base64_encode=base64_encode)
+
+
+def _encode_targets(original: Callable[..., list[str]], targets: Iterable[Any]) -> list[str]:
+    encode = partial(LOST_IN_WILDCARD.sub, lambda found: f"%{ord(found[0]):02X}")
+    return original(_map_wildcards(encode, targets))
+
+
+def _map_wildcards(function: Callable[[str], str], targets: Iterable[Any]) -> list[Any]:
+    return [
+        one._replace(wildcards_dict={k: function(str(v)) for k, v in one.wildcards_dict.items()})
+        for one in targets
+    ]
+
+
+def _format_command(executor: Any, original: Callable[..., str], job: Any) -> str:
+    """Quote the path of Python, and encode a command that `--wrap="..."` would change."""
+    python = sys.executable
+    command = original(executor, job).replace(f"{python} -m ", f"{shlex.quote(python)} -m ")
+    if type(executor).__module__ != SLURM or not ACTIVE_IN_WRAP.search(command):
+        return command
+    # Escaping would not do: the plugin also uses the command unquoted, and appends arguments.
+    script = base64.b64encode(os.fsencode(f'{command} "$@"')).decode()
+    return f"echo {script} | base64 -d | sh -s --"
+
+
+def _name_log_folder(original: Callable[..., str], job: Any) -> str:
+    return LOG_PATTERN.sub("_", original(job))
