@@ -16,6 +16,7 @@ The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
 import gc
 import logging
 import os
+import re
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager
 from copy import deepcopy
@@ -25,10 +26,11 @@ from pathlib import Path
 from typing import Any
 
 import snakemake
-from snakemake.exceptions import WorkflowError
+from snakemake.exceptions import InputFunctionException, WorkflowError
 from snakemake.settings.types import SharedFSUsage
 
 from lrtl.compat.commands import upgrade_rule_names
+from lrtl.datasets.listing import LayoutError
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import FETCH_MIRROR, GPU_REQUIRED
 from lrtl.workflow import quoting
@@ -141,6 +143,10 @@ class Adapter:
         gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
             build()
+        except InputFunctionException as error:  # a user's folder needs no traceback
+            if said := re.search(rf"(?s){LayoutError.__name__}: (.*)\nWildcards:", str(error)):
+                raise WorkflowError(said[1]) from None
+            raise
         finally:
             gc.freeze()
             gc.enable()

@@ -170,7 +170,8 @@ def _command_changes(job: Job, before: LastRun | None) -> list[str]:
 def _sequence_changes(record: Record, command: Command, _planned: Planned) -> list[str]:
     source, changed = record["source"], []
     if FRAMES in source:
-        return folder_changes(source, *map(Path, command.flags["archive"]))
+        folders = map(Path, command.flags["archive"])
+        return folder_changes(source, *folders, prepared=Path(command.value("out")))
     for archive in filter(Path.exists, map(Path, command.flags.get("archive", []))):
         if archive.suffix == ".json":  # the description of a user's clip, which may have moved
             shot = json.loads(archive.read_text())

@@ -10,6 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lrtl.datasets.folder import READER
+from lrtl.datasets.registry import DATASETS
 from lrtl.files.code import Code
 from lrtl.files.digests import hash_values
 from lrtl.files.formats import FORMAT, check_format
@@ -88,7 +90,10 @@ def settings_of(job: Job) -> Settings:
         for name, values in command.flags.items()
         if name not in ignored and not inputs.issuperset(values or [""])
     }
-    return {name: " ".join(words) for name, words in Command(command.verb, flags).meaning().items()}
+    meaning = Command(command.verb, flags).meaning()
+    is_folder = command.verb == "prepare" and command.value("dataset") not in DATASETS
+    settings = {name: " ".join(words) for name, words in meaning.items()}
+    return settings | READER if is_folder else settings
 
 
 def ignored_flags(command: Command) -> list[str]:

@@ -6,7 +6,6 @@ import sys
 from pathlib import Path
 from typing import Any
 
-from lrtl.datasets.registry import datasets_of
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.machine.system import require_linux
 from lrtl.machine.timings import FOLDER, TIMINGS
@@ -46,7 +45,6 @@ def _read_config(workflow: Any) -> dict[str, Any]:
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
     stated = layered(root, files, given.config)
     check(stated)
-    datasets_of(stated)  # checks the layout of users' folders
     stated["experiments"] |= merged_as_papers(stated)
     if own:
         workflow.configfiles.append(own)  # reports show it, and remote jobs receive it

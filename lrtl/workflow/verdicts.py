@@ -104,7 +104,8 @@ class Verdicts:
     def digest(self, path: str) -> Digest | None:
         """Hash a path once per call. Kept copies change their names, so they are not memoised."""
         if path not in self._digests or path.startswith(f"{REPLACED}/"):
-            digest = digest_of(Path(path))
+            is_input = any(job.command.verb == "prepare" for job in self.readers.get(path, ()))
+            digest = digest_of(Path(path), is_input)
             if path.startswith(SHOTS) and (shot := read_json(Path(path))):
                 data = hash_values(shot | {"clip": None})  # a clip that has moved is the same
                 digest = Digest(data, data, None)
@@ -193,6 +194,8 @@ class Verdicts:
         if job.name not in found:
             return Verdict()
         record = read_record(home)
+        if record and record.settings.get("reader") != self.settings[job.name].get("reader"):
+            record = None  # adoption compares the sequence with today's reading of its folder
         if damaged := [path for path, digest in found.items() if digest.intact is False]:
             adoption.refuse_later_format(job, home)
             if job.name in damaged or not record:
