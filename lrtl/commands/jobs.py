@@ -9,10 +9,11 @@ import sys
 import tempfile
 import threading
 from collections.abc import Callable, Generator, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
+from lrtl.files.locks import locked
 from lrtl.settings.layers import FROM_CHECKOUT, PACKAGE, ROOT
 
 SNAKEMAKE = [sys.executable, "-m", "snakemake"]
@@ -93,25 +94,9 @@ def _takes_files(folder: str) -> bool:
 def alone(work: Path) -> Generator[IO]:
     """Hold a lock on a folder of the workflow; Snakemake's own, left by a kill, is taken off."""
     work.mkdir(parents=True, exist_ok=True)
-    with open(work / LOCK, "w") as lock, ExitStack() as held:
-        try:
-            _hold(lock, held)
-        except (BlockingIOError, TimeoutError):
-            raise ValueError(f"another lrtl process is using {work}; wait for it") from None
+    with locked(work / LOCK, wait=False) as lock:
         shutil.rmtree(work / ".snakemake/locks", ignore_errors=True)
         yield lock
-
-
-def _hold(lock: IO, held: ExitStack) -> None:
-    """Lock an open file, so that Snakemake can inherit the lock. Windows runs no Snakemake."""
-    try:
-        import fcntl
-    except ImportError:
-        from filelock import FileLock
-
-        held.enter_context(FileLock(f"{lock.name}.lock", timeout=0))
-    else:
-        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
 
 
 def run(arguments: list[str], work: Path, lock: IO, follow: Callable[[str], None]) -> None:

@@ -118,5 +118,5 @@ def _clear(folder: Path, shots: list[Shot]) -> None:
         if path.name == "unrefined":  # also has the masks of other calls
             for shot in shots:
                 remove(path / shot.name)
-        elif path.name not in (LOCK, Path(UNFINISHED).name) and path.suffix != ".json":
+        elif path.stem not in (LOCK, Path(UNFINISHED).name) and path.suffix != ".json":
             remove(path)

@@ -15,13 +15,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import NamedTuple
 
-from filelock import FileLock
 from platformdirs import user_cache_path
 
 from lrtl.files import fetch
 from lrtl.files.download import discard
-from lrtl.files.hub import download_from_hub, hub_file
+from lrtl.files.hub import download_from_hub, download_unlocked, hub_file
 from lrtl.files.kinds import kind_error
+from lrtl.files.locks import NO_LOCKS, locked
 from lrtl.files.logins import without_login
 from lrtl.files.sources import Source, recorded
 from lrtl.files.whole import sha256_of
@@ -117,10 +117,23 @@ def _from_official(
         return found
     if source.sha256 and (found := _entry(name, source, "", lambda _: None)):
         return found
+    has_checksum = source.sha256 is not None
+
+    def without_client(part: Path) -> str:
+        try:
+            download_unlocked(file, has_checksum, part)
+        except ConnectionError as error:
+            raise fetch.unavailable(name, source, mirror, error) from None
+        return source.url
+
     try:
-        path = download_from_hub(file, source.sha256 is not None, _writable_cache() / "hub")
+        path = download_from_hub(file, has_checksum, _writable_cache() / "hub")
     except ConnectionError as error:
         raise fetch.unavailable(name, source, mirror, error) from None
+    except OSError as error:
+        if error.errno in NO_LOCKS and (found := _entry(name, source, source.url, without_client)):
+            return found
+        raise
     try:
         fetch.check(name, source, path, f"{source.url} (cached as {path})")
     except ValueError:
@@ -162,7 +175,7 @@ def _entry(
         return found
     path = _writable_cache() / "weights" / key
     path.parent.mkdir(parents=True, exist_ok=True)
-    with FileLock(f"{path}.lock"):
+    with locked(Path(f"{path}.lock"), wait=True):
         if found := _intact(path, source):  # another process was faster
             return found
         part = Path(f"{path}.part")

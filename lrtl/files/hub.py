@@ -2,10 +2,15 @@
 
 import errno
 import re
+from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
+from requests import RequestException
+
+from lrtl.files.download import download
+from lrtl.files.locks import NO_LOCKS
 from lrtl.files.sources import Source
 
 _URL = re.compile(r"https://huggingface\.co/([^/]+/[^/]+)/resolve/([^/]+)/([^?#]+)")
@@ -37,14 +42,36 @@ def download_from_hub(file: HubFile, has_checksum: bool, spare_cache: Path) -> P
 
     Raises:
         ConnectionError: the file is neither cached nor available.
-        OSError: the file cannot be written.
+        OSError: the file cannot be written, or the file system of the cache has no locks.
     """
+    return _or_main(lambda one: _download(one, spare_cache), file, has_checksum)
+
+
+def download_unlocked(file: HubFile, has_checksum: bool, part: Path) -> None:
+    """Download a file to `part` without the Hub's client, which needs locks.
+
+    Raises:
+        ConnectionError: the file is not available.
+    """
+    from huggingface_hub import hf_hub_url
+
+    def plain(one: HubFile) -> Path:
+        try:
+            download(hf_hub_url(one.repository, one.filename, revision=one.revision), part)
+        except RequestException as error:
+            raise _unreachable(error) from None
+        return part
+
+    _or_main(plain, file, has_checksum)
+
+
+def _or_main(get: Callable[[HubFile], Path], file: HubFile, has_checksum: bool) -> Path:
     try:
-        return _download(file, spare_cache)
+        return get(file)
     except ConnectionError:
         if not has_checksum or file.revision == "main":
             raise
-        return _download(file._replace(revision="main"), spare_cache)
+        return get(file._replace(revision="main"))
 
 
 def _download(file: HubFile, spare_cache: Path, cache: Path | None = None) -> Path:
@@ -58,7 +85,11 @@ def _download(file: HubFile, spare_cache: Path, cache: Path | None = None) -> Pa
         code = getattr(error, "errno", None)
         if code in NOT_WRITABLE and cache is None:
             return _download(file, spare_cache, spare_cache)
-        if code in (*NOT_WRITABLE, errno.ENOSPC, errno.EDQUOT):
+        if code in (*NOT_WRITABLE, *NO_LOCKS, errno.ENOSPC, errno.EDQUOT):
             raise
-        reason = re.sub(r"(?<=://)[^/\s]*@", "", " ".join(str(error).split()))
-        raise ConnectionError(reason) from None
+        raise _unreachable(error) from None
+
+
+def _unreachable(error: Exception) -> ConnectionError:
+    """Restate an error in one line, without the login of any address in it."""
+    return ConnectionError(re.sub(r"(?<=://)[^/\s]*@", "", " ".join(str(error).split())))

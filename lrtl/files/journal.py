@@ -5,20 +5,38 @@ An entry is a tree of dicts, lists, scalars and arrays. Reading one runs no code
 
 import errno
 import json
+import os
 import sqlite3
-from pathlib import Path
+from pathlib import Path, PurePath
 from threading import Lock
 from typing import Any
+from urllib.parse import quote
 
 import numpy as np
 
 Tree = Any  # None, bool, int, float, str, an array, or a list or dict of trees
 
 
+def connect(path: Path) -> sqlite3.Connection:
+    """Open an SQLite file without locking it, because network file systems may lack locks."""
+    address = f"{file_uri(path.absolute())}?nolock=1"
+    return sqlite3.connect(address, uri=True, check_same_thread=False)
+
+
+def file_uri(path: PurePath) -> str:
+    """Write an absolute path as a URI without a host, which SQLite would refuse.
+
+    >>> from pathlib import PureWindowsPath
+    >>> [file_uri(PureWindowsPath(path)) for path in ("//nas/share/a b", "C:/out")]
+    ['file:////nas/share/a%20b', 'file:///C:/out']
+    """
+    return "file:///" + quote(os.fsencode(path.as_posix().removeprefix("/")), "/:")
+
+
 class Journal:
     """An SQLite file of entries by kind and number. A damaged file is replaced by an empty one.
 
-    The caller keeps other processes out, because network file systems may lack SQLite's locks.
+    The caller keeps other processes out; see `connect`.
     """
 
     def __init__(self, path: Path) -> None:
@@ -29,8 +47,7 @@ class Journal:
             self._open()
 
     def _open(self) -> bool:
-        address = f"{self.path.absolute().as_uri()}?nolock=1"
-        self.database = sqlite3.connect(address, uri=True, check_same_thread=False)
+        self.database = connect(self.path)
         columns = "kind TEXT, number INTEGER, tree BLOB, PRIMARY KEY (kind, number)"
         try:
             self._run(f"CREATE TABLE IF NOT EXISTS entries ({columns})")

@@ -1,7 +1,6 @@
 """Write COCO and YouTube-VIS. Each writer returns how to load what it wrote."""
 
 import json
-import sqlite3
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -14,6 +13,7 @@ from lrtl.clips.export.regions import Region
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.spools import Encoded, Spool, write_json
 from lrtl.clips.export.videos import CLASS, TrackIds, Video
+from lrtl.files.journal import connect
 
 HEADER = {
     "info": {},
@@ -136,7 +136,7 @@ def _tracks(video: Video, compressed: bool, scratch: Path) -> Iterator[dict[str,
         if position < length:
             yield Encoded(", ".join(["null"] * (length - position)))
 
-    with closing(sqlite3.connect(scratch)) as database:
+    with closing(connect(scratch)) as database:
         columns = f"track, frame, {', '.join(VIS_LISTS)}, PRIMARY KEY (track, frame)"
         database.executescript(f"PRAGMA synchronous = OFF; CREATE TABLE masks ({columns})")
         database.executemany("INSERT INTO masks VALUES (?, ?, ?, ?, ?)", rows)
