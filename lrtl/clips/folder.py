@@ -4,10 +4,12 @@ import hashlib
 import json
 import logging
 import shutil
+from collections import Counter
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from unicodedata import normalize
 
 import lrtl
 from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, read_sources
@@ -19,7 +21,7 @@ from lrtl.compat import outputs as earlier_releases
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
 from lrtl.media.decoding import content_of
-from lrtl.media.paths import check_length
+from lrtl.media.paths import check_length, folded
 
 STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
@@ -96,13 +98,22 @@ class OutputFolder:
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the path and content hash of its clip; the hash may be empty."""
         if (self.path / MADE_OF).exists():
-            return read_sources(self.path)
+            return self._without_overwritten(read_sources(self.path))
         sources = {}
         for name, clip in earlier_releases.first_release_clips(self.work).items():
             sources[name] = [clip, ""]
             with suppress(ValueError, OSError):
                 sources[name][1] = content_of(Path(clip))
         return sources
+
+    def _without_overwritten(self, sources: dict[str, list[str]]) -> dict[str, list[str]]:
+        """Drop the shots that an earlier release overwrote with one of the same `folded` name."""
+        counts = Counter(map(folded, sources))
+        if not (twins := [name for name in sources if counts[folded(name)] > 1]):
+            return sources
+        listed = {normalize("NFC", path.name) for path in self.path.iterdir()}
+        lost = {name for name in twins if name not in listed and (self.path / name).exists()}
+        return {name: source for name, source in sources.items() if name not in lost}
 
     def name_shots(self, clips: dict[Path, list[Shot]]) -> dict[Path, list[Shot]]:
         """Rename the shots of clips, so that they replace nothing of other clips."""

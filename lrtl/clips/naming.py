@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import count, takewhile
 from pathlib import Path
 
-from lrtl.media.paths import name_of, safe_name
+from lrtl.media.paths import folded, name_of, safe_name
 
 Sources = Mapping[str, Sequence[str]]  # an output's name to the path and content hash of its clip
 MAX_PREFIX = 3  # folder names before the name of a clip
@@ -42,9 +42,10 @@ def earlier_outputs(contents: Mapping[Path, str], sources: Sources) -> dict[Path
     moved: dict[tuple[str, str], list[str]] = {}
     for path, names in by_path.items():
         for name in (name_of(Path(path)), clip_name(names)):
-            moved.setdefault((name, sources[names[0]][1]), []).append(path)
+            moved.setdefault((folded(name), sources[names[0]][1]), []).append(path)
     for clip in (clip for clip in contents if not found[clip]):
-        paths = moved.get((name_of(clip), contents[clip])) or moved.get((name_of(clip), ""), [])
+        name = folded(name_of(clip))
+        paths = moved.get((name, contents[clip])) or moved.get((name, ""), [])
         found[clip] = next((by_path.pop(path) for path in paths if path in by_path), [])
     return found
 
@@ -58,7 +59,8 @@ def choose_names(
     """Name the outputs of clips, so that no clip gets the files of another.
 
     A clip keeps its name from an earlier call. Like names get the folders that tell them apart in
-    front (`camA_IMAG0001`), or else their suffix (`a_mov`) or a number (`a-2`).
+    front (`camA_IMAG0001`), or else their suffix (`a_mov`) or a number (`a-2`). Names are alike
+    if they are equal when `folded`, so that the folder can be copied to any system.
 
     Args:
         earlier: the result of `earlier_outputs`.
@@ -69,14 +71,18 @@ def choose_names(
     new = [clip for clip, names in earlier.items() if not names]
     prefixes = _prefixes(new, [Path(sources[name][0]) for name in {*taken.values()} & {*sources}])
     names: dict[Path, str] = {}
+    owners: dict[str, set[str]] = defaultdict(set)
+    for file, owner in taken.items():
+        owners[folded(file)].add(owner)
     chosen: set[str] = set()
     for clip in sorted(earlier, key=lambda clip: not earlier[clip]):
         own = earlier[clip]
         for name in _candidates(clip, own, prefixes.get(_parent(clip), "")):
             files = files_of(clip, name)
-            if not files & chosen and all(taken[file] in own for file in files & taken.keys()):
+            added = {folded(file) for file in files if taken.get(file) not in own}
+            if not added & chosen and all(owners[file] <= {*own} for file in added):
                 names[clip] = name
-                chosen |= files
+                chosen |= {*map(folded, files)}
                 break
         if names[clip] != name_of(clip):
             logger.info(f"{clip}: its outputs are called {names[clip]}")
@@ -98,8 +104,8 @@ def _prefixes(new: list[Path], known: list[Path]) -> dict[Path, str]:
     """Make a prefix for each folder in which a new clip has the name of a clip elsewhere."""
     folders_of: dict[str, set[Path]] = defaultdict(set)
     for clip in (*new, *known):
-        folders_of[name_of(clip)].add(_parent(clip))
-    alike = (folders_of[name] for name in {*map(name_of, new)})
+        folders_of[folded(name_of(clip))].add(_parent(clip))
+    alike = (folders_of[folded(name)] for name in {*map(name_of, new)})
     folders = {folder for some in alike if len(some) > 1 for folder in some}
     common = set.intersection(*({*folder.parts} for folder in folders)) if folders else set()
     own = {folder: [part for part in folder.parts if part not in common] for folder in folders}

@@ -30,7 +30,7 @@ from lrtl.inference.components import BATCH, soft_masks
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import find_shares, read_shares
 from lrtl.media.decoding import decode, frame_names
-from lrtl.media.paths import name_of
+from lrtl.media.paths import mask_file, name_of
 from lrtl.motion.flow import estimate_flow
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 
@@ -93,7 +93,7 @@ def segment_frames(
     )
     while batch := list(islice(frames, BATCH)):
         for frame, mask in zip(batch, foreground(model, batch, network, shares), strict=True):
-            write_mask(masks / f"{next(names)}.png", mask)
+            write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
 
 

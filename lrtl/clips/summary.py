@@ -16,6 +16,7 @@ from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.media.decoding import name_frames
+from lrtl.media.paths import common_folder
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.linking import OBJECTS_FILE
 from lrtl.postprocess.scene import frames_of
@@ -91,10 +92,11 @@ def describe(out: OutputFolder, summary: Summary) -> str:
 
 def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
     """Write the page that plays the shots of a folder. It needs only the files beside it."""
-    sources = {name: Path(source[0]) for name, source in out.sources().items()}
-    root = os.path.commonpath([os.path.abspath(path.parent) for path in sources.values()] or ["/"])
+    sources = {name: Path(os.path.abspath(source[0])) for name, source in out.sources().items()}
+    if sources and (root := common_folder(sources.values())):
+        sources = {name: path.relative_to(root) for name, path in sources.items()}
     shots = [
-        summary | {"source": os.path.relpath(sources[summary["name"]], root)}
+        summary | {"source": str(sources[summary["name"]])}
         for summary in sorted(summaries, key=lambda summary: natural(summary["name"]))
     ]
     colours = [object_colour(number) for number in range(1, 256)]  # which then repeat

@@ -21,6 +21,7 @@ from lrtl.files.images import encode_mask, resize_frame
 from lrtl.files.whole import whole_file, whole_folder
 from lrtl.inference.threads import in_order
 from lrtl.media.decoding import Frame
+from lrtl.media.paths import mask_file
 from lrtl.media.videos import VideoPixels
 from lrtl.postprocess.linking import OBJECTS_FILE
 
@@ -51,7 +52,7 @@ class MaskWriter:
             self.last = last = _encode(mask, ids)
         unrefined = [encode_mask(self.result.unrefined[t])] if self.result.unrefined else []
         for folder, data in zip(self.folders, [*last.files, *unrefined], strict=True):
-            (folder / f"{self.names[t]}.png").write_bytes(data)
+            mask_file(folder, self.names[t]).write_bytes(data)
         return last
 
 

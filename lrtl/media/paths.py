@@ -4,9 +4,10 @@ import os
 import re
 import unicodedata
 from collections import Counter
+from collections.abc import Iterable
 from itertools import groupby
-from pathlib import Path
-from typing import NamedTuple
+from pathlib import Path, PurePath
+from typing import NamedTuple, TypeVar
 
 import numpy as np
 
@@ -14,6 +15,8 @@ from lrtl.files.images import natural
 from lrtl.files.whole import LONGEST_NAME
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
+
+AnyPath = TypeVar("AnyPath", bound=PurePath)
 
 SAME = {".jpeg": ".jpg", ".jpe": ".jpg", ".jfif": ".jpg", ".tiff": ".tif"}  # two names of a format
 
@@ -85,6 +88,33 @@ def safe_name(name: str) -> str:
 
     runs = groupby(unicodedata.normalize("NFC", name), is_kept)
     return "".join("".join(run) if kept else "_" for kept, run in runs)
+
+
+def folded(name: str) -> str:
+    """Make names equal that macOS or Windows takes for the same file.
+
+    >>> folded("Cafe\\u0301") == folded("CAF\\u00c9")
+    True
+    """
+    return unicodedata.normalize("NFC", unicodedata.normalize("NFD", name).upper().casefold())
+
+
+def mask_file(folder: Path, frame: str) -> Path:
+    """Name the mask of a frame in a new folder.
+
+    Raises:
+        ValueError: the file system takes it for the mask of another frame.
+    """
+    if (path := folder / f"{frame}.png").exists():
+        same = "differs from another frame's only in case or accents, which this disk ignores"
+        raise ValueError(f"the name of the frame {frame} {same}; rename one of them")
+    return path
+
+
+def common_folder(paths: Iterable[AnyPath]) -> AnyPath | None:
+    """Find the deepest folder that holds some absolute paths; None if they are on two drives."""
+    first, *others = paths
+    return next((one for one in first.parents if all(one in p.parents for p in others)), None)
 
 
 def gaps(names: list[str]) -> list[str]:

@@ -1,6 +1,5 @@
 """Group shots into the videos that an export describes, and name their frames."""
 
-import os
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -18,7 +17,7 @@ from lrtl.clips.folder import TIMELINES
 from lrtl.clips.records import read_json
 from lrtl.files.images import natural
 from lrtl.media.decoding import content_of, frame_times, is_image
-from lrtl.media.paths import frames_of
+from lrtl.media.paths import common_folder, folded, frames_of
 
 CLASS = "object"  # lrtl does not classify
 DEFAULT_SUFFIX = ".jpg"
@@ -200,17 +199,19 @@ def _videos_of(source: Source | None, shots: list[Shot]) -> list[Video]:
 
 
 def _make_distinct(videos: list[Video]) -> None:
-    """Rename videos that share a name or a folder, as clips from two camera cards may."""
-    names, folders = Counter(v.name for v in videos), Counter(v.folder for v in videos)
+    """Rename videos that share a name or a folder on any system, as those of two cards may."""
+    names = Counter(folded(video.name) for video in videos)
+    folders = Counter(folded(video.folder) for video in videos)
     for video in videos:
-        video.name = video.name if names[video.name] == 1 else video.shots[0].masks.name
-    alike = [video for video in videos if folders[video.folder] > 1]
+        video.name = video.name if names[folded(video.name)] == 1 else video.shots[0].masks.name
+    alike = [video for video in videos if folders[folded(video.folder)] > 1]
     paths = {v.name: v.source.path.absolute() for v in alike if v.source and v.source.is_folder}
-    root = os.path.commonpath([path.parent for path in paths.values()]) if paths else ""
+    root = common_folder(paths.values()) if paths else None
+    real = {name: path.relative_to(root).as_posix() for name, path in paths.items()} if root else {}
     taken = {folder for folder, count in folders.items() if count == 1}
-    for video in sorted(alike, key=lambda video: video.name not in paths):
-        real = paths[video.name].relative_to(root).as_posix() if video.name in paths else None
-        video.folder = real if real and real not in taken else video.name
-        while video.folder in taken:
+    for video in sorted(alike, key=lambda video: video.name not in real):
+        folder = real.get(video.name, video.name)
+        video.folder = video.name if folded(folder) in taken else folder
+        while folded(video.folder) in taken:
             video.folder += "_"
-        taken.add(video.folder)
+        taken.add(folded(video.folder))
