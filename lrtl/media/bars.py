@@ -1,5 +1,6 @@
 """Black bars beside a picture: they do not move with it, as if they stood before the camera."""
 
+from itertools import permutations
 from typing import NamedTuple
 
 import cv2
@@ -11,6 +12,8 @@ FEW = 0.02  # of a line of a bar that may be brighter, beside letters in it
 MIXED = 3  # lines between a bar and its picture that may show a part of both
 FULL = 0.5  # of the picture's first line is brighter
 WIDE = 0.1  # of height and width: what has so much black all round stands before it
+# A change of a pixel, of 255, and the lines beside a picture into which compression spreads as much
+CHANGES = {10: 12, 40: MIXED + 1}
 
 
 class Bars(NamedTuple):
@@ -36,21 +39,39 @@ NO_BARS = Bars()
 
 
 def lit_lines(frame: np.ndarray) -> list[np.ndarray]:
-    """Measure how much of each row (H,) and column (W,) of a frame is lit, as uint8 of 255."""
+    """Measure how much of each row (H,) and column (W,) of a frame is lit, as uint8 of 255.
+
+    A third array (H, W) is the frame's brightness without its noise.
+    """
     dark = cv2.inRange(frame, (0, 0, 0), (DARK,) * 3)  # (H, W), 255 or 0
     shares = (cv2.reduce(dark, axis, cv2.REDUCE_AVG, dtype=cv2.CV_32F) for axis in (1, 0))
-    return [(255 - share.ravel()).astype(np.uint8) for share in shares]
+    grey = cv2.blur(cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY), (3, 3))
+    return [*((255 - share.ravel()).astype(np.uint8) for share in shares), grey]
 
 
 class Lit:
-    """How much of every row and column is lit, at most, in the frames of a shot."""
+    """How much of every row and column is lit, at most, in a shot, and where its frames change.
+
+    Something moves if pixels both brighten and darken, twice in a row. A subtitle does not do that.
+    """
 
     def __init__(self) -> None:
         self.lines: list[np.ndarray] = []
+        self.grey: np.ndarray | None = None
+        # On each side, the widest bar without any change, without movement, and without both
+        # brighter and darker pixels in the last step.
+        self.unchanged = self.unmoved = self.last_step = np.full(4, np.inf)
 
     def add(self, lines: list[np.ndarray]) -> None:
         """Add the `lit_lines` of a frame."""
-        self.lines = [*map(np.maximum, lines, self.lines or lines)]
+        *shares, grey = lines
+        self.lines = [*map(np.maximum, shares, self.lines or shares)]
+        if self.grey is not None:
+            steps = [_clear_of(cv2.subtract(a, b)) for a, b in permutations((grey, self.grey))]
+            self.unchanged = np.min([self.unchanged, *steps], 0)
+            self.unmoved = np.minimum(self.unmoved, np.max([self.last_step, *steps], 0))
+            self.last_step = np.max(steps, 0)
+        self.grey = grey
 
     def bars(self) -> Bars:
         """What of the frames is none of their picture.
@@ -66,8 +87,33 @@ class Lit:
         rows, columns = (lines / 255 for lines in self.lines)
         left, right = _ends(columns)
         top, bottom = _ends(rows * len(columns) / (len(columns) - left - right))
-        black = min((top + bottom) / len(rows), (left + right) / len(columns))
-        return NO_BARS if black > WIDE else Bars(top, bottom, left, right)
+        if min((top + bottom) / len(rows), (left + right) / len(columns)) > WIDE:
+            return NO_BARS
+        dark = top, bottom, left, right
+        return Bars(*(self._bar(side, dark[side], dark[side ^ 1]) for side in range(4)))
+
+    def _bar(self, side: int, dark: int, opposite: int) -> int:
+        """Tell how many of the dark lines on a side are a bar, and no dark part of the scene.
+
+        Only a bar that has its like on the opposite side may hold subtitles.
+        """
+        widths = (dark, opposite) if opposite < dark else (dark,)  # a night sky may adjoin a bar
+        for width in widths:
+            is_paired = abs(width - opposite) <= MIXED
+            if width <= (self.unmoved if is_paired else self.unchanged)[side]:
+                return width
+        return 0
+
+
+def _clear_of(change: np.ndarray) -> np.ndarray:
+    """Find the widest bar on each side (4,) that has none of the `CHANGES` in an image (H, W)."""
+    rows, columns = change.max(1), change.max(0)
+    widths = np.full(4, np.inf)
+    for side, lines in enumerate((rows, rows[::-1], columns, columns[::-1])):
+        for level, margin in CHANGES.items():
+            first = np.flatnonzero(lines > level).min(initial=len(lines))
+            widths[side] = min(widths[side], first + margin)
+    return widths
 
 
 def _ends(shares: np.ndarray) -> tuple[int, int]:

@@ -67,3 +67,41 @@ def test_what_moves_before_black_is_no_letter_and_its_path_no_picture():
     assert bars_of(frames[::EVERY]) == NO_BARS
     frames[:, 64:] = 150
     assert bars_of(frames[::EVERY]) == NO_BARS
+
+
+def night(sky: Bars, ground: int = 8) -> np.ndarray:
+    """Make 12 frames of a still, lit picture with dark and noisy surroundings."""
+    rng = np.random.default_rng(0)
+    picture = rng.integers(90, 160, (60, 60, 3))
+    frame = sky.put_back(picture - ground) + ground
+    return (frame + rng.integers(-3, 4, (12, *frame.shape))).clip(0, 255).astype(np.uint8)
+
+
+@pytest.mark.parametrize("turns", range(4))
+@pytest.mark.parametrize("below", [0, 40], ids=["one side", "both sides"])
+@pytest.mark.parametrize(("ground", "thing", "side"), [(8, 240, 2), (19, 1, 8)])
+def test_a_dark_side_in_which_something_moves_is_no_bar(turns, below, ground, thing, side):
+    frames = np.repeat(night(Bars(40, below, 0, 0), ground), 2, axis=2)
+
+    def top_bar():
+        top, bottom, left, right = bars_of(np.rot90(frames, turns, (1, 2))[::EVERY].copy())
+        return (top, left, bottom, right)[turns]
+
+    assert top_bar() == 40
+    for t, frame in enumerate(frames):
+        frame[15 : 15 + side, 10 + 2 * t :][:, :side] = thing
+    assert top_bar() == 0
+
+
+def test_a_night_sky_is_kept_and_the_letterbox_above_it_is_not():
+    frames = np.repeat(night(Bars(50, 15, 0, 0)), 2, axis=2)
+    for t, frame in enumerate(frames):
+        frame[30:32, 10 + 2 * t : 12 + 2 * t] = 240
+    assert bars_of(frames[::EVERY]) == Bars(15, 15, 0, 0)
+
+
+def test_subtitles_that_come_and_go_leave_a_bar_a_bar():
+    frames = np.tile(night(Bars(30, 30, 0, 0)), (4, 1, 2, 1))
+    for first, end, left in ((3, 14, 30), (14, 26, 41), (30, 44, 20)):
+        frames[first:end, 104:112, left : left + 50 : 4] = 255
+    assert bars_of(frames[::EVERY]) == Bars(30, 30, 0, 0)
