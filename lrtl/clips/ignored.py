@@ -1,6 +1,7 @@
 """The region of `--ignore`: it is painted over in the frames, and cut out of the masks."""
 
 import hashlib
+import logging
 from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -14,6 +15,17 @@ from lrtl.postprocess.pixels import extend
 
 MAX_ASPECT_ERROR = 0.01  # relative, beyond the rounding of the mask's sides
 FILL_SIDE = 64  # pixels along each side of the frame, at which the paint is computed
+BLACK = 16  # of 255
+MIN_PART = 0.02  # of the opaque pixels, that makes black or white a part of a drawing
+PAINT_TOLERANCE = 0.03  # of the brightest value, by which the pixels of one paint differ
+SOFT_EDGE = 0.03  # of the longer side, over which a brush may fade to half
+MAX_STRAY = 0.002  # fraction of an image that may be bright without being paint
+HOW = (
+    "paint the region to leave out white and the rest black, or paint it on a transparent layer "
+    "and save only that layer"
+)
+
+logger = logging.getLogger(__name__)
 
 
 class Ignored(NamedTuple):
@@ -24,10 +36,10 @@ class Ignored(NamedTuple):
 
     @classmethod
     def read(cls, path: Path) -> Self:
-        """Read an image whose white pixels are ignored, or its opaque ones if it has others.
+        """Read a region that is painted on black or on a transparent layer, and report its size.
 
         Raises:
-            ValueError: it cannot be read, or marks no pixel or every pixel.
+            ValueError: it cannot be read, shows a picture, or marks no pixel or every pixel.
         """
         check_there(path)
         try:
@@ -36,14 +48,32 @@ class Ignored(NamedTuple):
                 pixels = np.atleast_3d(np.array(image if is_deep else image.convert("RGBA")))
         except (*UNREADABLE, IsADirectoryError) as error:
             raise ValueError(f"--ignore {path} is not a readable image; pass a PNG") from error
-        has_alpha = not is_deep and np.ptp(pixels[..., 3]) > 127
-        values = pixels[..., 3] if has_alpha else pixels[..., :3].max(2)
-        marked = values > values.max() / 2
+        values, alpha = pixels[..., :3].max(2), 1 if is_deep else pixels[..., 3]
+        opaque = np.broadcast_to(alpha > np.max(alpha) / 2, values.shape)
+        is_layer, values = _is_layer(values, opaque), values * opaque
+        marked = opaque if is_layer else values > values.max() / 2
         if marked.all() or not marked.any():
-            remedy = "paint the region to leave out white, and the rest black"
-            amount = "every" if marked.all() else "no"
-            raise ValueError(f"--ignore {path} marks {amount} pixel; {remedy}")
-        return cls(path, marked)
+            raise ValueError(
+                f"--ignore {path} marks {'every' if marked.all() else 'no'} pixel; {HOW}"
+            )
+        if not is_layer and _shows_picture(values / np.float32(values.max()), marked):
+            raise ValueError(
+                f"--ignore {path} has bright parts beside the paint, as a frame has; {HOW}"
+            )
+        region = cls(path, marked)
+        kind = "painted" if is_layer else "bright"
+        size = f"{percent(region.fraction)} of the frame"
+        told = f"--ignore {path}: its {kind} pixels are left out, {size}"
+        if region.fraction > 0.5:
+            logger.warning(f"{told}. If they mark the part to keep, invert the image.")
+        else:
+            logger.info(told)
+        return region
+
+    @property
+    def fraction(self) -> float:
+        """The fraction of the frame that is ignored."""
+        return float(self.marked.mean())
 
     @property
     def digest(self) -> str:
@@ -57,12 +87,48 @@ class Ignored(NamedTuple):
         if all(abs(width / height / (ratio * a) - 1) > tolerance for a in (1, pixel_aspect)):
             raise ValueError(
                 f"--ignore {self.path} has {width} x {height} px, another aspect ratio than the "
-                f"{size[1]} x {size[0]} px of {clip}; draw the mask on one of its frames"
+                f"{size[1]} x {size[0]} px of {clip}; give the mask the size of a frame"
             )
 
     def at(self, size: tuple[int, ...]) -> np.ndarray:
         """Scale the marked pixels to a size (H, W)."""
         return resize_region(self.marked, size)
+
+
+def percent(fraction: float) -> str:
+    """Write a fraction between 0 and 1 in percent, without rounding it to either end.
+
+    >>> percent(0.311), percent(0.0004), percent(0.999)
+    ('31 %', 'less than 1 %', 'more than 99 %')
+    """
+    rounded = round(100 * fraction)
+    return {0: "less than 1 %", 100: "more than 99 %"}.get(rounded, f"{rounded} %")
+
+
+def _is_layer(values: np.ndarray, opaque: np.ndarray) -> bool:
+    """Tell whether all opaque pixels are paint, given the brightness (h, w) of an image.
+
+    A drawing in black and white, or a frame, may have some transparent pixels too.
+    """
+    if opaque.all() or not opaque.any():
+        return False
+    shares = np.bincount(values[opaque], minlength=256) / np.count_nonzero(opaque)
+    black, bright = shares[: BLACK + 1].sum(), shares[128:].sum()
+    if opaque.mean() <= 0.5:
+        return bool(min(black, bright) < MIN_PART or black + shares[-BLACK:].sum() < 0.9)
+    return bool(min(black, bright) == 0 and np.sort(shares)[-8:].sum() > 0.9)
+
+
+def _shows_picture(values: np.ndarray, marked: np.ndarray) -> bool:
+    """Tell whether marked pixels are more than one paint and its edge, given values from 0 to 1."""
+    level = np.bincount((255 * values[marked]).round().astype(np.uint8)).argmax() / 255
+    paint, reach = np.abs(values - level) <= PAINT_TOLERANCE, max(SOFT_EDGE * max(values.shape), 8)
+
+    def near(region: np.ndarray) -> np.ndarray:
+        return cv2.distanceTransform((~region).view(np.uint8), cv2.DIST_L2, 3) <= reach
+
+    edge = near(paint) & near(~marked) & (values < 1.25 * level)
+    return bool((marked & ~paint & ~edge).mean() > MAX_STRAY)
 
 
 def resize_region(region: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
