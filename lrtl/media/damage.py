@@ -67,18 +67,21 @@ def _numbered(
 
 def _counted(outputs: Iterator[_Output], index: Index, unit: float) -> Iterator[Decoded]:
     """Count the frames, and make their times increase where timestamps lack or start again."""
-    time, origin = -index.step, None
+    time, origin, least = -index.step, None, min(MIN_STEP, index.step)
     for number, (packet, frame, damage) in enumerate(outputs):
         stamp = np.nan if frame is None else index.starts[packet]
         if index.unordered:
             stamp = np.nan if frame is None or frame.dts is None else frame.dts * unit
-        if np.isnan(stamp):
+        if index.is_steady and abs(stamp - index.starts[0] - number * index.step) < MIN_STEP:
+            time = number * index.step
+            origin = index.starts[0]
+        elif np.isnan(stamp):
             time += index.step
         elif origin is None or stamp - origin < time - MAX_JITTER * index.step:
             time += index.step
             origin = stamp - time
         else:
-            time = stamp - origin if stamp - origin > time + 1e-6 else time + MIN_STEP
+            time = stamp - origin if stamp - origin > time + 1e-6 else time + least
         yield Decoded(number, round(float(time), 6), frame, damage)
 
 

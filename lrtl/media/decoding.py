@@ -21,10 +21,12 @@ from lrtl.media.videos import (
     LostEnd,
     Pixels,
     Stored,
-    indexed_times,
+    TimeSource,
     read_video,
     unreadable,
     video_facts,
+    video_time_source,
+    video_times,
 )
 
 MAX_NAMED_RANGES = 10  # of damaged frames in one message
@@ -114,21 +116,24 @@ def decode(clip: Path, say: Say = print, cropped: bool = True) -> Iterator[np.nd
 
 
 def frame_times(clip: Path) -> list[float] | None:
-    """List the `Frame.time` of all frames; None for a folder, or an image that is not animated.
+    """List the `Frame.time` of all frames; None if the clip has no times."""
+    return [*times_of(clip)] or None
 
-    Most videos need no decoding for this.
-    """
+
+def times_of(clip: Path) -> Iterable[float]:
+    """Give the `Frame.time` of each frame, and decode no further than they are taken."""
     if clip.is_dir():
-        return None
+        return ()
+    return (page_times(clip) or [])[:-1] if is_picture(clip) else video_times(clip)
+
+
+def time_source(clip: Path) -> TimeSource:
+    """Tell where the times of a clip come from. A folder, and a raw stream, may have none."""
+    if clip.is_dir():
+        return "none"
     if is_picture(clip):
-        return (page_times(clip) or [])[:-1] or None
-    if (indexed := indexed_times(clip)) is not None:
-        return indexed.tolist()
-    times = []
-    with suppress(LostEnd):
-        for one in read_video(clip, quiet):
-            times.append(one.time or 0.0)
-    return times
+        return "timestamps" if page_times(clip) else "none"
+    return video_time_source(clip)
 
 
 def name_frames(numbers: Iterable[int], every: int = 1) -> str:

@@ -8,6 +8,7 @@ begin at any key frame, and a frame keeps its number if earlier ones are damaged
 import re
 from array import array
 from dataclasses import dataclass, replace
+from fractions import Fraction
 from functools import lru_cache
 from itertools import islice
 from pathlib import Path
@@ -15,10 +16,19 @@ from pathlib import Path
 import av
 import numpy as np
 from av.container import InputContainer
+from tqdm import tqdm
 
 from lrtl.files.limits import check_frames
 from lrtl.media.contents import ends_whole
-from lrtl.media.streams import UNDECODABLE, decoder_of, open_video, read_packets, shown_stream
+from lrtl.media.streams import (
+    UNDECODABLE,
+    decoder_of,
+    is_raw,
+    open_video,
+    raw_rate,
+    read_packets,
+    shown_stream,
+)
 
 FRAME_PER_PACKET = ("h264", "hevc", "av1", "vp9", "mpeg1video", "mpeg2video", "mpeg4")
 MAX_SKIP_BYTES = 19  # of an MPEG-4 packet that may stand for no frame
@@ -26,6 +36,7 @@ MAX_REORDERING = 20  # frames by which the order of decoding differs from that o
 PROBED_PACKETS = 12  # from the first key frame on, which are decoded to test the numbering
 MAX_FLAGGED = 0.2  # fraction of packets marked as corrupt; more are a fault of the muxer
 DEFAULT_STEP = 1 / 25  # seconds between frames, if a stream has neither times nor a rate
+MILLISECOND = Fraction(1, 1000)  # to which Matroska, WebM and FLV round times
 
 
 @dataclass(frozen=True)
@@ -38,13 +49,15 @@ class Index:
     step: float  # the usual time between frames, in seconds
     unordered: bool  # frames may be reordered, but the times are those of decoding, as in AVI
     lost_end: str | None  # how the file shows that its end is missing
+    is_timed: bool  # false for a raw stream that states no rate, whose `starts` are made up
+    is_steady: bool  # the `starts` are multiples of `step`, rounded to milliseconds
     numbers: np.ndarray | None = None  # (P,) a packet's frame or -1; None if frames must be counted
 
     def times(self) -> np.ndarray:
         """Return the time (F,) of each numbered frame, in seconds since the first."""
         assert self.numbers is not None
         shown = np.sort(self.starts[self.numbers >= 0])
-        return (shown - shown[0]).round(6)
+        return (self.step * np.arange(len(shown)) if self.is_steady else shown - shown[0]).round(6)
 
     def entry(self, number: int) -> int:
         """Return a packet from which decoding gives the exact frames from `number` on."""
@@ -82,18 +95,21 @@ def _index(path: Path, version: tuple[int, ...]) -> Index:
         starts, decoding_times, lengths, sizes, is_key, is_discarded, is_flagged = columns
         timed, codec = ~np.isnan(starts), stream.codec_context
         steps = np.diff(np.unique(starts[timed]))
-        rate = stream.guessed_rate or stream.average_rate
+        rate = raw_rate(container, stream) or stream.guessed_rate or stream.average_rate
         lost_end = _lost_end(container, stream, path, starts[timed], lengths[timed], end)
         step = float(np.median(steps)) if len(steps) else float(1 / rate) if rate else DEFAULT_STEP
+        exact_step = _exact_step(stream, starts)
         if container.format.name == "mpegts":
             gaps |= _transport_losses(is_flagged, is_key, decoding_times, step)
         index = Index(
             starts,
             np.flatnonzero(is_key),
             gaps,
-            step,
+            exact_step or step,
             _is_unordered(container, stream, path, starts[timed]),
             gaps.get(len(starts), lost_end),
+            bool(raw_rate(container, stream)) or not is_raw(container),
+            exact_step is not None,
         )
         name = codec.codec.canonical_name
         begins_whole = container.format.name.startswith(("mov", "matroska"))
@@ -106,6 +122,17 @@ def _index(path: Path, version: tuple[int, ...]) -> Index:
     if np.abs(ranks - np.arange(len(ranks))).max() > MAX_REORDERING:
         return index
     return replace(index, numbers=_numbers(path, index, is_discarded > 0, begins_whole))
+
+
+def _exact_step(stream: av.VideoStream, starts: np.ndarray) -> float | None:
+    """Return the step of a stream's stated rate, if rounding it to milliseconds gave its times."""
+    if stream.time_base != MILLISECOND or not len(starts):
+        return None
+    times = np.sort(starts) - starts.min()
+    for rate in filter(None, (stream.average_rate, stream.guessed_rate)):
+        if np.ptp(times - np.arange(len(times)) / float(rate)) < MILLISECOND - 1e-9:
+            return float(1 / rate)
+    return None
 
 
 def _is_unordered(
@@ -124,15 +151,17 @@ def _scan(
 ) -> tuple[np.ndarray, dict[int, str], float]:
     """Return seven columns on a stream's packets, its gaps, and the end time of all streams."""
     rows, gaps, end, count = array("d"), {}, 0.0, 0
-    for packet in read_packets(container):
+    units = {one.index: float(one.time_base or 0) for one in container.streams}
+    title = f"indexing {path.name}"
+    for packet in tqdm(read_packets(container), title, leave=False, unit=" packets", delay=2):
         if isinstance(packet, str):
             gaps[count] = packet
             continue
-        unit = float(packet.time_base)
+        unit = units.get(packet.stream_index) or float(packet.time_base)
         start, dts = (np.nan if t is None else t * unit for t in (packet.pts, packet.dts))
         length = (packet.duration or 0) * unit
         end = end if packet.pts is None else max(end, start + length)
-        if packet.stream.index == stream.index:
+        if packet.stream_index == stream.index:
             check_frames(count := count + 1, path)
             flags = packet.is_keyframe, packet.is_discard, packet.is_corrupt
             rows.extend((start, dts, length, packet.size, *flags))

@@ -1,11 +1,13 @@
 """Open a video file, choose the stream that a player shows, and read its packets."""
 
 from collections.abc import Callable, Iterator
+from fractions import Fraction
 from pathlib import Path
 from typing import Any, cast
 
 import av
 from av.container import InputContainer
+from av.format import Flags
 from av.stream import Disposition
 
 from lrtl.files.limits import MAX_PIXELS, check_frames, check_pixels
@@ -20,6 +22,7 @@ ALPHA_DECODERS = {"vp8": "libvpx", "vp9": "libvpx-vp9"}  # FFmpeg's own ignore t
 # Keeps FFmpeg from allocating oversized frames. It counts padded rows, hence the margin.
 BOUNDED = {"max_pixels": str(MAX_PIXELS * 9 // 8)}
 MAX_RETRIES = 100  # read errors in a row, after which the rest of a file is given up
+MAX_RAW_RATE = 10_000  # frames per second; a stream that states more gives the ticks of its clock
 
 
 def quiet(notice: str) -> None:
@@ -59,6 +62,18 @@ def shown_stream(container: InputContainer, path: Path, say: Say = quiet) -> av.
         shown = f"stream {_describe(chosen)} is read"
         say(f"{path}: {shown}, other video streams are ignored: {', '.join(others)}")
     return chosen
+
+
+def is_raw(container: InputContainer) -> bool:
+    """Tell whether a file is a bare stream without timestamps, for which FFmpeg makes some up."""
+    form = container.format
+    return bool(form.flags & Flags.no_timestamps.value) or form.name.endswith("_pipe")
+
+
+def raw_rate(container: InputContainer, stream: av.VideoStream) -> Fraction | None:
+    """Return the frames per second that a raw stream states; None for any other file."""
+    rate = stream.codec_context.framerate if is_raw(container) else None
+    return rate if rate and rate <= MAX_RAW_RATE else None
 
 
 def decoder_of(stream: av.VideoStream) -> av.VideoCodecContext:
@@ -114,3 +129,5 @@ def _check_limits(stream: av.VideoStream, path: Path) -> None:
                 check_pixels(*_size(same), path)
     check_pixels(*_size(stream), path)
     check_frames(stream.frames, path)
+    if stream.container.format.name == "yuv4mpegpipe":  # its frames have one size and last one tick
+        check_frames(stream.duration or 0, path)

@@ -2,10 +2,11 @@
 
 import threading
 from collections.abc import Iterator
+from contextlib import suppress
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Literal, NamedTuple, Protocol
 
 import av
 import numpy as np
@@ -19,7 +20,16 @@ from lrtl.media.contents import check_there, remedy_of
 from lrtl.media.damage import decode_stream
 from lrtl.media.hdr import is_hdr, tone_map
 from lrtl.media.index import index_of
-from lrtl.media.streams import UNDECODABLE, Say, open_video, reason_of, shown_stream
+from lrtl.media.streams import (
+    UNDECODABLE,
+    Say,
+    is_raw,
+    open_video,
+    quiet,
+    raw_rate,
+    reason_of,
+    shown_stream,
+)
 
 SUFFIXES = (
     *(".mp4", ".mov", ".m4v", ".mkv", ".webm", ".avi", ".mpg", ".mpeg", ".gif", ".ogv"),
@@ -31,6 +41,8 @@ MAX_RATE = 240  # frames per second; a higher stated rate is taken for an error
 MAX_ASPECT = 10  # of a pixel, in either direction; likewise
 RATE_TOLERANCE = 0.05  # relative error of a mean rate whose times are rounded to milliseconds
 UNSEEN = 128  # grey level behind transparent pixels
+
+TimeSource = Literal["timestamps", "rate", "none"]  # a raw stream states a rate at most
 
 
 class Pixels(Protocol):
@@ -131,32 +143,50 @@ def read_video(path: Path, say: Say, cropped: bool = True, first: int = 0) -> It
                     if is_first:
                         _report_conversions(pixels, path, say)
                     is_first = False
-                yield Stored(number, time, pixels, damage)
+                yield Stored(number, time if index.is_timed else None, pixels, damage)
     except UNDECODABLE as error:
         raise unreadable(path, reason_of(error)) from error
     if index.lost_end:
         raise LostEnd(index.lost_end)
 
 
-def indexed_times(path: Path) -> np.ndarray | None:
-    """Return the times (F,) of all frames in seconds, if they are known without decoding."""
+def video_times(path: Path) -> Iterator[float]:
+    """Yield the time of every frame in seconds, or nothing if a video has no times.
+
+    Most videos need no decoding for this.
+    """
     try:
         check_there(path)
         index = index_of(path)
     except UNDECODABLE as error:
         raise unreadable(path, reason_of(error)) from error
-    return None if index.numbers is None else index.times()
+    if index.is_timed and index.numbers is not None:
+        yield from index.times().tolist()
+    elif index.is_timed:
+        with suppress(LostEnd):
+            yield from (one.time or 0.0 for one in read_video(path, quiet))
+
+
+def video_time_source(path: Path) -> TimeSource:
+    """Tell from the header of a video where the times of its frames come from."""
+    try:
+        with open_video(path) as container:
+            rate = raw_rate(container, shown_stream(container, path))
+            return "timestamps" if not is_raw(container) else "rate" if rate else "none"
+    except UNDECODABLE as error:
+        raise unreadable(path, reason_of(error)) from error
 
 
 def video_facts(path: Path) -> tuple[float | None, float]:
     """Return the mean frames per second, and the width of a pixel divided by its height.
 
-    The rate is None if the file states no plausible one.
+    The rate is None if the file states no plausible one. A raw stream without one gets the rate at
+    which players show it.
     """
     try:
         with open_video(path) as container:
             stream, index = shown_stream(container, path), index_of(path)
-            rates = [stream.average_rate, stream.guessed_rate]
+            rates = [raw_rate(container, stream), stream.average_rate, stream.guessed_rate]
             aspect = stream.sample_aspect_ratio or Fraction(1)
             frames = (one.frame for one in decode_stream(container, stream, index, 0))
             frame = next((frame for frame in frames if frame is not None), None)

@@ -146,3 +146,13 @@ def test_the_manual_lists_the_limits():
     for name, value in vars(limits).items():
         if name.startswith("MAX_"):
             assert f"{value:,}" in manual, name
+
+
+def test_the_size_of_a_y4m_file_tells_that_it_has_too_many_frames(tmp_path, monkeypatch):
+    frame = b"FRAME\n" + bytes(4)
+    with open(tmp_path / "a.y4m", "wb") as file:  # only the first frames are written
+        start = file.write(b"YUV4MPEG2 W2 H2 F30000:1001 Cmono\n")
+        file.write(100 * frame)
+        file.truncate(start + (MAX_FRAMES + 7) * len(frame))
+    with pytest.raises(TooLarge, match=r"a\.y4m: 3,000,007 frames"):
+        next(decode(tmp_path / "a.y4m"))
