@@ -65,6 +65,9 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         source = Path(sources[name][0]) if name in sources else None
         masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
         clips.append(Clip(name, masks, source))
+    if not clips[0].masks and sources:
+        remedy = "repeat the command that wrote it to finish them"
+        raise ValueError(f"{folder} has no finished masks of {', '.join(sources)}; {remedy}")
     if not clips[0].masks:
         raise ValueError(f"{folder} has no masks; pass an output folder of `lrtl segment`")
     return clips

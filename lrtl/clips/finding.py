@@ -13,6 +13,7 @@ from lrtl.clips.qualities import Options
 from lrtl.clips.survey import Surveys
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import UNREADABLE, open_image
+from lrtl.files.whole import PARTIAL
 from lrtl.media import videos
 from lrtl.media.contents import check_there
 from lrtl.media.paths import frames_of, held_in, is_hidden
@@ -59,7 +60,7 @@ def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames:
     """Find the clips at several paths, each clip once.
 
     Raises:
-        ValueError: the output folder holds an input or lies in one.
+        ValueError: the output folder holds an input.
     """
     _check_apart(paths, out)
     clips: dict[str, Path] = {}
@@ -77,7 +78,7 @@ def find_all_shots(
     found, shots, sources = {}, [], folder.sources()
     for clip in tqdm(clips, "finding shots", unit=" clips", leave=False, delay=2):
         with failures.caught():
-            found[clip] = surveys.find_shots(clip)
+            found[clip] = options.timing.find_shots(clip, surveys)
     for own in folder.name_shots(found).values():
         with failures.caught():
             folder.check_free(own, sources)
@@ -107,8 +108,7 @@ def _size_of(image: Path) -> tuple[int, int] | None:
 
 def _check_apart(inputs: list[Path], out: Path) -> None:
     for path in inputs:
-        real, real_out = Path(os.path.realpath(path)), Path(os.path.realpath(out))
-        if real.is_relative_to(real_out) or (path.is_dir() and real_out.is_relative_to(real)):
+        if Path(os.path.realpath(path)).is_relative_to(os.path.realpath(out)):
             raise ValueError(f"{out} and the clip {path} overlap; choose another folder with -o")
 
 
@@ -134,7 +134,7 @@ class _Search:
             with self.failures.caught():
                 if inner.resolve() in above:
                     self.left_out["links to an enclosing folder"].append(inner)
-                elif is_output_folder(inner):
+                elif _is_written_by_lrtl(inner):
                     self.left_out["outputs of lrtl"].append(inner)
                 else:
                     clips += self.clips_in(inner, above, in_frames or has_frames)
@@ -153,9 +153,15 @@ class _Search:
         return clips
 
 
+def _is_written_by_lrtl(folder: Path) -> bool:
+    """Tell whether a folder is an output folder, or has the masks that a kill left unfinished."""
+    return is_output_folder(folder) or (folder.suffix == PARTIAL and any(folder.glob("*.png")))
+
+
 def _has_videos(folder: Path) -> bool:
     names = (Path(name) for _, _, files in os.walk(folder) for name in files)
-    return any(name.suffix.lower() in videos.SUFFIXES for name in names)
+    has_any = any(name.suffix.lower() in videos.SUFFIXES for name in names)
+    return has_any and not is_output_folder(folder)
 
 
 def _listing(root: Path, reason: str, paths: list[Path]) -> str:

@@ -4,7 +4,7 @@ import hashlib
 import json
 import logging
 import shutil
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -17,6 +17,8 @@ from lrtl.clips.failures import Failures
 from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.qualities import Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
+from lrtl.clips.set_aside import free_place, move_outputs
+from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
@@ -49,13 +51,20 @@ def _is_ours(folder: Path) -> bool:
     return (folder / MADE_OF).exists() or any(folder.glob(f"{WORK}/*/.lrtl"))
 
 
+def _is_empty(folder: Path) -> bool:
+    return all(path.name == WAITING for path in folder.iterdir())
+
+
 def records_for(groups: Iterable[list[Shot]], options: Options) -> dict[Shot, Record]:
     """Describe the outputs that a call wants, given the groups of shots that share a network."""
     records, settings = {}, options.flat_settings
+    if options.ignored:  # for the summary
+        settings["ignored fraction"] = options.ignored.fraction
     for group in groups:
         inputs = {shot: _input_settings(shot.to_json()) for shot in group}
         shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
         for shot, own in inputs.items():
+            own = own | ({"fps": fps} if (fps := options.timing.rate_of(Path(shot.clip))) else {})
             records[shot] = Record(own | shared | settings, [*own, *options.chosen, *shared])
     return records
 
@@ -85,11 +94,12 @@ class OutputFolder:
     """
 
     def __init__(self, path: Path) -> None:
-        if path.exists() and not (_is_ours(path) or (path.is_dir() and not any(path.iterdir()))):
+        if path.exists() and not (_is_ours(path) or (path.is_dir() and _is_empty(path))):
             raise ValueError(f"{path} holds other files; name a new or empty folder with -o")
         check_folder_format(path)
         self.path, self.work = path, path / WORK
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
+        self.filled: set[Path] = set()  # the folders of earlier results that `plan` has added to
 
     def files(self, name: str) -> list[Path]:
         """List the outputs of a shot: masks, objects, overlay, contact sheet and motion sheet."""
@@ -187,12 +197,13 @@ class OutputFolder:
     ) -> tuple[dict[Shot, Record], set[Shot]]:
         """Split shots into pending and done ones, and warn of every output that will be replaced.
 
+        The outputs of another file at a clip's path are set aside instead.
         A shot fails if masks that the user changed would be replaced. It also fails if it would
         lose settings while a config file is `unread`, which is the error of that file.
         """
         # A later format raises here, before anything is written.
         earlier = {shot: self._record(shot, record) for shot, record in wanted.items()}
-        pending, done = {}, set()
+        pending, done, changed = {}, set(), self._of_other_files(earlier)
         for shot, record in wanted.items():
             files = self.files(shot.name)[:-1]  # the first release drew no motion sheet
             if not (reason := why_outdated(earlier[shot], record, files)):
@@ -206,11 +217,13 @@ class OutputFolder:
                         f"({unread}); correct or remove that file, or use another -o folder"
                     )
                 pending[shot] = record
-                if files[0].exists():
+                if files[0].exists() and shot.name not in changed:
                     logger.warning(
                         f"Replacing {files[0]} and its pictures, because {reason}. "
                         "To keep them, stop now and use another -o folder."
                     )
+        kept = {shot.name for shot in wanted if shot not in pending}
+        self._set_aside({name: clip for name, clip in changed.items() if name not in kept})
         self._announce_former()
         self.claim([*pending, *done])
         for (
@@ -223,6 +236,35 @@ class OutputFolder:
         if done:
             logger.info(f"Kept {len(done)} of {len(wanted)} shots from an earlier call")
         return pending, done
+
+    def _of_other_files(self, earlier: dict[Shot, Record | None]) -> dict[str, str]:
+        """Find the unedited outputs of clips whose content has changed, with the clips' paths."""
+        made_of = {name: source[1] for name, source in self.sources().items()}
+        made_of |= {s.name: one.settings.get("content", "") for s, one in earlier.items() if one}
+        return {
+            name: shot.clip
+            for shot in earlier
+            for name in (shot.name, *self.former.get(shot.clip, ()))
+            if made_of.get(name, "") not in ("", shot.content) and (self.path / name).exists()
+            if not edited_file(self.files(name)[:2])
+        }
+
+    def _set_aside(self, clips: dict[str, str]) -> None:
+        """Move shots, given with their clips, to an output folder within this one."""
+        by_clip, sources = defaultdict(list), self.sources()
+        for name, clip in clips.items():
+            by_clip[clip].append(name)
+        for clip, names in by_clip.items():
+            self.filled.add(place := free_place(self.path, names))
+            moved = {name: sources.get(name, [clip, ""]) for name in names}
+            write_json(place / MADE_OF, read_sources(place) | moved)
+            write_json(place / FORMAT_FILE, {"format": FORMAT})
+            for masks, *others in map(self._all_files, names):
+                move_outputs(masks, others, place, clip)
+
+    def _all_files(self, name: str) -> list[Path]:
+        records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
+        return [*self.files(name), self.path / UNREFINED / name, *records]
 
     def check_unedited(self, name: str) -> None:
         """Raise ValueError if the user changed a mask of a shot."""
@@ -260,8 +302,7 @@ class OutputFolder:
         former = (name for clip in finished for name in self.former[clip])
         gone = {name for name in former if not edited_file(self.files(name)[:2])}
         for name in gone:
-            records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
-            for path in (*self.files(name), self.path / UNREFINED / name, *records):
+            for path in self._all_files(name):
                 remove(path)
         if gone:
             left = {name: source for name, source in self.sources().items() if name not in gone}

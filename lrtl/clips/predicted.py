@@ -12,6 +12,7 @@ from lrtl.clips.folder import PREDICTED
 from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.prediction import Predictor, segment_frames
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated
+from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.compat.outputs import is_first_release_prediction
 from lrtl.figures.videos import PREVIEW, write_video
 from lrtl.files.formats import FORMAT
@@ -68,6 +69,8 @@ def write_prediction(
 def _needs(masks: Path, overlay: Path, about: dict) -> bool:
     """Tell whether outputs have to be made, and warn if that replaces earlier ones.
 
+    The outputs of another file at the clip's path are set aside.
+
     Raises:
         ValueError: files that the user made or changed would be replaced.
     """
@@ -89,5 +92,8 @@ def _needs(masks: Path, overlay: Path, about: dict) -> bool:
     if theirs:
         remedy = "move it, or use another -o folder"
         raise ValueError(f"{theirs} is not as lrtl predict wrote it and is kept; {remedy}")
-    logger.warning(f"Replacing {masks} and {overlay.name}, because {reason}")
+    if stored.get("input") in (None, about["input"]):
+        logger.warning(f"Replacing {masks} and {overlay.name}, because {reason}")
+    else:
+        move_outputs(masks, [overlay], free_place(masks.parent, [masks.name]), about["clip"])
     return True

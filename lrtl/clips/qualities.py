@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from lrtl.clips.ignored import Ignored
+from lrtl.clips.timing import NO_TIMING, Timing
 from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
@@ -76,6 +77,7 @@ class Options:
     keep_work: bool = True  # keep flow, tracks and networks
     ignored: Ignored | None = None  # the region that is left out
     unread_config: str | None = None  # why a config.yaml was ignored, if it may be meant for lrtl
+    timing: Timing = NO_TIMING  # --times and --fps
 
     @property
     def experiment(self) -> str | None:

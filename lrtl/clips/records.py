@@ -31,8 +31,8 @@ class Record(NamedTuple):
         for key in (*wanted.chosen, *self.chosen):
             old, new = self.settings.get(key), wanted.settings.get(key)
             if old != new:
-                was = "at its default" if old is None else old
-                return REASONS.get(key, f"{key} was {was} and is now {new}")
+                was, now = ("at its default" if one is None else one for one in (old, new))
+                return REASONS.get(key, f"{key} was {was} and is now {now}")
         return None
 
 

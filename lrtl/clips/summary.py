@@ -9,12 +9,14 @@ from statistics import median
 from typing import Any
 
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import TIMELINES, OutputFolder
+from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
+from lrtl.clips.ignored import percent
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.timeline import BRIEF_HINT, Timeline
 from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
+from lrtl.media.bars import Bars
 from lrtl.media.decoding import name_frames
 from lrtl.media.paths import common_folder
 from lrtl.postprocess.doubts import find_doubts
@@ -74,12 +76,25 @@ def summarise(out: OutputFolder, name: str) -> Summary:
         for finding, note in NOTES.items()
         if (frames := frames_of(scene, finding))
     ]
+    record = read_json(out.path / RECORDS / f"{name}.json")
+    if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
+        notes.append(describe_bars(bars))
+    if fraction := record.get("settings", {}).get("ignored fraction"):
+        notes.append(f"--ignore left out {percent(fraction)} of each frame.")
     if damaged := about.get("damaged"):
         numbers = [number for first, last in damaged for number in range(first, last + 1)]
         notes.append(f"Skipped because of damage: {name_frames(numbers)}.")
     if summary["objects"] and (count := summary.get("unlabelled_frames", 0)) >= MIN_BRIEF_FRAMES:
         notes.append(f"In {count} frames some foreground has no object id. {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
+
+
+def describe_bars(bars: Bars) -> str:
+    """Say which black bars were not segmented."""
+    sides = ", ".join(
+        f"{width} px at the {side}" for side, width in bars._asdict().items() if width
+    )
+    return f"Black bars in which nothing moves were left out: {sides}."
 
 
 def describe(out: OutputFolder, summary: Summary) -> str:

@@ -5,7 +5,7 @@ from typing import Literal
 
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
-from lrtl.clips.export.writing import check_free, new_path, write_export
+from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
 
 JSON = ("coco", "youtube-vis")
 
@@ -62,3 +62,4 @@ def export(
         raise ValueError(f"--images is {images!r}; use one of {' '.join(COMMON_SUFFIXES)}")
     videos = find_videos(masks, clip or [], suffix, reads_frames)
     write_export(Request(videos, out, with_frames, polygons, results), to)
+    report_missing(masks, videos)

@@ -12,10 +12,11 @@ from pydantic import NonNegativeInt
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_all_clips, photos_or_clip
-from lrtl.clips.folder import OutputFolder, is_output_folder
+from lrtl.clips.folder import PREDICTED, OutputFolder, is_output_folder
 from lrtl.clips.predicted import name_outputs, write_prediction
 from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
+from lrtl.clips.waiting import expect, settle
 from lrtl.commands.shot_loop import segment_shots, work_groups
 from lrtl.compat.outputs import FIRST_RUN
 from lrtl.inference.runs import WEIGHTS, folder_of
@@ -55,11 +56,13 @@ def predict_paths(
             contents[clip] = content_of(clip)
     with using_device():
         names, predictor = name_outputs(contents, out), Predictor(find_run(run), backbone_weights)
-        written = []
+        written = {}
+        expect(out, contents if len(contents) > 1 else ())  # a single input fails as a whole
         for clip, content in contents.items():
             with failures.caught():
-                written.append(write_prediction(predictor, clip, content, out / names[clip], adapt))
-    if kept := written.count(False):
+                written[clip] = write_prediction(predictor, clip, content, out / names[clip], adapt)
+    settle(out, (clip for clip in contents if (out / names[clip] / PREDICTED).exists()))
+    if kept := [*written.values()].count(False):
         logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
     failures.raise_any(len(written))
 

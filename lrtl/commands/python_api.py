@@ -20,8 +20,9 @@ from lrtl.clips.finding import find_clips
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
-from lrtl.clips.summary import NOTES
-from lrtl.clips.survey import Selection, Surveys, parse_range
+from lrtl.clips.summary import NOTES, describe_bars
+from lrtl.clips.survey import Selection, Surveys
+from lrtl.clips.timing import Timing, parse_frames
 from lrtl.clips.training_free import Pictures
 from lrtl.commands.jobs import Stopped
 from lrtl.commands.shot_loop import Source, segment_shots, work_groups
@@ -80,6 +81,8 @@ def segment(
     drop_parallax: bool = False,
     *,
     span: str | slice | range | tuple[int, int | None] = ":",
+    times: str | tuple[float | None, float | None] | None = None,
+    fps: float | None = None,
     every: int = 1,
     device: str | torch.device | None = None,
 ) -> Segmented:
@@ -100,6 +103,9 @@ def segment(
         drop_parallax: remove static objects that appear to move because of camera parallax.
         span: use only the frames FIRST:END, such as `"0:100"` or `slice(0, 100)`. If the clip is
             passed by position, this may be written `frames="0:100"`, as in the command.
+        times: use only the times START-END, such as `"1:30-2:00"` or `(90, 120)` in seconds.
+        fps: the frames per second by which `times` is read, for a clip without timestamps: a raw
+            stream, a folder of frames or an array.
         every: use one of this many frames.
         device: such as `cpu` or `cuda:1`; by default a usable GPU, else the CPU.
 
@@ -108,16 +114,19 @@ def segment(
         Stopped: a ValueError too; a training failed. The message says how to continue it.
     """
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax)
-    options = Options(quality, overrides, cores=cores or usable_cores(), mirror=mirror)
+    timing = Timing.parse(times, fps, prefix="")
+    options = Options(
+        quality, overrides, cores=cores or usable_cores(), mirror=mirror, timing=timing
+    )
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
     if options.experiment:
         require_linux(f"quality {quality}")
-    selection = Selection(*parse_range(span, "the range of frames"), int(every))
+    selection = Selection(*parse_frames(span, timing, "the range of frames"), int(every))
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:
         with using_device(device):
             surveys = Surveys(selection, None if options.experiment else folder)
-            shots, pictures = _shots_of(frames, surveys, folder / "clip")
+            shots, pictures = _shots_of(frames, surveys, timing, folder / "clip")
             return _collect(shots, Source(surveys.of, pictures), folder / "out" / WORK, options)
     except Stopped as error:
         keep = True
@@ -125,6 +134,7 @@ def segment(
         given |= {"drop_parallax": drop_parallax, "mirror": mirror and without_login(mirror)}
         if selection != Selection():
             given |= {"frames": f"{selection.first}:{selection.end or ''}", "every": every}
+        given = given | {"times": timing.selects and timing.range, "fps": fps}
         flags = to_flags({name: value for name, value in given.items() if value})
         command = f"lrtl segment {shlex.join([shots[0].clip, '-o', str(folder / 'out')])} {flags}"
         kept = f"The work so far is kept in {folder}. To continue, run: {command}"
@@ -164,22 +174,23 @@ def predict(
 
 
 def _shots_of(
-    frames: str | Path | Frames, surveys: Surveys, folder: Path
+    frames: str | Path | Frames, surveys: Surveys, timing: Timing, folder: Path
 ) -> tuple[list[Shot], Pictures]:
     """Find the shots of a clip and a reader for them. Arrays for training are saved to `folder`."""
     if isinstance(frames, str | Path):
         clips = find_clips(Path(frames))
         is_one = len(clips) == 1 or clips[0] == Path(frames)
         require(is_one, f"number of clips in {frames}", len(clips), "one")
-        return surveys.find_shots(clips[0]), ShotReader().pictures
+        return timing.find_shots(clips[0], surveys), ShotReader().pictures
     array = as_frames(frames)
     require(len(array) > 1, "number of frames", len(array), "2 or more")
     if surveys.folder:
-        return surveys.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
+        part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
+        return part.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
     folder.mkdir()
     for index, frame in enumerate(array):
         Image.fromarray(frame).save(folder / f"{index:05d}.png", compress_level=1)
-    return _shots_of(folder, surveys, folder)
+    return _shots_of(folder, surveys, timing, folder)
 
 
 def _collect(shots: list[Shot], source: Source, work: Path, options: Options) -> Segmented:
@@ -193,6 +204,8 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
             logger.warning(f"The masks of {shot.name} are doubtful: {doubt}")
         if fell_back := frames_of(result.scene, "fell_back"):
             logger.info(NOTES["fell_back"].format(f"{len(fell_back)} frames of {shot.name}"))
+        if any(shot.bars):
+            logger.info(f"{shot.name}: {describe_bars(shot.bars)}")
         offset = highest
         for t, ids in enumerate(result.objects):
             highest = max(highest, offset + int(ids.max()))

@@ -5,6 +5,7 @@ import logging
 import os
 from collections.abc import Generator
 from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
 from threading import Timer
@@ -28,7 +29,9 @@ from lrtl.clips.qualities import (
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import report
-from lrtl.clips.survey import Selection, Surveys, parse_range
+from lrtl.clips.survey import Selection, Surveys
+from lrtl.clips.timing import Timing, at_rate, parse_frames
+from lrtl.clips.waiting import expect, settle
 from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
@@ -53,9 +56,11 @@ def segment_clips(
     out: Path,
     refine: bool = False,
     frames: str = ":",
+    times: str | None = None,
     every: PositiveInt = 1,
     quality: Annotated[str, QUALITY] = DEFAULT_QUALITY,
     ignore: Path | None = None,
+    fps: Annotated[float | None, OTHER] = None,
     skip_damaged: Annotated[bool, OTHER] = False,
     drop_parallax: Annotated[bool, OTHER] = False,
     each: Annotated[bool, TRAINING] = False,
@@ -76,9 +81,13 @@ def segment_clips(
         refine: correct the masks with DINOv2 features. More accurate; takes about twice as long
             as instant, and downloads 88 MB once.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
+        times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
+            END is exclusive, and may be left out.
         every: use only every Nth frame. This helps when objects move less than a pixel per frame.
-        ignore: an image whose white pixels mark a region to ignore, such as a road or a clock. It
-            must have the aspect ratio of the frames.
+        ignore: an image that marks a region to ignore, such as a road or a clock, in white on black
+            or on a transparent layer. It must have the aspect ratio of the frames.
+        fps: the frames per second of clips without timestamps: raw streams such as .h264 and
+            .mjpeg, and folders of frames.
         skip_damaged: continue past damaged frames. They are reported, and get no masks.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
@@ -89,13 +98,16 @@ def segment_clips(
         keep_nothing: delete intermediate files when the masks are done, trained networks included.
         threads: cores to use; by default all that this process may use.
     """
-    first, end = parse_range(frames)
+    timing = Timing.parse(times, fps)
+    first, end = parse_frames(frames, timing)
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax, each)
     config, unread = read_user_config(Path.cwd())
     mirror, cores = mirror or config.get("mirror"), threads or usable_cores()
     ignored = Ignored.read(Path(ignore)) if ignore else None
     keep = not keep_nothing
-    options = Options(quality, overrides, config, cores, mirror, each, keep, ignored, unread)
+    options = Options(
+        quality, overrides, config, cores, mirror, each, keep, ignored, unread, timing
+    )
     segment_paths(clips, out, options, first, end, every, skip_damaged)
 
 
@@ -129,15 +141,18 @@ def segment_paths(
         alone(folder.work / STREAMING) if surveys.folder else nullcontext(),
         _importing("lrtl.commands.shot_loop", options.cores > 1),
     ):
+        expect(out, clips if folder.sources() else ())  # a refused call leaves no new folder
         shots = find_all_shots(clips, folder, surveys, options, failures)
         surveys.discard({os.path.abspath(clip) for clip in clips} - {shot.clip for shot in shots})
     if not shots:
         if not folder.sources() and not (folder.work / UNFINISHED).exists():
             remove(out if is_new else folder.work)
         failures.raise_any()
+    expect(out, clips)
     for error in failures if options.experiment else ():  # a training takes long
         logger.warning(f"Training without this clip: {error}")
     done = _segment(shots, folder, surveys, options, failures)
+    settle(out, {shot.clip for shot in done})
     folder.remove_former([shot for shot in shots if shot not in done])
     report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
@@ -157,8 +172,11 @@ def _segment(
 
     def deliver(shot: Shot, result: Segmentation) -> None:
         title = f"{numbers[shot]} writing {shot.name}"
-        with tqdm(second_pass.frames(shot), title, shot.length, False, unit=" frames") as frames:
-            write_shot(shot, result, frames, folder, options.cores)
+        frames, shown = second_pass.frames(shot), shot
+        if fps := options.timing.rate_of(Path(shot.clip)):
+            frames, shown = at_rate(frames, fps), replace(shot, rate=fps / shot.every)
+        with tqdm(frames, title, shot.length, False, unit=" frames") as bar:
+            write_shot(shown, result, bar, folder, options.cores)
         folder.record(shot, pending[shot])
         done.add(shot)
 
@@ -166,6 +184,8 @@ def _segment(
     try:
         wanted = records_for(groups.values(), options)
         pending, done = folder.plan(wanted, failures, options.unread_config)
+        for place in folder.filled:
+            report([], OutputFolder(place))
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         with using_device() if pending else nullcontext():
             segment_shots(groups, pending, source, deliver, folder.work, options, failures)

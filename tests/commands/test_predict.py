@@ -16,6 +16,8 @@ from safetensors.torch import load_file, save_file
 import lrtl
 from lrtl.clips.folder import PREDICTED as ABOUT
 from lrtl.clips.prediction import segment_frames
+from lrtl.clips.set_aside import EARLIER
+from lrtl.clips.waiting import WAITING
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
@@ -127,8 +129,9 @@ def test_what_is_there_is_not_replaced(trained, tmp_path):
     for out in (tmp_path / "a", tmp_path, tmp_path / "b/../a"):
         with pytest.raises(ValueError, match=r"photo\.png overlap.* -o"):
             predict_paths(trained, [photo], out)
-    with pytest.raises(ValueError, match=r"a/new and the clip .*/a overlap"):
+    for _ in range(2):  # the outputs of the first call are no inputs of the second
         predict_paths(trained, [tmp_path / "a"], tmp_path / "a/new")
+    assert [path.name for path in (tmp_path / "a/new").glob("*/")] == ["a"]
     with pytest.raises(ValueError, match=r"b/photo.png .*-o"):
         predict_paths(trained, [photo], tmp_path / "b")
     assert len(list((tmp_path / "b").iterdir())) == 1
@@ -181,7 +184,7 @@ def test_a_bad_file_among_many_is_named_when_the_others_are_done(trained, tmp_pa
     of = [
         f"{k}{name}" for k in (0, 2, 4) for name in (".png", f"/{k}.png", f"/{ABOUT}", f"/{SUMS}")
     ]
-    assert made == {*of, "3/mine.txt"}
+    assert made == {*of, "3/mine.txt", WAITING}
 
 
 def test_what_an_earlier_call_made_is_kept_until_its_input_or_the_run_changes(
@@ -199,13 +202,14 @@ def test_what_an_earlier_call_made_is_kept_until_its_input_or_the_run_changes(
     def made_anew():
         predict_paths(trained, photos, out)
         new = {path: path.stat().st_mtime_ns for path in content(out)}
-        changed = {path.relative_to(out).parts[0] for path in new if new[path] != times[path]}
+        changed = {path.relative_to(out).parts[0] for path in new if new[path] != times.get(path)}
         times.update(new)
         return changed
 
     assert made_anew() == set()
     Image.fromarray(scene(2, 9)).save(photos[1])
-    assert made_anew() == {"1", "1.png"}
+    assert made_anew() == {"1", "1.png", EARLIER}
+    assert {path.name for path in (out / EARLIER / "1").iterdir()} == {"1", "1.png"}
     (out / "0.png").unlink()
     assert made_anew() == {"0", "0.png"}
     with whole_file(trained / SHARES) as path:

@@ -268,7 +268,6 @@ def test_nothing_of_the_users_own_is_replaced(tmp_path):
     before = contents(tmp_path)
     for clip, out, error in (
         ("videos/clip.mp4", ".", "overlap"),
-        ("videos", "videos/out", "overlap"),
         ("videos", "videos", "overlap"),
         ("videos/clip.mp4", "videos/clip.mp4", "overlap"),
         ("videos", "other", "^other .*-o"),

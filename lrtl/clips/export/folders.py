@@ -17,7 +17,7 @@ from lrtl.clips.export.regions import run_lengths
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import CLASS, Shot, TrackIds, Video
 from lrtl.figures.videos import FRAME_RATE, write_video
-from lrtl.media.decoding import aspect_of, frame_rate
+from lrtl.media.decoding import aspect_of, frame_rate, time_source
 from lrtl.media.pictures import is_plain
 
 PEDESTRIAN = 2  # the only class of MOTSChallenge that evaluators count
@@ -210,6 +210,9 @@ def write_alpha(request: Request, folder: Path) -> str:
 
 def _rate(video: Video, shot: Shot) -> float | None:
     """Return the exported frames per second, which --every lowers."""
+    times = [time for time in video.times(shot) if time is not None]
+    if video.source and time_source(video.source.path) != "timestamps" and len(times) > 1:
+        return (len(times) - 1) / (times[-1] - times[0])  # as --fps may have given it
     rate = frame_rate(video.source.path) if video.source else None
     span = shot.frames[-1].position - shot.frames[0].position
     return rate * (len(shot.frames) - 1) / span if rate and span else rate

@@ -7,13 +7,24 @@ from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import TrackIds
 
 COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id"
-# A spreadsheet would evaluate such text, or turn it into a number, a date or a truth value.
-NOT_TEXT = re.compile(r"'*(\s*[=+\-@]|[\t\r\n]|[\d\s.,:/%+-]+(e[+-]?\d+)?\Z|(true|false)\Z)", re.I)
+MONTH = (
+    "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
+    "|nov(ember)?|dec(ember)?"
+)
+VALUES = (  # whole cells that a spreadsheet, pandas or R does not read as text
+    r"[\d\s.,:/%+-]+(e[+-]?\d+)?|inf(inity)?|true|false",
+    rf"\d{{1,2}}[ /-]?({MONTH})([ /-]?\d{{2,4}})?|({MONTH})[ /-]?\d{{1,4}}(,? \d{{4}})?",
+    r"\d{1,2}(:\d\d){0,2} [ap]m?",
+    r"(?-i:NA|N/A|n/a|NaN|nan|NULL|null|None|<NA>|#NA|#N/A( N/A)?|1\.#IND|1\.#QNAN)",  # missing
+)
+NOT_TEXT = re.compile(rf"'*(\s*[=+\-@]|[\t\r\n]|({'|'.join(VALUES)})\Z)", re.I)
+EXCEL = "For Excel to show the names, use Data > From Text/CSV and choose UTF-8."
 
 
 def write_csv(request: Request, path: Path) -> str:
     """Write the place and size of every object in every frame; docs/export.md has the columns."""
     untimed = []
+    # A byte-order mark would become part of the first column's name in programs that read UTF-8.
     with open(path, "w", encoding="utf-8", errors="backslashreplace", newline="") as file:
         print(COLUMNS, file=file)
         for video in request.videos:
@@ -22,16 +33,27 @@ def write_csv(request: Request, path: Path) -> str:
                 name, times = as_text(shot.masks.name), video.times(shot)
                 untimed += [video.name] * (None in times and video.name not in untimed)
                 for (frame, _, regions), time in zip(shot.objects(), times, strict=True):
-                    when = clip, frame.position, "" if time is None else f"{time:.3f}"
+                    when = clip, frame.position, "" if time is None else _seconds(time)
                     for region in regions:
                         centre = (f"{value:.2f}" for value in region.centre)
                         where = *centre, *region.box, region.area
                         row = *when, track_ids.of(shot, region), *where, name, region.id
                         file.write(",".join(map(str, row)) + "\n")
-    load = f"Open it in a spreadsheet, or with pandas: read_csv({request.python()})"
+    lines, remedy = [], "give their frame rate with lrtl segment --fps"
     if untimed:
-        return f"The time is empty for {', '.join(untimed)}, whose times are not known.\n{load}"
-    return load
+        lines.append(
+            f"The time is empty for {', '.join(untimed)}, whose times are not known; {remedy}."
+        )
+    if assumed := [video.name for video in request.videos if video.has_assumed_times]:
+        lines.append(f"The times of {', '.join(assumed)} assume 25 frames a second; {remedy}.")
+    lines.append(f"Open it in a spreadsheet, or with pandas: read_csv({request.python()})")
+    is_ascii = all(shot.masks.name.isascii() for video in request.videos for shot in video.shots)
+    return "\n".join(lines if is_ascii else [*lines, EXCEL])
+
+
+def _seconds(time: float) -> str:
+    """Write a time to the microsecond, or with three decimals if these are exact."""
+    return f"{time:.6f}".removesuffix("000")
 
 
 def as_text(text: str) -> str:

@@ -13,10 +13,10 @@ from lrtl.clips.clip_masks import Clip, find_clips
 from lrtl.clips.export.corrections import ShotMasks
 from lrtl.clips.export.regions import Region, regions_of
 from lrtl.clips.export.sources import Source, SourceFinder
-from lrtl.clips.folder import TIMELINES
+from lrtl.clips.folder import RECORDS, TIMELINES
 from lrtl.clips.records import read_json
 from lrtl.files.images import natural
-from lrtl.media.decoding import content_of, frame_times, is_image
+from lrtl.media.decoding import content_of, frame_times, is_image, time_source
 from lrtl.media.paths import common_folder, folded, frames_of
 
 CLASS = "object"  # lrtl does not classify
@@ -65,7 +65,7 @@ class Video:
         """Return the time of each frame of a shot, in seconds since the clip's first frame.
 
         The output folder has them, unless an earlier release or `lrtl predict` wrote it. They are
-        then read from the clip. Without either, and for a folder of frames, they are None.
+        then read from the clip. Without either, or if the clip has no times, they are None.
         """
         root = shot.masks.objects.path.absolute().parent
         timeline = read_json(root / TIMELINES / f"{shot.masks.name}.json")
@@ -77,6 +77,17 @@ class Video:
             known[f.position] if f.in_source and f.position < len(known) else stored.get(f.name)
             for f in shot.frames
         ]
+
+    @property
+    def has_assumed_times(self) -> bool:
+        """Whether an earlier release stored times for a raw stream that states no rate."""
+        if self.source is None or self.problem or None in self.times(shot := self.shots[0]):
+            return False
+        root = shot.masks.objects.path.absolute().parent
+        settings = read_json(root / RECORDS / f"{shot.masks.name}.json").get("settings", {})
+        with suppress(ValueError, OSError):  # it is no longer a clip
+            return "fps" not in settings and time_source(self.source.path) == "none"
+        return False
 
     @cached_property
     def _source_times(self) -> list[float]:

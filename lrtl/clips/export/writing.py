@@ -1,5 +1,6 @@
 """Write an export so that it appears complete or not at all, and replaces nothing."""
 
+import logging
 import os
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
@@ -11,7 +12,9 @@ from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, wri
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import write_csv
 from lrtl.clips.export.videos import Video
+from lrtl.clips.set_aside import places_in
 from lrtl.clips.timeline import BRIEF_HINT
+from lrtl.clips.waiting import unfinished
 from lrtl.files.whole import PARTIAL
 
 WRITERS: dict[str, Callable[[Request, Path], str]] = {
@@ -24,6 +27,8 @@ WRITERS: dict[str, Callable[[Request, Path], str]] = {
     "colmap": write_colmap,
     "alpha": write_alpha,
 }
+
+logger = logging.getLogger(__name__)
 
 
 def write_export(request: Request, to: str) -> None:
@@ -47,6 +52,18 @@ def write_export(request: Request, to: str) -> None:
     frames = sum(len(video.frames) for video in videos)
     print(f"{request.out}: {frames} frames of {len(videos)} clip{'s' * (len(videos) > 1)}")
     print(how_to_load)
+
+
+def report_missing(masks: Path, videos: list[Video]) -> None:
+    """Warn of the clips of an output folder that an export lacks, given those that it has."""
+    shots = {shot.masks.name for video in videos for shot in video.shots}
+    if names := unfinished(masks, shots, (v.source.path for v in videos if v.source)):
+        logger.warning(
+            f"The export is incomplete: {masks} has no finished masks of {', '.join(names)}. "
+            "To finish them, repeat the command that wrote that folder, and export again."
+        )
+    if places := ", ".join(map(str, places_in(masks))):
+        print(f"Results of files that have changed since need an export of their own: {places}")
 
 
 def _report_unlabelled(videos: list[Video]) -> None:

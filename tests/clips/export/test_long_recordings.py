@@ -60,8 +60,9 @@ def clip(tmp_path):
 def test_the_table_has_a_row_per_object_and_frame(tmp_path, clip):
     out = add_shot(add_shot(tmp_path / "out", "a_1", clip, [0, 2, 4]), "a_2", clip, [8, 9])
     rows = table(out)
+    stored = [pytest.approx(time, abs=0.0005) for time in TIMES]  # in ticks of about 1 ms
     assert [(r["clip"], int(r["frame"]), float(r["time"]), int(r["id"])) for r in rows] == [
-        ("a", t, TIMES[t], n + 2 * (t > 4)) for t in (0, 2, 4, 8, 9) for n in (1, 2)
+        ("a", t, stored[t], n + 2 * (t > 4)) for t in (0, 2, 4, 8, 9) for n in (1, 2)
     ]
     for row in rows:
         mask = ids(int(row["frame"])) == int(row["object_id"])
@@ -92,6 +93,8 @@ def test_a_folder_of_frames_has_numbers_but_no_times(tmp_path):
     ("name", "cell"),
     [
         *((name, f"'{name}") for name in ("=1+1", "-A1", "@SUM(1)", " +1", "007", "1e5", "1-2")),
+        *((name, f"'{name}") for name in ("Mar-1", "1-mar-24", "SEPT2", "NA", "None", "inf")),
+        *((name, name) for name in ("March", "Mar_1", "marten-1", "na", "NAS")),
         *((name, name) for name in ('a,"b"', "a;=1", "a\n=1", "猫", "2024_05")),
     ],
 )

@@ -1,0 +1,36 @@
+"""Keep the results of a clip whose path now holds another file, as after a change of cards."""
+
+import logging
+from collections.abc import Iterable
+from itertools import count
+from pathlib import Path
+
+EARLIER = "earlier.results"  # in an output folder; no clip has such a name
+
+logger = logging.getLogger(__name__)
+
+
+def free_place(out: Path, names: list[str]) -> Path:
+    """Choose the first numbered folder of earlier results that has no masks of some names."""
+    places = (out / EARLIER / str(number) for number in count(1))
+    return next(one for one in places if not any((one / name).exists() for name in names))
+
+
+def move_outputs(masks: Path, others: Iterable[Path], place: Path, clip: object) -> None:
+    """Move the masks of a clip and its other files, and keep their layout.
+
+    The masks go last, so that a later call finishes a move that was interrupted.
+    """
+    logger.warning(
+        f"{masks} is moved to {place}, because {clip} has changed since it was segmented. "
+        "Delete that folder if you need only the new results."
+    )
+    for path in (path for path in (*others, masks) if path.exists()):
+        target = place / path.relative_to(masks.parent)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        path.replace(target)
+
+
+def places_in(out: Path) -> list[Path]:
+    """List the folders of earlier results in an output folder."""
+    return sorted((out / EARLIER).glob("*/"), key=lambda path: (len(path.name), path.name))

@@ -1,0 +1,147 @@
+"""`--times` and `--fps`: a range of a clip in seconds, and times for clips without timestamps."""
+
+import logging
+import math
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from numbers import Real
+from pathlib import Path
+from typing import NamedTuple, Self
+
+from lrtl.clips.survey import Selection, Surveys, parse_range
+from lrtl.datasets.clips import Shot
+from lrtl.media.decoding import Frame, time_source, times_of
+from lrtl.media.pictures import is_picture
+
+Times = str | tuple[float | None, float | None]
+Frames = str | slice | range | tuple[int, int | None]
+
+TIME = r"(?:\d+(?::[0-5]?\d){0,2}(?:\.\d*)?|\.\d+)s?"  # 90, 1:30 or 0:01:30.5
+LIKE_A_TIME = r"0\d:[0-5]\d|[1-9]\d?:0\d"  # as a range of frames; 0:10 is an ordinary one
+TOLERANCE = 1e-6  # seconds; times are rounded to that
+
+logger = logging.getLogger(__name__)
+
+
+class Timing(NamedTuple):
+    """The times that a call selects in each clip, and the rate of clips without timestamps."""
+
+    start: float = 0.0  # in seconds since the clip's first frame
+    end: float = math.inf  # before which to stop
+    fps: float | None = None
+
+    @classmethod
+    def parse(cls, times: Times | None, fps: float | None, prefix: str = "--") -> Self:
+        """Read the two arguments, whose names have a prefix in errors.
+
+        >>> Timing.parse("1:30-1:02:03.5", None)[:2], Timing.parse((4, None), 10)
+        ((90.0, 3723.5), Timing(start=4.0, end=inf, fps=10.0))
+        """
+        if fps is not None and not (isinstance(fps, Real) and 0 < fps < math.inf):
+            raise ValueError(f"{prefix}fps is {fps!r}, expected frames per second above 0")
+        ends = (None, None) if times is None else times
+        if isinstance(times, str) and (found := re.fullmatch(f"({TIME})? *- *({TIME})?", times)):
+            ends = [*map(_seconds, found.groups())]
+        is_pair = isinstance(ends, tuple | list) and len(ends) == 2
+        if is_pair and all(one is None or isinstance(one, Real) for one in ends):
+            start, end = float(ends[0] or 0), math.inf if ends[1] is None else float(ends[1])
+            if 0 <= start < end:
+                return cls(start, end, fps and float(fps))
+        expected = (
+            "START-END with the end after the start, for example 10-25.5, 1:30-2:00 or 1:00:00-"
+        )
+        raise ValueError(f"{prefix}times is {times!r}, expected {expected}")
+
+    @property
+    def selects(self) -> bool:
+        """Whether it leaves any time out."""
+        return self[:2] != (0, math.inf)
+
+    @property
+    def range(self) -> str:
+        """The selected times as `--times` takes them."""
+        return "-".join(_text(time) if time < math.inf else "" for time in (self.start, self.end))
+
+    def find_shots(self, clip: Path, surveys: Surveys) -> list[Shot]:
+        """Cut the selected part of a clip into shots, and say how its frames are timed."""
+        if self.selects:
+            times = None if self.rate_of(clip) else times_of(clip)
+            surveys = Surveys(self.select(surveys.selection, clip, times), surveys.folder)
+        shots = surveys.find_shots(clip)
+        if self.fps and not self.rate_of(clip):
+            logger.warning(f"{clip} has timestamps, so --fps does not apply to it")
+        elif (
+            not self.fps and not (clip.is_dir() or is_picture(clip)) and time_source(clip) == "none"
+        ):
+            logger.warning(f"{clip} states no frame rate, so it has no times; give it with --fps")
+        return shots
+
+    def select(
+        self, selection: Selection, clip: object, times: Iterable[float] | None
+    ) -> Selection:
+        """Narrow a selection to the frames in the range, given their times or None for `fps`.
+
+        Raises:
+            ValueError: the clip has no times, or ends before the range.
+        """
+        if not self.selects:
+            return selection
+        if times is None and self.fps:
+            ends = ((time - TOLERANCE) * self.fps for time in (self.start, self.end))
+            first, end = (math.ceil(n) if n < math.inf else None for n in ends)
+        else:
+            first, end = self._search(clip, times or ())
+        last = "the end" if end is None else end - 1
+        logger.info(f"{clip}: the times {self.range} s are the frames from {first} to {last}")
+        return selection._replace(first=first or 0, end=end)
+
+    def rate_of(self, clip: Path) -> float | None:
+        """Return `fps` if it applies to a clip."""
+        return self.fps if self.fps and time_source(clip) != "timestamps" else None
+
+    def _search(self, clip: object, times: Iterable[float]) -> tuple[int, int | None]:
+        first = time = None
+        for number, time in enumerate(times):
+            if first is None and time >= self.start - TOLERANCE:
+                first = number
+            if first is not None and (time >= self.end - TOLERANCE or self.end == math.inf):
+                return first, number if self.end < math.inf else None
+        if time is None:
+            remedy = "give its frame rate with --fps, or select frames with --frames"
+            raise ValueError(f"{clip} has no times; {remedy}")
+        if first is None:
+            late = f"its last frame is at {_text(time)} s, before the times {self.range} s"
+            raise ValueError(f"{clip}: {late}; choose an earlier range")
+        return first, None
+
+
+NO_TIMING = Timing()
+
+
+def parse_frames(frames: Frames, timing: Timing, name: str = "--frames") -> tuple[int, int | None]:
+    """Read a range of frames as `parse_range` does, and point out one that is meant as times."""
+    hint = "for a range of times, use --times START-END, such as 0:10-0:25"
+    try:
+        first, end = parse_range(frames, name)
+    except ValueError as error:
+        raise ValueError(f"{error}; {hint}") from None
+    if timing.selects and (first, end) != (0, None):
+        raise ValueError(f"{name} and a range of times are both given; leave one of them out")
+    if isinstance(frames, str) and re.fullmatch(LIKE_A_TIME, frames):
+        logger.warning(f"{name} {frames} counts frames, from {first} to before {end}; {hint}")
+    return first, end
+
+
+def at_rate(frames: Iterable[Frame], fps: float) -> Iterator[Frame]:
+    """Give frames the times of a constant rate."""
+    return (replace(frame, time=round(frame.number / fps, 6)) for frame in frames)
+
+
+def _seconds(text: str | None) -> float | None:
+    parts = text.removesuffix("s").split(":")[::-1] if text else ()
+    return sum(float(part) * 60**place for place, part in enumerate(parts)) if parts else None
+
+
+def _text(seconds: float) -> str:
+    return f"{seconds:.6f}".rstrip("0").rstrip(".")
