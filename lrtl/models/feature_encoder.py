@@ -40,11 +40,16 @@ class FeatureEncoder:
     def __call__(self, frames: Tensor) -> Features:
         """Encode RGB frames (B, 3, 14h, 14w) in 0..255."""
         with autocast(frames.device, "auto"):
-            tokens, keys, attention = self.dino.to(frames.device).describe(frames, _attend)
-        size = [CELL * side for side in tokens.shape[-2:]]
-        colours = F.interpolate(frames, size, mode="bilinear", antialias=True).round().byte()
-        attention = attention.float()[:, None] * attention[0].numel()
-        return Features(colours, _quantise(tokens), _quantise(keys), attention)
+            tokens, keys, attention = self.dino.to(frames.device).describe(frames, attend)
+        return pack_features(frames, tokens, keys, attention)
+
+
+def pack_features(frames: Tensor, tokens: Tensor, keys: Tensor, attention: Tensor) -> Features:
+    """Convert frames and the results of `DinoKeys.describe` to their stored form."""
+    size = [CELL * side for side in tokens.shape[-2:]]
+    colours = F.interpolate(frames, size, mode="bilinear", antialias=True).round().byte()
+    attention = attention.float()[:, None] * attention[0].numel()
+    return Features(colours, _quantise(tokens), _quantise(keys), attention)
 
 
 def attend_in_blocks(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
@@ -55,7 +60,7 @@ def attend_in_blocks(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
     return torch.cat(blocks).view(queries.shape)
 
 
-def _attend(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
+def attend(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
     """Choose the faster attention. On a CPU, torch's kernel needs AMX to gain from bfloat16."""
     if queries.is_cpu and queries.dtype == torch.bfloat16 and not cpu_features().get("amx_bf16"):
         return attend_in_blocks(queries, keys, values)

@@ -29,9 +29,9 @@ class ResidualBlock(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """Map (B, inputs, H, W) to (B, outputs, H/stride, W/stride)."""
-        y = F.relu(self.norm1(self.conv1(x)))
-        y = F.relu(self.norm2(self.conv2(y)))
-        return F.relu((x if self.downsample is None else self.downsample(x)) + y)
+        y = F.relu_(self.norm1(self.conv1(x)))
+        y = F.relu_(self.norm2(self.conv2(y)))
+        return F.relu_(y.add_(x if self.downsample is None else self.downsample(x)))
 
 
 class BottleneckBlock(nn.Module):
@@ -51,10 +51,10 @@ class BottleneckBlock(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """Map (B, inputs, H, W) to (B, outputs, H/stride, W/stride)."""
-        y = F.relu(self.norm1(self.conv1(x)))
-        y = F.relu(self.norm2(self.conv2(y)))
-        y = F.relu(self.norm3(self.conv3(y)))
-        return F.relu((x if self.downsample is None else self.downsample(x)) + y)
+        y = F.relu_(self.norm1(self.conv1(x)))
+        y = F.relu_(self.norm2(self.conv2(y)))
+        y = F.relu_(self.norm3(self.conv3(y)))
+        return F.relu_(y.add_(x if self.downsample is None else self.downsample(x)))
 
 
 class Encoder(nn.Module):
@@ -72,7 +72,7 @@ class Encoder(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """Map (B, 3, H, W) to (B, outputs, H/8, W/8)."""
-        x = F.relu(self.norm1(self.conv1(x)))
+        x = F.relu_(self.norm1(self.conv1(x)))
         return self.conv2(self.layer3(self.layer2(self.layer1(x))))
 
 
@@ -89,9 +89,9 @@ class LargeMotionEncoder(nn.Module):
 
     def forward(self, flow: Tensor, correlation: Tensor) -> Tensor:
         """Map flow (B, 2, h, w) and correlation to (B, 128, h, w)."""
-        c = F.relu(self.convc2(F.relu(self.convc1(correlation))))
-        f = F.relu(self.convf2(F.relu(self.convf1(flow))))
-        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
+        c = F.relu_(self.convc2(F.relu_(self.convc1(correlation))))
+        f = F.relu_(self.convf2(F.relu_(self.convf1(flow))))
+        return torch.cat([F.relu_(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
 
 
 class SmallMotionEncoder(nn.Module):
@@ -106,9 +106,9 @@ class SmallMotionEncoder(nn.Module):
 
     def forward(self, flow: Tensor, correlation: Tensor) -> Tensor:
         """Map flow (B, 2, h, w) and correlation to (B, 82, h, w)."""
-        c = F.relu(self.convc1(correlation))
-        f = F.relu(self.convf2(F.relu(self.convf1(flow))))
-        return torch.cat([F.relu(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
+        c = F.relu_(self.convc1(correlation))
+        f = F.relu_(self.convf2(F.relu_(self.convf1(flow))))
+        return torch.cat([F.relu_(self.conv(torch.cat([c, f], 1))), flow.to(c.dtype)], 1)
 
 
 class GatedPass(NamedTuple):
@@ -173,7 +173,7 @@ class FlowHead(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """Map (B, inputs, h, w) to (B, 2, h, w)."""
-        return self.conv2(F.relu(self.conv1(x)))
+        return self.conv2(F.relu_(self.conv1(x)))
 
 
 class UpdateBlock(nn.Module):

@@ -61,6 +61,7 @@ class Raft(nn.Module):
         size: tuple[int, int],
         updates: int,
         budget: int = HELD_BYTES,
+        start: Tensor | None = None,
     ) -> Tensor:
         """Estimate the flow from `first` to `second`.
 
@@ -69,6 +70,7 @@ class Raft(nn.Module):
             size: (H, W) of the frames before padding.
             updates: number of recurrent refinements; the papers use 20.
             budget: bytes of correlations to hold; what does not fit is computed at every update.
+            start: (B, 2, h, w) the initial flow in pixels of the features. The default is zero.
 
         Returns:
             (B, 2, H, W) float32, (x, y) displacement in pixels.
@@ -80,7 +82,7 @@ class Raft(nn.Module):
         )
         hidden, passes = torch.tanh(hidden), self.update_block.gru.prepare(F.relu(context))
         flow = hidden.new_zeros(len(hidden), 2, *hidden.shape[2:], dtype=torch.float32)
-        flow = flow.contiguous(memory_format=torch.channels_last)
+        flow = (flow if start is None else start).contiguous(memory_format=torch.channels_last)
         for _ in range(updates):
             hidden, delta = self.update_block(hidden, passes, correlations.around(flow), flow)
             flow = flow + delta.float()
@@ -165,9 +167,14 @@ class RaftFlow:
             return self.model.encode(image.to(self.device))
 
     @torch.inference_mode()
-    def flow(self, first: list[Encoding], second: list[Encoding]) -> np.ndarray:
-        """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others."""
+    def flow(
+        self, first: list[Encoding], second: list[Encoding], start: Tensor | None = None
+    ) -> np.ndarray:
+        """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others.
+
+        `start` is the initial flow; see `Raft.flow`.
+        """
         frames = [Encoding(*map(torch.cat, zip(*many, strict=True))) for many in (first, second)]
         with autocast(self.device, self.precision):
-            flow = self.model.flow(*frames, self.size, self.updates, self.budget)
+            flow = self.model.flow(*frames, self.size, self.updates, self.budget, start)
         return flow.float().cpu().numpy()
