@@ -1,0 +1,65 @@
+"""RAFT with a warm start: its accuracy, its start, and that pairs do not depend on each other."""
+
+import numpy as np
+import pytest
+import torch
+
+from lrtl.datasets.demo import scene
+from lrtl.files.images import resize_frame
+from lrtl.motion.estimators.raft import Raft, RaftFlow
+from lrtl.motion.estimators.warm import WarmFlow, or_zero
+from lrtl.motion.flow import estimate_flow
+from lrtl.motion.neighbours import smaller_flow
+from lrtl.settings.stages import FlowConfig
+from tests.conftest import assert_same_bytes
+
+SIZE = (120, 212)
+
+
+@pytest.fixture
+def idle_weights(tmp_path):
+    """Random weights of a RAFT-small whose updates leave the flow as it is."""
+    torch.manual_seed(0)
+    model = Raft(small=True)
+    for parameter in model.update_block.flow_head.conv2.parameters():
+        torch.nn.init.zeros_(parameter)
+    torch.save(model.state_dict(), tmp_path / "raft.pth")
+    return tmp_path / "raft.pth"
+
+
+def errors(estimator, name, gap=1):
+    video = scene(name)
+    first, second = (estimator.encode(resize_frame(video.frame(t), SIZE)) for t in (4, 4 + gap))
+    exact = smaller_flow(video.flow(4, gap).astype(np.float32), SIZE)
+    return np.hypot(*(estimator.flow([first], [second])[0] - exact)), np.hypot(*exact)
+
+
+@pytest.mark.parametrize("name", ["comet", "duet"])
+def test_it_is_as_near_to_the_ground_truth_as_five_updates_from_zero(name, mirror):
+    config = FlowConfig("raft_warm", SIZE, (1,), 5, "float32", mirror / "raft-small.pth")
+    warm, cold = (errors(kind(config), name)[0].mean() for kind in (WarmFlow, RaftFlow))
+    assert warm <= cold
+
+
+def test_the_start_alone_finds_the_coarse_motion(idle_weights):
+    config = FlowConfig("raft_warm", SIZE, (6,), 1, "float32", idle_weights)
+    error, length = map(np.median, errors(WarmFlow(config), "comet", gap=6))
+    assert length > 2 and error < 0.2 * length
+
+
+def test_an_object_that_the_camera_follows_starts_at_zero():
+    first = torch.randn(1, 32, 12, 16, generator=torch.Generator().manual_seed(0))
+    second = first.roll(2, 3)
+    second[..., 3:9, 4:10] = first[..., 3:9, 4:10]
+    pan = torch.tensor([2.0, 0.0]).view(1, 2, 1, 1).expand(1, 2, 12, 16)
+    start = or_zero(pan, first, second)
+    assert not start[..., 4:8, 5:9].any()
+    assert torch.equal(start[..., :2, :12], pan[..., :2, :12])
+
+
+def test_flow_is_the_same_when_it_is_resumed(short, idle_weights, tmp_path):
+    config = FlowConfig("raft_warm", (57, 70), (-1, 2), 4, "float32", idle_weights)
+    estimate_flow(short.folder, tmp_path / "whole.zarr", config)
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, "2/3")
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config)
+    assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "resumed.zarr")
