@@ -27,10 +27,18 @@ os.environ.update(own_paths())
 shell.prefix("set -euo pipefail; export TQDM_MININTERVAL=30; trap '' TERM; ")
 
 ON_GPU = config["presets"][config["preset"]].get("gpu", False)
+MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
 paths = Paths(config)
 tables = Tables(paths)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
+
+
+def cores_per_sequence(job):
+    """Share the cores of a local call among a dataset's sequences. A cluster's job has one."""
+    granted = workflow.resource_settings
+    jobs = len(paths.sequences(job.dataset)) * (config["split"] if job.get("part") else 1)
+    return 1 if granted.nodes else min(max((granted.cores or 1) // jobs, 1), MAX_THREADS)
 
 
 wildcard_constraints:

@@ -24,6 +24,7 @@ rule components:
         "benchmarks/components/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
     conda:
         "../../envs/lrtl.yaml"
+    threads: cores_per_sequence
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
@@ -70,6 +71,7 @@ rule merge:
         "benchmarks/merge/{dataset}/{experiment}/seed{seed}/{sequence}.tsv"
     conda:
         "../../envs/lrtl.yaml"
+    threads: cores_per_sequence
     resources:
         gpu=merge_gpu,
         mem_mb=memory(4000 if ON_GPU else 2000),

@@ -19,7 +19,7 @@ rule flow:
     priority: 1  # trainings take longest: they, and what they need, go first
     conda:
         "../../envs/lrtl.yaml"
-    threads: 1 if not ON_GPU else 4
+    threads: cores_per_sequence if not ON_GPU else 4
     resources:
         gpu=flow_gpu,
         mem_mb=memory(8000 if ON_GPU else 2000),
