@@ -21,13 +21,14 @@ clips: []
 
 flow:
   # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
+  # raft_warm (raft_small that starts from DIS, and is refined too),
   # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights).
   estimator: raft_large
   # Sizes are height and width in pixels.
   size: [480, 854]
   # Flow is estimated from frame t to frame t + gap. Trackers that follow flow need -1 and 1.
   gaps: [-2, -1, 1, 2]
-  # RAFT refines its estimate this many times.
+  # RAFT refines its estimate this many times. The start of raft_warm replaces three of them.
   updates: 20
   precision: float32
 
@@ -115,6 +116,9 @@ network:
   # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes
   # Swin's patch embedding. The U-Net ignores this setting.
   decoder: paper
+  # For stored features, DINOv2 encodes at least this fraction of a frame's patches, and more where
+  # much moves. The features of the others follow the flow. With 1, every frame is encoded in full.
+  encoded_fraction: 1.0
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
   # The remaining keys are for refiners. These count exemplars per object and background queries.

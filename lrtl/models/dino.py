@@ -127,6 +127,20 @@ class DinoKeys(nn.Module):
         tokens, (keys, attention) = self.norm(last(x, attend))[:, 1:].mT, last.class_attention(x)
         return tokens.unflatten(2, size), keys.unflatten(2, size), attention.unflatten(1, size)
 
+    @torch.no_grad()
+    def some_tokens(self, frames: Tensor, rows: Tensor, kernels: list[Attend]) -> Tensor:
+        """Compute the normalised output (B, n, C) of only some tokens.
+
+        Args:
+            frames: as for `forward`.
+            rows: (n,) the tokens; 0 is the class token, and the patches follow row by row.
+            kernels: each block's attention, which supplies the keys and values of other tokens.
+        """
+        x = self._embed(frames)[0][:, rows]
+        for block, attend in zip(self.blocks, kernels, strict=True):
+            x = block(x, attend)
+        return self.norm(x)
+
     def patches(self, frames: Tensor, height: int, width: int) -> Tensor:
         """The tokens (B, C, height, width) of frames that are brought to so many patches."""
         size = [height * self.patch, width * self.patch]

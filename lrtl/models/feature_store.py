@@ -13,10 +13,13 @@ from lrtl.files.sources import checked_sha256
 from lrtl.files.store import Store
 from lrtl.machine.device import device
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
+from lrtl.models.feature_updates import UpdatingEncoder
 from lrtl.models.inputs import network_input
 from lrtl.settings.methods import READ_FEATURES
-from lrtl.settings.stages import CELL, PATCH, NetworkConfig
+from lrtl.settings.stages import CELL, PATCH, EncodedFraction, NetworkConfig
 from lrtl.settings.types import Size, require
+
+SPAN = 32  # frames that are updated from one fully encoded frame
 
 
 class FeatureStore(Store):
@@ -91,7 +94,9 @@ class FeatureStore(Store):
         return [self._read(name, (frame,)).transpose(2, 0, 1) for name in names]
 
 
-def write_features(sequence: Path, out: Path, weights: Path, size: Size) -> None:
+def write_features(
+    sequence: Path, out: Path, weights: Path, size: Size, encoded_fraction: EncodedFraction = 1.0
+) -> None:
     """Compute the DINOv2 features of a sequence. An interrupted call resumes.
 
     Args:
@@ -99,18 +104,35 @@ def write_features(sequence: Path, out: Path, weights: Path, size: Size) -> None
         out: the store to write, `results/features/{dataset}/{sequence}/{features}.zarr`.
         weights: the pretrained weights of DINOv2's ViT-S/14.
         size: height and width in px of the backbone's input, multiples of 14.
+        encoded_fraction: below 1, most frames have only this fraction of their patches encoded, or
+            more where much moves. The other patches' features follow the flow.
     """
     require(all(side % PATCH == 0 for side in size), "size", size, f"multiples of {PATCH} px")
-    video, encoder = Sequence.open(sequence), FeatureEncoder(weights)
-    shape = (len(video.frames), size[0] // PATCH, size[1] // PATCH, encoder.channels)
+    video = Sequence.open(sequence)
+    shape = (len(video.frames), size[0] // PATCH, size[1] // PATCH, FeatureEncoder(None).channels)
     attributes = _origin(video, size, weights) | {"version": lrtl.__version__}
+    if encoded_fraction < 1:
+        attributes["encoded_fraction"] = encoded_fraction
     store = FeatureStore.build(out, shape, attributes)
-    missing = [frame for frame in range(shape[0]) if not store.is_done(frame)]
-    with torch.inference_mode():
-        for frame in tqdm(missing, f"features {video.name}", unit="frame"):
-            image = network_input([video.frame(frame)], size, "area").to(device())
-            store.write(frame, *(part[0].cpu().numpy() for part in encoder(image)))
+    _fill(store, video, FeatureEncoder(weights), size, encoded_fraction)  # frees the backbone
     store.finish()
+
+
+@torch.inference_mode()
+def _fill(
+    store: FeatureStore, video: Sequence, encoder: FeatureEncoder, size: Size, fraction: float
+) -> None:
+    """Encode each unfinished span from its first frame, so that resuming changes no feature."""
+    frames, length = range(len(store)), SPAN if fraction < 1 else 1
+    spans = [frames[first : first + length] for first in frames[::length]]
+    spans = [span for span in spans if not all(map(store.is_done, span))]
+    with tqdm(total=sum(map(len, spans)), desc=f"features {video.name}", unit="frame") as bar:
+        for span in spans:
+            encode = UpdatingEncoder(encoder, fraction) if fraction < 1 else encoder
+            for frame in span:
+                image = network_input([video.frame(frame)], size, "area").to(device())
+                store.write(frame, *(part[0].cpu().numpy() for part in encode(image)))
+                bar.update()
 
 
 def _origin(sequence: Sequence, size: Size, weights: Path | None) -> dict[str, Any]:

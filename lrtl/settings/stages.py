@@ -33,6 +33,8 @@ MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what netw
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
 INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
 
+EncodedFraction = Annotated[float, Field(ge=0.01, le=1)]
+
 
 @dataclass(frozen=True, config=STRICT)
 class FlowConfig:
@@ -45,7 +47,7 @@ class FlowConfig:
     gaps: Annotated[tuple[int, ...], Field(min_length=1)]
     """Frame gaps at which flow is estimated; negative gaps give backward flow."""
     updates: PositiveInt
-    """Number of RAFT's recurrent updates."""
+    """Number of RAFT's recurrent updates. The start of raft_warm replaces three of them."""
     precision: Literal[Precision, "auto"]
     """Precision of RAFT's networks; auto uses bfloat16 where it is faster. Flow is float32."""
     weights: Path | None = None
@@ -193,6 +195,11 @@ class NetworkConfig:
     """Whether the selector predicts error maps or a score per mask."""
     composes: bool = True
     """Whether a refiner is also trained to reconstruct the features (Eq. 7)."""
+    encoded_fraction: EncodedFraction = 1.0
+    """Smallest fraction of a frame's patches that DINOv2 encodes for stored features.
+
+    Below 1, the features of the other patches follow the flow from the previous frame.
+    """
 
     def __post_init__(self) -> None:
         multiple = next((n for name, n in MULTIPLES.items() if self.network.startswith(name)), 16)

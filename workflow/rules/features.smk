@@ -1,4 +1,5 @@
-# Frames -> features of a frozen backbone, one Zarr store per sequence and input size.
+# Frames -> features of a frozen backbone, one Zarr store per sequence and input size. A name
+# such as dinov2-420x756-0.12 also has `network.encoded_fraction`.
 
 
 rule features:
@@ -7,19 +8,23 @@ rule features:
         sequence="results/datasets/{dataset}/{sequence}",
         weights="resources/weights/dinov2_small.safetensors",
     output:
-        directory("results/features/{dataset}/{sequence}/dinov2-{height}x{width}.zarr"),
+        directory("results/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.zarr"),
     log:
-        "logs/features/{dataset}/{sequence}/dinov2-{height}x{width}.log",
+        "logs/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.log",
     wildcard_constraints:
         height="[0-9]+",
         width="[0-9]+",
+        fraction=r"(?:-0\.[0-9]+)?",
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
+    threads: cores_per_sequence
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(4000 if ON_GPU else 2000),
         runtime="2h",
+    params:
+        encoded=lambda job: job.fraction.replace("-", "--encoded-fraction="),
     shell:
         r"""
         lrtl features \
@@ -28,5 +33,6 @@ rule features:
             --out {output:q} \
             --size {wildcards.height} {wildcards.width} \
             --threads {threads} \
+            {params.encoded} \
             2>&1 | tee {log:q}
         """
