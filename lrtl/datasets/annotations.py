@@ -35,7 +35,7 @@ NOISE = 8  # levels by which a colour may miss black, or a blend of two others
 EDGE_WIDTH = 9  # px; the blends of a soft mask lie in a band around its boundary
 SURE_BORDER = 0.9  # a value that covers this fraction of the images' borders is their background
 STRAY_AREA = 0.05  # relative to 255; ids with less area may be stray pixels in masks of 0 and 255
-BLENDED_EDGES = 0.05  # the fraction of boundary pixels with an id in between that shows resizing
+BLENDED_EDGES = 0.02  # the fraction of boundary pixels with an id in between that shows resizing
 THRESHOLD = "threshold it to black and white, or save object ids as an indexed PNG"
 
 
@@ -195,8 +195,8 @@ class Annotations:
         if not has_black:
             raise ValueError(f"{path} has no background; make it 0, black or transparent")
         raise ValueError(
-            f"{path} looks inverted, as {describe(outer)} fills its border; make the background "
-            "black, or save an object that really fills the frame with the id 1"
+            f"{path} looks inverted, as {describe(outer)} fills its border; draw objects in "
+            "white or colours on black, or give an object that really fills the frame the id 1"
         )
 
     def _with_void(self, survey: Survey, numbers: dict[int, int]) -> dict[int, int]:

@@ -11,6 +11,7 @@ import logging
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -249,9 +250,9 @@ def annotation_warnings(prepared: Path) -> list[str]:
     source = json.loads((prepared / "sequence.json").read_bytes())["source"].get(ANNOTATIONS)
     if not source or "warnings" in source:
         return source["warnings"] if source else []
-    record = prepared / RECORD
-    if record.exists() and READER.items() <= json.loads(record.read_bytes())["settings"].items():
-        return []
+    with suppress(OSError, ValueError, KeyError):  # the workflow records that it has compared them
+        if READER.items() <= json.loads((prepared / RECORD).read_bytes())["settings"].items():
+            return []
     return [
         f"{prepared} is from an earlier release, which misread some kinds of mask; "
         "let snakemake check it by asking for that folder, or run `lrtl prepare` again"

@@ -15,6 +15,7 @@ Each dataset is a module that defines these names:
 
 import json
 from functools import cache
+from os.path import expanduser
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -34,7 +35,8 @@ _listed = cache(Folder)
 def folders_of(config: dict[str, Any]) -> dict[str, Path]:
     """Find the user's dataset folders in a config, without reading them."""
     stated = config.get("datasets", {}).items()
-    return {name: Path(one["folder"]).expanduser() for name, one in stated if one.get("folder")}
+    # Unlike that of `Path`, this `expanduser` leaves the `~` of an unknown user as it is.
+    return {name: Path(expanduser(one["folder"])) for name, one in stated if one.get("folder")}
 
 
 def datasets_of(config: dict[str, Any]) -> dict[str, Any]:
