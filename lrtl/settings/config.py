@@ -223,8 +223,10 @@ def check(config: dict) -> None:
         raise ValueError(f"config.{odd[0]} is unknown") from None
     except ValidationError as error:
         fault = error.errors(include_url=False)[0]
-        quotes = "; to pass it as text, quote it twice: KEY='\"TEXT\"'"
+        quotes = "; put text in quotes, and after --config quote it twice: KEY='\"TEXT\"'"
         remedy = quotes if fault["type"] == "string_type" else ""
+        if fault["type"] == "model_type" and fault["loc"][:-1] == ("datasets",):
+            remedy = f"; name a folder as `{fault['loc'][-1]}: {{folder: PATH}}`"
         raise ValueError(f"config.{explain(error)}{remedy}") from error
     _check_datasets(config)
     aliases = expand_merges(config)
@@ -269,8 +271,12 @@ def _check_datasets(config: dict) -> None:
         where = f"config.datasets.{name}"
         if name in folders and name in (*built_in, SYNTHETIC):
             raise ValueError(f"{where} is a built-in dataset; give your folder another name")
-        expected = f"a dataset with a `folder`, or one of {', '.join(built_in)}"
+        expected = f"a built-in dataset ({', '.join(built_in)}), or `{name}: {{folder: PATH}}`"
         require(name in (*folders, *built_in), where, name, expected)
+    spellings: dict[str, str] = {}
+    for name in folders:
+        if (other := spellings.setdefault(name.casefold(), name)) != name:
+            raise ValueError(f"config.datasets.{name} and {other} differ only in case; rename one")
     known = [*DATASETS, *folders]
     for name, stated in config["experiments"].items():
         for index, other in enumerate(stated.get("joint_with", [])):

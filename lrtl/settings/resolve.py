@@ -5,6 +5,7 @@ experiment, and by what the experiment says of the preset; each states only what
 """
 
 from pathlib import Path
+from unicodedata import normalize
 
 import yaml
 
@@ -188,6 +189,9 @@ def sequence_names(config: dict, available: tuple[str, ...]) -> list[str]:
         return list(available)
     wanted = [name.strip() for name in wanted.split(",")] if isinstance(wanted, str) else wanted
     known = set(available).union(*(data.SEQUENCES for data in datasets_of(config).values()))
+    # macOS stores an accent as a character of its own, and people type it as part of its letter.
+    stored = {normalize("NFC", name): name for name in (*known, *available)}
+    wanted = [one if one in known else stored.get(normalize("NFC", one), one) for one in wanted]
     left = [name for name in available if name in wanted]
     unknown = [name for name in wanted if name not in known]
     if unknown or not left:

@@ -19,6 +19,7 @@ from lrtl.files.images import write_mask
 from lrtl.files.tables import read_csv
 from lrtl.files.whole import write_sums
 from lrtl.settings.loading import load_config
+from lrtl.settings.resolve import sequence_names
 
 IDS = np.pad(np.tile(np.uint8([1, 2]).repeat(8), (16, 1)), ((4, 4), (0, 16)))
 
@@ -212,8 +213,21 @@ def test_annotations_are_optional(root):
     assert Folder(root).SCORED == prepared(root).annotated == ()
 
 
-@pytest.mark.parametrize("stated", ["davis: {folder: a}", "mine: {}", "my data: {folder: a}"])
+@pytest.mark.parametrize(
+    "stated",
+    [
+        "davis: {folder: a}",
+        "mine: {}",
+        "mine: a",
+        "my data: {folder: a}",
+        "b: {folder: a}, B: {folder: b}",
+    ],
+)
 def test_a_wrong_entry_in_the_config_is_named(tmp_path, stated):
     (tmp_path / "config.yaml").write_text(f"datasets: {{{stated}}}")
-    with pytest.raises(ValueError, match=f"datasets.{stated.partition(':')[0]}"):
+    with pytest.raises(ValueError, match=f"(?i)datasets.{stated.partition(':')[0]}"):
         load_config(tmp_path)
+
+
+def test_a_sequence_is_chosen_however_its_accent_is_encoded():
+    assert sequence_names({"sequences": "caf\u00e9"}, ("a", "cafe\u0301")) == ["cafe\u0301"]
