@@ -189,6 +189,7 @@ class Paths:
                 return []
             trained = NetworkConfig(**network)
             name = "dinov2-{}x{}".format(*(trained if learnt else trained.at_inference).frame_size)
+            name += f"-{trained.encoded_fraction:g}" if trained.encoded_fraction < 1 else ""
             return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
 
         return of
