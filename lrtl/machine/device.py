@@ -13,7 +13,7 @@ from threading import Lock
 import torch
 from filelock import BaseFileLock, FileLock
 
-from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED
+from lrtl.machine.cores import CHOSEN_DEVICE, GPU_FOUND, GPU_REQUIRED
 from lrtl.machine.gpu import gpu_remedy, list_cards, run_kernels
 from lrtl.machine.timings import announce_device
 
@@ -27,14 +27,15 @@ _choosing = Lock()
 def device() -> torch.device:
     """Find the device that was chosen, else a GPU if there is one, else the CPU.
 
-    A GPU becomes the current one of the calling thread, and TF32 convolutions are turned off.
+    If a GPU that nobody asked for is too old or full, a warning is logged and the process uses the
+    CPU. A GPU becomes the current one of the calling thread, and TF32 convolutions are turned off.
 
     Raises:
-        ValueError: that device does not work here, or a GPU job of a cluster has no GPU.
+        ValueError: a device that was asked for does not work, or a cluster's GPU job has no GPU.
     """
     name = os.environ.get(CHOSEN_DEVICE)
     if not name and torch.cuda.is_available():
-        name = f"cuda:{free_gpu()}"
+        name = _gpu_or_cpu()
     if not name and os.environ.get(GPU_REQUIRED):
         raise ValueError(
             f"this job asked for a GPU, and torch {torch.__version__} finds none on "
@@ -74,7 +75,7 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
                         f"{_in_use[0]}; wait for that call, or use a process for each device"
                     )
                 os.environ[CHOSEN_DEVICE] = str(name)
-            chosen = _device_or_cpu()
+            chosen = device()
             _in_use.append(str(chosen))
         try:
             yield chosen
@@ -83,16 +84,17 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
                 _in_use.remove(str(chosen))
 
 
-def _device_or_cpu() -> torch.device:
-    """Call `device`, but choose the CPU if a GPU that nobody asked for does not work."""
+def _gpu_or_cpu() -> str:
+    """Name a free GPU, or choose the CPU if that GPU does not work and no job needs it."""
+    name = f"cuda:{free_gpu()}"
     try:
-        return device()
+        _opened(name)
     except ValueError as error:
-        if os.environ.get(CHOSEN_DEVICE) or os.environ.get(GPU_REQUIRED):
+        if os.environ.get(GPU_REQUIRED) or os.environ.get(GPU_FOUND):
             raise
         logger.warning("Using the CPU, because %s", error)
-    os.environ[CHOSEN_DEVICE] = "cpu"
-    return device()
+        name = os.environ[CHOSEN_DEVICE] = "cpu"
+    return name
 
 
 @cache
@@ -106,7 +108,8 @@ def _opened(name: str) -> torch.device:
         reason = str(error).strip().partition("\n")[0]
         remedy = f"{gpu_remedy(list_cards(), reason)}, or " if name.startswith("cuda") else ""
         raise ValueError(
-            f"device {name} cannot be used ({reason}); {remedy}pass --device cpu"
+            f"device {name} cannot be used ({reason}); {remedy}choose the CPU with "
+            f"{CHOSEN_DEVICE}=cpu or lrtl --device cpu"
         ) from error
     model = torch.cuda.get_device_name(opened) if opened.type == "cuda" else None
     announce_device(str(opened), model)

@@ -7,10 +7,12 @@ torch into the environment of that Python.
 
 import json
 import os
+import platform
 import re
 import runpy
 import subprocess
 import sys
+from contextlib import suppress
 from importlib import import_module, metadata
 from importlib.util import find_spec
 from pathlib import Path
@@ -24,7 +26,8 @@ CAPABILITIES = {"cu130": (7.5, 99.0), "cu126": (5.0, 9.0)}
 CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
 BUILD_NAME = re.compile(r"cpu|cu\d{3}|rocm[\d.]+")
 MIN_PIP = "23.2.1"  # Debian 12's pip 23.0.1 rejects typing_extensions from PyTorch's index
-PROBE_SECONDS = 20
+MIG_CAPABILITY = 8.0  # Ampere is the first that can be divided into instances
+QUERY_SECONDS, PATIENT_SECONDS, PROBE_SECONDS = 4, 60, 20
 PROBE = """
 import json, runpy, sys, torch
 try:
@@ -49,29 +52,76 @@ class Card(NamedTuple):
     free_gb: float
 
 
-def list_cards() -> list[Card]:
-    """List the GPUs that this process may use, or none if there is no working driver."""
+def list_cards(patient: bool = False) -> list[Card]:
+    """List the GPUs that this process may use, or none if there is no working driver.
+
+    Args:
+        patient: wait a minute for `nvidia-smi`, which is slow without the driver's persistence
+            mode. Otherwise no card is listed after a few seconds.
+
+    Raises:
+        TimeoutError: there was no answer in that minute.
+    """
     fields = "index,name,uuid,driver_version,memory.total,memory.free"
-    rows = _query(f"{fields},compute_cap") or [[*row, ""] for row in _query(fields)]
-    visible = os.environ.get("CUDA_VISIBLE_DEVICES")
-    chosen = [name.strip() for name in (visible or "").split(",") if name.strip()]
-    cards = []
+    seconds = PATIENT_SECONDS if patient else QUERY_SECONDS
+    try:
+        rows = _query(f"{fields},compute_cap", seconds)
+        rows = rows or [[*row, ""] for row in _query(fields, seconds)]
+    except subprocess.TimeoutExpired:
+        if patient:
+            raise TimeoutError(f"nvidia-smi has not answered in {seconds} seconds") from None
+        return []
+    cards = {}
     for index, name, uuid, driver, memory, free, capability in rows:
-        if visible is None or any(one == index or uuid.startswith(one) for one in chosen):
-            sizes = ((_number(size) or 0) / 1024 for size in (memory, free))
-            series = int(_number(driver.partition(".")[0]) or 0)
-            cards.append(Card(name, uuid, series, _number(capability), *sizes))
-    return cards
+        sizes = ((_number(size) or 0) / 1024 for size in (memory, free))
+        series = int(_number(driver.partition(".")[0]) or 0)
+        cards[index] = Card(name, uuid, series, _number(capability), *sizes)
+    return _visible(cards)
 
 
-def _query(fields: str) -> list[list[str]]:
+def _visible(cards: dict[str, Card]) -> list[Card]:
+    """Select the cards that `CUDA_VISIBLE_DEVICES` may mean, given by their indices in nvidia-smi.
+
+    CUDA numbers the fastest card first, and nvidia-smi goes by the bus. So among different models,
+    an index may mean any card. The id of a MIG instance does not name its card either.
+    """
+    if (visible := os.environ.get("CUDA_VISIBLE_DEVICES")) is None:
+        return [*cards.values()]
+    is_one_model = len({card.name for card in cards.values()}) == 1
+    is_ordered = is_one_model or os.environ.get("CUDA_DEVICE_ORDER") == "PCI_BUS_ID"
+
+    def may_mean(name: str, index: str, card: Card) -> bool:
+        if name.startswith("MIG-"):
+            return (card.capability or MIG_CAPABILITY) >= MIG_CAPABILITY
+        if name in cards:
+            return name == index or not is_ordered
+        return card.uuid.startswith(name)
+
+    names = [name.strip() for name in visible.split(",") if name.strip()]
+    return [card for index, card in cards.items() if any(may_mean(n, index, card) for n in names)]
+
+
+def _query(fields: str, seconds: float) -> list[list[str]]:
     command = ["nvidia-smi", f"--query-gpu={fields}", "--format=csv,noheader,nounits"]
     try:
-        text = subprocess.run(command, capture_output=True, text=True, timeout=4, check=True).stdout
-    except (OSError, subprocess.SubprocessError):
+        done = _run(command, seconds)
+    except OSError:
         return []
-    rows = [[value.strip() for value in line.split(",")] for line in text.splitlines()]
-    return [row for row in rows if len(row) == fields.count(",") + 1]
+    rows = [[value.strip() for value in line.split(",")] for line in done.stdout.splitlines()]
+    return [row for row in rows if len(row) == fields.count(",") + 1 and not done.returncode]
+
+
+def _run(command: list[str], seconds: float) -> subprocess.CompletedProcess[str]:
+    """Run a command with a time limit. `subprocess.run` would wait for one that a driver blocks."""
+    process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+    try:
+        out, errors = process.communicate(timeout=seconds)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        with suppress(subprocess.TimeoutExpired):
+            process.communicate(timeout=1)
+        raise
+    return subprocess.CompletedProcess(command, process.returncode, out, errors)
 
 
 def _number(text: str) -> float | None:
@@ -156,7 +206,7 @@ def probe(device: str = "cuda") -> tuple[str | None, list[float]]:
     """
     command = [sys.executable, "-W", "ignore", "-P", "-c", PROBE, __file__, device]
     try:
-        done = subprocess.run(command, capture_output=True, text=True, timeout=PROBE_SECONDS)
+        done = _run(command, PROBE_SECONDS)
     except subprocess.TimeoutExpired:
         return None, []
     if done.returncode:
@@ -169,6 +219,8 @@ def gpu_remedy(cards: list[Card], error: str = "") -> str:
     """Say how to make torch use the GPUs of this machine, given its error if there was one."""
     if IS_FULL.search(error):
         return "wait for the programs that `nvidia-smi` lists on that GPU"
+    if platform.system() == "Darwin":
+        return "use a Linux machine with an NVIDIA GPU, since macOS has no CUDA"
     if not cards:
         return "install an NVIDIA driver if this machine has a GPU, then run `make paper`"
     if build := suitable_build(cards):
@@ -178,14 +230,29 @@ def gpu_remedy(cards: list[Card], error: str = "") -> str:
         needed = min(MIN_DRIVER[build] for build in builds)
         return f"update the driver from {cards[0].driver} to {needed} or later for {names}"
     if any(_builds_for([card]) for card in cards):
-        return f"no build of torch runs on all of {names}, so select cards by CUDA_VISIBLE_DEVICES"
+        return (
+            f"no build of torch runs on all of {names}, so set CUDA_VISIBLE_DEVICES to the UUIDs "
+            "of one kind, which `nvidia-smi -L` lists"
+        )
     oldest = min(low for low, _ in CAPABILITIES.values())
     return f"torch {TORCH} has no kernels for {names}, so use a card of capability {oldest} or more"
 
 
+def _build_to_install(given: str | None) -> str:
+    """Check the build that `make paper` was given, or ask the cards. Exit if there is none."""
+    builds = " or ".join(f"CUDA={build}" for build in MIN_DRIVER)
+    if given and not BUILD_NAME.fullmatch(given):
+        sys.exit(f"CUDA={given} names no build of torch; use {builds}")
+    if given:
+        return given
+    try:
+        cards = list_cards(patient=True)
+    except TimeoutError as error:
+        sys.exit(f"{error}; name the build of torch, as in make paper {builds}")
+    if platform.system() == "Darwin" or not (build := suitable_build(cards)):
+        sys.exit(gpu_remedy(cards))
+    return build
+
+
 if __name__ == "__main__":
-    found = list_cards()
-    wanted = sys.argv[1] if sys.argv[1:] else suitable_build(found)
-    if wanted and not BUILD_NAME.fullmatch(wanted):
-        sys.exit(f"CUDA={wanted} names no build of torch; use {' or '.join(MIN_DRIVER)}")
-    print(install_command(wanted or sys.exit(gpu_remedy(found))))
+    print(install_command(_build_to_install(sys.argv[1] if sys.argv[1:] else None)))

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
+from lrtl.machine.cores import GPU_FOUND
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.jobs import PLAN_FILE, Job
 from lrtl.workflow.notices import notices
@@ -61,6 +62,9 @@ def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence
     if any(finding.fatal for finding in findings) and call.preflight and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
         raise ValueError(f"{report(findings)}\n{ending}")
+    is_local = not (call.dry_run or call.on_cluster)
+    if is_local and any(job.uses_gpu for job in jobs) and not any(f.lacks_gpu for f in findings):
+        os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
     for text in [report(findings)] * bool(findings) + notices(cache, planned, call.dry_run):
         logger.warning(f"{text}\n")
     if path := os.environ.get(PLAN_FILE):

@@ -17,7 +17,7 @@ from lrtl.settings.layers import PACKAGE, ROOT
 def install(prefix: Path) -> None:
     """Install the pinned dependencies into an environment, and link lrtl and its command there."""
     python = prefix / "bin/python"
-    cards = list_cards()
+    cards = list_cards(patient=True)
     if build := torch_build_for(cards):
         command = [python, "-m", *shlex.split(pip_install(build))]
         if subprocess.run(command, check=bool(cards)).returncode:  # a CPU runs any build

@@ -36,6 +36,7 @@ class Finding(NamedTuple):
     problem: str
     fix: str
     fatal: bool = True  # else the run goes on with a warning
+    lacks_gpu: bool = False  # jobs that go on all the same use the CPU
 
 
 def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False) -> list[Finding]:
@@ -103,7 +104,11 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     chosen = os.environ.get(CHOSEN_DEVICE, "")
     if chosen and not chosen.startswith("cuda"):
         return
-    cards = gpu.list_cards()
+    try:
+        cards = gpu.list_cards(patient=True)
+    except TimeoutError as silence:
+        cards = []
+        yield Finding(f"{silence}.", "check the driver if the jobs fail", fatal=False)
     version, has_cuda = gpu.torch_build()
     memory = [card.memory_gb for card in cards]
     if conda:
@@ -129,7 +134,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
         "or submit the jobs to a cluster with `--profile slurm`,\n"
         f"or set {CHOSEN_DEVICE}=cpu to run them on this CPU anyway."
     )
-    yield Finding(problem, fix, fatal=bool(chosen) or hours > MAX_CPU_HOURS)
+    yield Finding(problem, fix, fatal=bool(chosen) or hours > MAX_CPU_HOURS, lacks_gpu=True)
 
 
 def _check_gpu_memory(

@@ -78,7 +78,18 @@ def test_an_unusable_card_that_nobody_chose_gives_way_to_the_cpu(
     assert error in warning and remedy in warning and useless not in warning
 
 
-@pytest.mark.parametrize("variables", [{}, {"LRTL_DEVICE": "cuda"}, {"LRTL_GPU_REQUIRED": "1"}])
+def test_a_job_that_asked_for_no_gpu_warns_once_and_uses_the_cpu(card, caplog):
+    card("CUDA error: no kernel image is available")
+    with preserved_state():
+        assert device() == device() == CPU
+    (warning,) = caplog.messages
+    assert "LRTL_DEVICE=cpu" in warning
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [{}, {"LRTL_DEVICE": "cuda"}, {"LRTL_GPU_REQUIRED": "1"}, {"LRTL_GPU_FOUND": "1"}],
+)
 def test_an_unusable_card_that_was_asked_for_is_an_error(card, monkeypatch, variables):
     card("no kernel image")
     for name, value in variables.items():

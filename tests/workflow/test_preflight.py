@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from lrtl.machine import gpu
+from lrtl.machine.cores import GPU_FOUND
 from lrtl.machine.packages import TRACKER_CODE, Package
 from lrtl.workflow import preflight
 from tests.conftest import ROOT
@@ -129,9 +130,56 @@ def test_the_build_suits_driver_and_architecture(machine, driver, capability, bu
 
 def test_only_visible_cards_count(machine, monkeypatch):
     machine(f"{A100}\n{A100.replace('0, NVIDIA A100, GPU-a', '1, T4, GPU-b')}")
-    for visible, names in (("1", ["T4"]), ("GPU-a", ["NVIDIA A100"]), ("", [])):
+    monkeypatch.setenv("CUDA_DEVICE_ORDER", "PCI_BUS_ID")
+    for visible, names in (("1", ["T4"]), ("GPU-a", ["NVIDIA A100"]), ("", []), ("-1", [])):
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
         assert [card.name for card in gpu.list_cards()] == names
+
+
+def test_an_index_among_different_cards_chooses_no_build(machine, monkeypatch):
+    """CUDA numbers the fastest card first, and nvidia-smi does not."""
+    machine("0, GTX 1080, GPU-a, 580.1, 8192, 8000, 6.1\n1, B200, GPU-b, 580.1, 8192, 8000, 10.0")
+    monkeypatch.delenv("CUDA_DEVICE_ORDER", raising=False)
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")
+    with pytest.raises(SystemExit, match="UUID"):
+        gpu._build_to_install(None)
+    for visible, build in (("GPU-a", "cu126"), ("GPU-b", "cu130"), ("MIG-1234", "cu130")):
+        monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
+        assert gpu._build_to_install(None) == build
+    machine(f"{A100}\n{A100.replace('0, NVIDIA A100, GPU-a', '1, NVIDIA A100, GPU-b')}")
+    monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "1")
+    assert [card.uuid for card in gpu.list_cards()] == ["GPU-b"]
+
+
+def test_an_installation_waits_for_a_slow_nvidia_smi_and_never_guesses(
+    machine, tmp_path, monkeypatch
+):
+    machine()
+    (tmp_path / "bin/nvidia-smi").write_text(f"#!/bin/sh\nsleep 0.3 >&- 2>&-\necho '{A100}'")
+    monkeypatch.setattr(gpu, "QUERY_SECONDS", 0.01)
+    assert gpu.list_cards() == [] and gpu._build_to_install(None) == "cu130"
+    monkeypatch.setattr(gpu, "PATIENT_SECONDS", 0.01)
+    with pytest.raises(SystemExit, match="CUDA=cu130"):
+        gpu._build_to_install(None)
+    assert gpu._build_to_install("cu126") == "cu126"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("flow", "error", "may_use_cpu"),
+    [("raft_large", None, False), ("raft_large", "no kernel", True), ("dis_fast", None, True)],
+)
+def test_jobs_leave_a_gpu_only_if_none_was_asked_for_or_the_user_was_warned(
+    machine, tmp_path, monkeypatch, flow, error, may_use_cpu
+):
+    def stop(_):
+        print(f"may use the CPU: {GPU_FOUND not in os.environ}")
+        return True
+
+    monkeypatch.setattr("snakemake.scheduling.job_scheduler.JobScheduler.schedule", stop)
+    machine(A100, error=error)
+    run = dry_run(tmp_path, f"results/flow/davis/dog/{flow}.zarr", really=True)
+    assert f"may use the CPU: {may_use_cpu}" in run.text
 
 
 def test_the_real_probe_tells_a_device_that_works_from_one_that_does_not():
