@@ -1,7 +1,6 @@
 # make demo and make test set everything up on a bare machine with Python 3.11 or later.
 PYTHON ?= python3
 SHELL := bash
-.SHELLFLAGS := -o pipefail -c
 BIN := .venv/bin
 export PATH := $(CURDIR)/$(BIN):$(PATH)
 # Tests and the demo start hundreds of processes, which should not each compile the package again.
@@ -11,7 +10,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.csv and pictures
 	@mkdir -p logs && echo "Running the demo. Its full log is logs/demo.log."
-	@snakemake --cores 2 demo --config preset=cpu 2>&1 | tee logs/demo.log | while read -r line; do \
+	@set -o pipefail; snakemake --cores 2 demo --config preset=cpu 2>&1 | tee logs/demo.log | while read -r line; do \
 		case $$line in *" steps ("*") done") printf '\r%s' "$$line";; esac; done || \
 		{ echo; tail -n 30 logs/demo.log; exit 1; }
 	@python -c "import pandas; print('\n' + pandas.read_csv('results/demo_table.csv')[['experiment', 'J', 'F']].to_string(index=False))"

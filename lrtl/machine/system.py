@@ -1,10 +1,15 @@
-"""Refuse work that needs Linux on other operating systems."""
+"""Tell the operating systems apart, where lrtl has to."""
 
 import platform
 
 
-def require_linux(feature: str) -> None:
-    """Check that this is Linux. Training and the workflow use bash, `fork` and POSIX signals.
+def is_macos() -> bool:
+    """Tell whether this is macOS."""
+    return platform.system() == "Darwin"
+
+
+def require_unix(feature: str) -> None:
+    """Check that this is Linux or macOS. Training and the workflow use bash and POSIX signals.
 
     Args:
         feature: what the user asked for, such as `--quality fast`.
@@ -13,10 +18,12 @@ def require_linux(feature: str) -> None:
         ValueError: this is another system.
     """
     system = platform.system()
-    if system != "Linux":
-        name = "macOS" if system == "Darwin" else system
+    if system not in ("Linux", "Darwin"):
         remedy = "WSL" if system == "Windows" else "a Linux container"
         raise ValueError(
-            f"{feature} needs Linux, and this is {name}; run it in {remedy}. "
+            f"{feature} needs Linux or macOS, and this is {system}; run it in {remedy}. "
             "The qualities that do not train, such as the default, work here."
         )
+
+
+require_linux = require_unix  # its name in 0.3

@@ -21,6 +21,8 @@ import torch
 from torch import Tensor
 from torch.utils.data import Dataset, default_convert
 
+from lrtl.machine.system import is_macos
+
 POLL_SECONDS = 0.2  # between checks whether the training has to stop
 TIMEOUT = 45  # s without a byte from a worker, after which it counts as stuck
 LENGTH_BYTES = 8
@@ -46,7 +48,8 @@ def read_ahead(
     Args:
         batches: the batches by step.
         steps: the steps to read.
-        workers: the number of processes that read ahead; 0 reads in this process.
+        workers: the number of processes that read ahead; 0 reads in this process. So does macOS,
+            whose system libraries may crash in a forked process.
         pinned: whether tensors are in page-locked memory, for copies to a GPU.
         stop: if it is set while a worker's batch is overdue, the generator ends early.
     """
@@ -55,7 +58,7 @@ def read_ahead(
     start_thread = partial(torch.cuda.set_device, torch.cuda.current_device()) if pinned else None
     receivers = ThreadPoolExecutor(max(workers, 1), initializer=start_thread)
     try:
-        for index in range(min(workers, len(steps))):
+        for index in range(0 if is_macos() else min(workers, len(steps))):
             try:
                 pool[index] = _Worker(batches, steps[index::workers], list(pool.values()))
             except OSError as error:

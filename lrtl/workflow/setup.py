@@ -6,8 +6,9 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from lrtl.datasets.registry import DATASETS
 from lrtl.machine.cores import FETCH_MIRROR
-from lrtl.machine.system import require_linux
+from lrtl.machine.system import is_macos, require_unix
 from lrtl.machine.timings import FOLDER, TIMINGS
 from lrtl.settings.config import check
 from lrtl.settings.layers import layered
@@ -30,7 +31,7 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     """
     collect_warnings()
     with adapter.as_workflow_error():
-        require_linux("The workflow")
+        require_unix("The workflow")
         submitted = None if workflow.is_main_process else submitted_config()
         stated = submitted or _read_config(workflow)
     _hide_password(workflow, stated)
@@ -45,10 +46,22 @@ def _read_config(workflow: Any) -> dict[str, Any]:
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
     stated = layered(root, files, given.config)
     check(stated)
+    if is_macos():
+        _refuse_names_that_differ_in_case([*stated["datasets"], *DATASETS])
     stated["experiments"] |= merged_as_papers(stated)
     if own:
         workflow.configfiles.append(own)  # reports show it, and remote jobs receive it
     return stated
+
+
+def _refuse_names_that_differ_in_case(datasets: list[str]) -> None:
+    seen: dict[str, str] = {}
+    for name in datasets:
+        if (other := seen.setdefault(name.casefold(), name)) != name:
+            raise ValueError(
+                f"config.datasets.{other} would share its results with {name}, because macOS "
+                "ignores case in file names; give it another name"
+            )
 
 
 def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:

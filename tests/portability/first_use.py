@@ -1,7 +1,7 @@
 """Use an installed lrtl as a new user would: `python tests/portability/first_use.py [--demo]`.
 
 This script needs only lrtl and works in a temporary folder, so it checks an installation on any
-system. `--demo` also runs the demo's workflow on one clip, which needs Linux.
+system. `--demo` also runs the demo's workflow on one clip, which needs Linux or macOS.
 """
 
 import argparse

@@ -10,29 +10,34 @@ import os
 import sys
 from types import ModuleType
 
-NOT_INSTALLED = "snakemake"
+import psutil
+
 NOT_ON_MACOS = """
 os.sched_getaffinity os.sched_setaffinity os.posix_fadvise os.posix_fallocate os.fdatasync
 os.O_TMPFILE os.memfd_create os.pidfd_open os.copy_file_range
 """
 NOT_ON_WINDOWS = """
-fcntl grp pwd resource termios os.fork os.getuid os.geteuid os.uname os.killpg os.getpgid os.setsid
-os.statvfs os.sysconf os.pathconf os.mkfifo os.nice os.pread os.pwrite os.getloadavg os.chown
+snakemake fcntl grp pwd resource termios os.fork os.getuid os.geteuid os.uname os.killpg os.getpgid
+os.setsid os.statvfs os.sysconf os.pathconf os.mkfifo os.nice os.pread os.pwrite
 os.symlink os.O_DIRECTORY os.O_NOFOLLOW os.O_NONBLOCK signal.SIGALRM signal.SIGHUP signal.SIGKILL
 signal.SIGPIPE signal.SIGUSR1 signal.alarm signal.setitimer signal.pthread_sigmask
+os.getloadavg os.chown
 """
 _import, _open, _rename = builtins.__import__, io.open, os.rename
 
 
 def simulate(system: str) -> None:
     """Change this process for good. `system` is `Darwin` or `Windows`."""
-    hidden = {NOT_INSTALLED, *NOT_ON_MACOS.split()}
+    hidden = {*NOT_ON_MACOS.split()}
     if system == "Windows":
         hidden |= {*NOT_ON_WINDOWS.split()}
         builtins.open = io.open = _open_as_on_windows
         io.text_encoding = lambda encoding, _=2: encoding or "locale"
         os.rename = _rename_as_on_windows
         sys.addaudithook(_check_files_as_on_windows)
+    else:
+        del psutil.Process.io_counters  # Snakemake's benchmarks ask for it
+        sys.addaudithook(_check_as_on_macos)
     lacking = {name: _without(name, hidden) for name in ("os", "platform", "signal")}
     lacking["platform"].system = lambda: system
 
@@ -60,11 +65,20 @@ def _is_lrtl(module_globals: dict) -> bool:
 
 
 def _is_called_by_lrtl() -> bool:
-    """Tell whether lrtl makes a call, directly or through pathlib or shutil."""
-    frame = sys._getframe()
-    while frame and frame.f_globals.get("__name__", "").startswith((__name__, "pathlib", "shutil")):
+    """Tell whether lrtl makes a call, directly or through the standard library's wrappers."""
+    frame, wrappers = sys._getframe(), (__name__, "pathlib", "shutil", "multiprocessing")
+    while frame and frame.f_globals.get("__name__", "").startswith(wrappers):
         frame = frame.f_back
     return bool(frame) and _is_lrtl(frame.f_globals)
+
+
+def _check_as_on_macos(event: str, arguments: tuple) -> None:
+    """Hide /proc and /sys, and refuse to fork, which the system's libraries may not survive."""
+    if event == "open" and str(arguments[0]).startswith(("/proc/", "/sys/")):
+        if _is_called_by_lrtl():
+            raise FileNotFoundError(arguments[0])
+    elif event == "os.fork" and _is_called_by_lrtl():
+        raise RuntimeError("a forked process may crash on macOS")
 
 
 def _open_as_on_windows(

@@ -1,4 +1,4 @@
-"""`lrtl segment`, `lrtl export` and the Python API on simulated macOS and Windows."""
+"""The commands and the Python API on simulated macOS and Windows, and the workflow on macOS."""
 
 import os
 import platform
@@ -6,9 +6,12 @@ import subprocess
 import sys
 
 import pytest
+from PIL import Image
 
 from lrtl import __main__ as command_line
 from tests.conftest import ROOT
+from tests.dry_runs import dry_run
+from tests.workflow.projects import CONFIG, NAME, add_sequence
 
 CLIP = ROOT / "lrtl/datasets/data/box.mp4"
 
@@ -50,14 +53,45 @@ def test_first_use_on_windows(python_on):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.parametrize(
+    ("statement", "error"),
+    [
+        ("open('/proc/cpuinfo')", "FileNotFoundError"),
+        ("import multiprocessing as m; m.get_context('fork').Process().start()", "RuntimeError"),
+    ],
+)
+def test_the_simulation_of_macos_stops_code_that_needs_linux(python_on, statement, error):
+    assert error in python_on("Darwin", "-c", f"__package__ = 'lrtl'; {statement}").stderr
+
+
 @pytest.mark.long
-def test_macos_segments_but_says_that_training_needs_linux(python_on):
-    words = "-m", "lrtl", "segment", CLIP, "-o", "out", "--frames", "0:4"
-    done = python_on("Darwin", *words, "--quality", "fast")
-    (message,) = done.stderr.splitlines()
-    assert done.returncode == 1 and "Linux" in message and "macOS" in message
-    done = python_on("Darwin", *words)
+def test_macos_segments(python_on):
+    done = python_on("Darwin", "-m", "lrtl", "segment", CLIP, "-o", "out", "--frames", "0:4")
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.long
+def test_macos_runs_the_workflow_from_frames_to_a_table(python_on, tmp_path):
+    """Its training asks for workers, which macOS does without."""
+    assert python_on("Darwin", "-m", "lrtl", "init", "project").returncode == 0
+    annotations = add_sequence(tmp_path / "project", NAME).parents[1] / "Annotations" / NAME
+    annotations.mkdir(parents=True)
+    mask = Image.new("L", (96, 64))
+    mask.paste(255, (20, 20, 50, 40))
+    mask.save(annotations / "00003.png")
+    config = CONFIG.replace("{steps: 2", "{workers: 2, steps: 2") + "tables: {mine: [first]}"
+    (tmp_path / "project/config.yaml").write_text(config)
+    where = "--snakefile=project/Snakefile", "--directory=project"
+    done = python_on("Darwin", "-m", "snakemake", "results/mine_table.csv", "--cores=1", *where)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "first" in (tmp_path / "project/results/mine_table.csv").read_text()
+
+
+def test_macos_refuses_datasets_that_differ_only_in_case(monkeypatch, tmp_path):
+    monkeypatch.setattr(platform, "system", lambda: "Darwin")
+    (tmp_path / "config.yaml").write_text("datasets: {DAVIS: {folder: .}}")
+    run = dry_run(tmp_path, "results/demo_table.csv")
+    assert run.status and "config.datasets.DAVIS" in run.text
 
 
 @pytest.mark.parametrize("subcommand", command_line.LINUX_ONLY)
