@@ -15,11 +15,16 @@ import numpy as np
 from lrtl.datasets import davis
 from lrtl.datasets.layout import VOID
 from lrtl.files.archive import Archive
-from lrtl.files.sources import Source
+from lrtl.files.sources import DatasetSource
 
 NAME = "davis17m"
 ARCHIVE = "DAVIS-2017-trainval-480p.zip"
-ARCHIVES = {ARCHIVE: Source(f"https://data.vision.ee.ethz.ch/csergi/share/davis/{ARCHIVE}")}
+ARCHIVES = {
+    ARCHIVE: DatasetSource(
+        f"https://data.vision.ee.ethz.ch/csergi/share/davis/{ARCHIVE}",
+        "e3d0b5b77c3d031b000a19e0e25e3e2cac65d183755601bc2cf066df1a2aa492",
+    )
+}
 SEQUENCES = SCORED = tuple(
     (files("lrtl.datasets") / "data" / "davis17_val.txt").read_text().split()
 )

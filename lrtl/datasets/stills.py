@@ -44,8 +44,14 @@ class Benchmark(NamedTuple):
 BENCHMARKS = {
     "cub": Benchmark(
         {
-            "CUB_200_2011.tgz": Source(f"{_CALTECH}/65de6-vp158/files/CUB_200_2011.tgz"),
-            "segmentations.tgz": Source(f"{_CALTECH}/w9d68-gec53/files/segmentations.tgz"),
+            "CUB_200_2011.tgz": DatasetSource(
+                f"{_CALTECH}/65de6-vp158/files/CUB_200_2011.tgz",
+                "0c685df5597a8b24909f6a7c9db6d11e008733779a671760afef78feb49bf081",
+            ),
+            "segmentations.tgz": DatasetSource(
+                f"{_CALTECH}/w9d68-gec53/files/segmentations.tgz",
+                "dc77f6cffea0cbe2e41d4201115c8f29a6320ecb04fffd2444f51b8066e4b84f",
+            ),
         },
         "CUB_200_2011/images",
         "segmentations",

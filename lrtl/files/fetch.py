@@ -14,7 +14,7 @@ from lrtl.files.archive import Archive
 from lrtl.files.download import discard, download, tag_of
 from lrtl.files.kinds import kind_error
 from lrtl.files.logins import without_login
-from lrtl.files.sources import DatasetSource, Source, sum_of_record
+from lrtl.files.sources import DatasetSource, ReplaceableSource, Source, sum_of_record
 from lrtl.files.whole import sha256_of, whole_file
 
 
@@ -140,8 +140,8 @@ def check(name: str, published: Source, path: Path, origin: str) -> str:
     if digest == published.sha256:
         return digest
     problem = kind_error(path, name)
-    may_be_subset = isinstance(published, DatasetSource) and origin != published.url
-    if published.sha256 and not may_be_subset:
+    may_differ = isinstance(published, ReplaceableSource) and origin != published.url
+    if published.sha256 and not may_differ:
         wrong_sum = f"it has sha256 {digest}, published is {published.sha256}"
         problem = f"{problem}, and {wrong_sum}" if problem else wrong_sum
     if problem:
@@ -182,6 +182,8 @@ def accept(name: str, published: Source, part: Path, origin: str, out: Path) -> 
 def report_unchecked(name: str, published: Source, origin: str) -> None:
     """Tell the user that no checksum vouches for a file."""
     reason = "no checksum of it is known"
-    if published.sha256:
+    if isinstance(published, DatasetSource) and published.sha256:
         reason = "its checksum is not the official archive's, so it is used as a partial copy"
+    elif published.sha256:
+        reason = "its checksum is not the official file's"
     print(f"{name} from {origin} is unchecked: {reason}", file=sys.stderr)

@@ -18,11 +18,17 @@ class Source(NamedTuple):
     login: bool = False  # `url` is a page that gives it to people who sign in
 
 
-class DatasetSource(Source):
-    """A dataset archive whose checksum binds the official address only.
+class ReplaceableSource(Source):
+    """A file whose checksum binds the official address only.
 
-    A mirror may hold a subset of the dataset under the same name. It is reported as unchecked.
+    A mirror may hold another file under the same name. It is reported as unchecked.
     """
+
+    __slots__ = ()
+
+
+class DatasetSource(ReplaceableSource):
+    """A dataset archive, of which a mirror may hold a subset or a re-encoded copy."""
 
     __slots__ = ()
 

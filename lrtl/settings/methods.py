@@ -8,7 +8,7 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, NamedTuple
 
-from lrtl.files.sources import Source
+from lrtl.files.sources import ReplaceableSource, Source
 
 
 class Method(NamedTuple):
@@ -164,6 +164,7 @@ _HUB, _MODEL = "https://huggingface.co", "resolve/main/model.safetensors"
 _DINOV2 = f"{_HUB}/facebook/dinov2-small/resolve/ed25f3a31f01632728cabb09d1542f84ab7b0056"
 _MAE = f"{_HUB}/facebook/vit-mae-base/resolve/25b184bea5538bf5c4c852c79d221195fdd2778d"
 _SAM_BASE = f"{_HUB}/facebook/sam-vit-base/resolve/70c1a07f894ebb5b307fd9eaaee97b9dfc16068f"
+_SAM_HUGE = f"{_HUB}/facebook/sam-vit-huge/resolve/87aecf0df4ce6b30cd7de76e87673c49644bdf67"
 _SAM2 = f"{_HUB}/facebook/sam2.1-hiera-tiny/resolve/de431c4043854a71d8101e17995dfe596bf101a5"
 _FACEBOOK = f"{_HUB}/facebook/cotracker"  # CC BY-NC 4.0, as CoTracker's code
 _COTRACKER3 = f"{_FACEBOOK}3/resolve/bf55ea50d4390e1820a267f131cd6587240fb2c5"
@@ -171,7 +172,7 @@ _PIPS = "https://www.dropbox.com/scl/fi/czdlt2zc2ji2b7zd0pvoe"
 _PIPS_KEY = "rlkey=56ebq4g5dk01kyq8kuismev14"  # part of the published link
 _LRTL = "https://thor.robots.ox.ac.uk/lrtl/pytorch_checkpoints"
 _GWM = f"{_RAW}/karazijal/guess-what-moves/e80e01b5087165ffdf05ad55466411f7fb4d063d/checkpoints"
-_ALLTRACKER = f"{_HUB}/aharley/alltracker"
+_ALLTRACKER = f"{_HUB}/aharley/alltracker/resolve/c8ba31225828cab9ec512d0627f0f826e641a877"
 
 WEIGHTS = {
     "raft-small.pth": Source(
@@ -179,7 +180,11 @@ WEIGHTS = {
         "c7d41b9cc88442bb8aa911dbb33086dac55a226394b142937ff22d5578717332",
         "models/raft-small.pth",
     ),
-    "raft-things.pth": Source(_RAFT, member="models/raft-things.pth"),
+    "raft-things.pth": ReplaceableSource(
+        _RAFT,
+        "fcfa4125d6418f4de95d84aec20a3c5f4e205101715a79f193243c186ac9a7e1",
+        "models/raft-things.pth",
+    ),
     "arflow_sintel_pwclite_ar.tar": Source(f"{_ARFLOW}/checkpoints/Sintel/pwclite_ar.tar"),
     "pwc_net.pth.tar": Source(f"{_PWC_NET}/PyTorch/pwc_net.pth.tar"),  # CC BY-NC-SA 4.0
     "cotracker2.pth": Source(f"{_FACEBOOK}/resolve/main/cotracker2.pth"),
@@ -188,7 +193,10 @@ WEIGHTS = {
     "tapir_checkpoint_panning.pt": Source(f"{_TAPNET}/tapir_checkpoint_panning.pt"),
     "bootstapir_checkpoint_v2.pt": Source(f"{_TAPNET}/bootstap/bootstapir_checkpoint_v2.pt"),
     "reference_model.tar.gz": Source(f"{_PIPS}/reference_model.tar.gz?{_PIPS_KEY}&dl=1"),
-    "alltracker.pth": Source(f"{_ALLTRACKER}/resolve/main/alltracker.pth"),
+    "alltracker.pth": ReplaceableSource(
+        f"{_ALLTRACKER}/alltracker.pth",
+        "ffd9ebcfb6d206d594b646999a150540f92c049cf9b2bf940facf7123f62aa1d",
+    ),
     "dino_deitsmall16_pretrain.pth": Source(
         f"{_DINO}/dino_deitsmall16_pretrain/dino_deitsmall16_pretrain.pth"
     ),
@@ -220,7 +228,10 @@ WEIGHTS = {
         f"{_SAM2}/model.safetensors",
         "48c14467e5cf9e51870511feb72c89688e82dd74523142c0538b663e193ac2a7",
     ),
-    "sam_vit_huge.safetensors": Source(f"{_HUB}/facebook/sam-vit-huge/{_MODEL}"),
+    "sam_vit_huge.safetensors": ReplaceableSource(
+        f"{_SAM_HUGE}/model.safetensors",
+        "edfb0462392541fca9af44ff039bfb32dbd0c939997f3abb77a26e23af7afd7c",
+    ),
     "sam_vit_base.safetensors": Source(f"{_SAM_BASE}/model.safetensors"),
     "sam_hq_vit_huge.safetensors": Source(f"{_HUB}/syscv-community/sam-hq-vit-huge/{_MODEL}"),
     # Trained by the papers' authors; `lrtl convert` reads them.
