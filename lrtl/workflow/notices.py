@@ -9,7 +9,7 @@ from lrtl.files.code import code_of, edited_files
 from lrtl.workflow import adoption
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.edits import modules_of
-from lrtl.workflow.jobs import Job
+from lrtl.workflow.jobs import TRAINING, Job
 from lrtl.workflow.replacing import REPLACED
 from lrtl.workflow.verdicts import Verdicts
 
@@ -21,6 +21,7 @@ def notices(cache: Cache, planned: Collection[Job], dry_run: bool) -> list[str]:
     texts = (
         _restored(cache, dry_run),
         _replaced(cache, planned, dry_run),
+        _left_over(cache, planned),
         _damaged(cache, planned),
         _edited(cache, planned),
     )
@@ -70,6 +71,23 @@ def _explain(verdicts: Verdicts, job: Job, known: dict[str, tuple[str, ...]]) ->
         missing = [path for path in job.outputs if path not in verdict.usable]
         reasons = [f"{(verdict.waits_for or missing or job.outputs)[0]} has to be computed"]
     return known.setdefault(job.name, tuple(reasons))
+
+
+def _left_over(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
+    """Name the masks of a replaced network that no job makes again, as of a removed sequence."""
+    verdicts = cache.verdicts
+    waiting = [job for job in planned if job.command.verb in TRAINING and cache.is_kept(job)]
+    reached: dict[str, Job] = {}
+    while waiting:
+        if (job := waiting.pop()).name not in reached:
+            reached[job.name] = job
+            waiting += [reader for path in job.outputs for reader in verdicts.readers.get(path, ())]
+    folders = {j.home.parent for j in reached.values() if j.command.verb in ("merge", "objects")}
+    found = sorted(path for folder in folders for path in folder.glob("[!.]*") if path.is_dir())
+    if paths := [path for path in found if str(path) not in verdicts.producers]:
+        yield "These masks stay as an earlier network made them, and this call does not read them:"
+        yield from _listed(paths)
+        yield "  Delete them if you have removed their sequences."
 
 
 def _damaged(cache: Cache, planned: Collection[Job]) -> Iterator[str]:

@@ -259,3 +259,14 @@ def test_a_file_that_keeps_its_size_and_date_is_still_hashed_again(work, monkeyp
         write_archive(frames=(1, 0))
         os.utime(path, ns=(stat.st_atime_ns, stat.st_mtime_ns))
     assert digest_of(path) != before
+
+
+def test_masks_that_a_new_network_leaves_behind_are_named(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_archive(), write_weights()
+    (call := Toy()).make()
+    shutil.copytree(MASKS[0], removed := "results/masks/toy/removed")
+    call.settings["steady"] = 2
+    assert "merge" in call.plan() and removed not in call.said
+    call.settings["steps"] = 2
+    assert "train" in call.plan() and removed in call.said and MASKS[0] not in call.said
