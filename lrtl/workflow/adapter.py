@@ -19,7 +19,6 @@ import os
 import re
 from collections.abc import Callable, Generator, Iterable
 from contextlib import contextmanager
-from copy import deepcopy
 from functools import partial
 from operator import attrgetter
 from pathlib import Path
@@ -27,24 +26,22 @@ from typing import Any
 
 import snakemake
 from snakemake.exceptions import InputFunctionException, WorkflowError
-from snakemake.settings.types import SharedFSUsage
 
 from lrtl.compat.commands import upgrade_rule_names
 from lrtl.datasets.listing import LayoutError
 from lrtl.files.formats import LaterFormatError
-from lrtl.machine.cores import FETCH_MIRROR, GPU_REQUIRED
+from lrtl.machine.cores import GPU_REQUIRED
 from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import Call, before_jobs
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.rules import describe, own_rules
-from lrtl.workflow.submission import SUBMISSION, Submission, check_submitted
+from lrtl.workflow.submission import Submission, check_submitted
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
 WORKFLOW_INTERNALS = ("_prepare_dag", "_build_dag", "dag_settings", "is_main_process")
-SHARED_FOLDER = {SharedFSUsage.SOURCES, SharedFSUsage.PERSISTENCE}
 WRAPPED = ("update_needrun", "postprocess", "register_running", "finish", "clean")
 DAG_INTERNALS = (
     *(*WRAPPED, "check_output_mtime", "toposorted"),
@@ -71,7 +68,7 @@ def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
     if not snakemake.__version__.startswith(f"{TESTED_VERSION}."):
         raise _unsupported("is not the tested version")
     _require(workflow, WORKFLOW_INTERNALS)
-    workflow.lrtl_adapter = adapter = Adapter(workflow, deepcopy(config))
+    workflow.lrtl_adapter = adapter = Adapter(workflow, config)
     quoting.install()
     _wrap(workflow, "_prepare_dag", adapter.prepare_dag)
     _wrap(workflow, "_build_dag", adapter.build_dag)
@@ -102,8 +99,7 @@ class Adapter:
     """
 
     def __init__(self, workflow: Any, config: dict[str, Any] | None = None) -> None:
-        self.workflow, self.config = workflow, config
-        self.submission: Submission | None = None
+        self.workflow, self.submission = workflow, Submission(workflow, config)
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
@@ -193,7 +189,8 @@ class Adapter:
             with as_workflow_error():
                 before_jobs(self._call(), jobs, self.cache, [*planned.values()])
                 if self.writes and workflow.non_local_exec:
-                    self._prepare_submission()
+                    quoting.check_executor(workflow)
+                    self.submission.share(self.described[node] for node in self.cached)
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -243,24 +240,6 @@ class Adapter:
         await clean(**options)
         for job in () if options.get("dryrun") else self.cached.values():
             remove_records(job)
-
-    def _prepare_submission(self) -> None:
-        """Check that jobs can be submitted, and give them this call's settings."""
-        workflow, given = self.workflow, self.workflow.config_settings
-        if missing := quoting.install():
-            problem = f"Snakemake's executors lack {missing[0]}, so names would not be safe"
-            raise ValueError(f"{problem}. Install the versions in envs/constraints.txt.")
-        if workflow.executor_plugin.name == "slurm":
-            logs = workflow.executor_settings.logdir or Path.cwd()
-            quoting.check_log_folder(Path(workflow.workdir_init, logs))
-        # Without a shared folder, jobs get an archive of the files as they are now.
-        if SHARED_FOLDER.issubset(workflow.storage_settings.shared_fs_usage):
-            submits_only = workflow.remote_execution_settings.immediate_submit
-            self.submission = self.submission or Submission(outlives_call=submits_only)
-            jobs = [self.described[node] for node in self.cached]
-            given.configfiles = [self.submission.write(given.overwrite_config, self.config, jobs)]
-            given.config_args = []
-        workflow.register_envvars(*{SUBMISSION, FETCH_MIRROR} & os.environ.keys())
 
     def _build_on_node(self, build: Callable[[], None]) -> None:
         """Plan only the given jobs. Snakemake would judge others of their rules by dates."""

@@ -47,12 +47,21 @@ def decode_targets(targets: Iterable[Any]) -> list[Any]:
     return _map_wildcards(unquote, targets)
 
 
-def check_log_folder(folder: Path) -> None:
-    """Check that Slurm can write its logs to a folder.
+def check_executor(workflow: Any) -> None:
+    """Check that a workflow's executor can submit jobs with their names and paths intact.
 
     Raises:
-        ValueError: Slurm would take the path for a pattern.
+        ValueError: a function was not replaced, or Slurm would take the logs' path for a pattern.
     """
+    if missing := install():
+        raise ValueError(
+            f"Snakemake's executors lack {missing[0]}, so a shell might run the names of files. "
+            "Install the tested versions: pip install snakemake-executor-plugin-slurm==2.8.0 "
+            "snakemake-interface-executor-plugins==9.4.0"
+        )
+    if workflow.executor_plugin.name != "slurm":
+        return
+    folder = Path(workflow.workdir_init, workflow.executor_settings.logdir or Path.cwd())
     if found := LOG_PATTERN.search(str(folder)):
         raise ValueError(
             f"Slurm cannot write logs to {folder}, because of the {found[0]} in that path. "

@@ -9,47 +9,53 @@ import atexit
 import os
 import shutil
 import tempfile
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
+from copy import deepcopy
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from snakemake.settings.types import SharedFSUsage
+
 from lrtl.files.digests import hash_values
+from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.workflow.jobs import Job
 from lrtl.workflow.records import read_json, write_json
 
 SUBMISSION = "LRTL_SUBMISSION"  # this variable names the file that the jobs of a call read
+SHARED_FOLDER = {SharedFSUsage.SOURCES, SharedFSUsage.PERSISTENCE}
 
 
 class Submission:
-    """The files that one call shares with its jobs.
+    """The settings that one call shares with its jobs.
 
     Args:
-        outlives_call: jobs still run after this process has ended, so the files stay.
+        workflow: Snakemake's workflow.
+        config: the checked config, unless the Snakefile puts it together itself.
     """
 
-    def __init__(self, outlives_call: bool) -> None:
-        self.folder = Path(tempfile.mkdtemp(prefix="submission.", dir=".snakemake")).absolute()
-        if not outlives_call:
-            atexit.register(shutil.rmtree, self.folder, ignore_errors=True)
+    def __init__(self, workflow: Any, config: dict[str, Any] | None) -> None:
+        self.workflow, self.config = workflow, deepcopy(config)
 
-    def write(
-        self, overrides: Mapping[str, Any], config: Mapping[str, Any] | None, jobs: Iterable[Job]
-    ) -> Path:
-        """Store the settings of a call.
+    def share(self, jobs: Iterable[Job]) -> None:
+        """Store the config and the commands of jobs, and have Snakemake pass them on."""
+        workflow, given = self.workflow, self.workflow.config_settings
+        # Without a shared folder, jobs get an archive of the files as they are now.
+        if SHARED_FOLDER.issubset(workflow.storage_settings.shared_fs_usage):
+            settings, overrides = self._folder / "settings.json", self._folder / "overrides.json"
+            commands = {_key(job): _digest(job) for job in jobs}
+            write_json(settings, {"config": self.config, "commands": commands})
+            write_json(overrides, given.overwrite_config)  # of `--configfile` and `--config`
+            os.environ[SUBMISSION] = str(settings)
+            given.configfiles, given.config_args = [overrides], []
+        workflow.register_envvars(*{SUBMISSION, FETCH_MIRROR} & os.environ.keys())
 
-        Args:
-            overrides: the contents of `--configfile` and `--config`.
-            config: the checked config, unless the Snakefile puts it together itself.
-            jobs: those that may be submitted.
-
-        Returns:
-            A config file that takes the place of `--configfile` and `--config`.
-        """
-        commands = {_key(job): _digest(job) for job in jobs}
-        write_json(self.folder / "jobs.json", {"config": config, "commands": commands})
-        write_json(self.folder / "overrides.json", overrides)
-        os.environ[SUBMISSION] = str(self.folder / "jobs.json")
-        return self.folder / "overrides.json"
+    @cached_property
+    def _folder(self) -> Path:
+        folder = Path(tempfile.mkdtemp(prefix="submission.", dir=".snakemake")).absolute()
+        if not self.workflow.remote_execution_settings.immediate_submit:  # jobs outlive that call
+            atexit.register(shutil.rmtree, folder, ignore_errors=True)
+        return folder
 
 
 def submitted_config() -> dict[str, Any] | None:

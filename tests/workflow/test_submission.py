@@ -99,7 +99,7 @@ def test_a_job_keeps_its_settings_and_refuses_other_sequences(project, monkeypat
     call(project, WEIGHTS, *ON_SLURM, "--configfile=more.yaml")
     assert "more.yaml" not in (project / "job").read_text()
 
-    monkeypatch.setenv(SUBMISSION, str(project / "submitted/jobs.json"))
+    monkeypatch.setenv(SUBMISSION, str(project / "submitted/settings.json"))
     job = "--target-jobs train:dataset=mine,experiment=first,seed=0 --allowed-rules train"
     words = shlex.split(f"{job} --mode remote --force --cores 1 --dry-run --printshellcmds")
     edit(project, "preset: short", "preset: [half an edit")
