@@ -17,6 +17,7 @@ import torch
 from filelock import FileLock
 from torch import nn
 
+from lrtl.commands.fetch import fetch
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.models import dino
@@ -155,6 +156,17 @@ def mirror() -> Path:
     if not folder:
         pytest.skip("LRTL_MIRROR names no folder with DAVIS-data.zip and raft-small.pth")
     return Path(folder)
+
+
+@pytest.fixture(scope="session")
+def dinov2_weights(tmp_path_factory) -> Path:
+    """DINOv2's pretrained weights, which then are also in the cache that commands read."""
+    path = tmp_path_factory.mktemp("weights") / "dinov2_small.safetensors"
+    try:
+        fetch(path.name, path, os.environ.get("LRTL_MIRROR"))
+    except (OSError, ValueError) as error:
+        pytest.skip(f"{path.name} is not in LRTL_MIRROR, and cannot be downloaded: {error}")
+    return path
 
 
 @pytest.fixture(scope="session")

@@ -1,4 +1,4 @@
-"""Working folders that the two releases wrote; see make_fixtures.py."""
+"""What the releases wrote; see record.py. A release is named by its commit."""
 
 import json
 import tarfile
@@ -7,15 +7,32 @@ from pathlib import Path
 import yaml
 
 from lrtl.settings.layers import overlay
-from tests.compat.make_fixtures import TARGETS, with_out
 
+HERE = Path(__file__).parent
+RELEASES = HERE / "releases"
+COMMITS = sorted(path.name for path in RELEASES.iterdir())
+FIRST = "199347e"
+DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
 SEQUENCE = "results/datasets/demo/comet"
-__all__ = ["RUN", "SEQUENCE", "TARGETS", "change_config", "command_of", "unpack"]
+TARGETS = (
+    "results/demo_table.csv",
+    "results/landscape/demo/comet.csv",
+    "results/objects/demo/lrtl/seed0/comet",
+)
+FOLDER_TARGET = "results/components/mine/flow_only/seed0/square.zarr"
 
 
-def unpack(version, folder):
-    with tarfile.open(Path(__file__).with_name(f"format{version}.tar.xz")) as archive:
+def releases_with(name):
+    """List the releases that have recorded an archive, such as `segment`."""
+    return [commit for commit in COMMITS if (RELEASES / commit / f"{name}.tar.xz").exists()]
+
+
+def unpack(release, folder, name="demo"):
+    """Unpack an archive of a release. A format version stands for its first release."""
+    release = [*DEMOS][release - 1] if isinstance(release, int) else release
+    path = HERE / DEMOS[release] if release in DEMOS else RELEASES / release / f"{name}.tar.xz"
+    with tarfile.open(path) as archive:
         archive.extractall(folder, filter="data")
     return folder
 
@@ -24,6 +41,12 @@ def command_of(folder, rule, out=None):
     """The arguments of `lrtl` with which the release ran a rule."""
     words = json.loads((folder / "extra/commands.json").read_text())[rule]
     return with_out(words, out) if out else words
+
+
+def with_out(words, out):
+    """The same arguments with another --out."""
+    place = words.index("--out") + 1
+    return [*words[:place], out, *words[place + 1 :]]
 
 
 def change_config(folder, changes):

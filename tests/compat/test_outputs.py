@@ -1,7 +1,7 @@
-"""Output folders of both releases are adopted, and the first release's result type is imitated.
+"""Output folders of every release are adopted, and the first release's result type is imitated.
 
-The releases wrote `data/outputs.tar.xz` from a synthetic clip. Its pictures are emptied, and its
-work folders hold only the files that describe the run.
+The first two releases wrote `data/outputs.tar.xz` from a synthetic clip. Its pictures are emptied,
+and its work folders hold only the files that describe the run. See record.py for the later ones.
 """
 
 import json
@@ -14,6 +14,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
+from lrtl.__main__ import app
 from lrtl.clips.qualities import Options
 from lrtl.commands import workflow_run
 from lrtl.commands.python_api import Segmented
@@ -21,6 +22,7 @@ from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.files.packed import Packed
 from lrtl.files.verify import verify
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
+from tests.compat.fixtures import releases_with, unpack
 
 pytestmark = pytest.mark.usefixtures("segmented")
 
@@ -68,6 +70,26 @@ def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     assert json.loads((out / "pipeline/format.json").read_text()) == {"format": 2}
     segment_clips(CLIP, out=out, refine=True)
     assert outputs(out) != before and f"Replacing {out / 'ball'}" in caplog.text
+
+
+@pytest.mark.parametrize("release", releases_with("segment"))
+def test_a_later_folder_is_kept_and_exported_and_another_call_replaces_it(
+    release, tmp_path, caplog
+):
+    unpack(release, tmp_path, "segment")
+    clip, out = [Path("square")], Path("out")
+    before = {name: contents(out / name) for name in ("square", "square_objects")}
+    segment_clips(clip, out=out)
+    assert {name: contents(out / name) for name in before} == before
+    assert "Replacing" not in caplog.text and set(verify(out / "square")) == {None}
+    words = ["export", "out", "--to", "coco", "-o", "coco.json"]
+    assert app.meta(words, result_action="return_value") == 0
+    exported = json.loads(Path("coco.json").read_text())
+    objects = [np.array(Image.open(path)) for path in (out / "square_objects").glob("*.png")]
+    areas = [annotation["area"] for annotation in exported["annotations"]]
+    assert sum(areas) == np.count_nonzero(objects) > 0 and len(exported["images"]) == 8
+    segment_clips(clip, out=out, refine=True)
+    assert f"Replacing {out / 'square'}" in caplog.text
 
 
 def test_the_default_quality_of_the_first_release_was_fast():

@@ -1,4 +1,4 @@
-"""What the two releases stored opens, and the commands that they ran still do."""
+"""What every release stored opens, and the commands that they ran still do."""
 
 import json
 import re
@@ -19,27 +19,39 @@ from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
 from lrtl.files.whole import whole_file, write_sums
 from lrtl.inference.runs import load_run
+from lrtl.models.components import ComponentStore
 from lrtl.motion.store import FlowStore, TrackStore
-from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, command_of, unpack
+from tests.compat.fixtures import (
+    COMMITS,
+    FIRST,
+    FOLDER_TARGET,
+    RUN,
+    SEQUENCE,
+    TARGETS,
+    change_config,
+    command_of,
+    releases_with,
+    unpack,
+)
 from tests.dry_runs import dry_run
 
 MASKS = "results/masks/demo/lrtl/seed0/comet"
 SCORES = "results/scores/demo/lrtl/seed0.csv"
 
 
-@pytest.fixture(params=[1, 2], ids=["format 1", "format 2"])
-def version(request):
+@pytest.fixture(params=COMMITS)
+def release(request):
     return request.param
 
 
 @pytest.fixture
-def work(version, tmp_path, monkeypatch):
+def work(release, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("signal.signal", lambda *_: None)  # training would keep SIGTERM
-    return unpack(version, tmp_path)
+    return unpack(release, tmp_path)
 
 
-first_only = pytest.mark.parametrize("version", [1])
+first_only = pytest.mark.parametrize("release", [FIRST])
 
 
 def lrtl(*words):
@@ -55,11 +67,11 @@ def masks_of(folder):
     return np.stack([read_mask(path) for path in sorted(Path(folder).glob("*.png"))])
 
 
-def test_data_without_a_number_is_recognised_and_opens(work, version):
+def test_the_format_is_recognised_and_the_data_opens(work, release):
     records = [json.loads((work / SEQUENCE / "sequence.json").read_text())]
     records += [store_attributes(store(work, kind)) for kind in ("flow", "tracks")]
     records += [yaml.safe_load((work / RUN / "config.yaml").read_text())]
-    assert [check_format(record, work) for record in records] == [version] * 4
+    assert [check_format(record, work) for record in records] == [1 if release == FIRST else 2] * 4
     sequence = Sequence.open(work / SEQUENCE)
     assert sequence.frame(13).shape == (180, 320, 3) and sequence.aspect == 1
     assert np.abs(FlowStore.open(store(work, "flow")).read(3, 1)).max() > 0.5
@@ -74,11 +86,12 @@ def test_a_later_format_is_refused_by_every_reader(work):
     about = work / SEQUENCE / "sequence.json"
     about.write_text(json.dumps(json.loads(about.read_text()) | {"format": 3}))
     metadata = store(work, "flow") / "zarr.json"
-    metadata.write_text(metadata.read_text().replace('"estimator"', '"format": 3, "estimator"', 1))
+    stored = json.loads(metadata.read_text())
+    metadata.write_text(json.dumps(stored | {"attributes": stored["attributes"] | {"format": 3}}))
     write_sums(metadata.parent)
-    text = (work / RUN / "config.yaml").read_text()
+    settings = yaml.safe_load((work / RUN / "config.yaml").read_text())
     with whole_file(work / RUN / "config.yaml") as path:
-        path.write_text(f"{text}format: 3\n")
+        path.write_text(yaml.safe_dump(settings | {"format": 3}))
     for read, path in (
         (Sequence.open, work / SEQUENCE),
         (FlowStore.open, metadata.parent),
@@ -88,9 +101,12 @@ def test_a_later_format_is_refused_by_every_reader(work):
             read(path)
 
 
-def test_a_working_folder_is_adopted_with_its_own_config(work, version):
+def test_a_working_folder_is_adopted_with_its_own_config(work, release, monkeypatch):
+    monkeypatch.setattr("lrtl.__version__", "9.0")  # within a release, other code is an edit
     run = dry_run(work, *TARGETS)
-    assert not run.expensive and ("were migrated" in run.text) == (version == 1)
+    assert not run.expensive and ("were migrated" in run.text) == (release == FIRST)
+    assert release == FIRST or not run.jobs
+    assert "--forcerun" not in run.text
     change_config(work, {"datasets": {"demo": {"training": {"steps": 5}}}})
     assert dry_run(work, *TARGETS).expensive == {"train"}
 
@@ -104,12 +120,13 @@ def test_an_unfinished_store_goes_on(work, monkeypatch):
     assert np.array_equal(finished.read(2, 1), stored.read(2, 1)) and finished.is_done(0, 13)
 
 
-def test_a_checkpoint_goes_on(work, version, capsys):
+def test_a_checkpoint_goes_on(work, release, capsys, monkeypatch):
+    monkeypatch.setattr("lrtl.__version__", "9.0")
     lrtl(*command_of(work, "train", "extra/run"))
     assert "resuming from step 58" in capsys.readouterr().out
     new, old = (pd.read_csv(work / run / "metrics.csv") for run in ("extra/run", RUN))
     assert new["loss"][:58].tolist() == old["loss"][:58].tolist() and len(new) == 60
-    if version == 2:  # version 1 sampled its batches otherwise
+    if release != FIRST:  # it sampled its batches otherwise
         assert new["loss"].tolist() == pytest.approx(old["loss"].tolist(), rel=1e-3)
 
 
@@ -124,12 +141,34 @@ def test_every_command_of_the_release_runs_again(work):
     table = pd.read_csv("results/demo_table.csv")
     commands = json.loads((work / "extra/commands.json").read_text())
     order = ("tracks", "components", "merge", "segment", "objects", "landscape", "score", "table")
+    columns = {path: {*pd.read_csv(path)} for path in Path("results").rglob("*.csv")}
     shutil.rmtree(MASKS)
     for rule in (rule for rule in order if rule in commands):
         lrtl(*commands[rule])
     assert masks.any() and (masks_of(MASKS) != masks).mean() < 0.002
     assert pd.read_csv(SCORES)["J"].tolist() == pytest.approx(scores["J"].tolist(), abs=0.01)
     assert pd.read_csv("results/demo_table.csv")["J"][0] == pytest.approx(table["J"][0], abs=0.5)
+    assert not {path: gone for path in columns if (gone := columns[path] - {*pd.read_csv(path)})}
+
+
+@pytest.mark.parametrize("release", releases_with("folder"))
+def test_a_folder_dataset_stays_current_and_its_features_are_read(
+    release, dinov2_weights, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(work := unpack(release, tmp_path, "folder"))
+    run = dry_run(work, FOLDER_TARGET)
+    assert not run.jobs
+    (work / "resources/weights").mkdir(parents=True, exist_ok=True)
+    shutil.copy(dinov2_weights, work / "resources/weights")
+    lrtl(*command_of(work, "components", "again.zarr"))
+    stored, again = (ComponentStore.open(work / name) for name in (FOLDER_TARGET, "again.zarr"))
+    for name in Sequence.open(work / "results/datasets/mine/square").frames:
+        shares = stored.enlarged(name, (16, 24))
+        assert shares.std((1, 2)).max() > 0.01
+        np.testing.assert_allclose(again.enlarged(name, (16, 24)), shares, atol=0.005)
+    change_config(work, {"datasets": {"mine": {"training": {"steps": 2}}}})
+    run = dry_run(work, FOLDER_TARGET)
+    assert not run.expensive and "would restore" in run.text
 
 
 @first_only

@@ -1,0 +1,187 @@
+"""Record a release with its own code: `python -m tests.compat.record COMMIT`.
+
+It writes those of these files that `releases/COMMIT/` lacks, all from synthetic video:
+
+- `surface.txt`: the public surface; see `surface.py`.
+- `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
+  store, a checkpoint, and the command of every job.
+- `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
+- `segment.tar.xz`: a clip, and the output folder of `lrtl segment`.
+
+The first two releases have their demos in `format1.tar.xz` and `format2.tar.xz`, and their output
+folders in `data/`. The first one needs the package scenedetect.
+"""
+
+import json
+import lzma
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+from pathlib import Path
+
+import numpy as np
+import yaml
+from PIL import Image
+
+from lrtl.settings.layers import overlay
+from tests.compat.fixtures import DEMOS, FOLDER_TARGET, HERE, RELEASES, TARGETS, with_out
+
+MAX_BYTES = 600 * 1024
+FEWER_BYTES = {  # edits of a release, which change no format
+    "lrtl/datasets/demo.py": ("= 48", "= 14"),  # frames
+    "lrtl/files/images.py": ("JPEG_QUALITY = 95", "JPEG_QUALITY = 30"),
+}
+DEMO = {
+    "flow": {"size": [48, 80]},
+    "tracks": {"size": [48, 80], "stride": 8},
+    "samples": {"track_least": 16},
+    "network": {"width": 2, "input_size": [32, 48]},
+    "training": {
+        "steps": 60,
+        "checkpoint_every": 58,
+        "learning_rate": 0.02,
+        "warmup_steps": 2,
+        "precision": "float32",
+    },
+    "merge": {"affinity": "motion"},
+}
+FOLDER = {
+    "folder": "videos",
+    "flow": {"estimator": "dis_fast", "size": [48, 80], "precision": "float32"},
+    "samples": {"flow_size": [16, 32]},
+    "network": {"width": 2, "input_size": [16, 32]},
+    "training": {"steps": 2, "warmup_steps": 0, "precision": "float32"},
+}
+KEEP_CHECKPOINT = """
+import sys, pathlib, lrtl.__main__
+unlink = pathlib.Path.unlink
+pathlib.Path.unlink = lambda path, **k: path.suffix == ".checkpoint" or unlink(path, **k)
+sys.exit(lrtl.__main__.main())
+"""
+PRINT_SETTINGS = """
+import pathlib, yaml, lrtl.settings.loading as loading, lrtl.settings.resolve as resolve
+print(yaml.safe_dump(resolve.resolve(loading.load_config(pathlib.Path()), "mine")))
+"""
+
+
+class Release:
+    """The code of a commit in a folder, and a working folder beside it."""
+
+    def __init__(self, commit, folder):
+        self.code, self.work = folder / "code", folder / "work"
+        self.code.mkdir()
+        self.work.mkdir()
+        source = subprocess.check_output(["git", "archive", commit], cwd=HERE.parents[1])
+        subprocess.run(["tar", "-x", "-C", self.code], input=source, check=True)
+
+    def run(self, *words):
+        """Call Python with this code, and return what it prints."""
+        paths = {
+            "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
+            "PYTHONPATH": f"{self.code}:{os.environ.get('PYTHONPATH', '')}",
+        }
+        command = [sys.executable, *map(str, words)]
+        return subprocess.check_output(command, cwd=self.work, env=os.environ | paths, text=True)
+
+    def configure(self, changes):
+        """Lay settings over those of the working folder."""
+        path = self.work / "config.yaml"
+        before = yaml.safe_load(path.read_text()) if path.exists() else {}
+        path.write_text(yaml.safe_dump(overlay(before, changes), sort_keys=False))
+
+    def make(self, *targets):
+        """Run the workflow, and write down the command of every rule."""
+        self.run("-m", "snakemake", *targets, "--snakefile", self.code / "Snakefile", "--cores=1")
+        commands = {}
+        for path in (self.work / ".snakemake/metadata").iterdir():
+            record = json.loads(path.read_text())
+            line = record["shellcmd"].replace("\\\n", "").partition("2>&1")[0]
+            commands[record["rule"]] = shlex.split(line)[1:]
+        (self.work / "extra").mkdir(exist_ok=True)
+        text = json.dumps(commands, indent=1, sort_keys=True)
+        (self.work / "extra/commands.json").write_text(text)
+        return commands
+
+    def pack(self, out, *names):
+        """Archive files of the working folder, which must not name this machine's paths."""
+
+        def anonymous(member):
+            return member.replace(uid=0, gid=0, uname="", gname="", deep=False)
+
+        for path in self.work.rglob("*.json"):  # records name their sources in full
+            path.write_bytes(path.read_bytes().replace(os.fsencode(self.work), b"/elsewhere"))
+        packed = self.work.parent / out.name
+        with tarfile.open(packed, "w:xz") as archive:
+            for name in names:
+                archive.add(self.work / name, name, filter=anonymous)
+        content = lzma.decompress(packed.read_bytes())
+        for path in (self.work.parent, HERE.parents[1], Path(sys.prefix)):
+            assert os.fsencode(path) not in content, f"{out.name} names {path}"
+        assert packed.stat().st_size < MAX_BYTES, f"{out.name} has {packed.stat().st_size} bytes"
+        shutil.copyfile(packed, out)
+
+
+def write_surface(release, out):
+    out.write_text(release.run(HERE / "surface.py"))
+
+
+def write_demo(release, out):
+    for name, (old, new) in FEWER_BYTES.items():
+        (release.code / name).write_text((release.code / name).read_text().replace(old, new))
+    config = {"preset": "cpu", "sequences": "comet", "tables": {"demo": ["lrtl"]}}
+    release.configure(config | {"datasets": {"demo": DEMO}})
+    commands = release.make(*TARGETS)
+    release.run("-m", "lrtl", *with_out(commands["flow"], "extra/flow.zarr"), "--part", "1/2")
+    release.run("-c", KEEP_CHECKPOINT, *with_out(commands["train"], "extra/run"))
+    shutil.rmtree(release.work / "extra/run")
+    release.pack(out, "config.yaml", "results", "extra", ".snakemake/metadata")
+
+
+def write_folder(release, out):
+    write_frames(release.work / "videos/JPEGImages/square", "jpg")
+    release.configure({"preset": "laptop", "datasets": {"mine": FOLDER}})
+    # Every setting is stated, because a later release may change the preset.
+    release.configure({"datasets": {"mine": yaml.safe_load(release.run("-c", PRINT_SETTINGS))}})
+    release.make("results/runs/mine/flow_only/seed0/weights.safetensors")
+    release.configure({"datasets": {"mine": {"training": {"steps": 3}}}})
+    release.make(FOLDER_TARGET)
+    release.pack(out, "config.yaml", "videos", "results", "extra")
+
+
+def write_segment(release, out):
+    write_frames(release.work / "square", "png")
+    release.run("-m", "lrtl", "segment", "square", "-o", "out", "--threads=1")
+    release.pack(out, "square", "out")
+
+
+def write_frames(folder, suffix):
+    """Write eight frames of a red square that moves over a blue texture."""
+    folder.mkdir(parents=True)
+    noise = np.random.default_rng(0).integers(0, 120, (2, 12, 20, 3), np.uint8)
+    back, front = noise.repeat(8, 1).repeat(8, 2) + np.uint8([[[[0, 40, 130]]], [[[130, 0, 0]]]])
+    for t in range(8):
+        frame = back.copy()
+        frame[30:62, 20 + 4 * t :][:, :32] = front[:32, :32]
+        Image.fromarray(frame).save(folder / f"{t:05d}.{suffix}")
+
+
+def record(commit):
+    """Write what a release has not recorded yet."""
+    writers = {"surface.txt": write_surface}
+    if commit not in DEMOS:
+        writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
+    if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets
+        writers |= {"folder.tar.xz": write_folder}
+    (RELEASES / commit).mkdir(exist_ok=True)
+    for name, write in writers.items():
+        if not (out := RELEASES / commit / name).exists():
+            with tempfile.TemporaryDirectory() as temporary:
+                write(Release(commit, Path(temporary).resolve()), out)
+
+
+if __name__ == "__main__":
+    record(*sys.argv[1:])
