@@ -26,7 +26,7 @@ from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
-from lrtl.machine.system import require_linux
+from lrtl.machine.system import require_unix
 from lrtl.machine.timings import timed_job
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.subcommands import PEOPLE, RULES
@@ -115,7 +115,7 @@ def _call(words: Sequence[str], threads: int | None) -> int:
     name = f"lrtl {words[0]}" if words else "lrtl"
     try:
         if words and words[0] in LINUX_ONLY and not {"-h", "--help"} & {*words}:
-            require_linux("this subcommand")
+            require_unix("this subcommand")
         function, given = parse(words)
     except CycloptsError as error:
         print(f"{name}: {error} See {name} --help", file=sys.stderr)

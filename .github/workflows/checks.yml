@@ -46,7 +46,7 @@ jobs:
       - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
       - run: pip wheel --no-deps --wheel-dir dist . && pip install dist/lrtl-*.whl
-      - run: python tests/portability/first_use.py ${{ runner.os == 'Linux' && '--demo' || '' }}
+      - run: python tests/portability/first_use.py ${{ runner.os != 'Windows' && '--demo' || '' }}
       - uses: actions/upload-artifact@v5
         if: matrix.python == '3.11' && runner.os == 'Linux'
         with: {name: wheel, path: dist}
