@@ -11,12 +11,12 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).parent
-LONG_FIXTURES = {"browser", "checkout", "demo_run", "mirror"}
+LONG_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
 TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
 # Files that take longest come first, so that all processes end together.
 LONGEST = (
     *("test_slurm.py", "test_miniature.py", "test_faults.py", "test_workflow.py"),
-    *("test_segment_whole.py", "test_extending.py", "test_device.py"),
+    *("test_accuracy.py", "test_segment_whole.py", "test_extending.py", "test_device.py"),
 )
 
 
