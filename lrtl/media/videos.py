@@ -37,8 +37,9 @@ SUFFIXES = (
     *(".mpe", ".m1v", ".m2v", ".mxf", ".dv", ".divx", ".qt", ".nut", ".y4m", ".mjpeg", ".mjpg"),
     *(".h264", ".264", ".h265", ".265", ".hevc", ".ivf", ".obu", ".rm", ".rmvb", ".wtv"),
 )
-MAX_RATE = 240  # frames per second; a higher stated rate is taken for an error
-MAX_ASPECT = 10  # of a pixel, in either direction; likewise
+MAX_RATE = 240  # frames per second; a higher stated rate is an error unless the times confirm it
+CLOCK = 1000  # ticks per second, which some writers state as the rate
+MAX_ASPECT = 10  # of a pixel, in either direction; more is taken for an error
 RATE_TOLERANCE = 0.05  # relative error of a mean rate whose times are rounded to milliseconds
 UNSEEN = 128  # grey level behind transparent pixels
 
@@ -190,13 +191,19 @@ def video_facts(path: Path) -> tuple[float | None, float]:
             aspect = stream.sample_aspect_ratio or Fraction(1)
             frames = (one.frame for one in decode_stream(container, stream, index, 0))
             frame = next((frame for frame in frames if frame is not None), None)
-            if "matroska" in container.format.name:  # WebM too: no mean is stated
+            if index.is_steady:
+                rates = [rate for rate in rates if rate and float(1 / rate) == index.step]
+            elif "matroska" in container.format.name:  # WebM too: no mean is stated
                 rates = _mean_rates(index.starts[~np.isnan(index.starts)], rates)
     except UNDECODABLE as error:
         raise unreadable(path, reason_of(error)) from error
     if frame is not None and _is_turned(_matrix(frame)):
         aspect = 1 / aspect
-    plausible = [float(rate) for rate in rates if rate and 0 < rate <= MAX_RATE]
+    plausible = [
+        rate
+        for rate in map(float, filter(None, rates))
+        if 0 < rate <= MAX_RATE or (rate != CLOCK and abs(rate * index.step - 1) < RATE_TOLERANCE)
+    ]
     square = not 1 / MAX_ASPECT <= aspect <= MAX_ASPECT
     return next(iter(plausible), None), 1.0 if square else float(aspect)
 

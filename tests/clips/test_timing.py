@@ -87,7 +87,15 @@ def test_the_export_names_times_that_an_earlier_release_assumed(segmented, capsy
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv", "a.h264"])
 def test_times_are_right_to_the_microsecond(segmented, name, rate):
     segment(record(name, rate))
-    assert times() == pytest.approx({t: float(t / rate) for t in range(12)}, abs=1e-6)
+    expected = pytest.approx({t: float(t / rate) for t in range(12)}, abs=1e-6)
+    with av.open(OUT / "a.mp4") as overlay:  # in which the viewer finds frames by these times
+        assert times() == expected == dict(enumerate(f.time for f in overlay.decode(video=0)))
+
+
+@pytest.mark.parametrize("fps", [1 / 3600, 100_000])
+def test_a_folder_may_be_a_time_lapse_or_of_a_very_fast_camera(segmented, fps):
+    segment(frames(Path("a"), ["x.png", "y.png", "z.png"]), fps=fps)
+    assert times() == pytest.approx({t: t / fps for t in range(3)})
 
 
 def test_a_variable_rate_is_not_made_steady(segmented):
