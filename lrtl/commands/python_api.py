@@ -33,7 +33,7 @@ from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device
-from lrtl.machine.system import require_linux
+from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
@@ -120,7 +120,7 @@ def segment(
     )
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
     if options.experiment:
-        require_linux(f"quality {quality}")
+        require_unix(f"quality {quality}")
     selection = Selection(*parse_frames(span, timing, "the range of frames"), int(every))
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:

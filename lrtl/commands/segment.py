@@ -35,7 +35,7 @@ from lrtl.clips.waiting import expect, settle
 from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.system import require_linux
+from lrtl.machine.system import require_unix
 
 TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
@@ -129,7 +129,7 @@ def segment_paths(
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
     """
     if options.experiment:
-        require_linux(f"--quality {options.quality}")
+        require_unix(f"--quality {options.quality}")
     failures = Failures()
     clips = find_all_clips(paths, out, failures, min_frames=2)
     if not clips:

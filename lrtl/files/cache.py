@@ -23,7 +23,7 @@ from lrtl.files.hub import download_from_hub, download_unlocked, hub_file
 from lrtl.files.kinds import kind_error
 from lrtl.files.locks import NO_LOCKS, locked
 from lrtl.files.logins import without_login
-from lrtl.files.sources import Source, recorded
+from lrtl.files.sources import ReplaceableSource, Source, recorded
 from lrtl.files.whole import sha256_of
 
 CACHE_VARIABLE = "LRTL_CACHE"
@@ -52,7 +52,8 @@ def cached_weights(name: str, source: Source, mirror: str | None = None) -> Path
         OSError: the file is not available; the message has the remedy.
     """
     found = _find(name, source, mirror)
-    if source.sha256 is None:
+    may_differ = isinstance(source, ReplaceableSource) and found.origin != source.url
+    if source.sha256 is None or (may_differ and sha256_of(found.path) != source.sha256):
         fetch.report_unchecked(name, source, found.origin)
     return found.path
 
@@ -80,16 +81,19 @@ def cache_folder() -> Path:
 
 def _find(name: str, source: Source, mirror: str | None) -> _Found:
     """Try the mirror, then the official address; each may hold the archive around the file."""
-    found = _from_mirror(name, source, mirror) if mirror else None
+    mirrored = source._replace(sha256=None) if isinstance(source, ReplaceableSource) else source
+    found = _from_mirror(name, mirrored, mirror) if mirror else None
     if found:
         return found
     if source.member is None:
         return _from_official(name, source, mirror)
     around = fetch.archive_name(source), Source(source.url, login=source.login)
     archive = _from_mirror(*around, mirror) if mirror else None
-    if archive is None and source.sha256 and (found := _entry(name, source, "", lambda _: None)):
+    if archive:
+        return _extracted(name, mirrored, archive)
+    if source.sha256 and (found := _entry(name, source, "", lambda _: None)):
         return found
-    return _extracted(name, source, archive or _from_official(*around, mirror, wanted=name))
+    return _extracted(name, source, _from_official(*around, mirror, wanted=name))
 
 
 def _from_mirror(name: str, source: Source, mirror: str) -> _Found | None:

@@ -15,7 +15,7 @@ from safetensors.torch import save
 from lrtl.commands import fetch as command
 from lrtl.files.cache import cached_weights
 from lrtl.files.fetch import fetch_file
-from lrtl.files.sources import DatasetSource, Source, recorded
+from lrtl.files.sources import DatasetSource, ReplaceableSource, Source, recorded
 
 
 def checkpoint(value=1.0, **options):
@@ -159,6 +159,17 @@ def test_a_dataset_may_be_partial_on_a_mirror_only(server, folder, tmp_path, cap
     fetch_file("a.zip", source, tmp_path / "a.zip", str(folder))
     assert not recorded(tmp_path / "a.zip")["checked"]
     assert "unchecked" in capsys.readouterr().err
+
+
+def test_a_mirror_may_replace_some_weights_and_the_official_address_may_not(server, capsys):
+    server.files |= {"/b.pth": OTHER, "/mirror/b.pth": OTHER}
+    source = ReplaceableSource(f"{server.url}/b.pth", SUM)
+    with pytest.raises(ValueError, match=SUM):
+        cached_weights("b.pth", source)
+    server.files["/b.pth"] = REAL
+    for mirror, content in ((None, REAL), (f"{server.url}/mirror", OTHER), (None, REAL)):
+        assert cached_weights("b.pth", source, mirror).read_bytes() == content
+        assert ("unchecked" in capsys.readouterr().err) == bool(mirror)
 
 
 def test_the_hubs_cache_serves_offline(hub, monkeypatch, tmp_path, folder):
