@@ -97,7 +97,7 @@ class Store:
             group = zarr.open_group(new, mode="w", zarr_format=3, attributes=attributes)
             for name, array in layout.items():
                 chunks = (1,) * len(units) + array["shape"][len(units) :]
-                _create(group, name, array, chunks)
+                _create(group, name, array, chunks, level=1)  # `finish` compresses it again
             try:
                 new.rename(partial)
             except OSError:
@@ -200,10 +200,14 @@ def array_of(group: zarr.Group, name: str) -> zarr.Array:
     return cast(zarr.Array, group[name])
 
 
-def _create(group, name, array: dict, chunks: tuple, shards: tuple | None = None) -> zarr.Array:
+def _create(
+    group, name, array: dict, chunks: tuple, shards: tuple | None = None, level: int = 5
+) -> zarr.Array:
     """Create an array with core codecs only: little-endian bytes, Blosc zstd, crc32c."""
     dtype = array["dtype"]
-    codec = BloscCodec(cname="zstd", clevel=5, shuffle="shuffle", typesize=np.dtype(dtype).itemsize)
+    codec = BloscCodec(
+        cname="zstd", clevel=level, shuffle="shuffle", typesize=np.dtype(dtype).itemsize
+    )
     return group.create_array(
         name,
         shape=array["shape"],
