@@ -35,7 +35,8 @@ NOISE = 8  # levels by which a colour may miss black, or a blend of two others
 EDGE_WIDTH = 9  # px; the blends of a soft mask lie in a band around its boundary
 SURE_BORDER = 0.9  # a value that covers this fraction of the images' borders is their background
 STRAY_AREA = 0.05  # relative to 255; ids with less area may be stray pixels in masks of 0 and 255
-BLENDED_EDGES = 0.02  # the fraction of boundary pixels with an id in between that shows resizing
+# The fractions of boundary pixels that `_artifacts` may find without a warning, and at most.
+USUAL_ARTIFACTS, MAX_ARTIFACTS = 0.02, 0.25
 THRESHOLD = "threshold it to black and white, or save object ids as an indexed PNG"
 
 
@@ -142,8 +143,8 @@ class Annotations:
             if size == self.size[::-1]:
                 remedy = "rotate it to match the frame as viewers show it, after any EXIF rotation"
             raise ValueError(f"{path} is {size} px (H, W), and its frame is {self.size}; {remedy}")
-        if mask.has_soft_alpha:
-            self._doubt("soft edges are cut at half of their opacity", path)
+        if mask.guess:
+            self._doubt(mask.guess, path)
         if not self._tones:
             return mask
         if not np.isin(mask.codes, self._tones).all():
@@ -213,9 +214,11 @@ class Annotations:
             return numbers | dict.fromkeys(void, 1)
         area, void_area = (sum(survey.area[code] for code in part) for part in (objects, void))
         is_rare = 2 * len(with_both) < len(with_void) and not survey.ids.issuperset(objects)
-        if area < STRAY_AREA * void_area and (is_rare or survey.solid.isdisjoint(objects)):
+        is_stray = area < STRAY_AREA * void_area and (is_rare or survey.solid.isdisjoint(objects))
+        specks = {*objects} - survey.solid
+        if is_stray or len(specks) > max(2, len(objects) / 2):
             raise ValueError(
-                f"{with_both[0]} has a few pixels of an id beside {VOID}, which would make {VOID} "
+                f"{with_both[0]} has stray pixels or noise beside {VOID}, which would make {VOID} "
                 f"void in the whole sequence; {THRESHOLD}"
             )
         doubted = with_both if void_area > area else sorted(with_void.difference(with_both))
@@ -224,7 +227,7 @@ class Annotations:
 
     def _inspect(self) -> None:
         """Measure the ids, and note results that are seldom meant."""
-        edges, blended = 0, Counter[Path]()
+        edges, artifacts = 0, Counter[Path]()
         for path, (stem, ids) in zip(self.paths, self.read(), strict=True):
             self._area += _counts(ids)
             if any_object(_border(ids)).mean() > 0.5:
@@ -237,16 +240,14 @@ class Annotations:
                     "that they match in a viewer",
                     path,
                 )
-            scored = ids * (ids != VOID)
-            least, greatest = extremes(scored, 3)
-            edges += np.count_nonzero(least < greatest)
-            is_thin = extremes(least == greatest, 3)[1] == 0
-            blended[path] = int((is_thin & (least < scored) & (scored < greatest)).sum())
-        if blended.total() > BLENDED_EDGES * edges:
-            self._doubt(
-                "objects are outlined by other ids; resize masks with nearest-neighbour sampling",
-                blended.most_common(1)[0][0],
-            )
+            artifacts[path], length = _artifacts(ids * (ids != VOID))
+            edges += length
+        ((worst, _),) = artifacts.most_common(1)
+        text = "ids are speckled or outline each other; avoid smoothing, compression and dithering"
+        if artifacts.total() > MAX_ARTIFACTS * edges:
+            raise ValueError(f"{worst} is no clear mask: {text}")
+        if artifacts.total() > USUAL_ARTIFACTS * edges:
+            self._doubt(text, worst)
         if not self._area.keys() - {0, VOID}:
             self._doubt("no annotation of the sequence has an object", *self.paths)
 
@@ -305,6 +306,19 @@ def _threshold(path: Path, codes: np.ndarray, tones: tuple[int, int]) -> np.ndar
             "noise; give each object one value, without antialiasing, smoothing or compression"
         )
     return np.where(ends.max(1) <= 2 * NOISE, 0, tones).astype(np.int32)[nearer]
+
+
+def _artifacts(ids: np.ndarray) -> tuple[int, int]:
+    """Count the pixels of ids (H, W) that are specks or thin blends, and those at boundaries."""
+    least, greatest = extremes(ids, 3)
+    is_thin = extremes(least == greatest, 3)[1] == 0
+    around = np.pad(ids, 1, "edge")
+    sides = around[:-2, 1:-1], around[2:, 1:-1], around[1:-1, :-2], around[1:-1, 2:]
+    is_speck = np.logical_and.reduce([side != ids for side in sides])
+    is_blend = is_thin & (least < ids) & (ids < greatest)
+    edges = int((least < greatest).sum())
+    is_speck &= is_speck.sum() > edges / 10  # fewer are the thin parts of objects, such as strings
+    return int((is_speck | is_blend).sum()), edges
 
 
 def _border(image: np.ndarray) -> np.ndarray:

@@ -176,6 +176,8 @@ class Folder:
             yield f"Left out: {and_more(loose)}; only folders such as {self.frames}/SEQUENCE/ count"
         if not (bare := {*self.SEQUENCES} - {*self.SCORED}):
             return
+        if odd := [self.frames / name for name in sorted(bare) if MASK_WORD.search(name)]:
+            yield f"Read as frames: {and_more(odd)}; masks belong in {self.annotations}/SEQUENCE/"
         unread = [p for p in entries(self.annotations) if p.is_file() and not self.SCORED]
         for path in entries(self.root):
             if path.name not in (FRAMES, ANNOTATIONS) and MASK_WORD.search(path.name):

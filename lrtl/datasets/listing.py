@@ -122,17 +122,22 @@ def _pattern(path: Path) -> str:
     return DIGITS.sub("0", path.stem).lower()
 
 
+def _numbers(path: Path) -> tuple[int, ...]:
+    return tuple(map(int, DIGITS.findall(path.stem)))
+
+
 def _check_patterns(images: list[Path]) -> list[str]:
     """Refuse masks among the frames, and warn of any other mixture of names."""
     examples = [*{_pattern(path): path for path in reversed(images)}.values()]
-    masks = [path for path in examples if MASK_WORD.search(path.stem)]
-    if masks and (others := [path for path in examples if path not in masks]):
-        raise LayoutError(
-            f"{masks[0]} looks like a mask beside the frame {others[0].name}; move masks to "
-            f"Annotations/{masks[0].parent.name}/, and name them after their frames"
-        )
     if len(examples) == 1:
         return []
+    frames = {_numbers(path): path for path in images if not MASK_WORD.search(path.stem)}
+    for path in images:
+        if MASK_WORD.search(path.stem) and (frame := frames.get(_numbers(path))):
+            raise LayoutError(
+                f"{path} looks like a mask of the frame {frame.name}; move masks to "
+                f"Annotations/{path.parent.name}/, and name them after their frames"
+            )
     first, second = sorted(examples, key=images.index)[:2]
     return [
         f"{first} and {second.name} are named in different ways, and both are read as frames; "
@@ -142,11 +147,7 @@ def _check_patterns(images: list[Path]) -> list[str]:
 
 def _without_frame(mask: Path, images: list[Path]) -> str:
     """Explain that an annotation has no frame, and find the frame that it may be meant for."""
-
-    def numbers(path: Path) -> list[int]:
-        return [*map(int, DIGITS.findall(path.stem))]
-
-    meant = [path for path in images if numbers(mask) and numbers(path) == numbers(mask)]
+    meant = [path for path in images if _numbers(mask) and _numbers(path) == _numbers(mask)]
     meant = meant or [path for path in images if mask.stem.startswith(f"{path.stem}.")]
     if len(meant) == 1 and not (name := mask.with_stem(meant[0].stem)).exists():
         return f"{mask} is not named after its frame {meant[0]}; rename it to {name}"

@@ -19,6 +19,7 @@ COLOUR = 1 << 24
 BLACK_PAINT = COLOUR  # the code of opaque black in a file that also has transparent pixels
 ID_COLOURS = np.reshape(PALETTE, (-1, 3))
 VOID_COLOURS = (COLOUR | 0xE0E0C0, COLOUR | 0xE0E0BF)  # in the palettes of PASCAL VOC and DAVIS
+MAX_PAINTS = 64  # a layer with more colours is cut out of a photograph
 FLAT_WIDTH = 5  # px; noise and soft edges have no square of one value that is so wide
 
 
@@ -28,7 +29,7 @@ class Decoded(NamedTuple):
     codes: np.ndarray  # (H, W) int32
     has_ids: bool = False  # the codes are the indices of a palette
     indices: dict[int, int] | None = None  # of any other palette, by code
-    has_soft_alpha: bool = False  # faint pixels were made transparent
+    guess: str = ""  # about its alpha channel
 
 
 def decode(path: Path) -> Decoded:
@@ -109,7 +110,8 @@ def _of_palette(image: Image.Image) -> Decoded:
     is_id = (used != 0) & (used != VOID)
     is_usual = np.abs(colours - ID_COLOURS[used]).max(1) <= 1  # PASCAL VOC has 192 for 191
     is_davis = is_usual | ((used > 21) & (colours == used[:, None]).all(1) & is_usual[is_id].any())
-    has_twins = len(np.unique(entries[is_visible], axis=0)) < is_visible.sum()
+    # Indices that share a colour, as in a palette that was left black, can only be ids.
+    has_twins = is_usual[0] and len(np.unique(entries[is_visible], axis=0)) < is_visible.sum()
     if is_visible[is_id].all() and (has_twins or is_davis[used != VOID].all()):
         is_white = used[-1] == VOID and not is_id.any() and colours[-1].min() == 255
         return Decoded(indices.astype(np.int32), has_ids=not is_white)
@@ -126,5 +128,10 @@ def _of_colours(rgba: np.ndarray) -> Decoded:
     is_visible = (alpha > alpha.max() // 2) | np.isin(
         alpha, [*flat_values(alpha, FLAT_WIDTH) - {0}]
     )
-    painted = np.where(codes == 0, BLACK_PAINT if not is_visible.all() else 0, codes)
-    return Decoded(painted * is_visible, has_soft_alpha=bool(alpha[~is_visible].any()))
+    if is_visible.all():
+        return Decoded(codes)
+    if len(np.unique(codes[is_visible])) > MAX_PAINTS:
+        guess = "many colours are visible, so the alpha channel is read as one object"
+        return Decoded(np.int32(255) * is_visible, guess=guess)
+    guess = "soft edges are cut at half of their opacity" if alpha[~is_visible].any() else ""
+    return Decoded(np.where(codes == 0, BLACK_PAINT, codes) * is_visible, guess=guess)

@@ -63,6 +63,11 @@ def with_pixel(draw, value):
     return then(draw, lambda image: image.putpixel((2, 2), value) or image)
 
 
+def cut_out(t):
+    photograph = np.random.default_rng(t).integers(0, 256, (*SIZE, 3), np.uint8)
+    return np.dstack([photograph, np.array(painted(0, 255)(t))])
+
+
 def quantized(draw):
     return then(draw, Image.Image.quantize)
 
@@ -138,6 +143,7 @@ GUESSED = {
     "black on a layer": (painted(CLEAR, (*BLACK, 255)), ONE),
     "black beside paint": (painted(CLEAR, (*RED, 255), (*BLACK, 255)), ONE),
     "soft alpha": (smooth(CLEAR, (*RED, 255)), ONE),
+    "cut-out": (cut_out, ONE),
     "JPEG 95": (jpeg(painted(0, 255), 95), ONE),
     "JPEG 60": (jpeg(painted(0, 255), 60), ONE),
     "JPEG, indexed": (quantized(jpeg(painted(0, 255), 95)), ONE),
@@ -153,6 +159,14 @@ GUESSED = {
 REFUSED = {
     "stray pixel": except_first(painted(0, 255), with_pixel(painted(0, 255), 1)),
     "stray pixels": with_pixel(painted(0, 255), 1),
+    "half thresholded": then(
+        jpeg(painted(0, 255), 90), lambda image: image.point(lambda v: 255 if v > 127 else v)
+    ),
+    "dithered": then(painted(0, 128), lambda image: image.convert("1")),
+    "soft, with DAVIS's palette": indexed(smooth(0, 255), PALETTE),
+    "JPEG, with DAVIS's palette": indexed(
+        then(jpeg(painted(0, 255), 95), Image.Image.copy), PALETTE
+    ),
     "black on white": painted(255, 0),
     "ids from 1": painted(1, 2),
     "all white": painted(255, 255),
@@ -193,7 +207,7 @@ def test_an_ambiguous_mask_is_refused_by_name(tmp_path, kind):
     [
         except_first(painted(0, 255), painted(255, 0)),
         except_first(painted(0, 1, 2, 255), painted(0, 255)),
-        except_first(smooth(0, 0), smooth(0, 2)),
+        except_first(painted(0, 2), smooth(0, 2)),
     ],
     ids=["inverted", "void alone", "interpolated ids"],
 )

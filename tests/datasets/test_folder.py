@@ -137,6 +137,12 @@ def test_a_file_that_is_left_out_or_odd_is_named(root, added, named, caplog):
     assert (named or added).removeprefix("JPEGImages/a/") in caplog.text
 
 
+def test_a_sequence_that_is_named_like_masks_gives_a_warning(root, caplog):
+    shutil.copytree(root / "JPEGImages/a", root / "JPEGImages/a_masks")
+    check(root)
+    assert "JPEGImages/a_masks" in caplog.text
+
+
 def test_a_folder_of_videos_gets_the_remedy(tmp_path):
     (tmp_path / "b.mp4").touch()
     with pytest.raises(ValueError, match=r"b\.mp4.*ffmpeg"):
