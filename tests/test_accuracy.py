@@ -1,0 +1,127 @@
+"""J on the first frames of some DAVIS training sequences, by the commands that users run.
+
+Each expected J was measured in float32, and is the lower one of two copies of the frames: the
+official archive, and one encoded again at JPEG quality 78. A higher J passes.
+"""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+from zipfile import ZipFile
+
+import numpy as np
+import pytest
+import yaml
+from PIL import Image
+
+from lrtl.datasets import davis
+from tests.conftest import ROOT, environment
+
+EXPECTED = {
+    "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
+    "refine": {"horsejump-low": 85.6, "swing": 86.2},
+    "laptop": {"bus": 93.6, "horsejump-low": 81.0},
+}
+CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
+FRAMES = {"segment": 16, "refine": 16, "laptop": 12}
+LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
+
+
+@pytest.fixture(scope="module")
+def archive(mirror):
+    """An archive of DAVIS that has the clips. LRTL_MIRROR may hold only validation sequences."""
+    clips = {clip for expected in EXPECTED.values() for clip in expected}
+    for folder in filter(None, (os.environ.get("LRTL_MIRROR_TRAIN"), mirror)):
+        if (path := Path(folder) / davis.ARCHIVE).is_file():
+            with ZipFile(path) as found:
+                if {f"{davis.FRAMES}/{clip}/00000.jpg" for clip in clips} <= {*found.namelist()}:
+                    return path
+    needed = f"a {davis.ARCHIVE} with {', '.join(sorted(clips))}"
+    pytest.skip(f"neither LRTL_MIRROR_TRAIN nor LRTL_MIRROR has {needed}")
+
+
+def unpack(archive, clips, count, folder):
+    """Write the first frames of clips to `JPEGImages/`, and their ground truth to `truth/`."""
+    with ZipFile(archive) as source:
+        for kind, inside, end in (
+            ("JPEGImages", davis.FRAMES, "jpg"),
+            ("truth", davis.MASKS, "png"),
+        ):
+            for name in (f"{clip}/{t:05d}.{end}" for clip in clips for t in range(count)):
+                (folder / kind / name).parent.mkdir(parents=True, exist_ok=True)
+                (folder / kind / name).write_bytes(source.read(f"{inside}/{name}"))
+    return folder
+
+
+def run(folder, *words):
+    done = subprocess.run(
+        [sys.executable, "-m", *map(str, words)],
+        cwd=folder,
+        env=environment(),
+        capture_output=True,
+        text=True,
+    )
+    assert done.returncode == 0, done.stdout[-3000:] + done.stderr[-3000:]
+
+
+def by_command(folder, *flags):
+    """Run `lrtl segment` on the clips of a folder, and return the folder of their masks."""
+    clips = sorted((folder / "JPEGImages").iterdir())
+    run(folder, "lrtl", "segment", *clips, "-o", "out", "--threads=1", *flags)
+    return folder / "out"
+
+
+def by_workflow(folder, experiment, mirror):
+    """Run an experiment at `preset=laptop` on those clips, and return the folder of their masks."""
+    work, masks = folder / "work", f"results/masks/mine/{experiment}/seed0"
+    work.mkdir(exist_ok=True)
+    own = {"folder": str(folder), "training": {"steps": LAPTOP_STEPS, "decay_steps": LAPTOP_STEPS}}
+    config = {"preset": "laptop", "mirror": str(mirror.resolve()), "datasets": {"mine": own}}
+    (work / "config.yaml").write_text(yaml.safe_dump(config))
+    targets = [f"{masks}/{clip.name}" for clip in sorted((folder / "JPEGImages").iterdir())]
+    run(work, "snakemake", *targets, "--snakefile", ROOT / "Snakefile", "--cores=1")
+    return work / masks
+
+
+def mean_j(masks, truth):
+    """Compare two folders of PNGs frame by frame, without lrtl's own readers and metrics."""
+    found, true = (
+        np.stack([np.atleast_3d(Image.open(p))[..., 0] > 0 for p in sorted(one.glob("*.png"))])
+        for one in (masks, truth)
+    )
+    return float(100 * np.mean((found & true).sum((1, 2)) / (found | true).sum((1, 2))))
+
+
+def assert_j_is_held(method, masks, folder):
+    expected = EXPECTED[method]
+    measured = {clip: round(mean_j(masks / clip, folder / "truth" / clip), 1) for clip in expected}
+    print(report := f"J of {method} is {measured}, expected {expected}")
+    losses = [expected[clip] - measured[clip] for clip in expected]
+    assert max(losses) <= CLIP_MARGIN and np.mean(losses) <= MEAN_MARGIN, report
+
+
+def test_lrtl_segment(archive, tmp_path):
+    unpack(archive, EXPECTED["segment"], FRAMES["segment"], tmp_path)
+    assert_j_is_held("segment", by_command(tmp_path), tmp_path)
+
+
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_lrtl_segment_with_refinement(archive, tmp_path):
+    unpack(archive, EXPECTED["refine"], FRAMES["refine"], tmp_path)
+    assert_j_is_held("refine", by_command(tmp_path, "--refine"), tmp_path)
+
+
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_the_preset_laptop(archive, mirror, tmp_path):
+    unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path)
+    assert_j_is_held("laptop", by_workflow(tmp_path, "lrtl", mirror), tmp_path)
+
+
+def test_the_experiment_segment_has_the_masks_of_the_command(archive, mirror, tmp_path):
+    """The reported scores of `lrtl segment` are those of this experiment."""
+    unpack(archive, [clip := "horsejump-low"], FRAMES["segment"], tmp_path)
+    command, workflow = by_command(tmp_path) / clip, by_workflow(tmp_path, "segment", mirror) / clip
+    scores = [mean_j(masks, tmp_path / "truth" / clip) for masks in (command, workflow)]
+    assert mean_j(command, workflow) > 95
+    assert scores[0] == pytest.approx(scores[1], abs=1.5)
