@@ -1,5 +1,8 @@
 """Synthetic recordings of a yard, with the ids (F, H, W) of the things that pass."""
 
+from fractions import Fraction
+
+import av
 import cv2
 import numpy as np
 
@@ -54,6 +57,35 @@ def at_dusk(frames, first, length):
     night = (frames @ np.float32([0.6, 0.3, 0.1]) * lamp.astype(np.float32))[..., None]
     share = ((np.arange(len(frames), dtype=np.float32) - first) / length).clip(0, 1)
     return (frames + share[:, None, None, None] * (night - frames)).clip(0, 255).astype(np.uint8)
+
+
+def lit(frames, gains, seed=0):
+    """Multiply each frame by its gain, and add sensor noise."""
+    noise = np.random.default_rng(seed).normal(0, 2, frames.shape)
+    return (frames * np.reshape(gains, (-1, 1, 1, 1)) + noise).clip(0, 255).astype(np.uint8)
+
+
+def shaken(images, amplitude, seed):
+    """Crop images (F, H, W, ...) at random offsets of up to `amplitude` pixels either way."""
+    corners = np.random.default_rng(seed).integers(0, 2 * amplitude + 1, (len(images), 2))
+    height, width = np.subtract(images.shape[1:3], 2 * amplitude)
+    pairs = zip(images, corners, strict=True)
+    return np.stack([one[y : y + height, x : x + width] for one, (x, y) in pairs])
+
+
+def write_h264(path, frames, milliseconds=None):
+    """Write a video as a recorder would, at 25 frames a second or with the time of each frame."""
+    with av.open(str(path), "w") as file:
+        options = {"crf": "18", "preset": "ultrafast", "threads": "1"}
+        stream = file.add_stream("libx264", rate=25, options=options)
+        (stream.height, stream.width), stream.pix_fmt = frames[0].shape[:2], "yuv420p"
+        stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)
+        for t, pixels in enumerate(frames):
+            frame = av.VideoFrame.from_ndarray(pixels, format="rgb24")
+            frame.pts = 40 * t if milliseconds is None else milliseconds[t]
+            frame.time_base = stream.codec_context.time_base
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode())
 
 
 def survey_frames(frames):

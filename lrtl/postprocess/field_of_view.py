@@ -39,7 +39,11 @@ def find_field(window: Window) -> np.ndarray | None:
     """Find the pixels (h, w) bool that show the scene; return None if the whole frame does."""
     chosen = spread_over(len(window), SAMPLES)
     frames = [cv2.blur(shrink(window.frames[t], WORKING_AREA), (3, 3)) for t in chosen]
-    change = largest_channel(np.max(frames, 0) - np.min(frames, 0))
+    # A change of the light shows in bright parts only, so dark corners would look like a surround.
+    levels = np.array([sum(cv2.mean(frame)) + 1 for frame in frames])
+    gains = zip(frames, np.median(levels) / levels, strict=True)
+    alike = [cv2.convertScaleAbs(frame, alpha=gain) for frame, gain in gains]
+    change = np.minimum(*(largest_channel(np.ptp(some, axis=0)) for some in (frames, alike)))
     noise = np.sort([np.median(corner) for corner in _corners(change)])[1]
     field = _solid(change > 1.5 * noise + MIN_CHANGE)
     hidden_corners = sum(corner.mean() < 0.5 for corner in _corners(field))

@@ -9,6 +9,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.field_of_view import find_field
 from lrtl.postprocess.window import Window
 from tests import scenes
+from tests.recordings import lit
 
 
 def field_of(frames, speed=3.0):
@@ -32,6 +33,12 @@ def test_a_large_object_on_a_plain_floor_is_no_aperture():
     path = np.column_stack([130 + 5 * np.arange(12), np.full(12, 90)])
     frames, _ = scenes.film(scenes.plain(4), [path], [scenes.texture(1)], (70, 70))
     assert field_of(frames, 5) is None
+
+
+@pytest.mark.parametrize("gain", [0.25, 0.5])
+def test_dark_corners_are_no_surround_when_the_light_drops(gain):
+    scene = 4 + scenes.APERTURES["disc"][..., None] * scenes.texture(0)
+    assert field_of(lit(np.stack([scene] * 6), [1, 1, 1, gain, gain, gain])) is None
 
 
 def test_a_whole_scene_has_no_aperture():

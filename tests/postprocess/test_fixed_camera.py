@@ -19,6 +19,7 @@ from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes
 from tests.conftest import merge_config
+from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
 
 
 def subtracted(frames, moving=None, length=None):
@@ -110,8 +111,41 @@ def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_th
 
 
 def test_the_motion_mask_decides_where_the_background_is_never_seen():
-    frames, truth = scenes.walker(rests=range(24), frames=8)
+    frames, truth = record(8, lambda t: [(150 + 2 * (t % 3), 90, (40, 30), RED)])
     assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95
+
+
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("marked", [np.s_[:], np.s_[::2]], ids=["always", "at times"])
+def test_a_motion_mask_on_ground_that_never_changes_is_overruled(seed, marked):
+    frames, truth = record(16, lambda t: [(20 * t, 120, CAR, RED)], yard(seed=seed))
+    moving = truth > 0
+    moving[marked, 100:140, 120:180] = moving[marked, 20:50, 40:60] = True  # the car crosses one
+    masks = subtracted(frames, moving)
+    assert not masks[:5, :, 120:].any() and not masks[11:, :, :180].any()
+    assert jaccard(masks, truth > 0) > 0.85
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_overexposed_pixels_are_neither_background_nor_objects(seed):
+    frames, truth = record(16, lambda t: [(30 + 14 * t, 120, CAR, RED)], yard(seed=seed))
+    frames = lit(frames, 1 + 0.9 * np.exp(-(((np.arange(16) - 8) / 3) ** 2)))
+    assert min(map(jaccard, subtracted(frames), truth > 0)) > 0.85
+
+
+def test_light_that_fills_a_surface_up_to_its_edges_is_no_object():
+    scene = scenes.plain(50)
+    scene[120:, :60] = 180
+    frames, truth = record(12, lambda t: [(90 + 14 * t, 60, CAR, RED)], scene.astype(np.uint8))
+    frames[:4, 119:, :61] = 230  # it blooms, so the edge moves a little
+    assert jaccard(subtracted(frames), truth > 0) > 0.9
+
+
+def test_a_sliver_at_the_edge_of_a_shaking_view_is_no_object():
+    frames, truth = record(12, lambda t: [(40 + 20 * t, 120, CAR, RED)], yard(328, 188))
+    frames, truth = (shaken(images, 4, 0) for images in (frames, truth))
+    frames[5, 40:70, :7] = GREEN
+    assert min(map(jaccard, subtracted(frames), truth > 0)) > 0.9
 
 
 @pytest.mark.parametrize(

@@ -24,6 +24,8 @@ NOISE_FACTOR = 4.0  # tolerance, in multiples of that noise
 EDGE_FACTOR = 0.5  # pixels by which an edge may be misplaced
 MIN_UNCOVERED = 0.15  # fraction of the samples without a motion mask that make a pixel known
 MIN_DISPUTED = 0.25  # fraction in which a motion mask on an unchanged pixel makes it unknown
+MIN_MOVED = 0.1  # fraction of its outline that changes if a motion mask shows an object
+MIN_TRUE = 0.4  # fraction of the motion masks in an unchanged region that must show an object
 MARGIN = 0.012  # around motion masks, as a fraction of the longer side
 FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
 MIN_FLOOR = 0.1  # area of a plain floor, as a fraction of the frame
@@ -52,6 +54,7 @@ def fit_background(
     swaying: np.ndarray,
     earlier: Background | None,
     hidden: np.ndarray,
+    gains: Sequence[float],
 ) -> Background:
     """Take the median of frames where no motion mask covers them, and remove resting objects.
 
@@ -61,6 +64,7 @@ def fit_background(
         swaying: the result of `find_swaying`, at any size.
         earlier: a model of the same stretch, which shows what is behind resting objects.
         hidden: (n, h, w) bool, further pixels of the samples that do not show the scene.
+        gains: the factor by which each sample was brightened, and its noise too.
     """
     size = samples[0].shape[1::-1]
     around = disc(round(MARGIN * max(size)))
@@ -90,8 +94,15 @@ def fit_background(
     if earlier is not None:
         tolerance[behind] = earlier.tolerance[behind]
     differences = np.stack([difference(one, image) for one in samples])
-    disputed = (moving & (differences <= tolerance)).sum(0)
-    unknown |= disputed > max(MIN_DISPUTED * len(samples), 1)
+    disputed = np.stack(masks) & (differences <= tolerance)
+    unknown |= (disputed & ~floor).sum(0) > max(MIN_DISPUTED * len(samples), 1)
+    if unknown.any():  # a motion mask whose outline stays in place is no evidence of an object
+        limit = typical + np.float32(EDGE_FACTOR) * edge_strength(image)  # motion raises `noise`
+        each = zip(masks, differences, gains, strict=True)
+        moved = [_moved(mask, one > max(gain, 1) * limit) for mask, one, gain in each]
+        count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
+        true, marked = (mean_by(regions, count, one.sum(0)) for one in (disputed & moved, disputed))
+        unknown &= (true >= MIN_TRUE * marked)[regions]
 
     restless = (differences > typical).mean(0) > MIN_UNCOVERED
     if earlier is not None:  # leaves uncover their background at times, a resting object does not
@@ -120,6 +131,14 @@ def find_swaying(flows: Sequence[np.ndarray]) -> np.ndarray:
     extent = np.hypot(*(high - low))
     restless = path > np.maximum(MIN_SWINGS * extent, MIN_SWAY_SPEED * side * len(flows))
     return restless & (extent < MAX_SWAY * side)
+
+
+def _moved(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:
+    """Keep the blobs of a motion mask (h, w) along whose outlines pixels have changed."""
+    count, blobs = label(mask)
+    outlines = blobs * ~cv2.erode(mask.view(np.uint8), disc(1)).view(bool)
+    near = cv2.dilate(changed.view(np.uint8), disc(3))
+    return (mean_by(outlines, count, near) > MIN_MOVED)[blobs]
 
 
 def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np.ndarray:

@@ -16,6 +16,9 @@ MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
 FEW_FRAMES = 8  # in fewer frames, a pan may look like shaking or like a fixed camera
 VISIBLE = 3.0  # grey levels, of contrast and of change
+CLIPPED = 245  # grey level from which a channel may be overexposed; compression blurs the limit
+BRIGHT = 180  # grey level from which a smoothed pixel may include an overexposed one
+MIN_LOST = 6  # grey levels of the reference's range that overexposure must cut off to matter
 
 
 class Stabiliser:
@@ -90,16 +93,22 @@ def to_frame(image: np.ndarray, motion: np.ndarray | None) -> np.ndarray:
 
 
 def match_exposure(frame: np.ndarray, reference: np.ndarray) -> np.ndarray:
-    """Give a frame (h, w, 3) uint8 the reference's exposure, by a robust line per channel."""
+    """Give a frame (h, w, 3) uint8 the reference's exposure, by a robust line per channel.
+
+    An overexposed value is only a lower bound, so it is raised towards the reference's.
+    """
     stride = max(1, round((frame.shape[0] * frame.shape[1] / 1500) ** 0.5))
     x, y = (
         one[::stride, ::stride].reshape(-1, 3).T.astype(float, order="C") + 1
         for one in (frame, reference)
     )
-    gain, offset = np.median(y / x, 1, keepdims=True), np.zeros((3, 1))
+    usable = np.maximum(x, y) <= CLIPPED
+    usable |= ~usable.any(1, keepdims=True)
+    gain = np.array([[np.median(ratios[some])] for ratios, some in zip(y / x, usable, strict=True)])
+    offset = np.zeros((3, 1))
     moments = np.stack([x, y, x * x, x * y], 1)  # (3, 4, n)
     for _ in range(3):
-        weights = (x < 255) / np.square(1 + np.square((y - gain * x - offset) / 8).mean(0))
+        weights = usable / np.square(1 + np.square((y - gain * x - offset) / 8).mean(0))
         weights += 1e-9
         weights /= weights.sum(1, keepdims=True)
         mean_x, mean_y, xx, xy = (moments @ weights[..., None]).swapaxes(0, 1)
@@ -107,7 +116,13 @@ def match_exposure(frame: np.ndarray, reference: np.ndarray) -> np.ndarray:
         gain = (xy - mean_x * mean_y + prior * mean_y / mean_x) / (xx - mean_x**2 + prior)
         offset = mean_y - gain * mean_x
     table = (gain * np.arange(1, 257) + offset - 1).round().clip(0, 255).astype(np.uint8)
-    return cv2.LUT(frame, np.ascontiguousarray(table.T)[None])
+    matched = cv2.LUT(frame, np.ascontiguousarray(table.T)[None])
+    if table[:, -1].min() >= 255 - MIN_LOST or x.max() <= BRIGHT:
+        return matched
+    near = np.ones((5, 5), np.uint8)  # smoothing mixes overexposed pixels with their neighbours
+    bright = cv2.dilate(cv2.threshold(frame, BRIGHT, 255, cv2.THRESH_BINARY)[1], near)
+    lost = cv2.subtract(cv2.dilate(reference, near), np.append(table[:, CLIPPED], 0.0))
+    return cv2.max(matched, cv2.min(reference, cv2.add(matched, cv2.min(lost, bright))))
 
 
 def is_fixed(frames: Sequence[np.ndarray]) -> bool:

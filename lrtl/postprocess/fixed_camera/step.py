@@ -10,11 +10,13 @@ import numpy as np
 from lrtl.postprocess.field_of_view import Proposer
 from lrtl.postprocess.fixed_camera.background import (
     MARGIN,
+    MIN_TOLERANCE,
     Background,
     find_swaying,
     fit_background,
 )
 from lrtl.postprocess.fixed_camera.camera import (
+    MAX_SHAKE,
     Stabiliser,
     align,
     in_view,
@@ -23,7 +25,7 @@ from lrtl.postprocess.fixed_camera.camera import (
     to_reference,
 )
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.fixed_camera.subtraction import redraw, subtract
+from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
 from lrtl.postprocess.pixels import disc, reduce
 from lrtl.postprocess.window import Mask, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
@@ -36,6 +38,7 @@ MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objec
 # IoU with a blob of changed pixels above which a mask of the boundary network gives it its shape.
 # A refined mask is trusted against a shadow that is three times its size.
 LEARNED_OVERLAP, REFINED_OVERLAP = 0.7, 0.25
+MAX_FADING = 64  # frames after a stretch in which its background may appear in other light
 NO_SWAYING = np.zeros((1, 1), bool)
 
 
@@ -55,6 +58,25 @@ class Model(NamedTuple):
             unseen = ~in_view(frame.shape[:2], motion)
             frame[unseen] = image[unseen]
         return frame, motion
+
+    def segment(self, given: np.ndarray, moving: np.ndarray, min_overlap: float) -> np.ndarray:
+        """Compute the soft mask (h, w) of a frame (H, W, 3) with its motion mask (h, w) uint8."""
+        (frame, motion), background = self.view(given), self.background
+        if (least := int(MIN_TOLERANCE * _gain(frame, given) ** 0.5)) > MIN_TOLERANCE:
+            background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
+        mask = to_reference(moving, motion) > 127
+        objects = subtract(frame, background, mask)
+        objects = redraw(frame, background.image, objects, mask, min_overlap)
+        if self.shakes:  # the background is least certain where the view comes and goes
+            objects = drop_slivers(objects, mask, max(1, round(MAX_SHAKE * max(mask.shape))))
+        return to_frame(objects.astype(np.float32), motion)
+
+    def without_scene(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
+        """Remove the empty scene from the soft mask (H, W) of a frame whose light has changed."""
+        frame = _prepare(frame)
+        moving = cv2.resize(soft.astype(np.float32), frame.shape[1::-1]) > 0.5
+        relit = find_relit(frame, self.background.image, moving) & ~self.background.unknown
+        return soft * (cv2.resize(relit.view(np.uint8), soft.shape[::-1]) == 0)
 
 
 class BackgroundSubtraction:
@@ -83,10 +105,10 @@ class BackgroundSubtraction:
         if window.start == 0:
             self.model = None
         masks, numbers = iter(masks), window.numbers or range(len(window))
-        stretches = window.stretches
-        if stretches is None:
-            stretches = runner.timed("background", find_stretches)(window.frames)
-        stretches = [one for one in stretches if one.first <= numbers[-1] and one.end > numbers[0]]
+        every = window.stretches
+        if every is None:
+            every = runner.timed("background", find_stretches)(window.frames)
+        stretches = [one for one in every if one.first <= numbers[-1] and one.end > numbers[0]]
 
         def stretch_of(t: int) -> Stretch | None:
             return next((one for one in stretches if one.first <= numbers[t] < one.end), None)
@@ -95,7 +117,13 @@ class BackgroundSubtraction:
             part = [*group]
             own = islice(masks, len(part))
             if stretch is None:
-                yield from map(Mask, own)
+                ends = [one.end for one in every if one.first == self.first]
+                for t, soft in zip(part, own, strict=True):
+                    if self.model and ends and 0 <= numbers[t] - ends[0] < MAX_FADING:
+                        soft = runner.timed("background", self.model.without_scene)(
+                            window.frames[t], soft
+                        )
+                    yield Mask(soft)
             else:
                 span = numbers[part[0]], numbers[part[-1]] + 1
                 frames = window.crop(part[0], part[-1] + 1)
@@ -154,11 +182,7 @@ class BackgroundSubtraction:
         model = self.model
 
         def correct(t: int) -> np.ndarray:
-            frame, motion = model.view(window.frames[t])
-            mask = to_reference(moving(t), motion) > 127
-            objects = subtract(frame, model.background, mask)
-            objects = redraw(frame, model.background.image, objects, mask, self.min_overlap)
-            return cv2.resize(to_frame(objects.astype(np.float32), motion), size)
+            return cv2.resize(model.segment(window.frames[t], moving(t), self.min_overlap), size)
 
         return runner.map("background", correct, range(len(window)))
 
@@ -203,7 +227,8 @@ def _fit(
             pixels |= cv2.dilate(subtract(sample, before, mask).view(np.uint8), around).view(bool)
         if motion is not None:
             pixels |= ~in_view(mask.shape, motion)
-    background = fit_background(samples, masks, swaying, before, hidden)
+    gains = [*map(_gain, samples, frames)]
+    background = fit_background(samples, masks, swaying, before, hidden, gains)
     shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
     return Model(background, stabiliser, shakes)
 
@@ -221,6 +246,11 @@ def _motion_matters(
         if union := np.count_nonzero(aided | alone):
             overlaps.append(np.count_nonzero(aided & alone) / union)
     return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
+
+
+def _gain(matched: np.ndarray, given: np.ndarray) -> float:
+    """Estimate the factor by which a frame was brightened, which amplifies its noise."""
+    return float(matched[::8, ::8].mean() / (given[::8, ::8].mean() + 1))
 
 
 def _prepare(frame: np.ndarray) -> np.ndarray:

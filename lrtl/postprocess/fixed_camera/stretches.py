@@ -30,7 +30,8 @@ WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a back
 SAMPLES = 24  # frames that a background is estimated from
 MIN_FRAMES = 3  # of a shot; fewer have no median
 MIN_STRETCH = 10  # frames of a stretch that is not the whole shot
-PATIENCE = 8  # frames after which the old view may return, as after a flash
+PATIENCE = 8  # frames after which the old view may return, as after a flash or a jolt
+MAX_JOLT = 2  # of `MAX_SHAKE`; the first frame of a stretch may lie at one end of a swing
 END_FRAMES = 64  # at either end of a stretch, in which a change may begin or fade out
 END_CHANGE = 0.1  # of the change that ends a stretch; frames with more are trimmed from its ends
 MAX_DRIFT = 0.002  # of `MAX_SHAKE` a frame; a camera that drifts faster is panning
@@ -107,6 +108,7 @@ class _Candidate:
         self.tail = deque(self.head, END_FRAMES)
         self.pairs: list[tuple[_Frame, _Frame]] = []  # one in `stride`
         self.latest = deque([first], 2)
+        self.jolts = False  # whether the shaking camera has returned from too far away
 
     def add(self, frame: _Frame, change: Change) -> None:
         if self.count < END_FRAMES:
@@ -129,7 +131,9 @@ class _Candidate:
         head, tail = self.head[lead:], [*self.tail][: len(self.tail) - trail]
         third = min(count // 3, len(head), len(tail))
         early, late = ([one.shift for _, one in part] for part in (head[:third], tail[-third:]))
-        if is_part and abs(np.median(late) - np.median(early)) > MAX_DRIFT * (count - third):
+        shake = np.median(np.abs(np.diff(late, 2))) if third > 2 else 0
+        drift = abs(np.median(late) - np.median(early)) - shake
+        if is_part and drift > MAX_DRIFT * (count - third):
             return None
         if count < FEW_FRAMES and any(change.shift for _, change in head):
             return None
@@ -159,18 +163,27 @@ class StretchFinder:
         if self.current is None:
             self.current = _Candidate(frame)
         elif max(change := self.current.reference.compare(thumbnail)) <= 1:
-            for one in (*self.unlike, frame):
-                self.current.add(one, change)
-            self.unlike = []
+            self.current.jolts |= bool(self.unlike) and change.shift > 0
+            self._accept([*self.unlike, frame], change)
         else:
             self.unlike.append(frame)
-            if change.shift > 1 or len(self.unlike) > PATIENCE or self.current.count < MIN_STRETCH:
+            is_young = self.current.count < MIN_STRETCH and change.shift <= 1
+            if change.shift > MAX_JOLT or len(self.unlike) > PATIENCE or is_young:
                 self._end()
 
     def close(self) -> None:
         """End the shot."""
         while self.current:
+            change = self.current.reference.latest[1]
+            if self.current.jolts and change.shift > 1:  # the shot ends before the view returns
+                self._accept(self.unlike, change)
             self._end()
+
+    def _accept(self, frames: list[_Frame], change: Change) -> None:
+        assert self.current is not None
+        for frame in frames:
+            self.current.add(frame, change)
+        self.unlike = []
 
     def _end(self) -> None:
         if self.current and (stretch := self.current.stretch(self.after_change, bool(self.unlike))):

@@ -25,12 +25,14 @@ MAX_TINT = 0.08  # change of colour by lighting, as a fraction of the brightness
 TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
+SURFACE_EDGE = 1.5  # such a step in the background, where light ends with the surface it falls on
 MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
 # An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
 # is half the outline of a sliver, where an object that is in the background has moved a little.
 MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
 MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
+MIN_EXPLAINED = 0.8  # fraction of a region's variance that the empty scene explains in any light
 SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
 
 
@@ -92,6 +94,29 @@ def redraw(
     return redrawn | kept & cv2.medianBlur(kept.view(np.uint8), 5).view(bool)
 
 
+def find_relit(frame: np.ndarray, image: np.ndarray, moving: np.ndarray) -> np.ndarray:
+    """Find the blobs of a motion mask (h, w) that show a background image in other light.
+
+    Around such a blob, the frame's colours are a linear function of the image's and of position.
+    """
+    count, blobs = label(cv2.dilate(moving.view(np.uint8), disc(TEXTURE_SIDE // 2)))
+    relit = np.zeros(count, bool)
+    for number in range(1, count):
+        y, x = np.nonzero(blobs == number)
+        now, before = frame[y, x].astype(float), np.column_stack([image[y, x], x, y, x * 0 + 1])
+        errors = now - before @ np.linalg.lstsq(before, now, rcond=None)[0]
+        relit[number] = errors.var(0).sum() < (1 - MIN_EXPLAINED) * now.var(0).sum()
+    return relit[blobs]
+
+
+def drop_slivers(objects: np.ndarray, moving: np.ndarray, width: int) -> np.ndarray:
+    """Remove the blobs (h, w) that have no motion and lie within `width` pixels of the edge."""
+    count, blobs = label(objects)
+    inner = blobs[width:-width, width:-width]
+    kept = np.bincount(np.append(inner[inner > 0], blobs[moving]), minlength=count) > 0
+    return objects if kept[1:].all() else objects & kept[blobs]
+
+
 def _tint(now: np.ndarray, before: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
     """Return the factor (N,) by which colours (N, 3) brightened, and the change that remains."""
     factor = now.sum(1) / before.sum(1)
@@ -128,7 +153,8 @@ def find_lighting(
     """Find the changed pixels that show the background image in other light.
 
     Lighting scales the three channels alike. So does a grey object on a grey floor, and therefore
-    more evidence is needed: the floor's texture is preserved, or the outline is soft.
+    more evidence is needed: the floor's texture is preserved, or the outline is soft or is an edge
+    of the scene.
 
     Returns:
         (h, w) bool for the pixels with that evidence, and for the plain dim patches beside an
@@ -150,8 +176,12 @@ def find_lighting(
 
     count, patches = label(neutral)
     outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
-    steps = largest_channel(cv2.morphologyEx(cv2.blur(frame, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
-    blunt = steps < MIN_SHARPNESS * mean_by(patches, count, distance)[patches]
+    steps, scene_steps = (
+        largest_channel(cv2.morphologyEx(cv2.blur(one, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
+        for one in (frame, image)
+    )
+    contrast = mean_by(patches, count, distance)[patches]
+    blunt = (steps < MIN_SHARPNESS * contrast) | (scene_steps > SURFACE_EDGE * contrast)
     soft = mean_by(outlines, count, blunt) > 0.5
     soft |= mean_by(patches, count, proved) > 0.7
 
