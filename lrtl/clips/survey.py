@@ -8,6 +8,7 @@ import hashlib
 import logging
 import os
 import re
+from array import array
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
 from dataclasses import replace
@@ -25,7 +26,7 @@ from lrtl.clips.cuts import mark_cuts
 from lrtl.clips.ignored import Ignored, painter
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal
-from lrtl.inference.survey import Survey, Surveyor
+from lrtl.inference.survey import Survey, Surveyor, find_pauses
 from lrtl.media.bars import EVERY, NO_BARS, Lit, lit_lines
 from lrtl.media.decoding import Frame, aspect_of, content_of, frame_rate, name_frames, read_frames
 from lrtl.media.paths import name_of
@@ -78,6 +79,7 @@ def parse_range(
 
 class _Small(NamedTuple):
     number: int  # in the clip
+    time: float | None
     size: tuple[int, ...]  # of the whole frame
     image: np.ndarray  # at `WORKING_AREA`
     thumbnail: np.ndarray
@@ -135,9 +137,10 @@ class Surveys:
         """Read the survey of a shot. Its samples lack the letterbox, and are read on demand."""
         with closing(Journal(self.file(shot.clip))) as journal:
             active, stretches = journal.get("shot", shot.first)
+            pauses = journal.get("pauses", shot.first) or {}
         samples = partial(self._samples, shot)
         own = [Stretch(first, end, partial(samples, key)) for first, end, key in stretches]
-        return Survey(shot.length, active, own)
+        return Survey(shot.length, active, own, pauses)
 
     def discard(self, clips: Iterable[str]) -> None:
         """Remove the surveys of clips, given their absolute paths."""
@@ -210,7 +213,7 @@ class _ShotBuilder:
 
     def __init__(self, first: int, size: tuple[int, ...], journal: Journal | None) -> None:
         self.first, self.last, self.size, self.bars = first, first, size, NO_BARS
-        self.journal, self.lit = journal, Lit()
+        self.journal, self.lit, self.times = journal, Lit(), array("d")
         self.surveyor = Surveyor(self._store) if journal else None
         self.stretches: list[tuple[int, int, int]] = []  # first, end and the key of the samples
 
@@ -220,11 +223,13 @@ class _ShotBuilder:
             self.lit.add(frame.lines)
         if self.surveyor:
             self.surveyor.add(frame.image, frame.thumbnail)
+            self.times.extend([] if frame.time is None else [frame.time])
 
     def close(self) -> None:
         self.bars = self.lit.bars()
         if self.surveyor and self.journal:
             self.journal.put("shot", self.first, [self.surveyor.close(), self.stretches])
+            self.journal.put("pauses", self.first, find_pauses(self.times))
         self.surveyor = None
 
     def _store(self, stretch: Stretch) -> None:
@@ -242,7 +247,8 @@ def _reduce(frames: Iterable[Frame], ignored: Ignored | None) -> Iterator[_Small
             paint = paint or painter(ignored.at(image.shape))
             image = paint(image)
         lines = None if index % EVERY else lit_lines(frame.picture)
-        yield _Small(frame.number, frame.picture.shape[:2], image, reduce(image, ALIGN_AREA), lines)
+        size, thumbnail = frame.picture.shape[:2], reduce(image, ALIGN_AREA)
+        yield _Small(frame.number, frame.time, size, image, thumbnail, lines)
 
 
 def _without_bars(image: np.ndarray, shot: Shot) -> np.ndarray:

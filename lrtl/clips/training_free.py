@@ -1,7 +1,7 @@
 """The qualities that train nothing: segment a shot window by window, and keep each on disk."""
 
 import logging
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -24,8 +24,10 @@ from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
 from lrtl.machine.device import device
 from lrtl.machine.packages import optional
+from lrtl.media.decoding import name_frames
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
+from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.scene import Scene
@@ -92,12 +94,19 @@ class TrainingFree:
         view = View(shot, area, self.options.ignored)
         journal = Journal(self.work / UNFINISHED / f"{shot.name}.masks")
         try:
-            linked = _Linked(Results(journal, view, survey.active), self.objects, self.keep_soft)
+            results = Results(journal, view, survey.active)
+            linked = _Linked(results, survey.pauses, self.objects, self.keep_soft)
             self._finish(shot, survey, pictures, linked, title)
         except BaseException:
             journal.close()
             raise
-        results, linker = linked.results, linked.linker
+        linker = linked.linker
+        if pauses := [t for t, frames in survey.pauses.items() if frames >= LONG_PAUSE]:
+            logger.info(
+                f"{shot.name}: the recording pauses before "
+                f"{name_frames(linked.numbers[t] for t in pauses)}. "
+                "Only objects that rest through a pause keep their ids."
+            )
         return Segmentation(
             masks := results.masks(),
             results.objects(linker.ids(), masks),
@@ -116,7 +125,10 @@ class TrainingFree:
         journal, view, numbers = linked.results.journal, linked.results.view, linked.numbers
         about = [STATE_FORMAT, lrtl.__version__, device().type, self.options.flat_settings]
         about = decode(encode([*about, replace(shot, clip="").to_json()]))
-        state = journal.get("state") if journal.get("about") == about else None
+        state, earlier = journal.get("state"), journal.get("about")
+        if state and earlier != about:
+            logger.info(f"{shot.name}: starting again, because {_difference(earlier, about)}")
+            state = None
         if state:
             linked.restore(state["linked"])
             logger.info(
@@ -132,8 +144,8 @@ class TrainingFree:
         done, add = linked.scene.count, self.clock.timed("objects", linked.add)
         bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", initial=done)
         with bar, open_pool(self.options.cores, self.clock) as runner:
-            size, earlier = 3 * shot.height * shot.width, state and state["segmenter"]
-            for window in self.segmenter.segment(survey, read, size, runner, earlier):
+            size, begun = 3 * shot.height * shot.width, state and state["segmenter"]
+            for window in self.segmenter.segment(survey, read, size, runner, begun):
                 for one in window:
                     add(one)
                     linked.sheet.add(one, partial(self.segmenter.proposer.stream, runner=runner))
@@ -148,9 +160,11 @@ class TrainingFree:
 class _Linked:
     """The frames of a shot so far: their tracklets, findings and pictures for the motion sheet."""
 
-    def __init__(self, results: Results, config: ObjectsConfig, keep_soft: bool) -> None:
+    def __init__(
+        self, results: Results, pauses: Mapping[int, int], config: ObjectsConfig, keep_soft: bool
+    ) -> None:
         self.results, self.keep_soft, self.numbers = results, keep_soft, results.view.shot.numbers
-        self.linker, self.scene = ObjectLinker(config), Scene()
+        self.linker, self.scene, self.pauses = ObjectLinker(config), Scene(), pauses
         self.sheet = MotionSheet(results.active)
 
     def add(self, one: FrameResult) -> None:
@@ -167,7 +181,8 @@ class _Linked:
         linker.wait(following - one.index - 1, hidden=False)
         if following < len(self.numbers):
             step = self.numbers[following] - self.numbers[following - 1]
-            linker.wait(step // view.shot.every - 1, hidden=True)
+            paused = sum(self.pauses.get(t + 1, 0) for t in range(one.index, following))
+            linker.wait(max(step // view.shot.every - 1, paused), hidden=True)
         else:
             linker.finish()
         self.results.put_labels(linker.linked, linker.labels)
@@ -180,6 +195,20 @@ class _Linked:
         self.linker.restore(state[0])
         vars(self.scene).update(state[1])
         self.sheet.restore(state[2])
+
+
+def _difference(earlier: list[Any], about: list[Any]) -> str:
+    """Say why unfinished work cannot be continued, given its description and that of this call."""
+    if earlier[:2] != about[:2]:
+        return "another version of lrtl began it"
+    (device_then, settings_then, shot_then), (device_now, settings, shot) = earlier[2:], about[2:]
+    if shot_then["content"] != shot["content"]:
+        return "the clip has grown or changed since the interruption"
+    if device_then != device_now:
+        return f"it was begun on the device {device_then}"
+    if changed := [key for key, value in settings.items() if settings_then.get(key) != value]:
+        return f"these settings have changed: {', '.join(changed)}"
+    return "other frames are selected"
 
 
 def _weights(method: Method, work: Path, mirror: str | None) -> Path | None:

@@ -6,12 +6,13 @@
 - A stretch of at least 100 other frames gets no flow if its samples show that flow adds nothing:
   their masks with and without it have a mean IoU of 0.9. `--refine`, `sam` and `sam2` always use
   flow.
+- A jump in the frames' times is a pause of the recording. Linking counts it as hidden frames.
 - Frames above 460,800 pixels are reduced to 360 x 640 if the camera stands in 80 % of the shot,
   except with `sam` and `sam2`. The background model has that size anyway.
 """
 
 from array import array
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -24,6 +25,7 @@ IDLE_AFTER = 12  # frames without a change that are still segmented; later ones 
 MIN_CHANGE, MAX_NOISE = 10, 18  # grey levels by which a pixel of a thumbnail changes
 NOISE_QUANTILE, NOISE_FACTOR = 0.9, 3  # between those, noise is this multiple of that quantile
 MIN_PIXELS = 2  # of a thumbnail that make a change
+MIN_PAUSE = 4  # usual intervals between two frames; a variable rate has shorter ones
 
 
 class Survey(NamedTuple):
@@ -32,6 +34,7 @@ class Survey(NamedTuple):
     length: int  # frames of the shot
     active: np.ndarray  # rising indices of frames; any other looks like the last of these before it
     stretches: Sequence[Stretch]
+    pauses: Mapping[int, int] = {}  # the frames that were not recorded, by the index that follows
 
     @property
     def fixed_fraction(self) -> float:
@@ -61,6 +64,19 @@ class Surveyor:
         """End the shot, and return `Survey.active`."""
         self.finder.close()
         return np.array(self.active)
+
+
+def find_pauses(times: Sequence[float]) -> dict[int, int]:
+    """Find `Survey.pauses`, given the time of each frame.
+
+    >>> find_pauses([0.0, 0.1, 0.2, 0.4, 60.4, 60.5])
+    {4: 599}
+    """
+    steps = np.diff(times)
+    if not (steps > 0).any():
+        return {}
+    steps = np.rint(steps / np.quantile(steps[steps > 0], 0.5, method="lower"))
+    return {int(t) + 1: int(steps[t]) - 1 for t in np.flatnonzero(steps >= MIN_PAUSE)}
 
 
 def _differs(one: np.ndarray, other: np.ndarray) -> bool:

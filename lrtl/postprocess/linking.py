@@ -20,7 +20,7 @@ from typing import Any
 import numpy as np
 
 from lrtl.files.images import write_mask
-from lrtl.postprocess.fixed_camera.prediction import Body, Predictor
+from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.postprocess.held import Held
 from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
@@ -92,7 +92,8 @@ class ObjectLinker:
         (regions, areas), tracks = find_regions(rest, smallest), NO_TRACKS
         if has_flow := not fixed_camera or points is not NO_POINTS:
             followed = worth_tracking(regions, areas) if fixed_camera else regions
-            tracks = self.tracker.follow(followed, points, frame)
+            overlap = 0.0 if fixed_camera else self.config.overlap  # `standing` applies it itself
+            tracks = self.tracker.follow(followed, points, frame, overlap)
         self.block.append(Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera))
         if not has_flow:
             self.finish()
@@ -100,19 +101,22 @@ class ObjectLinker:
             self._link_block(BLOCK - OVERLAP)
 
     def wait(self, frames: int, hidden: bool) -> None:
-        """Let frames pass that repeat the last one, or that are `hidden` by damage."""
-        if self.linked < self.count:
-            self.block[-1].waits.append((frames, hidden))
-        else:
+        """Let frames pass that repeat the last one, or that are `hidden` by damage or a pause."""
+        if self.linked == self.count:
             self.predictor.wait(frames, hidden)
+            return
+        self.block[-1].waits.append((frames, hidden))
+        if hidden and frames >= (self.config.gap if self.block[-1].fixed_camera else LONG_PAUSE):
+            self.finish(pauses=True)  # flow means nothing across so many frames, but positions do
+            self.since_fixed = 0
 
-    def finish(self) -> None:
-        """Link all frames that are waiting."""
+    def finish(self, pauses: bool = False) -> None:
+        """Link all frames that are waiting, and note where the objects are if the clip `pauses`."""
         if self.linked < self.count:
-            self._link_block(len(self.block))
+            self._link_block(len(self.block), pauses)
             self.block, self.tracker = [], Tracker(self.config.gap)
 
-    def _link_block(self, end: int) -> None:
+    def _link_block(self, end: int, pauses: bool = False) -> None:
         """Group the tracks of the block, and link its waiting frames before the index `end`."""
         block, first = self.block, len(self.block) - (self.count - self.linked)
         known = {
@@ -129,6 +133,7 @@ class ObjectLinker:
         numbers = inherit(groups[:first], [one.owners for one in block[:first]])
         for t in range(first, end):
             will_stand = any(one.fixed_camera for one in block[t : t + self.config.gap])
+            will_stand |= pauses and t + self.config.gap >= end
             self._link(block[t], groups[t], numbers, will_stand)
         del block[: max(end - OVERLAP, 0)]
 

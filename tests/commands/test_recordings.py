@@ -15,12 +15,29 @@ from lrtl.clips.cuts import mark_cuts
 from lrtl.commands.segment import segment_clips
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_ids
+from lrtl.files.journal import Journal
 from lrtl.inference import proposals, streaming
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.datasets.test_clips import write_video
-from tests.recordings import CAR, GREEN, RED, WALKER, at_dusk, id_on, record, turned, walk, yard
+from tests.recordings import (
+    CAR,
+    DARK,
+    GREEN,
+    RED,
+    WALKER,
+    at_dusk,
+    id_on,
+    lit,
+    record,
+    shaken,
+    turned,
+    walk,
+    write_h264,
+    yard,
+)
 
 OUT = Path("out")
+SEEDS = range(3)  # of the scenes; a fault can depend on the scene's colours
 
 
 @pytest.fixture(autouse=True)
@@ -30,6 +47,13 @@ def in_new_folder(tmp_path, monkeypatch):
 
 def written(folder):
     return np.stack([read_ids(path) for path in sorted((OUT / folder).glob("*.png"))])
+
+
+def ids_in_video(frames, milliseconds=None):
+    """Segment frames as a compressed video."""
+    write_h264("a.mp4", frames, milliseconds)
+    segment_clips([Path("a.mp4")], out=OUT, threads=1)
+    return written("a_objects")
 
 
 @pytest.mark.long
@@ -48,9 +72,14 @@ def test_a_car_that_waits_is_found_throughout_in_a_large_frame(monkeypatch):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("event", ["turn", "dusk", "dawn", "switch"])
-def test_a_walker_keeps_mask_and_id_through_a_new_background(event):
-    frames, truth = walk(44, yard(400 if event == "turn" else 320))
+@pytest.mark.parametrize(
+    ("event", "seed"),
+    [("turn", 0), ("turn", 1), ("dusk", 0), ("dusk", 1), ("dawn", 2), ("switch", 3)],
+)
+def test_a_walker_keeps_mask_and_id_through_a_new_background(event, seed):
+    scene = yard(400 if event == "turn" else 320, seed=seed)
+    scene[20:42, 140:170] = 170, 40, 30  # a sign that infrared light makes as grey as the yard
+    frames, truth = walk(40, scene)
     if event == "turn":
         frames, truth = (turned(images, 18, 26, 6) for images in (frames, truth))
     else:
@@ -62,12 +91,76 @@ def test_a_walker_keeps_mask_and_id_through_a_new_background(event):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("speed", [0, 2])
-def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed):
+@pytest.mark.parametrize("seed", SEEDS)
+def test_the_still_scene_before_and_after_a_visit_has_no_object(seed):
+    scene = yard(160, 90, seed)
+    frames, truth = record(60, lambda t: [(16 * t - 410, 60, (12, 7), RED)], scene)
+    ids = ids_in_video(frames)
+    assert ids.max() == 1 and not ids[:24].any() and not ids[38:].any()
+    assert jaccard(ids > 0, truth > 0) > 0.85
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("seed", "colour"), [*zip(SEEDS, (GREEN, RED, DARK), strict=True)])
+def test_only_an_object_that_rests_keeps_its_id_through_a_pause(seed, colour, caplog):
+    def things(t):
+        resting = 40 + 8 * (min(t, 4) + max(t - 15, 0))
+        return [(30 + 9 * t, 130, CAR, RED if t < 12 else colour), (resting, 70, WALKER, DARK)]
+
+    frames, truth = record(22, things, yard(seed=seed))
+    with caplog.at_level("INFO"):
+        ids = ids_in_video(frames, [40 * t + 900_000 * (t >= 12) for t in range(22)])
+    cars, walkers = (
+        {id_on(ids[part], truth[part], number) for part in (np.s_[:12], np.s_[12:])}
+        for number in (1, 2)
+    )
+    assert len(cars) == 2 and len(walkers) == 1 and len({0} | cars | walkers) == 4
+    assert "frame 12" in caplog.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("event", ["glare", "dimming", "shake"])
+def test_a_car_stays_the_only_object_of_a_disturbed_camera(event, seed):
+    times, scene = np.arange(16), yard(330, 190, seed)
+    if event == "dimming":  # a lamp lights the middle of a dark yard
+        lamp = cv2.circle(np.full(scene.shape, 0.03), (165, 95), 140, (1.5,) * 3, -1)
+        scene = (scene * lamp).clip(0, 255).astype(np.uint8)
+    frames, truth = record(16, lambda t: [(80 + 10 * t, 120, CAR, RED)], scene)
+    if event == "shake":
+        frames, truth = (shaken(images, 5, seed) for images in (frames, truth))
+    glare = 1 + 0.9 * np.exp(-(((times - 8) / 3) ** 2))
+    gains = {"glare": glare, "dimming": np.where(times < 8, 1, 0.25), "shake": 1}[event]
+    ids = ids_in_video(lit(frames, gains, seed))
+    assert ids.max() == 1 and min(map(jaccard, ids > 0, truth > 0)) > 0.75
+    scene = json.loads((OUT / "a_objects/objects.json").read_text())["scene"]
+    assert scene["fixed_camera"] == [[0, 15]] and "masked_view" not in scene
+
+
+@pytest.mark.long
+def test_a_recording_that_grew_after_an_interruption_says_why_it_starts_again(monkeypatch, caplog):
+    frames, commit = walk(8)[0][:, 90:, :160], Journal.commit
+
+    def interrupt(journal):
+        commit(journal)
+        if journal.path.suffix == ".masks":
+            raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(Journal, "commit", interrupt)
+        ids_in_video(frames[:5])
+    with caplog.at_level("INFO"):
+        assert len(ids_in_video(frames)) == 8
+    assert "starting again" in caplog.text and "grown" in caplog.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("speed", "seed"), [(0, 0), (0, 1), (2, 2)])
+def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed, seed):
     def things(t):
         return [(250 + (6 + speed) * t, 120, CAR, RED), (404 + (speed - 4) * t, 110, WALKER, GREEN)]
 
-    frames, truth = (turned(one, 0, 99, speed) for one in record(40, things, yard(480)))
+    frames, truth = (turned(one, 0, 99, speed) for one in record(40, things, yard(480, seed=seed)))
     ids = lrtl.segment(frames, cores=1).objects
     assert len({0, id_on(ids, truth, 1), id_on(ids, truth, 2)}) == 3
 

@@ -20,6 +20,7 @@ MIN_SPEED = 0.3  # pixels a frame; a slower object rests
 MIN_VISIBLE = 0.4  # of its largest area; an object at the edge that shows less is leaving
 MAX_LINGERING = 0.15  # square roots of its area a frame, for an object that vanishes at once
 AREA_SMOOTHING = 0.05  # weight of the latest frame in the usual area
+LONG_PAUSE = 50  # hidden frames after which nothing is known about an object that was moving
 MAX_RESTING = 32  # objects that are remembered where they disappeared at rest
 MAX_JITTER, MAX_SHRINKING = 3, 0.25  # of the box of a region in place: pixels, and of its sides
 PALETTE = 128  # colours that describe an object
@@ -110,10 +111,10 @@ class Predictor:
         self._forget()
 
     def wait(self, frames: int, hidden: bool) -> None:
-        """Let frames pass that repeat the last one, or that are `hidden` by damage."""
+        """Let frames pass that repeat the last one, or that are `hidden` by damage or a pause."""
         for body in self.bodies.values():
             body.missed += frames * (hidden or body.missed > 0)
-        if not hidden:
+        if not hidden or frames >= LONG_PAUSE:
             self._forget()
 
     def _forget(self) -> None:
