@@ -13,6 +13,7 @@ from lrtl.postprocess.pixels import (
     edge_strength,
     fill_holes,
     label,
+    largest_channel,
     mean_by,
     outline_ratio,
     shrink,
@@ -147,7 +148,9 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
     Flow spreads from objects over such a surface, so motion masks mean nothing there.
     """
     median = _quantile(np.stack(samples), np.zeros((len(samples), 1, 1, 1), bool), 0.5)
-    changed = np.stack([difference(one, median) > 2 * MIN_TOLERANCE for one in samples])
+    # On a dark floor, even a black object differs by little.
+    contrast = np.clip(largest_channel(median) // 2, int(MIN_TOLERANCE), int(2 * MIN_TOLERANCE))
+    changed = np.stack([difference(one, median) > contrast for one in samples])
     count, surfaces = label(edge_strength(cv2.blur(median, (3, 3))) < MIN_TOLERANCE / 3)
     rims = surfaces * cv2.dilate((surfaces == 0).view(np.uint8), disc(2))
     crossed = cv2.dilate(changed.view(np.uint8).max(0), disc(2))
