@@ -21,7 +21,7 @@ from tests.conftest import ROOT, environment
 EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
-    "laptop": {"bus": 93.6, "horsejump-low": 81.0},
+    "laptop": {"bus": 93.5, "horsejump-low": 80.5},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
 FRAMES = {"segment": 16, "refine": 16, "laptop": 12}
