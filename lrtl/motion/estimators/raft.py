@@ -18,7 +18,13 @@ from torch import Tensor, nn
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast
-from lrtl.motion.estimators.correlation import HELD_BYTES, LEVELS, Correlations, pyramid_bytes
+from lrtl.motion.estimators.correlation import (
+    HELD_BYTES,
+    LEVELS,
+    BandCorrelations,
+    Correlations,
+    pyramid_bytes,
+)
 from lrtl.motion.estimators.layers import BottleneckBlock, Encoder, ResidualBlock, UpdateBlock
 from lrtl.settings.stages import FlowConfig
 
@@ -75,7 +81,11 @@ class Raft(nn.Module):
         Returns:
             (B, 2, H, W) float32, (x, y) displacement in pixels.
         """
-        correlations = Correlations(first.features, second.features, self.radius, budget)
+        pair, pixels = (first.features, second.features), math.prod(first.features.shape[2:])
+        if start is not None and start.is_cpu and pixels * pyramid_bytes(pixels) <= budget:
+            correlations = BandCorrelations(*pair, self.radius)
+        else:
+            correlations = Correlations(*pair, self.radius, budget)
         hidden, context = (  # maps of one layout are concatenated and convolved without reordering
             part.contiguous(memory_format=torch.channels_last)
             for part in first.context.split([self.hidden, self.context], 1)

@@ -18,9 +18,8 @@ from lrtl.motion.chaining import pixel_grid
 from lrtl.motion.estimators.raft import Encoding, RaftFlow
 from lrtl.motion.estimators.refined import SMOOTHNESS
 from lrtl.motion.neighbours import smaller_flow
-from lrtl.settings.stages import FlowConfig
+from lrtl.settings.stages import WARM_UPDATES, FlowConfig
 
-REPLACED_UPDATES = 3  # of `FlowConfig.updates`
 COARSE_SCALE = 4  # by which frames are reduced for DIS; RAFT's features have a scale of 8
 MIN_COARSE_SIDE = 32  # px; OpenCV's DIS fails on smaller frames
 REFINEMENT_STEPS = 2
@@ -33,7 +32,7 @@ class WarmFlow:
     """Coarse DIS flow, then RAFT-small, then variational refinement (Brox et al. 2004)."""
 
     def __init__(self, config: FlowConfig) -> None:
-        self.raft = RaftFlow(replace(config, updates=max(config.updates - REPLACED_UPDATES, 1)))
+        self.raft = RaftFlow(replace(config, updates=max(config.updates - WARM_UPDATES, 1)))
         self.batch = self.raft.batch
         self.dis: Any = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
         self.dis.setFinestScale(0)

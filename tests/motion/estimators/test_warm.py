@@ -6,6 +6,7 @@ import torch
 
 from lrtl.datasets.demo import scene
 from lrtl.files.images import resize_frame
+from lrtl.motion.estimators.correlation import BandCorrelations, Correlations
 from lrtl.motion.estimators.raft import Raft, RaftFlow
 from lrtl.motion.estimators.warm import WarmFlow, or_zero
 from lrtl.motion.flow import estimate_flow
@@ -63,3 +64,15 @@ def test_flow_is_the_same_when_it_is_resumed(short, idle_weights, tmp_path):
     estimate_flow(short.folder, tmp_path / "resumed.zarr", config, "2/3")
     estimate_flow(short.folder, tmp_path / "resumed.zarr", config)
     assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "resumed.zarr")
+
+
+@pytest.mark.parametrize("size", [(8, 9), (27, 12)])
+def test_bands_give_the_same_correlations_as_all_pairs(size):
+    """The flow changes a little, then leaves the bands, and at last the frame."""
+    torch.manual_seed(0)
+    first, second = torch.randn(2, 2, 16, *size)
+    everywhere, in_bands = Correlations(first, second, 3, 2**30), BandCorrelations(first, second, 3)
+    for shift in (0.3, 0.9, -0.7, 5.5, -40, 40):
+        flow = shift + 0.2 * torch.randn(2, 2, *size) - torch.tensor([shift, 0]).view(2, 1, 1)
+        found, expected = in_bands.around(flow), everywhere.around(flow)
+        torch.testing.assert_close(found, expected, atol=1e-4, rtol=0)
