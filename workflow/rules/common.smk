@@ -2,7 +2,7 @@
 import gc
 import os
 import re
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 
 from lrtl.commands.jobs import own_paths
@@ -37,8 +37,19 @@ SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 def cores_per_sequence(job):
     """Share the cores of a local call among a dataset's sequences. A cluster's job has one."""
     granted = workflow.resource_settings
-    jobs = len(paths.sequences(job.dataset)) * (config["split"] if job.get("part") else 1)
-    return 1 if granted.nodes else min(max((granted.cores or 1) // jobs, 1), MAX_THREADS)
+    cores = 1 if granted.nodes else granted.cores or 1
+    parts = config["split"] if job.get("part") else 1
+    share = cores // (parts * count_sequences(job.dataset))
+    return min(max(share, 1), MAX_THREADS)
+
+
+@cache
+def count_sequences(dataset):
+    """Count the sequences of a dataset that a call works on."""
+    try:
+        return max(len(paths.sequences(dataset)), 1)
+    except ValueError:  # `sequences` names those of another dataset
+        return 1
 
 
 wildcard_constraints:

@@ -8,7 +8,9 @@ rule features:
         sequence="results/datasets/{dataset}/{sequence}",
         weights="resources/weights/dinov2_small.safetensors",
     output:
-        directory("results/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.zarr"),
+        directory(
+            "results/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.zarr"
+        ),
     log:
         "logs/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.log",
     wildcard_constraints:
