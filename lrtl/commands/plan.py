@@ -67,8 +67,11 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
 
     `hours` and `disk_gb` are sums over the jobs, each on its own GPU or core. `memory_gb` (of the
     host) and `gpu_memory_gb` are those of the largest job. `known_from` is `measured here` or a
-    source in `costs.csv`. A cell is empty where nothing is known.
+    source in `costs.csv`, whose CPU times are scaled to this processor. A cell is empty where
+    nothing is known.
     """
+    from lrtl.workflow.calibration import slowdown  # a slow import
+
     verbs = list(dict.fromkeys(verb for verb, _, _ in read_costs()))
     places = {verb: place for place, verb in enumerate(verbs)}
     # Snakemake's own order differs from call to call.
@@ -79,7 +82,7 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
     timings = timings_of_this_machine(folder)
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
-        | estimate_job(job, folder)._asdict()
+        | estimate_job(job, folder, slowdown=slowdown)._asdict()
         | measured(job, timings, folder)
         for job in jobs
         if job.rule not in split
@@ -106,6 +109,10 @@ def as_text(table: pd.DataFrame) -> str:
     short = table.replace({"known_from": sources})
     text = short.to_string(index=False, float_format="%.2f", na_rep="?")
     text += "".join(f"\n{number} {source}" for source, number in sources.items())
+    if not table["known_from"][table["device"] == "CPU"].str.startswith("measured here").all():
+        text += (
+            f"\nCPU times from elsewhere are scaled by a short measurement of this {processor()}."
+        )
     sums = table.groupby("device")["hours"].sum()
     total = [
         f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"

@@ -1,7 +1,8 @@
 """Estimate the time, disk space and memory of a job from the amount of its work.
 
 `costs.csv` has the cost of one unit of work per subcommand, method and device, with its source. Its
-FLOPs and GPU memory are traced on meta tensors by `python -m tests.device.costs`.
+FLOPs and GPU memory are traced on meta tensors by `python -m tests.device.costs`. The method
+`start` is the time until a job begins its work, and `update` is that of one of RAFT's updates.
 """
 
 import csv
@@ -22,6 +23,7 @@ from lrtl.datasets.folder import Folder
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.timings import Timing
 from lrtl.settings.params import PerJob
+from lrtl.settings.stages import WARM_UPDATES
 from lrtl.workflow.jobs import Command, Job
 
 METHOD_FLAGS = {
@@ -38,6 +40,8 @@ PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
 SHARED_WORK = (0.8, 0.95, 1.0), (0.14, 0.28, 1.0)
+# Fast motion, whole frames and flow add this much to the `encoded_fraction` of features.
+UPDATING_WORK = 0.12
 # A measured job stands for others of the same dataset that differ only in these flags.
 PER_JOB_FLAGS = (
     *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
@@ -80,6 +84,7 @@ class Estimate(NamedTuple):
 
 
 Costs = dict[tuple[str, str, str], Cost]  # by subcommand, method and device
+Slowdown = Callable[[Command | None], float]  # see `lrtl.workflow.calibration.slowdown`
 
 
 @cache
@@ -95,13 +100,17 @@ def read_costs() -> Costs:
         }
 
 
-def estimate_job(job: Job, folder: Path = Path(), costs: Costs | None = None) -> Estimate:
-    """Estimate a job on the device that it asks for."""
+def estimate_job(
+    job: Job, folder: Path = Path(), costs: Costs | None = None, slowdown: Slowdown | None = None
+) -> Estimate:
+    """Estimate a job on the device that it asks for. `slowdown` adapts the time to a CPU."""
     memory = int(job.resources.get("mem_mb", 0)) / 1000
     parts = _parts(job, "GPU" if job.uses_gpu else "CPU", folder, costs or read_costs())
     if not parts:
         return Estimate(None, None, memory, None if job.uses_gpu else 0.0, "unknown")
     seconds = [work * cost.seconds for work, cost in parts if cost.seconds is not None]
+    if slowdown and seconds and not job.uses_gpu:
+        seconds = [slowdown(job.command) * seconds[0], slowdown(None) * sum(seconds[1:])]
     disk = parts[0][0] * (parts[0][1].megabytes or 0) / 1000
     on_gpu = [
         cost.gpu_gb + (cost.gpu_gb_per_load or 0) * load(job.command)
@@ -135,6 +144,11 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if command.verb == "tracks" and main.seconds and main.gflop:
         factor = _tracking_factor(command)
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
+    if command.verb == "features" and main.seconds:
+        encoded = float(command.value("encoded_fraction", "1")) + UPDATING_WORK
+        main = main._replace(seconds=min(encoded, 1) * main.seconds)
+    if main.seconds and (update := costs.get((command.verb, "update", device))):
+        main = main._replace(seconds=main.seconds + _updates(command) * (update.seconds or 0))
     work = amount(job, folder)
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
@@ -142,7 +156,17 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     for step in map(command.value, ("refinement", "outlines", "tracking")):  # on top of merging
         if cost := costs.get(("merge", step, device)) or costs.get(("merge", step, "CPU")):
             parts.append((work, cost))
+    if start := costs.get((command.verb, "start", device)):
+        parts.append((1, start))
     return parts
+
+
+def _updates(command: Command) -> int:
+    """Count the recurrent updates that a flow estimator makes for a pair of frames."""
+    estimator, updates = command.value("estimator"), command.number("updates")
+    if estimator == "raft_warm":
+        return max(updates - WARM_UPDATES, 1)
+    return updates if estimator.startswith("raft") else 0
 
 
 def _tracking_factor(command: Command) -> float:
@@ -212,7 +236,7 @@ def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
     """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
 
-    Their times are scaled to this job's amount of work. Without such jobs the result is empty.
+    Their times are scaled to this job's estimate. Without such jobs the result is empty.
     """
     device, kind = "GPU" if job.uses_gpu else "CPU", _kind(job.command)
     alike, seconds = [], []
@@ -222,8 +246,10 @@ def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict
             if _kind(command) == kind:
                 path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
                 wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
-                work = amount(job._replace(wildcards=wildcards, command=command), folder)
-                seconds.append(timing.seconds * (amount(job, folder) / work if work else 1))
+                earlier = job._replace(wildcards=wildcards, command=command)
+                then, now = (_size(one, folder) for one in (earlier, job))
+                taken = timing.seconds if job.uses_gpu else timing.cpu_seconds or timing.seconds
+                seconds.append(taken * (now / then if then else 1))
                 alike.append(timing)
     if not alike:
         return {}
@@ -233,6 +259,11 @@ def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict
         "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
         "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
     }
+
+
+def _size(job: Job, folder: Path) -> float:
+    """Give a number that is proportional to the time of jobs of one kind."""
+    return estimate_job(job, folder).hours or amount(job, folder)
 
 
 def _kind(command: Command) -> dict[str, Any]:

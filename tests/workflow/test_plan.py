@@ -2,7 +2,9 @@
 
 import json
 
+import numpy as np
 import pytest
+import torch
 
 from lrtl.__main__ import PEOPLE, RULES
 from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
@@ -12,6 +14,7 @@ from lrtl.machine import timings
 from lrtl.machine.gpu import Card
 from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
+from lrtl.workflow import calibration
 from lrtl.workflow.costs import Cost, amount, estimate_job, measured, read_costs, time_limit
 from lrtl.workflow.jobs import Command, Job
 
@@ -21,6 +24,7 @@ FLOW += " --precision float32"
 TRACKS = "tracks --size 240 424 --radius=20 --stride=4"
 SCORE = "score masks --names dog,goat"
 FRAMES = davis.LENGTH
+MEASURE = calibration.measure
 COSTS = {
     ("flow", "raft_small", "CPU"): Cost(2.0, 0.5, None, None, None, "a desk"),
     ("score", "any", "CPU"): Cost(0.1, 0.0, None, None, None, "guess"),
@@ -33,7 +37,8 @@ COSTS = {
 
 @pytest.fixture(autouse=True)
 def empty(tmp_path, monkeypatch):
-    """A working folder in which nothing has run."""
+    """A working folder in which nothing has run, on the processor that the costs refer to."""
+    monkeypatch.setattr(calibration, "measure", lambda name, _: calibration.REFERENCE_SECONDS[name])
     monkeypatch.chdir(tmp_path)
 
 
@@ -93,6 +98,54 @@ def test_a_price_by_hand():
     assert estimate_job(job_of(SCORE), costs=COSTS).hours == pytest.approx(0.2 * FRAMES / 3600)
 
 
+def test_updates_and_the_start_of_a_job_are_priced():
+    costs = COSTS | {
+        ("flow", "raft_warm", "CPU"): COSTS["flow", "raft_small", "CPU"],
+        ("flow", "update", "CPU"): Cost(0.5, None, None, None, None, "guess"),
+        ("flow", "start", "CPU"): Cost(7.0, None, None, None, None, "guess"),
+    }
+    for estimator, updates in (("raft_small", 12), ("raft_warm", 9)):
+        job = job_of(FLOW.format(part="").replace("raft_small", estimator))
+        seconds = 7 + (2 + 0.5 * updates) * amount(job)
+        assert estimate_job(job, costs=costs).hours == pytest.approx(seconds / 3600)
+
+
+def test_updated_features_take_less_time_and_the_same_space():
+    whole, updated = (
+        estimate_job(job_of(f"features --size 420 756 {more}"))
+        for more in ("", "--encoded-fraction=0.12")
+    )
+    assert 0.12 < updated.hours / whole.hours < 0.4 and updated.disk_gb == whole.disk_gb
+
+
+@pytest.mark.parametrize("has_bfloat16", [False, True])
+def test_a_plan_follows_the_measured_speed(has_bfloat16, tmp_path, monkeypatch):
+    """This processor takes twice as long, but with bfloat16 a fifth as long for networks."""
+    flow = FLOW.format(part="")
+    texts = ["features --size 420 756", flow.replace("float32", "auto"), flow, SCORE]
+
+    def hours():
+        return np.array([tabulate([job_of(text)], tmp_path)["hours"][0] for text in texts])
+
+    def measure(workload, precision):
+        return calibration.REFERENCE_SECONDS[workload] * {"float32": 2, "bfloat16": 0.2}[precision]
+
+    reference = hours()
+    monkeypatch.setattr(calibration, "measure", measure)
+    monkeypatch.setattr("lrtl.machine.precision.has_fast_bfloat16", lambda: has_bfloat16)
+    ratios = hours() / reference
+    assert ratios[2:] == pytest.approx(2)
+    assert ratios[:2] == pytest.approx(0.5 if has_bfloat16 else 2, abs=0.05)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("workload", calibration.WORKLOADS)
+def test_a_measurement_leaves_the_process_as_it_was(workload):
+    threads, state = torch.get_num_threads(), torch.get_rng_state()
+    assert MEASURE.__wrapped__(workload, "float32") > 0
+    assert torch.get_num_threads() == threads and torch.equal(torch.get_rng_state(), state)
+
+
 def test_gpu_memory_follows_the_points_of_a_call():
     for limit, points in ((32768, 6360), (1000, 1000)):
         job = job_of(f"{TRACKS} --points-per-call={limit}", gpu=1)
@@ -119,7 +172,13 @@ def test_only_jobs_of_the_same_settings_and_device_count_as_measured(tmp_path):
     prepare(tmp_path, "goat", 10)
     job = flow_job()
     found = measured(job, [timing(job)])
-    assert found["hours"] == pytest.approx(3 * 60 / 3600) and found["memory_gb"] == 0.1
+    goat = {"sequence": "goat"}
+    now, then = (estimate_job(job._replace(wildcards=job.wildcards | own)) for own in ({}, goat))
+    assert 2 < now.hours / then.hours < 3  # three times the frames, and one start each
+    assert found["hours"] == pytest.approx(now.hours / then.hours * 60 / 3600)
+    assert found["memory_gb"] == 0.1
+    busy = timing(job)._replace(seconds=500.0, cpu_seconds=60.0)
+    assert measured(job, [busy]) == found
     assert found["known_from"] == "measured here, Z80"
     others = [timing(job, "12", "6"), timing(job, "davis", "demo"), timing(job, "-2", "-3")]
     assert measured(job, [*others, timing(job, device="GPU")]) == {}
@@ -180,7 +239,7 @@ def test_a_plan_of_a_table(checkout, monkeypatch):
 def test_costs_are_of_what_there_is():
     costs = read_costs()
     assert {verb for verb, _, _ in costs} <= {*PEOPLE, *RULES}
-    methods = {*ESTIMATORS, *TRACKERS, *NETWORKS, *ARCHIVES, *WEIGHTS, "any"}
+    methods = {*ESTIMATORS, *TRACKERS, *NETWORKS, *ARCHIVES, *WEIGHTS, "any", "start", "update"}
     assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())
     for (verb, _, device), cost in costs.items():
         assert verb == "fetch" or cost.seconds > 0
