@@ -1,6 +1,6 @@
 """Predict the soft components of frames with a trained network, from RGB or from flow."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache, partial
 
 import numpy as np
@@ -10,6 +10,7 @@ from tqdm import tqdm
 
 from lrtl.datasets import layout
 from lrtl.files.images import resize_frame
+from lrtl.inference.job_runner import job_runner
 from lrtl.inference.layers import predict_layers
 from lrtl.inference.proposer import REACH, Side, gather_motion, propose, propose_by_gaps
 from lrtl.machine.device import device
@@ -53,16 +54,19 @@ def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfi
     return model.to(where)(images.to(where)).softmax(1).cpu()
 
 
-@torch.inference_mode()
 def predict_from_features(
     model: nn.Module, features: FeatureStore, frames: Sequence[int]
 ) -> Iterator[Tensor]:
     """Yield the components (K, h, w) of some frames, from their stored features."""
     model = model.to(device())
-    for frame in tqdm(frames, f"components {features.path.parent.name}"):
+
+    @torch.inference_mode()
+    def of_frame(frame: int) -> Tensor:
         stored = features.read(frame, "colours", "keys")
         inputs = (torch.tensor(part, device=device())[None] for part in stored)
-        yield model(*inputs)[0].softmax(0).cpu()
+        return model(*inputs)[0].softmax(0).cpu()
+
+    return _on_cores(of_frame, frames, features.path.parent.name)
 
 
 def predict_from_flow(
@@ -83,10 +87,14 @@ def predict_from_flow(
     if isinstance(model, GapsNet):
         yield from _predict_by_gaps(model, sequence, flow, gap, size, frames)
         return
-    for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
+
+    def of_batch(start: int) -> Tensor:
         batch = frames[start : start + BATCH]
         flows = [flow_around(flow, t, gap, size) for t in batch]
-        yield from propose(model, flows, [sequence.frame(t) for t in batch])
+        return propose(model, flows, [sequence.frame(t) for t in batch])
+
+    for components in _on_cores(of_batch, range(0, len(frames), BATCH), sequence.name):
+        yield from components
 
 
 def _predict_by_gaps(
@@ -105,7 +113,16 @@ def _predict_by_gaps(
         steps = steps_from(flow, frame, way * gap, size, REACH)
         return Side(steps, [picture(frame + way * (t + gap)) for t in range(len(steps))])
 
-    for t in tqdm(frames, f"components {sequence.name}"):
+    def of_frame(t: int) -> Tensor:
         seen = gather_motion(sequence.frame(t), picture(t), (side(t, 1), side(t, -1)))
         soft = torch.from_numpy(propose_by_gaps(model, seen))
-        yield torch.stack([1 - soft, soft])
+        return torch.stack([1 - soft, soft])
+
+    return _on_cores(of_frame, frames, sequence.name)
+
+
+def _on_cores(work: Callable[[int], Tensor], items: Sequence[int], name: str) -> Iterator[Tensor]:
+    """Yield the result for each item in order, computed on all of the job's cores."""
+    with job_runner() as runner:
+        results = runner.map("components", runner.on_device(work), items)
+        yield from tqdm(results, f"components {name}", len(items))
