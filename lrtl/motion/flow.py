@@ -1,7 +1,11 @@
 """The flow of a sequence at several frame gaps."""
 
+from itertools import chain
 from pathlib import Path
+from typing import Any
 
+import numpy as np
+from pydantic import PositiveInt
 from tqdm import tqdm
 
 import lrtl
@@ -10,11 +14,13 @@ from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import ESTIMATORS
+from lrtl.motion.workers import Workers, open_workers
 from lrtl.settings.stages import FlowConfig
 
 
-def estimate_flow(sequence: Path, out: Path, config: FlowConfig, part: str = "1/1") -> None:
+def estimate_flow(
+    sequence: Path, out: Path, config: FlowConfig, part: str = "1/1", threads: PositiveInt = 1
+) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
     Args:
@@ -23,45 +29,58 @@ def estimate_flow(sequence: Path, out: Path, config: FlowConfig, part: str = "1/
         config: estimator, stored size and gaps.
         part: INDEX/COUNT, to process only one of COUNT parts of the frames. The store then stays
             incomplete until a final call without this option.
+        threads: the number of CPU cores to use.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
     """
     frames, share = Sequence.open(sequence), Part.parse(part)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
-    estimator = ESTIMATORS[config.estimator](config)
-    made_by = {
-        "estimator": config.estimator,
-        "weights_sha256": checked_sha256(config.weights),
-        "updates": config.updates,
-        "precision": config.precision,
-        "gaps": gaps,
-        "content": frames.content,
-        "version": lrtl.__version__,
-    }
-    store = FlowStore.build(out, count, size, made_by)
-    encodings: dict = {}
-
-    def encoding(frame: int):
-        if frame not in encodings:
-            encodings[frame] = estimator.encode(resize_frame(frames.frame(frame), size))
-        return encodings[frame]
-
-    pairs = [
-        (frame, index)
-        for frame in share.of(count)
-        for index, gap in enumerate(gaps)
-        if 0 <= frame + gap < count and not store.is_done(index, frame)
-    ]
-    with tqdm(total=len(pairs), desc=f"flow {frames.name}", unit="pair") as bar:
-        for start in range(0, len(pairs), estimator.batch):
-            batch = pairs[start : start + estimator.batch]
-            first = [encoding(frame) for frame, _ in batch]
-            second = [encoding(frame + gaps[index]) for frame, index in batch]
-            for (frame, index), flow in zip(batch, estimator.flow(first, second), strict=True):
-                store.write(index, frame, flow)
-            behind = batch[-1][0] - max(map(abs, gaps))
-            encodings = {key: value for key, value in encodings.items() if key >= behind}
-            bar.update(len(batch))
+    with open_workers(config, threads) as workers:
+        made_by = {
+            "estimator": config.estimator,
+            "weights_sha256": checked_sha256(config.weights),
+            "updates": config.updates,
+            "precision": config.precision,
+            "gaps": gaps,
+            "content": frames.content,
+            "version": lrtl.__version__,
+        }
+        store = FlowStore.build(out, count, size, made_by)
+        _fill(store, frames, share.of(count), workers)
     if share.is_all:
         store.finish()
+
+
+def _fill(store: FlowStore, frames: Sequence, sources: range, workers: Workers) -> None:
+    """Estimate the missing flow of some frames. Each frame is encoded once, and kept briefly."""
+    gaps, size = store.attributes["gaps"], (store.attributes["height"], store.attributes["width"])
+    pairs = [
+        (frame, frame + gap)
+        for frame in sources
+        for index, gap in enumerate(gaps)
+        if 0 <= frame + gap < len(frames.frames) and not store.is_done(index, frame)
+    ]
+    encodings: dict[int, Any] = {}
+
+    def encode(estimator: Any, frame: int) -> Any:
+        return estimator.encode(resize_frame(frames.frame(frame), size))
+
+    def estimate(estimator: Any, batch: list[tuple[int, int]]) -> np.ndarray:
+        return estimator.flow(*([encodings[t] for t in side] for side in zip(*batch, strict=True)))
+
+    step = workers.batch if workers.threads == 1 else workers.threads * len(gaps)
+    with tqdm(total=len(pairs), desc=f"flow {frames.name}", unit="pair") as bar:
+        for some in _split(pairs, step):
+            new = sorted({*chain(*some)} - encodings.keys())
+            encodings.update(zip(new, workers.map(encode, new), strict=True))
+            flows = chain.from_iterable(workers.map(estimate, _split(some, workers.batch)))
+            for (frame, other), flow in zip(some, flows, strict=True):
+                store.write(gaps.index(other - frame), frame, flow)
+            for frame in [t for t in encodings if t < some[-1][0] - max(map(abs, gaps))]:
+                del encodings[frame]
+            bar.update(len(some))
+
+
+def _split(items: list, length: int) -> list[list]:
+    return [items[start : start + length] for start in range(0, len(items), length)]

@@ -6,6 +6,7 @@ import torch
 
 from lrtl.datasets.demo import scene
 from lrtl.files.images import resize_frame
+from lrtl.inference.threads import ONE_THREAD
 from lrtl.motion.estimators.correlation import BandCorrelations, Correlations
 from lrtl.motion.estimators.raft import Raft, RaftFlow
 from lrtl.motion.estimators.warm import WarmFlow, or_zero
@@ -58,11 +59,17 @@ def test_an_object_that_the_camera_follows_starts_at_zero():
     assert torch.equal(start[..., :2, :12], pan[..., :2, :12])
 
 
-def test_flow_is_the_same_when_it_is_resumed(short, idle_weights, tmp_path):
-    config = FlowConfig("raft_warm", (57, 70), (-1, 2), 4, "float32", idle_weights)
-    estimate_flow(short.folder, tmp_path / "whole.zarr", config)
-    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, "2/3")
-    estimate_flow(short.folder, tmp_path / "resumed.zarr", config)
+@pytest.mark.long
+def test_flow_is_the_same_when_it_is_resumed_on_other_cores(short, tmp_path):
+    torch.manual_seed(0)
+    torch.save(Raft(small=True).state_dict(), tmp_path / "raft.pth")
+    config = FlowConfig("raft_warm", (57, 70), (-1, 2), 4, "float32", tmp_path / "raft.pth")
+    with ONE_THREAD:  # as with `--threads 1`
+        estimate_flow(short.folder, tmp_path / "whole.zarr", config)
+    before = torch.get_num_threads()
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, "2/3", threads=3)
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, threads=2)
+    assert torch.get_num_threads() == before
     assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "resumed.zarr")
 
 
