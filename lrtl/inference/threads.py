@@ -7,7 +7,7 @@ Libraries are therefore limited to one thread each while a pool is open.
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from threading import Lock
 
 import cv2
@@ -28,6 +28,8 @@ class PoolRunner(Runner):
         self, pool: ThreadPoolExecutor, cores: int, clock: Clock, gpu: ThreadPoolExecutor | None
     ) -> None:
         self.pool, self.cores, self.clock, self.gpu = pool, cores, clock, gpu
+        # Concurrent operations on Apple's GPUs can abort the process.
+        self.turn = Lock() if device().type == "mps" else nullcontext()
 
     def timed(self, stage: str, function: Callable) -> Callable:
         """Wrap a function so that its CPU time counts towards a stage."""
@@ -42,17 +44,23 @@ class PoolRunner(Runner):
         return self.pool.submit(self.timed(stage, function), *arguments)
 
     def on_device(self, function: Callable) -> Callable:
-        """Wrap a function that runs a network, so that only `GPU_THREADS` threads use a GPU."""
+        """Wrap a function that runs a network, so that at most `GPU_THREADS` threads use a GPU."""
         if (gpu := self.gpu) is None:
             return function
-        return lambda *arguments: gpu.submit(function, *arguments).result()
+
+        def on_gpu(*arguments: object) -> object:
+            with self.turn:
+                return gpu.submit(function, *arguments).result()
+
+        return on_gpu
 
     @contextmanager
     def all_cores(self) -> Generator[None]:
-        """Let torch use every core inside a `with` block."""
+        """Let torch use every core inside a `with` block, which must not wait for `on_device`."""
         torch.set_num_threads(self.cores)
         try:
-            yield
+            with self.turn:
+                yield
         finally:
             torch.set_num_threads(1)
 
@@ -64,7 +72,8 @@ def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     pool = ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1))
     gpu = None
     if device().type != "cpu":  # `device` also makes the GPU the current one of a thread
-        gpu = ThreadPoolExecutor(GPU_THREADS, "lrtl-gpu", lambda: (threadpool_limits(1), device()))
+        threads = 1 if device().type == "mps" else GPU_THREADS
+        gpu = ThreadPoolExecutor(threads, "lrtl-gpu", lambda: (threadpool_limits(1), device()))
     with ONE_THREAD:
         try:
             yield PoolRunner(pool, cores, clock, gpu)
