@@ -4,6 +4,7 @@
 with a window. It returns a soft mask (H, W) float32 for each frame before the window's lookahead.
 """
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from typing import Any, cast
 
@@ -12,9 +13,10 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
-from lrtl.files.images import resize_frame, with_aspect
+from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.models.boundary_net import (
+    MAX_LOGIT,
     MULTIPLE,
     BoundaryNet,
     apply_functions,
@@ -25,9 +27,10 @@ from lrtl.models.boundary_net import (
 from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
-from lrtl.postprocess.regions import NEARBY_FRAMES, nearby_motion
+from lrtl.postprocess.pixels import resize_by_halving
+from lrtl.postprocess.regions import NEARBY_FRAMES, bounding_box, nearby_motion
 from lrtl.postprocess.sam import Sam
-from lrtl.postprocess.window import Runner, Window
+from lrtl.postprocess.window import Runner, Window, key_frames
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import MergeConfig
 
@@ -35,6 +38,9 @@ BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
 WORKING_SIZE = (96, 168)  # the boundary network runs at this area, in the aspect of the frames
 FINE_SIZE = (160, 288)  # or at this one, for probabilities of at least `FINE_PIXELS`
 FINE_PIXELS = 25_000
+SEARCH_STRIDE = 8  # frames from one that the network sees whole to the next
+MIN_SOFT = 0.1  # probability from which a pixel belongs in the network's box
+MARGIN = 6  # pixels of the network's input around such pixels, at least
 
 
 class BilinearBoundaries:
@@ -79,13 +85,14 @@ class ColourBoundaries:
         support = nearby_motion(np.stack([*self.earlier, *soft]))[len(self.earlier) :]
         self.fitted = window.start + len(window)
         self.earlier = [*self.earlier, *soft[:count]][-NEARBY_FRAMES:]
-        masks = runner.map(
-            "outlines", lambda t: self._refine(window.frames[t], soft[t], runner), range(count)
-        )
+        masks = self._refine(window.crop(0, count), runner)
         return map(runner.timed("outlines", model.drop_lookalikes), masks, soft, support)
 
-    def _refine(self, frame: np.ndarray, soft: np.ndarray, runner: Runner) -> np.ndarray:
-        return self.model.refine(frame, soft)
+    def _refine(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+        def refine(t: int) -> np.ndarray:
+            return self.model.refine(window.frames[t], window.foreground[t])
+
+        return runner.map("outlines", refine, range(len(window)))
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
@@ -100,25 +107,63 @@ class ColourBoundaries:
 
 
 class LearnedBoundaries(ColourBoundaries):
-    """Refine the probabilities with the bundled `BoundaryNet` and the colour model."""
+    """Refine the probabilities with the bundled `BoundaryNet` and the colour model.
+
+    The network runs in a box around the foreground. It can also find a resting object by colour
+    alone, so it searches the whole of some frames, and the box includes what it finds there.
+    """
 
     def __init__(self, config: MergeConfig) -> None:
         super().__init__(config)
         self.network = cast(BoundaryNet, load_bundled(BUNDLED_RUN)[0])
 
-    def _refine(self, frame: np.ndarray, soft: np.ndarray, runner: Runner) -> np.ndarray:
+    def _refine(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+        predict = runner.on_device(self._functions)
+
+        def search(t: int) -> np.ndarray:
+            _, seen = self._input(window.frames[t], window.foreground[t])
+            functions = predict(seen)
+            return (functions[..., :3] * seen[..., :3]).sum(2) + functions[..., 3] > 0
+
+        keys = key_frames(len(window), SEARCH_STRIDE, window.start)
+        found = [*runner.map("outlines", search, keys)]
+
+        def refine(t: int) -> np.ndarray:
+            frame, soft = window.frames[t], window.foreground[t]
+            picture, seen = self._input(frame, soft)
+            likely = cv2.resize(soft, seen.shape[1::-1]) > MIN_SOFT
+            box = _box_around(
+                likely | found[bisect_right(keys, t) - 1] | found[bisect_left(keys, t)]
+            )
+            functions = np.full((*likely.shape, 4), (0, 0, 0, -MAX_LOGIT), np.float32)
+            functions[box] = predict(np.ascontiguousarray(seen[box]))
+            return apply_functions(functions, colour_map(picture), frame)
+
+        return runner.map("outlines", refine, range(len(window)))
+
+    def _input(self, frame: np.ndarray, soft: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        """Return a frame at twice the network's size, and the network's input."""
         area = FINE_SIZE if soft.size >= FINE_PIXELS else WORKING_SIZE
         size = with_aspect(area, frame.shape[:2], MULTIPLE)
-        picture = resize_frame(frame, (2 * size[0], 2 * size[1]))
+        picture = resize_by_halving(frame, (2 * size[0], 2 * size[1]))
         soft, ratios = cv2.resize(soft, size[::-1]), self.model.ratios(picture, size)
-        seen = boundary_input(standard_colours(picture), soft, ratios)
-        functions = runner.on_device(self._functions)(seen)
-        return apply_functions(functions, colour_map(picture), frame)
+        return picture, boundary_input(standard_colours(picture), soft, ratios)
 
     @torch.inference_mode()
     def _functions(self, seen: np.ndarray) -> np.ndarray:
         inputs = torch.from_numpy(seen[None]).permute(0, 3, 1, 2).to(device())
         return self.network.functions(inputs)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+def _box_around(mask: np.ndarray) -> tuple[slice, ...]:
+    """Find a box with a margin around a mask (h, w), whose corners are at multiples."""
+    return tuple(
+        slice(
+            max(side.start - MARGIN, 0) // MULTIPLE * MULTIPLE,
+            -(-(side.stop + MARGIN) // MULTIPLE) * MULTIPLE,
+        )
+        for side in bounding_box(mask)
+    )
 
 
 class SamBoundaries(LearnedBoundaries):

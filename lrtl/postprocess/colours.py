@@ -22,6 +22,7 @@ from lrtl.postprocess.window import SERIAL, Runner
 
 WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio
 SAMPLES = 40_000  # pixels that the model is fitted to, over all frames
+MAX_STRIDE, MIN_FITTED = 4, 10  # they come from every fourth frame, or from about ten
 MIN_SAMPLES = 20  # pixels needed both inside and around the masks
 BINS = 16  # quantile bins of each feature
 PRIOR_PIXELS = 100.0  # pseudo-counts of each class, distributed like all pixels together
@@ -61,14 +62,13 @@ class ColourModel:
         Earlier frames keep as many samples as the new ones get. A new frame never gets more samples
         than an earlier frame did, so a short last window cannot erase the model.
         """
-        per_frame = self.per_frame = min(self.per_frame, -(-SAMPLES // len(soft)))
+        chosen = range(0, len(soft), min(-(-len(soft) // MIN_FITTED), MAX_STRIDE))
+        per_frame = self.per_frame = min(self.per_frame, -(-SAMPLES // len(chosen)))
         samples = []
         if self.samples:
             rows = self._choose(len(self.samples[0]), SAMPLES)
             samples.append([values[rows] for values in self.samples])
-        described = runner.map(
-            "outlines", lambda t: _describe(frames[t], soft[t]), range(len(soft))
-        )
+        described = runner.map("outlines", lambda t: _describe(frames[t], soft[t]), chosen)
         for pixels, confidence, by_zone in described:
             for zone, within in enumerate(by_zone):  # stratified, since objects may be small
                 rows = within[self._choose(len(within), -(-per_frame // 3))]
@@ -170,9 +170,8 @@ def _describe(
 def downsample(frame: np.ndarray) -> np.ndarray:
     """Resize a frame (H, W, 3) uint8 to `WORKING_AREA`, as (h, w, 3) float32 from 0 to 1."""
     scale = (WORKING_AREA / (frame.shape[0] * frame.shape[1])) ** 0.5
-    size = round(frame.shape[1] * scale), round(frame.shape[0] * scale)
-    method = cv2.INTER_AREA if scale < 1 else cv2.INTER_CUBIC
-    return cv2.resize(frame, size, interpolation=method) / np.float32(255)
+    size = round(frame.shape[0] * scale), round(frame.shape[1] * scale)
+    return resize_frame(frame, size) / np.float32(255)
 
 
 def colour_features(small: np.ndarray) -> np.ndarray:

@@ -18,11 +18,16 @@ def reduced_size(size: tuple[int, ...], area: int) -> tuple[int, int]:
 
 
 def reduce(frame: np.ndarray, area: int) -> np.ndarray:
-    """Reduce an image (H, W, ...) to `reduced_size`, several times faster than `shrink`.
+    """Reduce an image (H, W, ...) to `reduced_size`, several times faster than `shrink`."""
+    return resize_by_halving(frame, reduced_size(frame.shape, area))
+
+
+def resize_by_halving(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Resize an image (H, W, ...) to (h, w).
 
     OpenCV averages quickly only when it halves, so the last step interpolates.
     """
-    height, width = reduced_size(frame.shape, area)
+    height, width = size
     while frame.shape[0] >= 2 * height and frame.shape[1] >= 2 * width:
         frame = cv2.resize(frame, (frame.shape[1] // 2, frame.shape[0] // 2))
     return frame if frame.shape[:2] == (height, width) else cv2.resize(frame, (width, height))

@@ -104,6 +104,15 @@ def spread_over(count: int, most: int) -> list[int]:
     return np.unique(np.linspace(0, count - 1, most).round().astype(int)).tolist()
 
 
+def key_frames(count: int, stride: int, start: int) -> list[int]:
+    """Choose every `stride`th frame of a clip in a window, and the window's first and last.
+
+    >>> key_frames(count=8, stride=3, start=4)
+    [0, 2, 5, 7]
+    """
+    return sorted({0, *range(-start % stride, count, stride), count - 1})
+
+
 class Mask(NamedTuple):
     """The output for a frame."""
 

@@ -15,6 +15,7 @@ from lrtl.models.boundary_net import (
     colour_map,
     standard_colours,
 )
+from lrtl.postprocess import boundaries
 from lrtl.postprocess.boundaries import BUNDLED_RUN, LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.stages import NetworkConfig
@@ -60,6 +61,14 @@ def test_a_blurred_mask_gets_its_outline_back(star):
 def test_a_fine_mask_that_rounding_lifts_above_one_is_not_spoilt(star):
     frame, mask = star
     assert overlap(refined(frame, 1.004 * reduced(mask, (120, 216))), mask) > 0.93
+
+
+def test_the_box_gives_the_mask_of_the_whole_frame(star, monkeypatch):
+    frame, mask = star
+    soft = cv2.GaussianBlur(reduced(mask, (64, 112)), (0, 0), 2)
+    boxed = refined(frame, soft)
+    monkeypatch.setattr(boundaries, "MARGIN", 1000)
+    assert overlap(boxed, refined(frame, soft) > 0.5) > 0.98
 
 
 def test_an_empty_mask_stays_empty(star):
