@@ -11,6 +11,7 @@ from tqdm import tqdm
 from lrtl.datasets import layout
 from lrtl.files.images import resize_frame
 from lrtl.inference.job_runner import job_runner
+from lrtl.inference.key_frames import KEY_STRIDE, propose_on_key_frames
 from lrtl.inference.layers import predict_layers
 from lrtl.inference.proposer import REACH, Side, gather_motion, propose, propose_by_gaps
 from lrtl.machine.device import device
@@ -21,6 +22,7 @@ from lrtl.models.inputs import network_input
 from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around, steps_from
 from lrtl.motion.store import FlowStore
+from lrtl.postprocess.window import OnDemand
 from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import NetworkConfig
 
@@ -113,12 +115,27 @@ def _predict_by_gaps(
         steps = steps_from(flow, frame, way * gap, size, REACH)
         return Side(steps, [picture(frame + way * (t + gap)) for t in range(len(steps))])
 
-    def of_frame(t: int) -> Tensor:
-        seen = gather_motion(sequence.frame(t), picture(t), (side(t, 1), side(t, -1)))
-        soft = torch.from_numpy(propose_by_gaps(model, seen))
-        return torch.stack([1 - soft, soft])
+    def nearest(t: int, way: int) -> np.ndarray:
+        return steps_from(flow, t, way, size, 1)[0].flow
 
-    return _on_cores(of_frame, frames, sequence.name)
+    def probabilities(t: int) -> np.ndarray:
+        seen = gather_motion(sequence.frame(t), picture(t), (side(t, 1), side(t, -1)))
+        return runner.on_device(propose_by_gaps)(model, seen)
+
+    with job_runner() as runner:
+        if gap == 1 and frames:  # as in `lrtl segment`
+            first, wanted = frames[0] - frames[0] % KEY_STRIDE, set(frames)
+            steps = range(first, flow.attributes["frames"] - 1)
+            forward = OnDemand(lambda t: nearest(t, 1), steps)
+            backward = OnDemand(lambda t: nearest(t + 1, -1), steps)
+            every = propose_on_key_frames(
+                lambda t: probabilities(first + t), forward, backward, first, runner
+            )
+            found = (soft for t, soft in enumerate(every, first) if t in wanted)
+        else:
+            found = runner.map("components", probabilities, frames)
+        for soft in tqdm(map(torch.from_numpy, found), f"components {sequence.name}", len(frames)):
+            yield torch.stack([1 - soft, soft])
 
 
 def _on_cores(work: Callable[[int], Tensor], items: Sequence[int], name: str) -> Iterator[Tensor]:

@@ -1,10 +1,10 @@
 """Optical flow and the bundled proposer's foreground, for frames that arrive one at a time."""
 
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property, partial
 from itertools import chain, islice, pairwise
 from threading import local
 from typing import Any, NamedTuple
@@ -13,6 +13,7 @@ import numpy as np
 from torch import nn
 
 from lrtl.files.images import resize_frame, with_aspect
+from lrtl.inference.key_frames import propose_on_key_frames
 from lrtl.inference.proposer import (
     REACH,
     Side,
@@ -38,7 +39,7 @@ class Proposal(NamedTuple):
 
     frame: np.ndarray
     flows: np.ndarray | None  # (2, 2, h, w) to the next frame and from the previous one
-    soft: np.ndarray  # (h, w) the proposer's foreground probabilities
+    propose: Callable[[], np.ndarray]  # runs the proposer once, for its probabilities (h, w)
     points: Points
     features: Future | None  # for the refinement step
 
@@ -104,7 +105,7 @@ class FlowProposer:
         self, frames: Sequence[np.ndarray], runner: Runner, correct: Correction | None
     ) -> Window:
         """Return the window of a whole clip."""
-        return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0)
+        return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0, runner)
 
     def stream(
         self,
@@ -113,7 +114,7 @@ class FlowProposer:
         correct: Correction | None = None,
         skip: int = 0,
     ) -> Iterator[Proposal]:
-        """Run the flow estimator and the proposer on frames as they arrive.
+        """Estimate the flow of frames as they arrive. `as_window` runs the proposer on some.
 
         The first `skip` frames only supply flow to the later ones.
 
@@ -139,26 +140,40 @@ class FlowProposer:
             ahead = Side([one.forward for one in later], [one.pictures[1] for one in later])
             behind = Side([one.backward for one in earlier], [one.pictures[0] for one in earlier])
             picture = later[0].pictures[0] if later else earlier[0].pictures[1]
-            soft = predict(model, gather_motion(frame, picture, (ahead, behind), correct))
+            gather = partial(gather_motion, frame, picture, (ahead, behind), correct)
             nearest = [one.flow for one in ahead.steps[:1]] + [
                 -one.flow for one in behind.steps[:1]
             ]
             flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
             points = track_back(*flows, flow_size, size)
-            return Proposal(frame, np.stack((nearest * 2)[:2]), soft, points, None)
+            return Proposal(
+                frame,
+                np.stack((nearest * 2)[:2]),
+                cache(lambda: predict(model, gather())),
+                points,
+                None,
+            )
 
         around = islice(_around(pairs, max(self.gap, REACH)), skip, None)
         yield from runner.map("proposals", analyse, around)
 
 
-def as_window(before: list[Proposal], held: list[Proposal], start: int, lookahead: int) -> Window:
+def as_window(
+    before: list[Proposal], held: list[Proposal], start: int, lookahead: int, runner: Runner
+) -> Window:
     """Build the window of frames `held`, which begin at index `start`, after their context."""
     both = [*before, *held]
+    forward = [one.flows[0] for one in both[:-1] if one.flows is not None]
+    backward = [-one.flows[1] for one in both[1:] if one.flows is not None]
+    soft = (one.propose() for one in both)
+    if forward:
+        first = start - len(before)
+        soft = propose_on_key_frames(lambda t: both[t].propose(), forward, backward, first, runner)
     return Window(
         frames=[one.frame for one in both],
-        foreground=np.stack([one.soft for one in both]),
-        forward=[one.flows[0] for one in both[:-1] if one.flows is not None],
-        backward=[-one.flows[1] for one in both[1:] if one.flows is not None],
+        foreground=np.stack([*soft]),
+        forward=forward,
+        backward=backward,
         start=start - len(before),
         context=len(before),
         lookahead=lookahead,

@@ -11,8 +11,7 @@ import torch
 from torch import Tensor, nn
 
 from lrtl.inference.blending import likely_parallax, missed_objects
-from lrtl.machine.device import device
-from lrtl.models.bundled import load_bundled
+from lrtl.models.bundled import bundled_config, load_bundled
 from lrtl.models.flow_unet import appearance_channels, input_size, proposer_input
 from lrtl.models.gaps_input import (
     GAPS,
@@ -95,7 +94,7 @@ def gather_motion(
     """Build both proposers' inputs for a frame (H, W, 3) uint8; see `compare_sides`."""
     by_gaps = compare_sides(picture, *sides, correct)
     ahead, behind = (side.steps[:MAX_REPEATS] for side in sides)
-    size = input_size(_one_gap_proposer(device())[1], frame.shape[:2])
+    size = input_size(bundled_config(ONE_GAP_RUN), frame.shape[:2])
     flows = np.stack([smaller_flow(flow, size) for flow in flow_either_way(ahead, behind, size)])
     return MotionInputs(by_gaps, proposer_input(flows, appearance_channels(frame, size)))
 
@@ -109,16 +108,15 @@ def propose_by_gaps(model: nn.Module, seen: MotionInputs) -> np.ndarray:
         return network(torch.from_numpy(inputs)[None].to(where))[0].softmax(0)[1].cpu().numpy()
 
     soft = run(model, seen.by_gaps.transpose(2, 0, 1))
-    other = cv2.resize(run(_one_gap_proposer(where)[0], seen.one_gap), soft.shape[::-1])
+    other = cv2.resize(run(_one_gap_proposer(where), seen.one_gap), soft.shape[::-1])
     more = missed_objects(soft, other, flow_advantage(seen.by_gaps))
     less = likely_parallax(soft, other, *nearest_speeds(seen.by_gaps))
     return (soft + more - less).astype(np.float32)
 
 
 @cache
-def _one_gap_proposer(where: torch.device) -> tuple[nn.Module, NetworkConfig]:
-    model, network = load_bundled(ONE_GAP_RUN)
-    return model.to(where), network
+def _one_gap_proposer(where: torch.device) -> nn.Module:
+    return load_bundled(ONE_GAP_RUN)[0].to(where)
 
 
 @torch.inference_mode()

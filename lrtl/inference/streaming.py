@@ -1,7 +1,7 @@
 """The streaming driver: segment a surveyed shot of any length in bounded memory, without training.
 
-The active frames pass through optical flow and the bundled proposer as they arrive. They are
-collected into overlapping windows, which go through the post-processing chain. A stretch whose
+The active frames get their optical flow as they arrive. They are collected into overlapping
+windows, which go through the bundled proposer and the post-processing chain. A stretch whose
 background model needs no flow gets none, and the frames on either side of it are separate runs.
 """
 
@@ -24,7 +24,8 @@ from lrtl.settings.stages import FlowConfig, MergeConfig
 
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
 
-WINDOW_BYTES = 2**28  # of the frames and points in a window
+WINDOW_BYTES = 2**28  # of the frames, points and proposer's inputs in a window
+INPUT_BYTES = 2**19  # of the pictures and flows that a frame keeps for the proposer
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
 MIN_STEP = 32  # frames that a window finishes, however large they are
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
@@ -104,8 +105,8 @@ class StreamingSegmenter:
         self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
         if state:
             self.chain.restore(state["chain"])
-        points_bytes = 8 * POINTS * (self.proposer.gap + 1)
-        most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + points_bytes))
+        other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
+        most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
         while self.done < len(survey.active):
             if self.done == self.run.end:
                 self.run = self._next_run(survey, runner)
@@ -141,7 +142,7 @@ class StreamingSegmenter:
             before, (done, end) = min(start, context), window_end(numbers, start, most, lookahead)
             held += islice(proposals, before + end - start - len(held))
             window = replace(
-                as_window(held[:before], held[before:], start, end - done),
+                as_window(held[:before], held[before:], start, end - done, runner),
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
             )
@@ -164,7 +165,7 @@ class StreamingSegmenter:
         """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
         if not self.run.has_flow:
             for frame in read(numbers[first:]):
-                yield Proposal(frame, None, NO_FOREGROUND, NO_POINTS, None)
+                yield Proposal(frame, None, lambda: NO_FOREGROUND, NO_POINTS, None)
             return
         lead = min(first, max(self.proposer.gap, REACH))  # frames whose flow `first` needs
         proposals = self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)

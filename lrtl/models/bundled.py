@@ -1,5 +1,6 @@
 """Load the small pretrained networks that are bundled with lrtl."""
 
+from functools import cache
 from itertools import pairwise
 from pathlib import Path
 
@@ -14,9 +15,15 @@ from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig
 
 
+@cache
+def bundled_config(run: Path) -> NetworkConfig:
+    """Read the settings of a run's network."""
+    return NetworkConfig(**yaml.safe_load((run / "config.yaml").read_text("utf-8"))["network"])
+
+
 def load_bundled(run: Path) -> tuple[nn.Module, NetworkConfig]:
     """Load a run on the device for inference, with batch norms folded into the convolutions."""
-    network = NetworkConfig(**yaml.safe_load((run / "config.yaml").read_text("utf-8"))["network"])
+    network = bundled_config(run)
     model = NETWORKS[network.network](network).eval()
     model.load_state_dict(load_file(run / "weights.safetensors"))
     for block in [module for module in model.modules() if isinstance(module, nn.Sequential)]:

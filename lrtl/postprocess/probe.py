@@ -23,11 +23,10 @@ from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
-from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
-from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.postprocess.regions import keep_supported, nearby_motion
+from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
@@ -45,7 +44,6 @@ TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's for
 MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
 PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's foreground
 MAX_MASK_LOGIT = 1.0  # that a frame's own mask adds to the probe's
-LOST_WEIGHT = 0.1  # of a key frame to which the flow cannot track a pixel
 
 
 class Patches(NamedTuple):
@@ -75,7 +73,11 @@ class Probe:
     def __init__(self, config: MergeConfig) -> None:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
         self.precision = resolve_precision("auto", device())
-        self.store = FeatureStore.open(config.features) if config.features else None
+        self.store = None
+        if config.features:
+            from lrtl.models.feature_store import FeatureStore  # zarr is slow to import
+
+            self.store = FeatureStore.open(config.features)
 
     def encode(self, index: int, frame: np.ndarray) -> Patches | None:
         """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
@@ -180,22 +182,11 @@ def propagate(
         predicted: masks (h, w) of the key frames, by index.
         forward, backward: as for `refine_by_probe`.
     """
-    size = next(iter(predicted.values())).shape
-    pixels, keys = pixel_grid(size), sorted(predicted)
+    keys = sorted(predicted)
 
     def interpolate(t: int) -> np.ndarray:
-        total, weights = np.zeros((2, *size), np.float32)
-        before, after = [key for key in keys if key < t], [key for key in keys if key > t]
-        for key in before[-1:] + after[:1]:
-            if key > t:
-                *_, (points, visible) = chain_flow(pixels, forward[t:key], backward[t:key])
-            else:
-                flows = backward[key:t][::-1], forward[key:t][::-1]
-                *_, (points, visible) = chain_flow(pixels, *flows)
-            weight = np.where(visible, 1, LOST_WEIGHT) / abs(key - t)
-            total += weight * warp(predicted[key][None], points)[0]
-            weights += weight
-        return (total / weights).clip(0, 1)
+        nearest = [key for key in keys if key < t][-1:] + [key for key in keys if key > t][:1]
+        return mix([carry(predicted[key], key, t, forward, backward) for key in nearest])
 
     frames = range(len(forward) + 1)
     return np.stack([predicted[t] if t in predicted else interpolate(t) for t in frames])

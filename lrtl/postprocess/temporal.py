@@ -1,6 +1,7 @@
-"""Consistency weighting and temporal smoothing of foreground probabilities along optical flow."""
+"""Weight, smooth and interpolate foreground probabilities along optical flow."""
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -15,6 +16,14 @@ MIN_REFERENCE_ERROR = 0.01  # relative to a pixel's motion; no flow is more accu
 TOLERANCE = 3.0  # multiple of the reference error above which a pixel is down-weighted
 ERROR_BLUR = 5  # side in pixels of the square over which errors are averaged
 MOTION_FLOOR = 0.05  # pixels added to the motion that errors are divided by
+LOST_WEIGHT = 0.1  # of a key frame to which the flow cannot track a pixel
+
+
+class Carried(NamedTuple):
+    """The mask of a key frame, as the flow brings it to another frame."""
+
+    values: np.ndarray  # (h, w)
+    weights: np.ndarray  # (h, w), lower for a distant key frame and where the flow is inconsistent
 
 
 def downweight_inconsistent(
@@ -96,6 +105,29 @@ def smooth_along_flow(
         return np.zeros_like(total) if is_isolated else np.sqrt(total / count)
 
     return np.stack([*runner.map("proposals", smooth, range(len(soft)))])
+
+
+def carry(
+    mask: np.ndarray,
+    key: int,
+    t: int,
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
+) -> Carried:
+    """Bring the mask (h, w) of frame `key` to frame `t`, with flows as for `smooth_along_flow`."""
+    if key > t:
+        flows = forward[t:key], backward[t:key]
+    else:
+        flows = backward[key:t][::-1], forward[key:t][::-1]
+    *_, (points, visible) = chain_flow(pixel_grid(mask.shape), *flows)
+    weights = np.where(visible, np.float32(1), np.float32(LOST_WEIGHT)) / abs(key - t)
+    return Carried(warp(mask[None], points)[0], weights)
+
+
+def mix(masks: Sequence[Carried]) -> np.ndarray:
+    """Take the weighted mean (h, w) of some carried masks."""
+    total, weights = np.sum([(one.weights * one.values, one.weights) for one in masks], 0)
+    return (total / weights).clip(0, 1)
 
 
 def _length(vectors: np.ndarray) -> np.ndarray:

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from concurrent.futures import wait
 from dataclasses import replace
 from threading import get_ident
 
@@ -163,14 +164,26 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
         start = done
 
 
-def test_two_threads_at_most_use_a_gpu(frames, monkeypatch):
+@pytest.mark.parametrize(("kind", "most"), [("meta", 2), ("mps", 1)])
+def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
     users, propose = set(), proposals.propose_by_gaps
-    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device("meta"))
+    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device(kind))
     monkeypatch.setattr(
         proposals, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
     )
     assert masks_of(stream(frames[:12], cores=8)).any()
-    assert 1 <= len(users) <= 2
+    assert 1 <= len(users) <= most
+
+
+@pytest.mark.parametrize(("kind", "waits"), [("meta", False), ("mps", True)])
+def test_apple_s_gpu_runs_no_network_beside_a_large_one(monkeypatch, kind, waits):
+    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device(kind))
+    with open_pool(2, Clock()) as runner:
+        with runner.all_cores():
+            small = runner.submit("outlines", runner.on_device(int), "7")
+            finished, _ = wait([small], timeout=0.3 if waits else 60)
+        assert bool(finished) != waits
+        assert small.result() == 7
 
 
 @torch.inference_mode()
@@ -188,7 +201,7 @@ def test_the_default_command_imports_neither_training_code_nor_snakemake(frames,
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     modules = set(done.stdout.split())
     assert "lrtl.inference.streaming" in modules
-    assert not modules & {"lrtl.train", "snakemake"}
+    assert not modules & {"lrtl.train", "snakemake", "zarr"}
 
 
 @pytest.mark.parametrize(
