@@ -29,7 +29,7 @@ class MotionSheet:
             flows, points, (height, width) = one.flows, one.points, one.frame.shape[:2]
             if flows is None:
                 pair = one.frame if self.previous is None else self.previous, one.frame
-                *_, (_, flows, _, points, _) = propose(iter(pair))
+                *_, (_, flows, _, points) = propose(iter(pair))
             assert flows is not None
             small = resize_frame(one.frame, (max(1, SHEET_WIDTH * height // width), SHEET_WIDTH))
             self.columns[one.index] = [small, flows[0], points, (height, width)]

@@ -2,7 +2,6 @@
 
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future
 from dataclasses import replace
 from functools import cache, cached_property, partial
 from itertools import chain, islice, pairwise
@@ -41,7 +40,6 @@ class Proposal(NamedTuple):
     flows: np.ndarray | None  # (2, 2, h, w) to the next frame and from the previous one
     propose: Callable[[], np.ndarray]  # runs the proposer once, for its probabilities (h, w)
     points: Points
-    features: Future | None  # for the refinement step
 
 
 class Pair(NamedTuple):
@@ -141,18 +139,13 @@ class FlowProposer:
             behind = Side([one.backward for one in earlier], [one.pictures[0] for one in earlier])
             picture = later[0].pictures[0] if later else earlier[0].pictures[1]
             gather = partial(gather_motion, frame, picture, (ahead, behind), correct)
+            propose = cache(lambda: predict(model, gather()))
             nearest = [one.flow for one in ahead.steps[:1]] + [
                 -one.flow for one in behind.steps[:1]
             ]
             flows = ([pair.flows[way] for pair in earlier[: self.gap]] for way in (1, 0))
             points = track_back(*flows, flow_size, size)
-            return Proposal(
-                frame,
-                np.stack((nearest * 2)[:2]),
-                cache(lambda: predict(model, gather())),
-                points,
-                None,
-            )
+            return Proposal(frame, np.stack((nearest * 2)[:2]), propose, points)
 
         around = islice(_around(pairs, max(self.gap, REACH)), skip, None)
         yield from runner.map("proposals", analyse, around)
@@ -177,7 +170,6 @@ def as_window(
         start=start - len(before),
         context=len(before),
         lookahead=lookahead,
-        features=[one.features and one.features.result() for one in both],
     )
 
 

@@ -165,15 +165,10 @@ class StreamingSegmenter:
         """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
         if not self.run.has_flow:
             for frame in read(numbers[first:]):
-                yield Proposal(frame, None, lambda: NO_FOREGROUND, NO_POINTS, None)
+                yield Proposal(frame, None, lambda: NO_FOREGROUND, NO_POINTS)
             return
         lead = min(first, max(self.proposer.gap, REACH))  # frames whose flow `first` needs
-        proposals = self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)
-        for index, one in enumerate(proposals, first):
-            if self.chain.config.refinement != "none":  # not awaited, so that no core is idle
-                encode = runner.on_device(self.chain.refinement.encode)
-                one = one._replace(features=runner.submit("refinement", encode, index, one.frame))
-            yield one
+        yield from self.proposer.stream(read(numbers[first - lead :]), runner, skip=lead)
 
 
 def window_end(numbers: np.ndarray, start: int, most: int, lookahead: int) -> tuple[int, int]:

@@ -39,10 +39,6 @@ class PoolRunner(Runner):
         """Apply a function to items on the pool, and yield the results in order."""
         return in_order(self.pool, self.cores + 1, self.timed(stage, function), items)
 
-    def submit(self, stage: str, function: Callable, *arguments: object) -> Future:
-        """Start a call on the pool without waiting for it."""
-        return self.pool.submit(self.timed(stage, function), *arguments)
-
     def on_device(self, function: Callable) -> Callable:
         """Wrap a function that runs a network, so that at most `GPU_THREADS` threads use a GPU."""
         if (gpu := self.gpu) is None:

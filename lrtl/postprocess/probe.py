@@ -6,13 +6,12 @@ most such errors. It is self-trained: the labels of a round combine the masks, t
 DINOv2's class token, and the previous round's probe. Frames are weighted by how well their masks
 agree with the probe, so good frames correct bad ones, as in "Appearance-based refinement".
 
-Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
-With a feature store, every frame is a key frame.
+Only key frames go through DINOv2, and only some of their patches; see `patch_choice`. The flow
+propagates the masks to the frames between. With a feature store, every frame is a key frame.
 """
 
 from collections.abc import Mapping, Sequence
-from itertools import count
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
@@ -25,6 +24,7 @@ from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
+from lrtl.postprocess.patch_choice import stand_ins
 from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window
@@ -59,9 +59,6 @@ class NoRefinement:
     def __init__(self, config: MergeConfig) -> None:
         pass
 
-    def encode(self, index: int, frame: np.ndarray) -> None:
-        """Compute no features."""
-
     def __call__(self, window: Window, runner: Runner) -> np.ndarray:
         """Return the window's probabilities (F, h, w)."""
         return window.foreground
@@ -74,36 +71,53 @@ class Probe:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
         self.precision = resolve_precision("auto", device())
         self.store = None
+        self.ahead: dict[int, Patches] = {}  # of the last window's lookahead, by index in the clip
         if config.features:
             from lrtl.models.feature_store import FeatureStore  # zarr is slow to import
 
             self.store = FeatureStore.open(config.features)
 
-    def encode(self, index: int, frame: np.ndarray) -> Patches | None:
-        """Compute the features of a clip's frame (H, W, 3) uint8, if it is a key frame."""
+    def encode(self, index: int, frame: np.ndarray, soft: np.ndarray) -> Patches:
+        """Compute the features of a clip's frame (H, W, 3) uint8 with probabilities (h, w)."""
         if self.store:
             keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
             return _patches(keys, attention[0])
-        if index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE):
-            return None
-        size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
+        size, side = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch), self.dino.patch
+        chosen = torch.from_numpy(stand_ins(soft, (size[0] // side, size[1] // side)))
         images = network_input([frame], size, "area").to(device())
         with autocast(images.device, self.precision):
-            keys, attention = self.dino.attended(images)
+            keys, attention = self.dino.attended(images, chosen)
         return _patches(keys[0], attention[0])
 
     def __call__(self, window: Window, runner: Runner) -> np.ndarray:
         """Refine the window's probabilities (F, h, w), in parts of bounded length."""
         longest = MAX_STORED_FRAMES if self.store else MAX_FRAMES
         parts = np.array_split(np.arange(len(window)), -(-len(window) // longest))
-        refine = runner.timed("refinement", self._refine)
-        return np.concatenate([refine(window.crop(int(p[0]), int(p[-1]) + 1)) for p in parts])
+        known, self.ahead = self.ahead if window.start else {}, {}
+        crops = (window.crop(int(part[0]), int(part[-1]) + 1) for part in parts)
+        return np.concatenate([self._refine(crop, known, runner) for crop in crops])
 
-    def _refine(self, part: Window) -> np.ndarray:
-        """Fit one probe, after encoding the key frames unless the driver has done so."""
-        features = part.features or map(self.encode, count(part.start), part.frames)
-        patches = {t: one for t, one in enumerate(features) if one}
-        return refine_by_probe(part.foreground, patches, [*part.forward], [*part.backward])
+    def _refine(self, part: Window, known: dict[int, Patches], runner: Runner) -> np.ndarray:
+        """Encode the key frames that are not `known` yet, and fit one probe."""
+        encode = runner.on_device(self.encode)
+
+        def features(t: int) -> Patches:
+            index = part.start + t
+            return known.get(index) or encode(index, part.frames[t], part.foreground[t])
+
+        keys = [t for t in range(len(part)) if self.store or _is_key(part.start + t)]
+        patches = dict(zip(keys, runner.map("refinement", features, keys), strict=True))
+        self.ahead |= {part.start + t: patches[t] for t in keys if t >= len(part) - part.lookahead}
+        refine = runner.timed("refinement", refine_by_probe)
+        return refine(part.foreground, patches, [*part.forward], [*part.backward])
+
+    def state(self) -> dict[int, Any]:
+        """Return what the next window needs."""
+        return {index: [part.numpy() for part in one] for index, one in self.ahead.items()}
+
+    def restore(self, state: dict[int, Any]) -> None:
+        """Continue from a result of `state`."""
+        self.ahead = {index: Patches(*map(torch.from_numpy, one)) for index, one in state.items()}
 
 
 @torch.inference_mode()
@@ -202,6 +216,10 @@ def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
         kept.append(keep_supported(mask, np.maximum(near, moved)))
         moved = keep_supported(kept[-1], np.maximum(own, moved))
     return np.stack(kept)
+
+
+def _is_key(index: int) -> bool:
+    return index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE) == 0
 
 
 def _patches(keys: Tensor, attention: Tensor) -> Patches:

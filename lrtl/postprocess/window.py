@@ -46,8 +46,6 @@ class Window:
     """(F, h, w) probabilities of the flow network that selected another network's foreground."""
     reference_flow: Sequence[np.ndarray] | None = None
     """Flow (2, h, w) in pixels at 854 x 480 of the frames that have it; whole clips only."""
-    features: Sequence[Any] | None = None
-    """The refinement step's `encode` of each frame, if the driver has computed it in advance."""
     numbers: Sequence[int] | None = None
     """The index of each frame in its shot, if the driver has surveyed the shot."""
     stretches: Sequence[Stretch] | None = None
@@ -75,7 +73,6 @@ class Window:
             lookahead=max(self.lookahead - (len(self) - end), 0),
             proposals=None if self.proposals is None else self.proposals[frames],
             reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
-            features=None if self.features is None else self.features[frames],
             numbers=None if self.numbers is None else self.numbers[frames],
         )
 

@@ -180,7 +180,7 @@ def test_apple_s_gpu_runs_no_network_beside_a_large_one(monkeypatch, kind, waits
     monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device(kind))
     with open_pool(2, Clock()) as runner:
         with runner.all_cores():
-            small = runner.submit("outlines", runner.on_device(int), "7")
+            small = runner.pool.submit(runner.on_device(int), "7")
             finished, _ = wait([small], timeout=0.3 if waits else 60)
         assert bool(finished) != waits
         assert small.result() == 7

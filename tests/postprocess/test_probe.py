@@ -1,20 +1,25 @@
 """The probe: its parts against scikit-learn and exact flow, the whole on damaged masks."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
 import torch.nn.functional as F
+from scipy.ndimage import binary_dilation, binary_erosion
 from sklearn.decomposition import PCA
 from sklearn.linear_model import LogisticRegression
 
 from lrtl.evaluate.metrics import jaccard
+from lrtl.files import journal
 from lrtl.files.fetch import fetch_file
 from lrtl.inference.sequences import read_window
 from lrtl.models import regression
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import probe
+from lrtl.postprocess.patch_choice import stand_ins
 from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
-from lrtl.postprocess.window import SERIAL
+from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import REFINEMENTS, WEIGHTS
 from tests.conftest import first_frames, merge_config, write_labels
 from tests.inference.test_sequences import merged
@@ -138,12 +143,38 @@ def test_a_long_sequence_is_refined_in_parts(
     weights = tiny_backbones["unet_dino"]
     config = merge_config(affinity="proposals", proposals=store.path, refinement_weights=weights)
     window, step = read_window(store, video, FlowStore.open(exact_flow), 1, config), Probe(config)
-    patches = {t - 7: step.encode(t, video.frame(t)) for t in (9, 12)}
+    patches = {t - 7: step.encode(t, video.frame(t), window.foreground[t]) for t in (9, 12)}
     second = refine_by_probe(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
     )
     assert second.max() > 0.5 and not np.array_equal(second, window.foreground[7:])
     np.testing.assert_allclose(step(window, SERIAL)[7:], second, atol=1e-5)
+
+
+@pytest.mark.parametrize("grid", [(24, 43), (43, 24), (1, 5)])
+def test_patches_at_a_boundary_are_encoded_and_most_others_are_not(grid):
+    y, x = np.indices(grid) / np.reshape(grid, (2, 1, 1))
+    inside = np.hypot(y - 0.6, x - 0.4) < 0.2
+    chosen = stand_ins(inside.repeat(3, 0).repeat(3, 1).astype(np.float32), grid)
+    is_own = chosen == np.arange(chosen.size).reshape(grid)
+    assert is_own[binary_dilation(inside) & ~binary_erosion(inside)].all()
+    assert is_own.flat[chosen].all()
+    assert np.abs(np.divmod(chosen, grid[1]) - np.indices(grid)).max() <= 1
+    assert is_own.sum() <= 0.5 * chosen.size + 2
+
+
+def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, monkeypatch):
+    config = merge_config(refinement="probe", refinement_weights=tiny_backbones["unet_dino"])
+    frames = np.random.default_rng(0).integers(0, 255, (12, 28, 42, 3), np.uint8)
+    soft, still = np.zeros((12, 16, 24), np.float32), [np.zeros((2, 16, 24), np.float32)] * 11
+    soft[:, 4:12, 6:16] = 1
+    clip, step, resumed = Window(frames, soft, still, still), Probe(config), Probe(config)
+    step(replace(clip.crop(0, 8), lookahead=4), SERIAL)
+    resumed.restore(journal.decode(journal.encode(step.state())))
+    encoded, encode = [], resumed.encode
+    monkeypatch.setattr(resumed, "encode", lambda t, *rest: encoded.append(t) or encode(t, *rest))
+    np.testing.assert_array_equal(resumed(clip.crop(4, 12), SERIAL), step(clip.crop(4, 12), SERIAL))
+    assert encoded == [9]
 
 
 @pytest.mark.long
