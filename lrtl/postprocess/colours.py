@@ -17,6 +17,7 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import resize_frame
+from lrtl.postprocess.pixels import resize_by_halving
 from lrtl.postprocess.regions import keep_supported
 from lrtl.postprocess.window import SERIAL, Runner
 
@@ -149,8 +150,7 @@ class ColourModel:
             return mask
         previous = cv2.resize(self.previous, nearby.shape[::-1])
         kept = keep_supported(mask, np.maximum(nearby, previous))
-        binary = (kept > 0.5).astype(np.float32)
-        small = cv2.resize(binary, nearby.shape[::-1], interpolation=cv2.INTER_AREA)
+        small = resize_by_halving(255 * (kept > 0.5).view(np.uint8), nearby.shape) / np.float32(255)
         self.previous = keep_supported(small, np.maximum(soft, previous))
         return kept
 
