@@ -1,9 +1,10 @@
-"""Time and peak memory of the whole `lrtl segment` command, against an older checkout.
+"""CPU time, memory and J of the whole `lrtl segment` command, against an older checkout and OpenCV.
 
-    python -m tests.benchmarks.segment CLIP --older CHECKOUT --mirror FOLDER --memory
+    python -m tests.benchmarks.segment CLIP... --older CHECKOUT --cases default refine start-up
 
-Each call is a new process on two cores, so start-up, decoding and writing count. The checkouts take
-turns, and the fastest of `--repeats` calls is reported. Run it on an idle machine.
+Each call is a new process, so start-up, decoding and writing count. The checkouts take turns. A
+clip is scored if it has annotations as for `footage annotated`. The cases `start-up` and `memory`
+use the frames of the first clip. Wall times need an idle machine.
 """
 
 import argparse
@@ -12,19 +13,28 @@ import subprocess
 import sys
 import tempfile
 import time
+from functools import partial
 from itertools import cycle, islice
 from pathlib import Path
 
 import cv2
+import numpy as np
 import pandas as pd
 
+from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.figures.videos import write_video
+from lrtl.files.images import read_mask, resize_frame
 from lrtl.files.tables import write_csv
 from lrtl.media.decoding import decode
+from tests.benchmarks.footage import UNSCORED, clip_score, read_annotated
 
 ROOT = Path(__file__).parents[2]
-CORES = 2
-MEMORY_CLIPS = {"200 frames": (200, None), "2000 frames": (2000, None), "4K": (70, (3840, 2160))}
+FLAGS = {"default": [], "refine": ["--refine"], "sam2": ["--quality=sam2"]}
+LOOPS = {  # frames, and their width and height
+    "start-up": [(10, (320, 180))],
+    "memory": [(400, (320, 180)), (4000, (320, 180))],
+    "4K": [(70, (3840, 2160))],
+}
 # A child inherits its parent's peak memory, so a small process starts the command and measures it.
 LAUNCHER = """
 import resource, subprocess, sys
@@ -34,10 +44,11 @@ print(usage.ru_utime + usage.ru_stime, usage.ru_maxrss / 1024)
 """
 
 
-def run_command(checkout, clip, flags):
+def run_command(checkout, clips, flags, score=lambda out: {}):
     """Return the wall time, CPU time and peak memory of one call in an empty folder."""
     environment = os.environ | {"PYTHONPATH": str(checkout)}
-    command = [sys.executable, "-m", "lrtl", "segment", str(clip), "-o", "out", *flags]
+    clips = clips if isinstance(clips, list) else [clips]
+    command = [sys.executable, "-m", "lrtl", "segment", *map(str, clips), "-o", "out", *flags]
     with tempfile.TemporaryDirectory() as folder:
         start = time.perf_counter()
         done = subprocess.run(
@@ -48,74 +59,76 @@ def run_command(checkout, clip, flags):
             text=True,
         )
         wall = time.perf_counter() - start
-    if done.returncode:
-        raise RuntimeError(f"lrtl segment of {checkout} failed:\n{done.stderr}")
-    cpu, peak = map(float, done.stdout.split())
-    return {"wall_s": wall, "cpu_s": cpu, "peak_mb": peak}
+        if done.returncode:
+            raise RuntimeError(f"lrtl segment of {checkout} failed:\n{done.stderr}")
+        cpu, peak = map(float, done.stdout.split())
+        return {"wall_s": wall, "cpu_s": cpu, "peak_mb": peak} | score(Path(folder, "out"))
 
 
-def compare(case, checkouts, clip, frames, flags=(), repeats=1):
-    """Yield a row for each checkout, with its wall time relative to the older one's."""
+def score_clips(clips, out):
+    """Return the J of each annotated clip, from the masks in an output folder."""
+    scores = []
+    for clip in (clip for clip in clips if clip.with_suffix(".npz").exists()):
+        _, indices, ids = read_annotated(clip)
+        masks = np.stack([read_mask(out / clip.stem / f"{t:05d}.png") > 0 for t in indices])
+        scores.append(clip_score(masks & (ids != UNSCORED), (ids > 0) & (ids != UNSCORED)))
+    return {"scores": np.array(scores)}
+
+
+def compare(case, checkouts, clips, flags, repeats):
+    """Yield a row for each checkout's quickest call, with its differences from the older one."""
     runs = {name: [] for name in checkouts}
     for _ in range(repeats):
         for name, checkout in checkouts.items():
-            runs[name].append(run_command(checkout, clip, flags))
-    best = {name: min(some, key=lambda run: run["wall_s"]) for name, some in runs.items()}
+            runs[name].append(run_command(checkout, clips, flags, partial(score_clips, clips)))
+    best = {name: min(some, key=lambda run: run["cpu_s"]) for name, some in runs.items()}
+    older = best.get("older", best["this"])
     for name, run in best.items():
-        ratio = run["wall_s"] / best["older"]["wall_s"] if "older" in best else None
-        yield {"case": case, "code": name, **run, "fps": frames / run["wall_s"], "ratio": ratio}
+        row = {"case": case, "code": name, **run, "cpu_ratio": run["cpu_s"] / older["cpu_s"]}
+        if len(scores := row.pop("scores")):
+            low, high = bootstrap_interval(scores - older["scores"])
+            row |= {"J": scores.mean(), "change_low": low, "change_high": high}
+        yield row
 
 
-def floors(frames):
-    """Yield rows for MOG2 and for one-way DIS with OpenCV's defaults, on decoded frames."""
-    cv2.setNumThreads(CORES)
-    subtractor, dis = cv2.createBackgroundSubtractorMOG2(), cv2.DISOpticalFlow.create()
-    greys = [cv2.cvtColor(frame, cv2.COLOR_RGB2GRAY) for frame in frames]
-    methods = {
-        "MOG2": lambda t: subtractor.apply(frames[t]),
-        "DIS": lambda t: dis.calc(greys[t - 1], greys[t], None),
-    }
-    for name, method in methods.items():
-        wall, cpu = time.perf_counter(), time.process_time()
-        for t in range(1, len(frames)):
-            method(t)
-        wall, cpu = time.perf_counter() - wall, time.process_time() - cpu
-        fps = (len(frames) - 1) / wall
-        yield {"case": name, "code": "OpenCV", "wall_s": wall, "cpu_s": cpu, "fps": fps}
+def subtraction(clips):
+    """Return a row for decoding the clips and one pass of OpenCV's KNN subtractor."""
+    cv2.setNumThreads(1)
+    start = time.process_time()
+    for clip in clips:
+        subtractor = cv2.createBackgroundSubtractorKNN()
+        for frame in decode(clip):
+            subtractor.apply(frame)
+    return {"case": "KNN", "code": "OpenCV", "cpu_s": time.process_time() - start}
 
 
 def measure(given):
     """Yield all rows that the arguments ask for."""
-    checkouts = {"this": ROOT} | ({"older": given.older.resolve()} if given.older else {})
-    clip = given.clip.resolve()
-    frames = [*decode(clip)]
-    if given.repeats:
-        yield from compare("default", checkouts, clip, len(frames), (), given.repeats)
-    if given.mirror:
-        flags = ["--refine", "--mirror", str(given.mirror.resolve())]
-        yield from compare("--refine", checkouts, clip, len(frames), flags, given.repeats)
-    yield from floors(frames)
-    cases = [(case, *clip, []) for case, clip in MEMORY_CLIPS.items() if given.memory]
-    cases += [(f"sam2, {count} frames", count, None, ["--quality=sam2"]) for count in given.sam2]
-    for case, count, size, flags in cases:
-        looped = islice(cycle([*frames, *frames[-2:0:-1]]), count)  # back and forth, without a cut
-        with tempfile.TemporaryDirectory() as folder:
-            path = Path(folder, "clip.mp4")
-            write_video((cv2.resize(frame, size) if size else frame for frame in looped), path, 25)
-            yield from compare(case, checkouts, path, count, flags)
+    checkouts = ({"older": given.older.resolve()} if given.older else {}) | {"this": ROOT}
+    clips, threads = [clip.resolve() for clip in given.clips], [f"--threads={given.threads}"]
+    for case in given.cases:
+        if case in FLAGS:
+            yield from compare(case, checkouts, clips, FLAGS[case] + threads, given.repeats)
+        for count, size in LOOPS.get(case, ()):
+            frames = [*decode(clips[0])]
+            looped = islice(cycle([*frames, *frames[-2:0:-1]]), count)  # back and forth, no cut
+            with tempfile.TemporaryDirectory() as folder:
+                path = Path(folder, "clip.mp4")
+                write_video((resize_frame(frame, size[::-1]) for frame in looped), path, 25)
+                title = f"{count} frames of {size[0]} x {size[1]}"
+                yield from compare(title, checkouts, [path], threads, given.repeats)
+    yield subtraction(clips)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("clip", type=Path, help="a video of one shot")
+    parser.add_argument("clips", type=Path, nargs="+", help="videos of one shot each")
     parser.add_argument("--older", type=Path, help="a checkout to compare with")
-    parser.add_argument("--mirror", type=Path, help="folder with DINOv2's weights, for --refine")
-    parser.add_argument("--memory", action="store_true", help="add 200 and 2,000 frames, and 4K")
-    parser.add_argument("--sam2", type=int, nargs="*", default=[], help="numbers of frames to add")
-    parser.add_argument("--repeats", type=int, default=3)
+    parser.add_argument("--cases", nargs="+", choices=[*FLAGS, *LOOPS], default=["default"])
+    parser.add_argument("--threads", type=int, default=2)
+    parser.add_argument("--repeats", type=int, default=1)
     parser.add_argument("--out", type=Path, default=ROOT / "results/segment_benchmark.csv")
     given = parser.parse_args()
-    os.sched_setaffinity(0, sorted(os.sched_getaffinity(0))[:CORES])
     table = pd.DataFrame(measure(given)).round(2)
     write_csv(table, given.out)
     print(table.to_string(index=False, na_rep=""))
