@@ -21,7 +21,7 @@ def find_doubts(
     """List the reasons to doubt the masks of a clip.
 
     Args:
-        stability: see `Stability`. It is measured by flow, which a background model does not need.
+        stability: see `Stability`. A background model does not depend on flow, so it may be low.
         scene: the result of `Scene.summary`.
         frames: their number.
         area: the median fraction of the frame that is foreground.

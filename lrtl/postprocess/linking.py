@@ -11,6 +11,7 @@ object that it split from or merged into, or else is dropped.
 """
 
 import json
+import math
 from collections.abc import Iterable, Sequence
 from dataclasses import fields
 from operator import attrgetter
@@ -24,7 +25,7 @@ from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.postprocess.held import Held
 from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
-from lrtl.postprocess.points import NO_POINTS, Points, values_at
+from lrtl.postprocess.points import NO_POINTS, POINTS, Points, values_at
 from lrtl.postprocess.regions import find_regions
 from lrtl.postprocess.splitting import label_tracks, paint
 from lrtl.postprocess.stability import Stability
@@ -94,6 +95,9 @@ class ObjectLinker:
             followed = worth_tracking(regions, areas) if fixed_camera else regions
             overlap = 0.0 if fixed_camera else self.config.overlap  # `standing` applies it itself
             tracks = self.tracker.follow(followed, points, frame, overlap)
+        if not has_flow and not self.block and tracked is None:  # nothing to wait for
+            self._link_at_once(foreground, regions, frame)
+            return
         self.block.append(Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera))
         if not has_flow:
             self.finish()
@@ -130,7 +134,7 @@ class ObjectLinker:
         if any(map(len, groups)):
             cells = [one.cells.unpack() for one in block]
             groups = label_tracks(tracks, cells, known, self.config)
-        numbers = inherit(groups[:first], [one.owners for one in block[:first]])
+        numbers = inherit(groups[:first], [one.owners for one in block[:first]]) if first else {}
         for t in range(first, end):
             will_stand = any(one.fixed_camera for one in block[t : t + self.config.gap])
             will_stand |= pauses and t + self.config.gap >= end
@@ -169,6 +173,26 @@ class ObjectLinker:
         for number, inside in one.tracked().items():
             labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
             self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
+        self._keep(labels, foreground)
+
+    def _link_at_once(
+        self, foreground: np.ndarray, regions: np.ndarray, frame: np.ndarray | None
+    ) -> None:
+        """Label the regions (H, W) of a fixed camera's frame that has no flow."""
+        self.since_fixed, groups = 0, np.zeros((1, 1), np.int32)
+        labels = continue_standing(
+            regions, groups, {}, self.tracklets, self.predictor, frame, self.config
+        )
+        self._keep(labels, foreground)
+        # Stability is measured on the tracklets instead: a flickering foreground has young ones.
+        for tracklet in (self.tracklets[number] for number in self.latest):
+            points = math.ceil(POINTS * tracklet.area / labels.size)
+            self.stability.union += points
+            self.stability.intersection += points * (
+                tracklet.alone >= min(self.config.gap, self.count)
+            )
+
+    def _keep(self, labels: np.ndarray, foreground: np.ndarray) -> None:
         self.labels.append(packed := Labels.pack(labels, foreground))
         self.latest = packed.tracklets[packed.tracklets > 0].tolist()
         self.opening = self.opening if self.linked else self.latest

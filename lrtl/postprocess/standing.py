@@ -49,7 +49,8 @@ def continue_standing(
                 owners[at == group] = numbers[group]
         config = replace(config, smallest=config.smallest * FIXED_CAMERA_SMALLEST)
         labels = continue_tracklets(regions, areas, points, owners, tracklets, config)
-        numbers |= inherit([at], [values_at(labels, points)])
+        if at.any():
+            numbers |= inherit([at], [values_at(labels, points)])
     predictor.update(labels, regions, frame)
     for number, body in predictor.bodies.items():
         tracklets[number].stayed = body.home is not None and body.seen >= tracklets[number].alone

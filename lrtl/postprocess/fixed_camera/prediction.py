@@ -10,9 +10,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from lrtl.postprocess.regions import bounding_box
+from lrtl.postprocess.labels import look_up
 
-MAX_POINTS = 6000  # approximate number of foreground pixels that vote on their object
+REGION_POINTS = 400  # approximate number of a region's pixels that vote on its objects
 SMOOTHING = 0.5  # weight of the latest step in a velocity
 REACH = 1.5  # distance from a predicted shape at which a region may continue it, in its diameters
 EDGE = 2  # pixels from the edge of the frame within which an object touches it
@@ -60,31 +60,33 @@ class Predictor:
         continue an object whose shape overlaps no region, such as one that is faster than expected.
         Colours are compared if there is a frame (H, W, 3) uint8.
         """
-        points, stride = sample_pixels(regions > 0)
-        at = regions[points[1], points[0]]
+        points, at, strides = _sample(regions)
         if not self.bodies or not len(at):
             return points, np.zeros(len(at), int)
         numbers, bodies = np.array([*self.bodies]), [*self.bodies.values()]
         centres = np.array([_predicted(body) for body in bodies])
-        radii = np.array([np.hypot(*body.shape).max() + stride for body in bodies])
-        to_centre = np.hypot(*(points[:, None] - centres.T[..., None]))  # (n, N)
+        radii = np.array([np.square(body.shape).sum(0).max() ** 0.5 + 1 for body in bodies])
+        to_centre = np.sqrt(np.square(points[:, None] - centres.T[..., None]).sum(0))  # (n, N)
         distances = np.full(to_centre.shape, np.inf)
         for row, (body, centre, radius) in enumerate(zip(bodies, centres, radii, strict=True)):
             if (near := to_centre[row] < (1 + 2 * REACH) * radius).any():
                 spacing = 2 * radius / body.shape.shape[1] ** 0.5
                 gaps = _distances(points.T[near] - centre, body.shape.T)
                 distances[row, near] = np.where(gaps > spacing, gaps, 0)
-        member = at == np.unique(at)[:, None]  # (R, N)
+        present = np.unique(at)
+        member = at == present[:, None]  # (R, N)
         overlaps = (distances == 0).astype(np.float32) @ member.T > 0  # (n, R)
         missed = np.array([body.missed for body in bodies])
         allowed = overlaps | ~overlaps.any(0) & ~overlaps.any(1, keepdims=True)
         allowed &= (missed < self.gap)[:, None] | overlaps & ~overlaps[missed < self.gap].any(0)
+        allowed &= np.isfinite(distances).astype(np.float32) @ member.T > 0
         for row in (row for row, body in enumerate(bodies) if body.missed or body.leaving):
             others = np.delete(overlaps & (missed == 0)[:, None], row, 0).any(0)
             for region in np.flatnonzero(allowed[row] & ~others):  # a shared region has mixed looks
                 x, y = points[:, member[region]]
                 colours = None if frame is None else frame[y, x]
-                allowed[row, region] = _resembles(bodies[row], len(x) * stride**2, colours)
+                area = len(x) * int(strides[present[region]]) ** 2
+                allowed[row, region] = _resembles(bodies[row], area, colours)
         costs = distances + to_centre / radii[:, None]
         costs[~allowed[:, member.argmax(0)]] = np.inf
         return points, np.where(np.isfinite(costs.min(0)), numbers[costs.argmin(0)], 0)
@@ -93,14 +95,14 @@ class Predictor:
         self, labels: np.ndarray, regions: np.ndarray, frame: np.ndarray | None = None
     ) -> None:
         """Observe the tracklets (H, W) of a frame. Those that share a region keep their shapes."""
-        points = _pixels(labels > 0)
-        numbers, at = labels[points[1], points[0]], regions[points[1], points[0]]
+        points = _pixels(inside := labels > 0)
+        numbers, at = labels[inside], regions[inside]
         for body in self.bodies.values():
             body.missed += 1
-        for number in np.unique(numbers).tolist():
-            own = points[:, numbers == number]
+        for number in np.unique(numbers[np.diff(numbers, prepend=0) != 0]).tolist():
+            own = points.compress(is_own := numbers == number, 1)
             body = self.bodies.get(number)
-            if body is None or (numbers[at == at[numbers == number][0]] == number).all():
+            if body is None or not ((at == at[is_own.argmax()]) & ~is_own).any():
                 self.bodies[number] = _observe(body, own, labels.shape, frame)
             else:  # a part of it may be hidden, so the visible part only nudges the prediction
                 velocity = np.zeros(2) if body.velocity is None else body.velocity
@@ -130,10 +132,16 @@ class Predictor:
         self.bodies = kept | {number: resting[number] for number in latest}
 
 
-def sample_pixels(mask: np.ndarray) -> tuple[np.ndarray, int]:
-    """List about `MAX_POINTS` pixels (2, N) of a mask on a grid, and return its stride too."""
-    stride = max(1, round((np.count_nonzero(mask) / MAX_POINTS) ** 0.5))
-    return _pixels(mask[::stride, ::stride]) * stride, stride
+def _sample(regions: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """List pixels (2, N) on a grid in each region, their regions (N,), and each region's stride."""
+    areas = np.bincount(regions[regions > 0], minlength=1)
+    strides = np.sqrt(areas / REGION_POINTS).round().astype(int).clip(1)
+    found = [np.zeros((2, 0), int)]
+    for stride in np.unique(strides[areas > 0]).tolist():
+        chosen = (strides == stride) & (areas > 0)
+        found.append(stride * _pixels(look_up(chosen, regions[::stride, ::stride])))
+    points = np.hstack(found)
+    return points, regions[points[1], points[0]], strides
 
 
 def _observe(
@@ -192,9 +200,10 @@ def _resembles(body: Body, area: int, colours: np.ndarray | None) -> bool:
 
 def _distances(points: np.ndarray, others: np.ndarray) -> np.ndarray:
     """Measure the distance (N,) from each of some points (N, D) to the nearest of others (n, D)."""
-    from scipy.spatial import KDTree  # a slow import, needed only for fixed cameras
-
-    return KDTree(others).query(points)[0]
+    points, others = points.astype(np.float32), others.astype(np.float32)
+    products = (-2 * others) @ points.T  # for so few, all pairs are faster than a k-d tree
+    products += np.square(others).sum(1, keepdims=True)
+    return np.sqrt((products.min(0) + np.square(points).sum(1)).clip(0))
 
 
 def _velocity(body: Body) -> np.ndarray:
@@ -211,6 +220,5 @@ def _area(body: Body) -> float:
 
 def _pixels(mask: np.ndarray) -> np.ndarray:
     """List the pixels (2, n) of a mask as (x, y)."""
-    rows, columns = bounding_box(np.ascontiguousarray(mask))
-    y, x = np.nonzero(mask[rows, columns])
-    return np.stack([x + columns.start, y + rows.start])
+    found = cv2.findNonZero(np.ascontiguousarray(mask).view(np.uint8))
+    return np.zeros((2, 0), int) if found is None else found.reshape(-1, 2).T.astype(int, order="C")

@@ -32,6 +32,7 @@ MIN_FRAMES = 3  # of a shot; fewer have no median
 MIN_STRETCH = 10  # frames of a stretch that is not the whole shot
 PATIENCE = 8  # frames after which the old view may return, as after a flash or a jolt
 MAX_JOLT = 2  # of `MAX_SHAKE`; the first frame of a stretch may lie at one end of a swing
+STEP = 3  # frames of which only the last is compared, once a stretch has lasted `END_FRAMES` / 2
 END_FRAMES = 64  # at either end of a stretch, in which a change may begin or fade out
 END_CHANGE = 0.1  # of the change that ends a stretch; frames with more are trimmed from its ends
 MAX_DRIFT = 0.002  # of `MAX_SHAKE` a frame; a camera that drifts faster is panning
@@ -156,13 +157,29 @@ class StretchFinder:
         self.found, self.after_change = found, False
         self.current: _Candidate | None = None
         self.unlike: list[_Frame] = []  # the latest frames, which differ from the current stretch
+        self.waiting: list[_Frame] = []  # frames after those, which are not compared yet
 
     def add(self, number: int, image: np.ndarray, thumbnail: np.ndarray) -> None:
         """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
-        frame = _Frame(number, image, thumbnail)
+        self.waiting.append(frame := _Frame(number, image, thumbnail))
+        current = self.current
+        if current and 2 * current.count >= END_FRAMES and not self.unlike:
+            if len(self.waiting) < STEP:
+                return
+            if max(change := current.reference.compare(frame.thumbnail)) <= 1:
+                self._accept(self.waiting, change)
+                self.waiting = []
+        self._compare_waiting()
+
+    def _compare_waiting(self) -> None:
+        waiting, self.waiting = self.waiting, []
+        for frame in waiting:
+            self._compare(frame)
+
+    def _compare(self, frame: _Frame) -> None:
         if self.current is None:
             self.current = _Candidate(frame)
-        elif max(change := self.current.reference.compare(thumbnail)) <= 1:
+        elif max(change := self.current.reference.compare(frame.thumbnail)) <= 1:
             self.current.jolts |= bool(self.unlike) and change.shift > 0
             self._accept([*self.unlike, frame], change)
         else:
@@ -173,6 +190,7 @@ class StretchFinder:
 
     def close(self) -> None:
         """End the shot."""
+        self._compare_waiting()
         while self.current:
             change = self.current.reference.latest[1]
             if self.current.jolts and change.shift > 1:  # the shot ends before the view returns
@@ -190,7 +208,7 @@ class StretchFinder:
             self.found(stretch)
         unlike, self.unlike, self.current, self.after_change = self.unlike, [], None, True
         for frame in unlike:
-            self.add(*frame)
+            self._compare(frame)
 
 
 def find_stretches(frames: Iterable[np.ndarray]) -> list[Stretch]:
