@@ -37,4 +37,6 @@ def test_a_burst_is_called_doubtful_if_its_steps_are_large(pan, step, caplog):
     skin = scenes.texture(5, 40, 255) * np.float32([1, 0.35, 0.2])
     frames, truth = scenes.film(scenes.panning(speed=pan), [path], [skin], (26, 18))
     masks = np.asarray(lrtl.segment(frames, cores=1).masks)
-    assert ("doubtful" in caplog.text) == (step == 70) == (jaccard(masks, truth > 0) < 0.8)
+    assert ("doubtful" in caplog.text) == (step == 70)
+    # A fixed camera's background model finds the object all the same.
+    assert (jaccard(masks, truth > 0) < 0.8) == (step == 70 and pan > 0)
