@@ -1,12 +1,13 @@
 """The streaming driver: segment a surveyed shot of any length in bounded memory, without training.
 
 The active frames get their optical flow as they arrive. They are collected into overlapping
-windows, which go through the bundled proposer and the post-processing chain. A stretch whose
-background model needs no flow gets none, and the frames on either side of it are separate runs.
+windows, which go through the bundled proposer and the post-processing chain. A long stretch of a
+fixed camera gets flow only in key frames, and the frames on either side of it are separate runs.
 """
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import islice, repeat
 from typing import Any, NamedTuple
 
@@ -14,9 +15,11 @@ import numpy as np
 
 from lrtl.inference.proposals import FlowProposer, Proposal, as_window
 from lrtl.inference.proposer import REACH
+from lrtl.inference.single_frame import propose_at
 from lrtl.inference.survey import Survey
 from lrtl.inference.threads import PoolRunner
 from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.regions import NEARBY_FRAMES
 from lrtl.postprocess.window import Mask
@@ -29,7 +32,7 @@ INPUT_BYTES = 2**19  # of the pictures and flows that a frame keeps for the prop
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
 MIN_STEP = 32  # frames that a window finishes, however large they are
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
-MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch that may do without flow; fewer save little
+MIN_FLOWLESS_FRAMES = 40  # active frames of a stretch that has flow only in key frames
 NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
@@ -105,24 +108,26 @@ class StreamingSegmenter:
         self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
         if state:
             self.chain.restore(state["chain"])
-        other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
-        most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
         while self.done < len(survey.active):
             if self.done == self.run.end:
-                self.run = self._next_run(survey, runner)
+                self.run = self._next_run(survey)
+            other_bytes = min(frame_bytes, 3 * WORKING_AREA)  # as the background model sees it
+            if self.run.has_flow:
+                other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
+            most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
             yield from self._windows(survey, read, most, runner)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs, as lists, dicts, scalars and arrays."""
         return {"run": self.run, "done": self.done, "chain": self.chain.state()}
 
-    def _next_run(self, survey: Survey, runner: PoolRunner) -> Run:
+    def _next_run(self, survey: Survey) -> Run:
         """Find the next stretch that needs no flow, or else all frames before that stretch."""
         end = len(survey.active)
         for stretch in survey.stretches:
             first, after = np.searchsorted(survey.active, stretch[:2]).tolist()
             is_long = first >= self.done and after - first >= MIN_FLOWLESS_FRAMES
-            if is_long and not self.chain.needs_flow(stretch, runner):
+            if is_long and not self.chain.needs_flow:
                 if first == self.done:
                     return Run(first, after, has_flow=False)
                 end = first
@@ -146,7 +151,11 @@ class StreamingSegmenter:
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
             )
-            masks = self.chain.postprocess(window, runner)
+            if run.has_flow:
+                masks = self.chain.postprocess(window, runner)
+            else:
+                propose = partial(propose_at, self.proposer, runner)
+                masks = self.chain.without_flow(window, propose, runner)
             unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
             indices = numbers[start:done].tolist()
             results = zip(indices, held[before:], masks.frames, unrefined, strict=False)

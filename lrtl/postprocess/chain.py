@@ -6,7 +6,6 @@ sequence for the workflow, and `lrtl.inference.streaming` passes successive wind
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from itertools import repeat
 from typing import Any, NamedTuple
 
 import cv2
@@ -14,12 +13,13 @@ import numpy as np
 
 from lrtl.files.packed import Packed
 from lrtl.postprocess.field_of_view import Proposer, find_field, look_inside, paste
+from lrtl.postprocess.fixed_camera.key_motion import ProposeAt
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.parallax import remove_parallax
 from lrtl.postprocess.scene import match_colours
 from lrtl.postprocess.static_scene import remove_static
 from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
-from lrtl.postprocess.window import SERIAL, Mask, Runner, Stretch, Window
+from lrtl.postprocess.window import SERIAL, Mask, Runner, Window
 from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING
 from lrtl.settings.stages import MergeConfig
 
@@ -69,9 +69,6 @@ class Chain:
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
         """Apply every enabled step to a window."""
-        if not window.has_flow and window.stretches is not None:
-            empty = np.zeros(window.frames[0].shape[:2], np.float32)
-            return Masks(self.boundaries[1](window, repeat(empty), runner), None, None)
         config, motion, unrefined, field = self.config, None, None, None
         given = window.foreground[window.context :]
         if config.field_of_view == "detect":
@@ -99,13 +96,19 @@ class Chain:
         )
         return Masks(masks, unrefined, motion)
 
-    def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:
-        """Tell whether the windows of a stretch need flow and the proposer's foreground."""
+    @property
+    def needs_flow(self) -> bool:
+        """Whether the settings need the flow of every frame, even where the camera stands."""
         config = self.config
         has_networks = self.tracking or config.refinement != "none"
-        if has_networks or OUTLINES[config.outlines].weights or config.fixed_camera != "detect":
-            return True
-        return self.boundaries[1].needs_flow(stretch, runner)
+        return bool(
+            has_networks or OUTLINES[config.outlines].weights or config.fixed_camera != "detect"
+        )
+
+    def without_flow(self, window: Window, propose_at: ProposeAt, runner: Runner) -> Masks:
+        """Segment a window within a stretch, from its background and the motion of key frames."""
+        boundaries, subtraction = self.boundaries
+        return Masks(subtraction.without_flow(window, propose_at, boundaries, runner), None, None)
 
     def state(self) -> list[Any]:
         """Return what the steps carry to the next window, as lists, dicts, scalars and arrays."""

@@ -37,9 +37,9 @@ def mostly_empty(count):
 
 
 def floor(clip, count, subtract):
-    """Return the CPU seconds of decoding to RGB, with or without OpenCV's MOG2."""
+    """Return the CPU seconds of decoding to RGB, with or without OpenCV's KNN."""
     cv2.setNumThreads(1)
-    start, model = time.process_time(), cv2.createBackgroundSubtractorMOG2()
+    start, model = time.process_time(), cv2.createBackgroundSubtractorKNN()
     for picture in (frame.picture for frame in read_frames(clip, 0, count)):
         if subtract:
             model.apply(picture)
@@ -51,7 +51,7 @@ def measure(case, clip, count, older):
     count = sum(1 for _ in read_frames(clip, 0, count))
     flags = ["--frames", f"0:{count}", "--threads", "1"]
     runs = {"older": run_command(older, clip, flags), "this": run_command(ROOT, clip, flags)}
-    runs |= {name: {"cpu_s": floor(clip, count, name == "MOG2")} for name in ("MOG2", "decoding")}
+    runs |= {name: {"cpu_s": floor(clip, count, name == "KNN")} for name in ("KNN", "decoding")}
     for name, run in runs.items():
         cpu, peak = run["cpu_s"], run.get("peak_mb")
         row = {"case": case, "frames": count, "code": name, "cpu_s": cpu, "peak_mb": peak}
@@ -63,12 +63,18 @@ def main():
     parser.add_argument("fixed", type=Path)
     parser.add_argument("moving", type=Path)
     parser.add_argument("--older", type=Path, required=True, help="a checkout to compare with")
-    parser.add_argument("--frames", type=int, nargs=3, default=[900, 600, 100], help="of each case")
+    parser.add_argument(
+        "--frames", type=int, nargs=3, default=[900, 600, 100], help="of each case; 0 skips it"
+    )
     given = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
-        write_video(mostly_empty(given.frames[1]), empty := Path(folder, "empty.mp4"), 25)
+        empty = Path(folder, "empty.mp4")
+        if given.frames[1]:
+            write_video(mostly_empty(given.frames[1]), empty, 25)
         clips = {"fixed": given.fixed, "mostly empty": empty, "moving": given.moving}
         for (case, clip), count in zip(clips.items(), given.frames, strict=True):
+            if not count:
+                continue
             rows = measure(case, clip.resolve(), count, given.older.resolve())
             print(pd.DataFrame(rows).round(2).to_string(index=False, na_rep=""), flush=True)
 

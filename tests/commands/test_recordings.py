@@ -16,7 +16,8 @@ from lrtl.commands.segment import segment_clips
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_ids
 from lrtl.files.journal import Journal
-from lrtl.inference import proposals, streaming
+from lrtl.inference import streaming
+from lrtl.motion.estimators.dis import DisFlow
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.datasets.test_clips import write_video
 from tests.recordings import (
@@ -54,6 +55,18 @@ def ids_in_video(frames, milliseconds=None):
     write_h264("a.mp4", frames, milliseconds)
     segment_clips([Path("a.mp4")], out=OUT, threads=1)
     return written("a_objects")
+
+
+def count_flows(monkeypatch):
+    """List the flows between consecutive frames that are estimated from now on."""
+    flows, estimate = [], DisFlow.flow
+
+    def counted(estimator, first, second):
+        flows.extend(one for one in first if one.size > 30_000)  # distant frames are smaller
+        return estimate(estimator, first, second)
+
+    monkeypatch.setattr(DisFlow, "flow", counted)
+    return flows
 
 
 @pytest.mark.long
@@ -167,14 +180,27 @@ def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed, se
 
 @pytest.mark.long
 def test_idle_frames_and_a_plain_scene_need_no_flow(monkeypatch):
-    monkeypatch.setattr(streaming, "MIN_FLOWLESS_FRAMES", 50)
-    calls, propose = [], proposals.propose_by_gaps
-    monkeypatch.setattr(proposals, "propose_by_gaps", lambda *a: calls.append(1) or propose(*a))
+    flows = count_flows(monkeypatch)
     places = np.cumsum([not 40 < t < 160 for t in range(200)])
     frames, truth = record(200, lambda t: [(40 + 3 * int(places[t]), 120, CAR, RED)])
     ids = np.asarray(lrtl.segment(frames, cores=1).objects)
     assert ids.max() == 1 and min(map(jaccard, ids > 0, truth > 0)) > 0.85
-    assert len(calls) < 60  # for the samples and the motion sheet
+    assert len(flows) < 60  # for the samples and the motion sheet
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("seed", "window_bytes"), [(0, 2**28), (1, 0)])
+def test_key_frames_complete_an_object_that_resembles_the_ground(seed, window_bytes, monkeypatch):
+    monkeypatch.setattr(streaming, "WINDOW_BYTES", window_bytes)
+    scene = yard(seed=seed)
+    scene[90:] = cv2.blur(np.random.default_rng(seed).normal(130, 40, (90, 320, 1)), (3, 3))[
+        ..., None
+    ]
+    frames, truth = record(70, lambda t: [(60 + 3 * t, 130, (40, 25), (130, 130, 130))], scene)
+    flows, result = count_flows(monkeypatch), lrtl.segment(frames, cores=1)
+    assert np.asarray(result.objects).max() == 1 and result.stability > 0.9
+    assert jaccard(np.asarray(result.masks), truth > 0) > 0.75
+    assert len(flows) < 100  # flow in every frame would take 138
 
 
 @pytest.mark.long

@@ -81,7 +81,10 @@ def test_noise_is_not_an_object():
     assert not subtracted(scenes.walker(present=False, noise=10, frames=12)[0]).any()
 
 
-def test_swaying_leaves_are_not_objects_although_they_move():
+@pytest.mark.long
+@pytest.mark.parametrize("flowless", [10, 100], ids=["key frames", "every frame"])
+def test_swaying_leaves_are_not_objects_although_they_move(flowless, monkeypatch):
+    monkeypatch.setattr("lrtl.inference.streaming.MIN_FLOWLESS_FRAMES", flowless)
     frames, truth = scenes.walker(scenes.leaves)
     result = lrtl.segment(frames, cores=1)
     assert np.asarray(result.objects).max() == 1

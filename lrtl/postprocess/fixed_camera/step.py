@@ -1,82 +1,33 @@
 """The post-processing step that combines a background model with the motion masks."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import groupby, islice
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
+from itertools import groupby, islice, repeat
+from typing import Any
 
 import cv2
 import numpy as np
 
 from lrtl.postprocess.field_of_view import Proposer
-from lrtl.postprocess.fixed_camera.background import (
-    MARGIN,
-    MIN_TOLERANCE,
-    Background,
-    find_swaying,
-    fit_background,
-)
-from lrtl.postprocess.fixed_camera.camera import (
-    MAX_SHAKE,
-    Stabiliser,
-    align,
-    in_view,
-    match_exposure,
-    to_frame,
-    to_reference,
-)
+from lrtl.postprocess.fixed_camera.background import Background, find_swaying
+from lrtl.postprocess.fixed_camera.camera import Stabiliser
+from lrtl.postprocess.fixed_camera.key_motion import KeyMotion, ProposeAt
+from lrtl.postprocess.fixed_camera.model import Model, View, fit_model, motion_matters
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
-from lrtl.postprocess.pixels import disc, reduce
+from lrtl.postprocess.pixels import reduced_size
 from lrtl.postprocess.window import Mask, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
 
+Boundaries = Callable[[Window, Runner], Iterator[np.ndarray]]
+
 UPDATE_FRAMES = 200  # after which the next window updates the model
 UPDATE_SAMPLES = 12  # frames of that window
-MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no flow
-MIN_AGREEMENT = 0.9  # their mean IoU between the masks with flow and those without
-MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
 # IoU with a blob of changed pixels above which a mask of the boundary network gives it its shape.
 # A refined mask is trusted against a shadow that is three times its size.
-LEARNED_OVERLAP, REFINED_OVERLAP = 0.7, 0.25
+# A mask that was drawn from the changes themselves misses no more than their faint parts.
+LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
 MAX_FADING = 64  # frames after a stretch in which its background may appear in other light
 NO_SWAYING = np.zeros((1, 1), bool)
-
-
-class Model(NamedTuple):
-    """The background of a stretch, and the viewpoint that frames are aligned with."""
-
-    background: Background
-    stabiliser: Stabiliser
-    shakes: bool
-
-    def view(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
-        """Give a frame the model's size, viewpoint and exposure; return it with its motion."""
-        frame, image = _prepare(frame), self.background.image
-        motion = self.stabiliser.motion(frame) if self.shakes else None
-        frame = match_exposure(to_reference(frame, motion), image)
-        if motion is not None:
-            unseen = ~in_view(frame.shape[:2], motion)
-            frame[unseen] = image[unseen]
-        return frame, motion
-
-    def segment(self, given: np.ndarray, moving: np.ndarray, min_overlap: float) -> np.ndarray:
-        """Compute the soft mask (h, w) of a frame (H, W, 3) with its motion mask (h, w) uint8."""
-        (frame, motion), background = self.view(given), self.background
-        if (least := int(MIN_TOLERANCE * _gain(frame, given) ** 0.5)) > MIN_TOLERANCE:
-            background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
-        mask = to_reference(moving, motion) > 127
-        objects = subtract(frame, background, mask)
-        objects = redraw(frame, background.image, objects, mask, min_overlap)
-        if self.shakes:  # the background is least certain where the view comes and goes
-            objects = drop_slivers(objects, mask, max(1, round(MAX_SHAKE * max(mask.shape))))
-        return to_frame(objects.astype(np.float32), motion)
-
-    def without_scene(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
-        """Remove the empty scene from the soft mask (H, W) of a frame whose light has changed."""
-        frame = _prepare(frame)
-        moving = cv2.resize(soft.astype(np.float32), frame.shape[1::-1]) > 0.5
-        relit = find_relit(frame, self.background.image, moving) & ~self.background.unknown
-        return soft * (cv2.resize(relit.view(np.uint8), soft.shape[::-1]) == 0)
 
 
 class BackgroundSubtraction:
@@ -120,20 +71,52 @@ class BackgroundSubtraction:
                 ends = [one.end for one in every if one.first == self.first]
                 for t, soft in zip(part, own, strict=True):
                     if self.model and ends and 0 <= numbers[t] - ends[0] < MAX_FADING:
-                        soft = runner.timed("background", self.model.without_scene)(
-                            window.frames[t], soft
-                        )
+                        relit = runner.timed("background", self.model.without_scene)
+                        soft = relit(window.frames[t], soft)
                     yield Mask(soft)
             else:
                 span = numbers[part[0]], numbers[part[-1]] + 1
                 frames = window.crop(part[0], part[-1] + 1)
-                packed = [np.packbits(one > 0.5, axis=1) for one in own] if window.has_flow else []
-                for soft in self._correct(stretch, span, frames, packed, runner):
-                    yield Mask(soft, fixed_camera=True)
+                yield from self._correct(stretch, span, frames, own, runner)
 
-    def needs_flow(self, stretch: Stretch, runner: Runner) -> bool:
-        """Tell whether motion masks change what the background model finds in a stretch."""
-        return self._survey(stretch, runner)[1]
+    def without_flow(
+        self, window: Window, propose_at: ProposeAt, boundaries: Boundaries, runner: Runner
+    ) -> Iterator[Mask]:
+        """Yield the masks of a window that has no flow, and lies within one stretch.
+
+        Args:
+            window: with its `numbers` and `stretches`.
+            propose_at: finds the motion of a key frame, if the model needs motion masks at all.
+            boundaries: turns rough probabilities into those masks.
+            runner: executes the work.
+        """
+        assert window.numbers and window.stretches is not None
+        frames, span = window.frames, (window.numbers[0], window.numbers[-1] + 1)
+        stretch = next((one for one in window.stretches if one.first <= span[0] < one.end), None)
+        if window.start == 0:
+            self.model = None
+        if stretch is None:  # a single frame between two stretches
+            yield Mask(np.zeros(frames[0].shape[:2], np.float32))
+            return
+        keys = self._fit_to_keys(stretch, span, window, propose_at, runner)
+        small = _working_size(window)
+        model = self.model
+        assert model
+        views = runner.map("background", model.view, frames)
+        if keys is None:
+            yield from self._subtract(window, views, repeat(np.zeros(small, np.uint8)), runner)
+            return
+        views = [*views]
+
+        def rough(t: int) -> np.ndarray:
+            return keys.between(t, *model.changes(views[t], keys.size))
+
+        soft = np.stack([*runner.map("background", rough, range(len(frames)))])
+        masks = boundaries(replace(window, foreground=soft), runner)
+        moving = (cv2.resize(255 * (one > 0.5).view(np.uint8), small[::-1]) for one in masks)
+        plain = cv2.resize(model.background.misleading.view(np.uint8), keys.size[::-1]) == 0
+        for t, mask in enumerate(self._subtract(window, views, moving, runner)):
+            yield mask._replace(given=keys.soft[t] * plain if t in keys.soft else None)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
@@ -151,108 +134,102 @@ class BackgroundSubtraction:
             self.model = Model(Background(*background), Stabiliser(reference), shakes)
             self.first, self.updated = state["first"], state["updated"]
 
+    def _is_due(self, stretch: Stretch, span: tuple[int, int], count: int, runner: Runner) -> bool:
+        """Start the model of a new stretch, and tell whether to fit it to `count` frames of it."""
+        if self.model is None or self.first != stretch.first:
+            is_whole = span == stretch[:2]
+            self.model = None if is_whole else self._survey(stretch, runner)[0]
+            self.first, self.updated = stretch.first, -UPDATE_FRAMES
+        if self.model and (span[0] < self.updated + UPDATE_FRAMES or count < UPDATE_SAMPLES):
+            return False
+        self.updated = span[0]
+        return True
+
+    def _fit_to_keys(
+        self,
+        stretch: Stretch,
+        span: tuple[int, int],
+        window: Window,
+        propose_at: ProposeAt,
+        runner: Runner,
+    ) -> KeyMotion | None:
+        """Bring the model up to a window without flow; return its key frames if motion matters."""
+        frames, small, is_whole = window.frames, _working_size(window), span == stretch[:2]
+        needs_motion = is_whole or self._survey(stretch, runner, propose_at)[1]
+        is_due, keys = self._is_due(stretch, span, len(frames), runner), None
+        if needs_motion:
+            keys = KeyMotion(frames, propose_at, UPDATE_SAMPLES if is_due else 0, runner)
+        if not is_due:
+            return keys
+        known = keys.indices if keys else range(len(frames))
+        most = SAMPLES if is_whole else UPDATE_SAMPLES
+        chosen = [known[n] for n in spread_over(len(known), most)]
+        samples = [frames[t] for t in chosen]
+        moving = [keys.moving(t, small) if keys else np.zeros(small, np.uint8) for t in chosen]
+        swaying = runner.timed("flow", keys.swaying)() if keys else NO_SWAYING
+        self.model = runner.timed("background", fit_model)(samples, moving, swaying, self.model)
+        matters = runner.timed("background", motion_matters)
+        return keys if not is_whole or matters(self.model, samples, moving) else None
+
     def _correct(
         self,
         stretch: Stretch,
         span: tuple[int, int],
         window: Window,
-        packed: Sequence[np.ndarray],
+        masks: Iterable[np.ndarray],
         runner: Runner,
-    ) -> Iterator[np.ndarray]:
-        """Return new soft masks (H, W) for a window that has the frames `span` of a stretch.
-
-        `packed` has the bits of their motion masks, if they have flow.
-        """
-        size = window.frames[0].shape[1::-1]
-        small = reduce(window.frames[0], WORKING_AREA).shape[1::-1]
+    ) -> Iterator[Mask]:
+        """Correct the soft motion masks of a window that has the frames `span` of a stretch."""
+        packed = [np.packbits(one > 0.5, axis=1) for one in masks]
+        width, small = window.frames[0].shape[1], _working_size(window)
 
         def moving(t: int) -> np.ndarray:
-            if not packed:
-                return np.zeros(small[::-1], np.uint8)
-            return cv2.resize(255 * np.unpackbits(packed[t], axis=1, count=size[0]), small)
+            return cv2.resize(255 * np.unpackbits(packed[t], axis=1, count=width), small[::-1])
 
-        if self.model is None or self.first != stretch.first:
-            is_whole = span == stretch[:2]
-            self.model = None if is_whole else self._survey(stretch, runner)[0]
-            self.first, self.updated = stretch.first, -UPDATE_FRAMES
-        is_due = span[0] >= self.updated + UPDATE_FRAMES and len(window) >= UPDATE_SAMPLES
-        if self.model is None or is_due:
-            self.model = runner.timed("background", _fit_window)(window, moving, self.model)
-            self.updated = span[0]
+        if self._is_due(stretch, span, len(window), runner):
+            chosen = spread_over(len(window), UPDATE_SAMPLES if self.model else SAMPLES)
+            swaying = find_swaying(window.forward) if window.has_flow else NO_SWAYING
+            samples = [window.frames[t] for t in chosen], [*map(moving, chosen)]
+            self.model = runner.timed("background", fit_model)(*samples, swaying, self.model)
+        assert self.model
+        views = runner.map("background", self.model.view, window.frames)
+        return self._subtract(window, views, map(moving, range(len(window))), runner)
+
+    def _subtract(
+        self, window: Window, views: Iterable[View], moving: Iterable[np.ndarray], runner: Runner
+    ) -> Iterator[Mask]:
+        """Segment the frames of a window, given their views and motion masks (h, w) uint8."""
         model = self.model
+        assert model
+        size, overlap = window.frames[0].shape[1::-1], self.min_overlap
+        if overlap == LEARNED_OVERLAP and not window.has_flow:
+            overlap = DRAWN_OVERLAP
 
-        def correct(t: int) -> np.ndarray:
-            return cv2.resize(model.segment(window.frames[t], moving(t), self.min_overlap), size)
+        def segment(pair: tuple[View, np.ndarray]) -> Mask:
+            return Mask(cv2.resize(model.segment(*pair, overlap), size), fixed_camera=True)
 
-        return runner.map("background", correct, range(len(window)))
+        return runner.map("background", segment, zip(views, moving, strict=False))
 
-    def _survey(self, stretch: Stretch, runner: Runner) -> tuple[Model, bool]:
+    def _survey(
+        self, stretch: Stretch, runner: Runner, propose_at: ProposeAt | None = None
+    ) -> tuple[Model, bool]:
         """Fit a model to the samples of a stretch, and tell whether it needs motion masks."""
         if self.surveyed is None or self.surveyed[0] is not stretch:
             pairs = stretch.samples()
             size = pairs[0][0].shape[1::-1]
-            softs = [self.propose(pair, runner, None).foreground for pair in pairs]
             # Both frames of the outer pairs show the scene before an object came, or after it left.
             chosen = sorted({(0, 1), *((n, 0) for n in range(len(pairs))), (len(pairs) - 1, 1)})
             frames = [pairs[n][k] for n, k in chosen]
-            moving = [255 * (cv2.resize(softs[n][k], size) > 0.5).view(np.uint8) for n, k in chosen]
-            model = runner.timed("background", _fit)(frames, moving, NO_SWAYING, None)
-            needs_flow = runner.timed("background", _motion_matters)(model, frames, moving)
-            self.surveyed = stretch, model, needs_flow
+            if propose_at:
+                softs = runner.map("proposals", lambda at: propose_at(pairs[at[0]], at[1]), chosen)
+            else:
+                softs = (self.propose(pairs[n], runner, None).foreground[k] for n, k in chosen)
+            moving = [255 * (cv2.resize(soft, size) > 0.5).view(np.uint8) for soft in softs]
+            model = runner.timed("background", fit_model)(frames, moving, NO_SWAYING, None)
+            needs_motion = runner.timed("background", motion_matters)(model, frames, moving)
+            self.surveyed = stretch, model, needs_motion
         return self.surveyed[1:]
 
 
-def _fit_window(window: Window, moving: Callable[[int], np.ndarray], model: Model | None) -> Model:
-    """Fit a model to a window, or update one, given the motion mask (h, w) uint8 of any frame."""
-    chosen = spread_over(len(window), UPDATE_SAMPLES if model else SAMPLES)
-    swaying = find_swaying(window.forward) if window.has_flow else NO_SWAYING
-    return _fit([window.frames[t] for t in chosen], [*map(moving, chosen)], swaying, model)
-
-
-def _fit(
-    frames: Sequence[np.ndarray],
-    moving: Sequence[np.ndarray],
-    swaying: np.ndarray,
-    earlier: Model | None,
-) -> Model:
-    """Fit a model to frames and their motion masks (h, w) uint8, at an earlier one's viewpoint."""
-    known = earlier and (earlier.stabiliser, earlier.background.image)
-    samples, motions, stabiliser = align([*map(_prepare, frames)], known)
-    masks = [to_reference(*pair) > 127 for pair in zip(moving, motions, strict=True)]
-    before = earlier and earlier.background
-    hidden = np.zeros((len(samples), *masks[0].shape), bool)
-    around = disc(round(MARGIN * max(masks[0].shape)))
-    for pixels, sample, mask, motion in zip(hidden, samples, masks, motions, strict=True):
-        if before:
-            pixels |= cv2.dilate(subtract(sample, before, mask).view(np.uint8), around).view(bool)
-        if motion is not None:
-            pixels |= ~in_view(mask.shape, motion)
-    gains = [*map(_gain, samples, frames)]
-    background = fit_background(samples, masks, swaying, before, hidden, gains)
-    shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
-    return Model(background, stabiliser, shakes)
-
-
-def _motion_matters(
-    model: Model, frames: Sequence[np.ndarray], moving: Sequence[np.ndarray]
-) -> bool:
-    """Compare the masks of some frames with and without their motion masks (h, w) uint8."""
-    if model.background.unknown.mean() > MAX_UNKNOWN:
-        return True
-    overlaps = []
-    for (frame, motion), mask in zip(map(model.view, frames), moving, strict=True):
-        mask = to_reference(mask, motion) > 127
-        aided, alone = (subtract(frame, model.background, one) for one in (mask, mask & False))
-        if union := np.count_nonzero(aided | alone):
-            overlaps.append(np.count_nonzero(aided & alone) / union)
-    return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
-
-
-def _gain(matched: np.ndarray, given: np.ndarray) -> float:
-    """Estimate the factor by which a frame was brightened, which amplifies its noise."""
-    return float(matched[::8, ::8].mean() / (given[::8, ::8].mean() + 1))
-
-
-def _prepare(frame: np.ndarray) -> np.ndarray:
-    """Reduce a frame to the working size, and smooth its noise."""
-    return cv2.GaussianBlur(reduce(frame, WORKING_AREA), (3, 3), 0.7)
+def _working_size(window: Window) -> tuple[int, int]:
+    return reduced_size(window.frames[0].shape, WORKING_AREA)

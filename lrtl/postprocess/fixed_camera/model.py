@@ -1,0 +1,140 @@
+"""The model of a stretch: a background, the viewpoint that it has, and its use on a frame."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from lrtl.postprocess.fixed_camera.background import (
+    MARGIN,
+    MIN_TOLERANCE,
+    Background,
+    fit_background,
+)
+from lrtl.postprocess.fixed_camera.camera import (
+    MAX_SHAKE,
+    Stabiliser,
+    align,
+    in_view,
+    match_exposure,
+    to_frame,
+    to_reference,
+)
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
+from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
+from lrtl.postprocess.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
+
+MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
+MIN_AGREEMENT = 0.9  # their mean IoU between the masks with them and those without
+MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
+STRONG_FACTOR = 3  # tolerances by which a strong change differs
+
+
+class View(NamedTuple):
+    """A frame at the size, viewpoint and exposure of a model."""
+
+    frame: np.ndarray  # (h, w, 3) uint8
+    motion: np.ndarray | None  # see `Stabiliser.motion`
+    gain: float  # by which it was brightened
+
+
+class Model(NamedTuple):
+    """The background of a stretch, and the viewpoint that frames are aligned with."""
+
+    background: Background
+    stabiliser: Stabiliser
+    shakes: bool
+
+    def view(self, given: np.ndarray) -> View:
+        """Give a frame (H, W, 3) uint8 the model's size, viewpoint and exposure."""
+        frame, image = _prepare(given), self.background.image
+        motion = self.stabiliser.motion(frame) if self.shakes else None
+        frame = match_exposure(to_reference(frame, motion), image)
+        if motion is not None:
+            unseen = ~in_view(frame.shape[:2], motion)
+            frame[unseen] = image[unseen]
+        return View(frame, motion, _gain(frame, given))
+
+    def segment(self, view: View, moving: np.ndarray, min_overlap: float) -> np.ndarray:
+        """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
+        (frame, motion, gain), background = view, self.background
+        if (least := int(MIN_TOLERANCE * gain**0.5)) > MIN_TOLERANCE:
+            background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
+        mask = to_reference(moving, motion) > 127
+        objects = subtract(frame, background, mask)
+        objects = redraw(frame, background.image, objects, mask, min_overlap)
+        if self.shakes:  # the background is least certain where the view comes and goes
+            objects = drop_slivers(objects, mask, max(1, round(MAX_SHAKE * max(mask.shape))))
+        return to_frame(objects.astype(np.float32), motion)
+
+    def changes(self, view: View, size: tuple[int, int]) -> list[np.ndarray]:
+        """Find roughly where a frame may show objects, and where it differs more than shadows do.
+
+        Both are fractions (h, w) of the pixels of a smaller size.
+        """
+        image, *_, tolerance, unknown, misleading = self.background
+        distance, gap = (
+            difference(view.frame, image),
+            max(2, round(MARGIN * max(unknown.shape) / 2)),
+        )
+        changed = close(distance > tolerance, gap) | unknown
+        strong = fill_holes(close((distance // STRONG_FACTOR > tolerance) & ~misleading, gap + 1))
+        masks = (to_frame(255 * one.view(np.uint8), view.motion) for one in (changed, strong))
+        return [resize_by_halving(one, size) / np.float32(255) for one in masks]
+
+    def without_scene(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
+        """Remove the empty scene from the soft mask (H, W) of a frame whose light has changed."""
+        frame = _prepare(frame)
+        moving = cv2.resize(soft.astype(np.float32), frame.shape[1::-1]) > 0.5
+        relit = find_relit(frame, self.background.image, moving) & ~self.background.unknown
+        return soft * (cv2.resize(relit.view(np.uint8), soft.shape[::-1]) == 0)
+
+
+def fit_model(
+    frames: Sequence[np.ndarray],
+    moving: Sequence[np.ndarray],
+    swaying: np.ndarray,
+    earlier: Model | None,
+) -> Model:
+    """Fit a model to frames and their motion masks (h, w) uint8, at an earlier one's viewpoint."""
+    known = earlier and (earlier.stabiliser, earlier.background.image)
+    samples, motions, stabiliser = align([*map(_prepare, frames)], known)
+    masks = [to_reference(*pair) > 127 for pair in zip(moving, motions, strict=True)]
+    before = earlier and earlier.background
+    hidden = np.zeros((len(samples), *masks[0].shape), bool)
+    around = disc(round(MARGIN * max(masks[0].shape)))
+    for pixels, sample, mask, motion in zip(hidden, samples, masks, motions, strict=True):
+        if before:
+            pixels |= cv2.dilate(subtract(sample, before, mask).view(np.uint8), around).view(bool)
+        if motion is not None:
+            pixels |= ~in_view(mask.shape, motion)
+    gains = [*map(_gain, samples, frames)]
+    background = fit_background(samples, masks, swaying, before, hidden, gains)
+    shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
+    return Model(background, stabiliser, shakes)
+
+
+def motion_matters(
+    model: Model, frames: Sequence[np.ndarray], moving: Sequence[np.ndarray]
+) -> bool:
+    """Compare the masks of some frames with and without their motion masks (h, w) uint8."""
+    if model.background.unknown.mean() > MAX_UNKNOWN:
+        return True
+    overlaps = []
+    for (frame, motion, _), mask in zip(map(model.view, frames), moving, strict=True):
+        mask = to_reference(mask, motion) > 127
+        aided, alone = (subtract(frame, model.background, one) for one in (mask, mask & False))
+        if union := np.count_nonzero(aided | alone):
+            overlaps.append(np.count_nonzero(aided & alone) / union)
+    return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
+
+
+def _gain(matched: np.ndarray, given: np.ndarray) -> float:
+    """Estimate the factor by which a frame was brightened, which amplifies its noise."""
+    return float(matched[::8, ::8].mean() / (given[::8, ::8].mean() + 1))
+
+
+def _prepare(frame: np.ndarray) -> np.ndarray:
+    """Reduce a frame to the working size, and smooth its noise."""
+    return cv2.GaussianBlur(reduce(frame, WORKING_AREA), (3, 3), 0.7)
