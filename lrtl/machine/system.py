@@ -24,6 +24,3 @@ def require_unix(feature: str) -> None:
             f"{feature} needs Linux or macOS, and this is {system}; run it in {remedy}. "
             "The qualities that do not train, such as the default, work here."
         )
-
-
-require_linux = require_unix  # its name in 0.3
