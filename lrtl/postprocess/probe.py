@@ -31,7 +31,7 @@ from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
 KEY_STRIDE = 6  # frames from one key frame to the next
-DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
+DENSE_FRAMES = 12  # at a clip's start have twice the key frames, so that a short clip has enough
 MAX_FRAMES = 300  # that share a probe, which bounds memory
 MAX_STORED_FRAMES = 120  # the same with a feature store
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
