@@ -2,9 +2,10 @@
 
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import numpy as np
+from cyclopts import Parameter
 from pydantic import PositiveInt
 from tqdm import tqdm
 
@@ -19,7 +20,11 @@ from lrtl.settings.stages import FlowConfig
 
 
 def estimate_flow(
-    sequence: Path, out: Path, config: FlowConfig, part: str = "1/1", threads: PositiveInt = 1
+    sequence: Path,
+    out: Path,
+    config: FlowConfig,
+    part: str = "1/1",
+    threads: Annotated[PositiveInt, Parameter(show=False)] = 1,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 

@@ -59,7 +59,7 @@ def stages(work: Path) -> pd.DataFrame:
 
 def scores(work: Path, experiment: str) -> pd.Series:
     frames = pd.read_csv(work / f"results/scores/mine/{experiment}/seed0.csv")
-    return frames.groupby("sequence")["J"].mean()
+    return 100 * frames.groupby("sequence")["J"].mean()
 
 
 def report(works: dict[str, Path], experiments: list[str]) -> None:
