@@ -1,10 +1,12 @@
-"""The workflow's driver: post-process and link a whole prepared sequence, from stored inputs."""
+"""The workflow's driver: post-process and link a prepared sequence, from stored inputs."""
 
 import json
 import logging
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 from pydantic import PositiveInt
@@ -14,6 +16,7 @@ from lrtl.datasets import layout
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
+from lrtl.inference.job_runner import job_runner
 from lrtl.inference.proposals import FlowProposer
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
 from lrtl.models.components import ComponentStore
@@ -25,6 +28,7 @@ from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.points import Points, as_pixels
+from lrtl.postprocess.regions import NEARBY_FRAMES
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.window import OnDemand, Window
@@ -32,6 +36,8 @@ from lrtl.settings.methods import SEE_FLOW
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 
 logger = logging.getLogger(__name__)
+
+WINDOW_FRAMES = 300  # that a window finishes; each takes about 0.5 MB
 
 
 def write_foreground(
@@ -57,30 +63,38 @@ def write_foreground(
         gap: the frame gap of the flow that is used to separate motions.
     """
     store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
-    window = read_window(store, video, FlowStore.open(flow), gap, config)
-    masks = Chain(config, FlowProposer()).postprocess(window)
-    with whole_folder(out) as folder:
-        names = tqdm(video.frames, f"masks {video.name}")
-        scene, tracked = Scene(), Packed()
-        for name, mask in zip(names, masks.frames, strict=True):
-            write_mask(folder / f"{name}.png", mask.soft > 0.5)
-            scene.add(mask)
-            if mask.tracked is not None:
-                tracked.append(mask.tracked)
+    whole = read_window(store, video, FlowStore.open(flow), gap, config)
+    chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()
+    with job_runner() as runner, whole_folder(out) as folder:
+        bar = tqdm(total=len(video.frames), desc=f"masks {video.name}")
+        for window in split_window(whole, config):
+            masks = chain.postprocess(window, runner)
+            names = video.frames[window.start :][window.context : len(window) - window.lookahead]
+            for name, mask in zip(names, masks.frames, strict=True):
+                write_mask(folder / f"{name}.png", mask.soft > 0.5)
+                scene.add(mask)
+                if mask.tracked is not None:
+                    tracked.append(mask.tracked)
+                bar.update()
+            motion = masks.motion
+            del window, masks  # frees them before the next window is read
+        bar.close()
         if tracked:
             np.savez(folder / TRACKED_FILE, *tracked.files)
         if config.fixed_camera == "detect" or config.field_of_view == "detect" or tracked:
             (folder / SCENE_FILE).write_text(json.dumps(scene.summary()) + "\n", "utf-8")
             logger.info("%s: %s", video.name, scene.summary())
-        if masks.motion is not None:
-            (folder / MOTION_FILE).write_text(json.dumps(masks.motion) + "\n", "utf-8")
-            logger.info("%s: %s", video.name, describe_motion(masks.motion))
+        if motion is not None:
+            (folder / MOTION_FILE).write_text(json.dumps(motion) + "\n", "utf-8")
+            logger.info("%s: %s", video.name, describe_motion(motion))
 
 
 def read_window(
     store: ComponentStore, video: layout.Sequence, flow: FlowStore, gap: int, config: MergeConfig
 ) -> Window:
-    """Build the one window of a sequence. Frames and flow are read only when a step needs them.
+    """Choose the foreground, and build a window of the whole sequence for `split_window`.
+
+    Cropping the window reads its probabilities. Frames and flow are read when a step needs them.
 
     Raises:
         ValueError: the components or the features belong to other frames.
@@ -91,24 +105,54 @@ def read_window(
     if config.features:
         FeatureStore.open(config.features).check(video)
     count, size = len(video.frames), tuple(store.attributes["size"])
-    foreground = select_foreground(store, video, flow, gap, config).numpy()
-    from_flow, proposals = store.attributes.get("network") in SEE_FLOW, None
-    if config.proposed and config.affinity == "proposals" and not from_flow:
-        proposals = np.concatenate([read_proposals(config, some, size) for some in blocks(count)])
+    foreground = select_foreground(store, video, flow, gap, config)
+    from_flow = store.attributes.get("network") in SEE_FLOW
+    is_blended = config.proposed and config.affinity == "proposals" and not from_flow
     steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
+
+    def proposals(frames: range) -> np.ndarray:
+        return np.concatenate([read_proposals(config, some, size) for some in blocks(frames)])
 
     def reference_flow(t: int) -> np.ndarray:
         return read_flows(flow, range(t, t + 1), gap, size)[0].numpy()
 
     return Window(
         frames=OnDemand(video.frame, range(count)),
-        foreground=foreground,
+        foreground=cast(np.ndarray, Unread(lambda frames: foreground(frames).numpy(), count)),
         forward=OnDemand(lambda t: steps()[0].read(t)[0].numpy(), range(count - 1)),
         backward=OnDemand(lambda t: steps()[1].read(t)[0].numpy(), range(count - 1)),
         from_flow=from_flow,
-        proposals=proposals,
+        proposals=cast(np.ndarray, Unread(proposals, count)) if is_blended else None,
         reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),
     )
+
+
+def split_window(whole: Window, config: MergeConfig) -> Iterator[Window]:
+    """Read a sequence in overlapping windows, so that memory does not grow with its length.
+
+    The checks for a static scene and for a fixed camera need all of a sequence in one window.
+    """
+    count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
+    length = count if config.still or config.fixed_camera == "detect" else WINDOW_FRAMES
+    for start in range(0, max(count - lookahead, 1), length):
+        first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
+        ahead = lookahead if end < count else 0
+        yield replace(whole.crop(first, end), context=start - first, lookahead=ahead)
+
+
+@dataclass(frozen=True)
+class Unread:
+    """An array of `length` frames, whose values are read at each access."""
+
+    read: Callable[[range], np.ndarray]
+    length: int
+
+    def __len__(self) -> int:
+        return self.length
+
+    def __getitem__(self, index: int | slice) -> np.ndarray:
+        frames = range(self.length)[index]
+        return self.read(frames) if isinstance(frames, range) else self[frames : frames + 1][0]
 
 
 def write_objects(

@@ -32,8 +32,8 @@ CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond
 
 def select_foreground(
     components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
-) -> Tensor:
-    """Sum the components that `decide` selects to foreground probabilities (F, h, w).
+) -> Callable[[range], Tensor]:
+    """Decide on the components, and return a function from frames to their foreground (n, h, w).
 
     Trailing frames without an affinity follow the last decision. With proposals and stored
     features, static regions of the selected components are left out.
@@ -42,19 +42,21 @@ def select_foreground(
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
     chosen = ", ".join(shares)
     logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
-    count = len(sequence.frames)
-    soft = torch.cat([_sum_of(components, block, decisions) for block in blocks(count)])
-    if _uses_salient_motion(components, config):
-        for block in blocks(count):
+
+    def of_block(block: range) -> Tensor:
+        soft = _sum_of(components, block, decisions)
+        if _uses_salient_motion(components, config):
             motions = read_salient_motion(config, block, tuple(components.attributes["size"]))
-            for t, motion in zip(block, motions.numpy(), strict=True):
+            for t, motion in enumerate(motions.numpy()):
                 soft[t] = torch.from_numpy(drop_static_regions(soft[t].numpy(), motion))
-    return soft
+        return soft
+
+    return lambda frames: torch.cat([*map(of_block, blocks(frames))])
 
 
-def blocks(count: int) -> list[range]:
-    """All of so many frames, some at a time."""
-    return [range(start, min(start + BLOCK, count)) for start in range(0, count, BLOCK)]
+def blocks(frames: range) -> list[range]:
+    """Split consecutive frames into blocks that are held in memory together."""
+    return [frames[start : start + BLOCK] for start in range(0, len(frames), BLOCK)]
 
 
 def read_flows(flow: FlowStore, frames: range, gap: int, size: tuple[int, int]) -> Tensor:
@@ -71,7 +73,7 @@ def decide(
     compare = AFFINITIES[config.affinity](components, sequence, flow, gap, config)
     parts = [
         compare(torch.from_numpy(components.read_frames(frames)), frames)
-        for frames in blocks(len(sequence.frames))
+        for frames in blocks(range(len(sequence.frames)))
     ]
     said = [torch.cat(values) for values in zip(*parts, strict=True)]
     if not len(said[0]):

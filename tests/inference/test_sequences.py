@@ -2,6 +2,7 @@
 
 import json
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -12,6 +13,7 @@ from lrtl.datasets import demo
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
 from lrtl.files.images import read_mask
+from lrtl.inference import job_runner, sequences
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.inference.sequences import write_foreground
@@ -24,6 +26,7 @@ from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import boundaries, chain, static_scene
+from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
 from tests.masks.test_merge import parts_of_duet
@@ -305,3 +308,35 @@ def test_mirrored_components_are_the_mean_of_both_views(untrained, short, tmp_pa
     write_components(untrained, short.folder, tmp_path / "both.zarr", mirrored=True)
     (found,) = ComponentStore.open(tmp_path / "both.zarr").read_frames(range(1))
     np.testing.assert_allclose(found, (plain + other.flip(2)) / 2, atol=2e-5)
+
+
+@pytest.mark.long
+def test_a_long_sequence_is_merged_in_windows(comet, exact_flow, tmp_path, monkeypatch):
+    """Temporal smoothing reaches across the windows' ends, and only one window is held."""
+    labels = np.stack([comet.mask(t)[::4, ::4] > 0 for t in range(len(comet.frames))])
+    labels[9::3] = False  # which smoothing has to fill in
+    store = write_labels(tmp_path / "labels.zarr", comet.frames, labels)
+    config = merge_config(affinity="proposals", proposals=store.path, steady=3, proposed=0.5)
+    whole = merged(store, comet, exact_flow, config, tmp_path / "whole")
+    monkeypatch.setattr(sequences, "WINDOW_FRAMES", 9)
+    unread = sequences.read_window(store, comet, FlowStore.open(exact_flow), 1, config)
+    windows = [*sequences.split_window(unread, config)]
+    assert len(windows) > 2 and max(map(len, windows)) == 3 + 9 + sequences.NEARBY_FRAMES
+    assert whole[9].any()
+    np.testing.assert_array_equal(merged(store, comet, exact_flow, config, tmp_path / "cut"), whole)
+
+
+@pytest.mark.long
+def test_masks_do_not_depend_on_the_cores(short, flow_of_short, tmp_path, monkeypatch):
+    def masks(cores):
+        monkeypatch.setattr(job_runner, "torch", Mock(get_num_threads=lambda: cores))
+        path, weights = tmp_path / f"{cores}.zarr", SHIPPED / "proposals/seed0/weights.safetensors"
+        write_components(weights, short.folder, path, flow=flow_of_short)
+        config = merge_config(affinity="proposals", proposals=path, steady=2, outlines="learned")
+        return merged(
+            ComponentStore.open(path), short, flow_of_short, config, tmp_path / f"{cores}"
+        )
+
+    alone = masks(1)
+    assert alone.any()
+    np.testing.assert_array_equal(masks(3), alone)

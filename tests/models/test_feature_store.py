@@ -171,7 +171,7 @@ def select(short, tmp_path):
             store.write(t, np.zeros((3, 32, 48)), *np.zeros((2, 2, 4, 6)), attention)
         store.finish()
         config = merge_config(affinity=affinity, proposals=proposals.path, features=store.path)
-        return select_foreground(components, short, None, 1, config).numpy() > 0.5
+        return select_foreground(components, short, None, 1, config)(range(6)).numpy() > 0.5
 
     return foreground
 
