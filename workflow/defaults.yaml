@@ -21,14 +21,13 @@ clips: []
 
 flow:
   # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
-  # raft_warm (raft_small that starts from DIS, and is refined too),
   # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights).
   estimator: raft_large
   # Sizes are height and width in pixels.
   size: [480, 854]
   # Flow is estimated from frame t to frame t + gap. Trackers that follow flow need -1 and 1.
   gaps: [-2, -1, 1, 2]
-  # RAFT refines its estimate this many times. The start of raft_warm replaces three of them.
+  # RAFT refines its estimate this many times.
   updates: 20
   precision: float32
 
@@ -373,7 +372,7 @@ presets:
   laptop:
     seeds: [0]
     like: cpu
-    flow: {estimator: raft_warm, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
+    flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: joint_flow, size: [320, 568], radius: 25, stride: 8}
     samples: {<<: [*small, *fitted], flow_size: [80, 144]}
     losses: {<<: *levelled, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}

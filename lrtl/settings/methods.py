@@ -30,7 +30,6 @@ ESTIMATORS = {
     "raft_large": Method("lrtl.motion.estimators.raft:RaftFlow", "raft-things.pth"),
     "raft_small": Method("lrtl.motion.estimators.raft:RaftFlow", "raft-small.pth"),
     "raft_refined": Method("lrtl.motion.estimators.refined:RefinedFlow", "raft-small.pth"),
-    "raft_warm": Method("lrtl.motion.estimators.warm:WarmFlow", "raft-small.pth"),
     "arflow": Method(_PYRAMIDS, "arflow_sintel_pwclite_ar.tar"),
     "pwc_net": Method(_PYRAMIDS, "pwc_net.pth.tar"),
     "dis_fast": Method("lrtl.motion.estimators.dis:DisFlow"),

@@ -27,7 +27,6 @@ from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Siz
 
 CLUSTERED = 16  # components at most whose 2^K groupings correlation clustering compares
 RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three times
-WARM_UPDATES = 3  # of RAFT's updates, which the start of `raft_warm` replaces
 RELEASED_REACH = 50  # frames either way that the released code tracks
 OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
 MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
@@ -48,7 +47,7 @@ class FlowConfig:
     gaps: Annotated[tuple[int, ...], Field(min_length=1)]
     """Frame gaps at which flow is estimated; negative gaps give backward flow."""
     updates: PositiveInt
-    """Number of RAFT's recurrent updates. The start of raft_warm replaces three of them."""
+    """Number of RAFT's recurrent updates."""
     precision: Literal[Precision, "auto"]
     """Precision of RAFT's networks; auto uses bfloat16 where it is faster. Flow is float32."""
     weights: Path | None = None

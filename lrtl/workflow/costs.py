@@ -23,7 +23,6 @@ from lrtl.datasets.folder import Folder
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.timings import Timing
 from lrtl.settings.params import PerJob
-from lrtl.settings.stages import WARM_UPDATES
 from lrtl.workflow.jobs import Command, Job
 
 METHOD_FLAGS = {
@@ -147,8 +146,9 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if command.verb == "features" and main.seconds:
         encoded = float(command.value("encoded_fraction", "1")) + UPDATING_WORK
         main = main._replace(seconds=min(encoded, 1) * main.seconds)
-    if main.seconds and (update := costs.get((command.verb, "update", device))):
-        main = main._replace(seconds=main.seconds + _updates(command) * (update.seconds or 0))
+    if method.startswith("raft") and (update := costs.get((command.verb, "update", device))):
+        updating = command.number("updates") * (update.seconds or 0)
+        main = main._replace(seconds=(main.seconds or 0) + updating)
     work = amount(job, folder)
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
@@ -159,14 +159,6 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if start := costs.get((command.verb, "start", device)):
         parts.append((1, start))
     return parts
-
-
-def _updates(command: Command) -> int:
-    """Count the recurrent updates that a flow estimator makes for a pair of frames."""
-    estimator, updates = command.value("estimator"), command.number("updates")
-    if estimator == "raft_warm":
-        return max(updates - WARM_UPDATES, 1)
-    return updates if estimator.startswith("raft") else 0
 
 
 def _tracking_factor(command: Command) -> float:

@@ -2,10 +2,13 @@
 
 import numpy as np
 import pytest
+import torch
 
 from lrtl.datasets import demo
 from lrtl.datasets.layout import write_sequence
+from lrtl.inference.threads import ONE_THREAD
 from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.estimators.raft import Raft
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
@@ -42,6 +45,20 @@ def test_parts_of_a_sequence_make_the_store_that_one_job_makes(comet, tmp_path):
         assert not (tmp_path / "parts.zarr").exists()
     estimate_flow(comet.folder, tmp_path / "parts.zarr", config)
     assert_same_bytes(tmp_path / "one.zarr", tmp_path / "parts.zarr")
+
+
+@pytest.mark.long
+def test_flow_is_the_same_when_it_is_resumed_on_other_cores(short, tmp_path):
+    torch.manual_seed(0)
+    torch.save(Raft(small=True).state_dict(), tmp_path / "raft.pth")
+    config = FlowConfig("raft_small", (64, 96), (-1, 2), 2, "float32", tmp_path / "raft.pth")
+    with ONE_THREAD:  # as with `--threads 1`
+        estimate_flow(short.folder, tmp_path / "whole.zarr", config)
+    before = torch.get_num_threads()
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, "2/3", threads=3)
+    estimate_flow(short.folder, tmp_path / "resumed.zarr", config, threads=2)
+    assert torch.get_num_threads() == before
+    assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "resumed.zarr")
 
 
 def test_the_flow_of_another_clip_is_not_gone_on_with(comet, tmp_path, capsys):

@@ -100,11 +100,11 @@ def test_a_price_by_hand():
 
 def test_updates_and_the_start_of_a_job_are_priced():
     costs = COSTS | {
-        ("flow", "raft_warm", "CPU"): COSTS["flow", "raft_small", "CPU"],
+        ("flow", "dis", "CPU"): COSTS["flow", "raft_small", "CPU"],
         ("flow", "update", "CPU"): Cost(0.5, None, None, None, None, "guess"),
         ("flow", "start", "CPU"): Cost(7.0, None, None, None, None, "guess"),
     }
-    for estimator, updates in (("raft_small", 12), ("raft_warm", 9)):
+    for estimator, updates in (("raft_small", 12), ("dis", 0)):
         job = job_of(FLOW.format(part="").replace("raft_small", estimator))
         seconds = 7 + (2 + 0.5 * updates) * amount(job)
         assert estimate_job(job, costs=costs).hours == pytest.approx(seconds / 3600)

@@ -1,7 +1,5 @@
 """All-pairs correlations of RAFT (Teed and Deng 2020, Sec. 3.2) in bounded memory."""
 
-from collections.abc import Sequence
-
 import torch
 import torch.nn.functional as F
 from torch import Tensor
@@ -9,8 +7,6 @@ from torch import Tensor
 LEVELS = 4  # of the correlation pyramid
 HELD_BYTES = 2**32  # of correlations held on a CPU
 BLOCK_BYTES = 2**28  # of correlations made at once
-BAND_ROWS = 8  # of source pixels that share a band of target rows
-BAND_MARGIN = 1  # rows by which the flow may change before a band is made again
 
 
 class Correlations:
@@ -45,68 +41,36 @@ class Correlations:
         ys, xs = torch.arange(height).to(flow), torch.arange(width).to(flow)
         grid = torch.stack(torch.meshgrid(ys, xs, indexing="ij")[::-1])  # (2, h, w)
         targets = (flow + grid).flatten(2).transpose(1, 2).split(self.block, 1)  # of (B, hw, 2)
-        found = [self._around(index, block) for index, block in enumerate(targets)]
+        found = []
+        for index, block in enumerate(targets):
+            held = index < len(self.held)
+            pyramid = self.held[index] if held else self._pyramid(self.sources[index])
+            found.append(self._look_up(pyramid, block))
         return torch.cat(found, 1).unflatten(1, self.size).permute(0, 3, 1, 2)  # channels last
 
-    def _around(self, index: int, targets: Tensor) -> Tensor:
-        """Look up the correlations of one block of sources around their targets (B, n, 2)."""
-        held = index < len(self.held)
-        pyramid = self.held[index] if held else self._pyramid(self.sources[index])
-        return self._look_up(pyramid, targets)
-
-    def _pyramid(self, sources: Tensor, levels: list[Tensor] | None = None) -> list[Tensor]:
+    def _pyramid(self, sources: Tensor) -> list[Tensor]:
         """Correlations of sources (B, n, C) with all targets, and their averages over 2x2."""
         with torch.autocast(sources.device.type, enabled=False):  # float32, as published
             return [
                 (sources @ level.flatten(2)).reshape(-1, 1, *level.shape[2:])  # (B n, 1, h, w)
-                for level in levels or self.targets
+                for level in self.targets
             ]
 
-    def _look_up(
-        self, pyramid: list[Tensor], targets: Tensor, tops: Sequence[int] = (0,) * LEVELS
-    ) -> Tensor:
-        """Sample the pyramid of n sources, from the rows `tops` on, around targets (B, n, 2)."""
+    def _look_up(self, pyramid: list[Tensor], targets: Tensor) -> Tensor:
+        """Sample the pyramid of n sources around their targets (B, n, 2)."""
         offset = torch.arange(-self.radius, self.radius + 1).to(targets)
         samples = []
         for level, volume in enumerate(pyramid):
             # Each axis is normalised before the two are broadcast to a window of (x, y). A
             # one-pixel axis has no extent to normalise by; RAFT's clamp is ours too.
-            axes = zip(targets.unbind(-1), (0, tops[level]), volume.shape[:1:-1], strict=True)
             x, y = (
-                2 * (axis.reshape(-1, 1) / 2**level + (offset - first)) / max(side - 1, 1) - 1
-                for axis, first, side in axes
+                2 * (axis.reshape(-1, 1) / 2**level + offset) / max(side - 1, 1) - 1
+                for axis, side in zip(targets.unbind(-1), volume.shape[:1:-1], strict=True)
             )
             points = torch.stack(torch.broadcast_tensors(x[:, :, None], y[:, None]), -1)
             sample = F.grid_sample(volume, points, align_corners=True)
             samples.append(sample.reshape(*targets.shape[:2], -1))
         return torch.cat(samples, -1)  # (B, n, levels (2r+1)^2)
-
-
-class BandCorrelations(Correlations):
-    """The same look-ups, from correlations with only the rows near the flow's targets.
-
-    That halves the work for a flow that changes little from one update to the next.
-    """
-
-    def __init__(self, first: Tensor, second: Tensor, radius: int) -> None:
-        super().__init__(first, second, radius, budget=0)
-        self.block = BAND_ROWS * self.size[1]
-        self.sources = torch.cat(self.sources, 1).split(self.block, 1)
-        self.bands: dict[int, tuple[range, list[int], list[Tensor]]] = {}
-
-    def _around(self, index: int, targets: Tensor) -> Tensor:
-        low, high = map(int, targets[..., 1].nan_to_num().clamp(0, self.size[0] - 1).aminmax())
-        rows, tops, pyramid = self.bands.get(index, (range(0), [], []))
-        if low not in rows or high not in rows:
-            rows = range(low - BAND_MARGIN, high + BAND_MARGIN + 1)
-            tops = [max((rows.start >> level) - self.radius, 0) for level in range(LEVELS)]
-            levels = [
-                features[:, :, tops[level] : (rows[-1] >> level) + self.radius + 2]
-                for level, features in enumerate(self.targets)
-            ]
-            pyramid = self._pyramid(self.sources[index], levels)
-            self.bands[index] = rows, tops, pyramid
-        return self._look_up(pyramid, targets, tops)
 
 
 def pyramid_bytes(targets: int) -> int:

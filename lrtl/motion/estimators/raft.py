@@ -18,13 +18,7 @@ from torch import Tensor, nn
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast
-from lrtl.motion.estimators.correlation import (
-    HELD_BYTES,
-    LEVELS,
-    BandCorrelations,
-    Correlations,
-    pyramid_bytes,
-)
+from lrtl.motion.estimators.correlation import HELD_BYTES, LEVELS, Correlations, pyramid_bytes
 from lrtl.motion.estimators.layers import BottleneckBlock, Encoder, ResidualBlock, UpdateBlock
 from lrtl.settings.stages import FlowConfig
 
@@ -67,7 +61,6 @@ class Raft(nn.Module):
         size: tuple[int, int],
         updates: int,
         budget: int = HELD_BYTES,
-        start: Tensor | None = None,
     ) -> Tensor:
         """Estimate the flow from `first` to `second`.
 
@@ -76,23 +69,18 @@ class Raft(nn.Module):
             size: (H, W) of the frames before padding.
             updates: number of recurrent refinements; the papers use 20.
             budget: bytes of correlations to hold; what does not fit is computed at every update.
-            start: (B, 2, h, w) the initial flow in pixels of the features. The default is zero.
 
         Returns:
             (B, 2, H, W) float32, (x, y) displacement in pixels.
         """
-        pair, pixels = (first.features, second.features), math.prod(first.features.shape[2:])
-        if start is not None and start.is_cpu and pixels * pyramid_bytes(pixels) <= budget:
-            correlations = BandCorrelations(*pair, self.radius)
-        else:
-            correlations = Correlations(*pair, self.radius, budget)
+        correlations = Correlations(first.features, second.features, self.radius, budget)
         hidden, context = (  # maps of one layout are concatenated and convolved without reordering
             part.contiguous(memory_format=torch.channels_last)
             for part in first.context.split([self.hidden, self.context], 1)
         )
         hidden, passes = torch.tanh(hidden), self.update_block.gru.prepare(F.relu(context))
         flow = hidden.new_zeros(len(hidden), 2, *hidden.shape[2:], dtype=torch.float32)
-        flow = (flow if start is None else start).contiguous(memory_format=torch.channels_last)
+        flow = flow.contiguous(memory_format=torch.channels_last)
         for _ in range(updates):
             hidden, delta = self.update_block(hidden, passes, correlations.around(flow), flow)
             flow = flow + delta.float()
@@ -177,14 +165,9 @@ class RaftFlow:
             return self.model.encode(image.to(self.device))
 
     @torch.inference_mode()
-    def flow(
-        self, first: list[Encoding], second: list[Encoding], start: Tensor | None = None
-    ) -> np.ndarray:
-        """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others.
-
-        `start` is the initial flow; see `Raft.flow`.
-        """
+    def flow(self, first: list[Encoding], second: list[Encoding]) -> np.ndarray:
+        """Return the flows (B, 2, H, W) float32 in pixels from B frames to B others."""
         frames = [Encoding(*map(torch.cat, zip(*many, strict=True))) for many in (first, second)]
         with autocast(self.device, self.precision):
-            flow = self.model.flow(*frames, self.size, self.updates, self.budget, start)
+            flow = self.model.flow(*frames, self.size, self.updates, self.budget)
         return flow.float().cpu().numpy()
