@@ -21,7 +21,7 @@ from lrtl.motion.estimators.raft import Raft
 from lrtl.workflow.jobs import Command
 
 # Of each workload in float32, on one core of an AMD EPYC with AVX2.
-REFERENCE_SECONDS = {"transformer": 0.061, "convolutions": 0.076, "images": 0.018}
+REFERENCE_SECONDS = {"transformer": 0.058, "convolutions": 0.079, "images": 0.032}
 NETWORK_FRACTION = 0.85  # of the reference time of a network's job; the rest handles images
 REPEATS = 3  # the fastest counts, as the first one also prepares the kernels
 CPU = torch.device("cpu")
@@ -80,18 +80,19 @@ def _convolutions() -> Callable[[], object]:
 
 
 def _images() -> Callable[[], object]:
-    """Prepare a mix of decoding, filtering, array arithmetic and plain Python."""
-    noise = np.random.default_rng(0).integers(256, size=(60, 107, 3), dtype=np.uint8)
-    jpeg = cv2.imencode(".jpg", cv2.resize(noise, (854, 480)))[1]
+    """Prepare a mix of decoding, filtering, array arithmetic and plain Python.
 
-    def work() -> object:
+    The images are small, because the time of a large allocation depends on the heap's state.
+    """
+    noise = np.random.default_rng(0).integers(256, size=(16, 24, 3), dtype=np.uint8)
+    jpeg = cv2.imencode(".jpg", cv2.resize(noise, (96, 64)))[1]
+
+    def once(_: int) -> object:
         image = np.asarray(cv2.imdecode(jpeg, cv2.IMREAD_COLOR), np.float32)
-        small = cv2.GaussianBlur(
-            cv2.resize(image, (568, 320), interpolation=cv2.INTER_AREA), (0, 0), 2
-        )
-        return np.median(np.sqrt(small)), sorted(map(str, range(40_000)))
+        blurred = cv2.GaussianBlur(image, (0, 0), 2)
+        return np.median(np.sqrt(blurred)), sorted(map(str, range(1000)))[0]
 
-    return work
+    return lambda: [*map(once, range(60))]
 
 
 WORKLOADS = {"transformer": _transformer, "convolutions": _convolutions, "images": _images}

@@ -2,7 +2,8 @@
 
 `costs.csv` has the cost of one unit of work per subcommand, method and device, with its source. Its
 FLOPs and GPU memory are traced on meta tensors by `python -m tests.device.costs`. The method
-`start` is the time until a job begins its work, and `update` is that of one of RAFT's updates.
+`start` is the time until a job begins its work, `update` is that of one of RAFT's updates, and
+`tracks` is that of the losses on tracks. `calibration.py` adapts CPU times to a processor.
 """
 
 import csv
@@ -156,6 +157,8 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     for step in map(command.value, ("refinement", "outlines", "tracking")):  # on top of merging
         if cost := costs.get(("merge", step, device)) or costs.get(("merge", step, "CPU")):
             parts.append((work, cost))
+    if "tracks" in command.flags and (losses := costs.get((command.verb, "tracks", device))):
+        parts.append((command.number("steps"), losses))
     if start := costs.get((command.verb, "start", device)):
         parts.append((1, start))
     return parts

@@ -110,6 +110,13 @@ def test_updates_and_the_start_of_a_job_are_priced():
         assert estimate_job(job, costs=costs).hours == pytest.approx(seconds / 3600)
 
 
+def test_losses_on_tracks_are_priced_per_step():
+    train = "train --network=dino_decoder --steps 600 --quads 2 --input-size 160 288"
+    without, with_tracks = (estimate_job(job_of(train + more)) for more in ("", " --tracks t"))
+    seconds = 600 * read_costs()["train", "tracks", "CPU"].seconds
+    assert with_tracks.hours - without.hours == pytest.approx(seconds / 3600)
+
+
 def test_updated_features_take_less_time_and_the_same_space():
     whole, updated = (
         estimate_job(job_of(f"features --size 420 756 {more}"))
@@ -233,13 +240,24 @@ def test_a_plan_of_a_table(checkout, monkeypatch):
     assert mirrored.equals(table.reset_index())
     split = estimate([*targets, "--config", *config, "split=2"]).set_index("rule")
     assert split["jobs"]["flow_part"] == 4 and "flow" not in split.index
-    assert split["hours"]["flow_part"] == pytest.approx(table["hours"]["flow"])
+    starts = 2 * read_costs()["flow", "start", "CPU"].seconds / 3600  # of the two further jobs
+    assert split["hours"]["flow_part"] == pytest.approx(table["hours"]["flow"] + starts)
 
 
 def test_costs_are_of_what_there_is():
     costs = read_costs()
     assert {verb for verb, _, _ in costs} <= {*PEOPLE, *RULES}
-    methods = {*ESTIMATORS, *TRACKERS, *NETWORKS, *ARCHIVES, *WEIGHTS, "any", "start", "update"}
+    methods = {
+        *ESTIMATORS,
+        *TRACKERS,
+        *NETWORKS,
+        *ARCHIVES,
+        *WEIGHTS,
+        "any",
+        "start",
+        "update",
+        "tracks",
+    }
     assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())
     for (verb, _, device), cost in costs.items():
         assert verb == "fetch" or cost.seconds > 0
