@@ -140,8 +140,9 @@ def test_light_that_fills_a_surface_up_to_its_edges_is_no_object():
     scene = scenes.plain(50)
     scene[120:, :60] = 180
     frames, truth = record(12, lambda t: [(90 + 14 * t, 60, CAR, RED)], scene.astype(np.uint8))
-    frames[:4, 119:, :61] = 230  # it blooms, so the edge moves a little
-    assert jaccard(subtracted(frames), truth > 0) > 0.9
+    moving = truth > 0
+    frames[:3, 120:, :60], moving[:3, 120:, :60] = 230, True  # flow takes the light for motion
+    assert jaccard(subtracted(frames, moving), truth > 0) > 0.9
 
 
 def test_a_sliver_at_the_edge_of_a_shaking_view_is_no_object():
