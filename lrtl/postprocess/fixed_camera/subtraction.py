@@ -25,7 +25,9 @@ MAX_TINT = 0.08  # change of colour by lighting, as a fraction of the brightness
 TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
-SURFACE_EDGE = 1.5  # such a step in the background, where light ends with the surface it falls on
+MIN_SURFACE_PIXELS = 400  # in a smaller patch, edges agree by chance
+MIN_SURFACE = 0.5  # fraction of a patch's outline on the scene's own edges, where light ends
+BLOOM = 8  # pixels by which such a lit surface spreads beyond its edges
 MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
 # An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
 # is half the outline of a sliver, where an object that is in the background has moved a little.
@@ -162,10 +164,10 @@ def find_lighting(
     """
     now, before = (one[changed] + np.float32(4) for one in (frame, image))
     factor, tint = _tint(now, before)
-    neutral = np.zeros_like(changed)
-    neutral[changed] = (
-        (factor > LIGHTING[0]) & (factor < LIGHTING[1]) & (tint < 3 + MAX_TINT * now.mean(1))
-    )
+    neutral, brighter = np.zeros((2, *changed.shape), bool)
+    keeps_hue = tint < 3 + MAX_TINT * now.mean(1)
+    neutral[changed] = keeps_hue & (factor > LIGHTING[0]) & (factor < LIGHTING[1])
+    brighter[changed] = keeps_hue & (factor > 1)
     now, before = (
         cv2.log(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) + np.float32(4)) for one in (frame, image)
     )
@@ -176,17 +178,27 @@ def find_lighting(
 
     count, patches = label(neutral)
     outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
-    steps, scene_steps = (
-        largest_channel(cv2.morphologyEx(cv2.blur(one, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
-        for one in (frame, image)
-    )
-    contrast = mean_by(patches, count, distance)[patches]
-    blunt = (steps < MIN_SHARPNESS * contrast) | (scene_steps > SURFACE_EDGE * contrast)
+    steps = largest_channel(cv2.morphologyEx(cv2.blur(frame, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
+    blunt = steps < MIN_SHARPNESS * mean_by(patches, count, distance)[patches]
     soft = mean_by(outlines, count, blunt) > 0.5
     soft |= mean_by(patches, count, proved) > 0.7
+    lit = np.bincount(patches[neutral], minlength=count) >= MIN_SURFACE_PIXELS
+    if lit.any():
+        lit &= mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE
+        bloom = cv2.dilate(lit[patches].view(np.uint8), np.ones((2 * BLOOM + 1,) * 2, np.uint8))
+        proved |= lit[patches] | brighter & bloom.view(bool)
 
     blob_count, blobs = label(changed)
     has_core = (mean_by(blobs, blob_count, ~neutral) > MIN_CORE)[blobs]
     plain = neutral & has_core & (now < before) & (error < 2 * MIN_TEXTURE)
     suspected = cv2.dilate(plain.view(np.uint8), disc(TEXTURE_SIDE // 2 + 2)).view(bool)
     return proved | neutral & soft[patches], neutral & (now < before) & suspected
+
+
+def _same_edges(now: np.ndarray, before: np.ndarray) -> np.ndarray:
+    """Find where two images (h, w) of log brightness have edges of one direction and like size."""
+    (x, y), (u, v) = (
+        [cv2.Sobel(one, -1, dx, 1 - dx, ksize=7) for dx in (1, 0)] for one in (now, before)
+    )
+    first, second = cv2.magnitude(x, y), cv2.magnitude(u, v)
+    return (x * u + y * v > 0.9 * first * second) & (3 * second > first)
