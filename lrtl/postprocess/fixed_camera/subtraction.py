@@ -27,7 +27,7 @@ MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
 MIN_SURFACE_PIXELS = 400  # in a smaller patch, edges agree by chance
 MIN_SURFACE = 0.5  # fraction of a patch's outline on the scene's own edges, where light ends
-BLOOM = 8  # pixels by which such a lit surface spreads beyond its edges
+BLOOM = 8  # pixels by which a large, brightly lit surface spreads beyond its edges
 MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
 # An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
 # is half the outline of a sliver, where an object that is in the background has moved a little.
@@ -182,11 +182,10 @@ def find_lighting(
     blunt = steps < MIN_SHARPNESS * mean_by(patches, count, distance)[patches]
     soft = mean_by(outlines, count, blunt) > 0.5
     soft |= mean_by(patches, count, proved) > 0.7
-    lit = np.bincount(patches[neutral], minlength=count) >= MIN_SURFACE_PIXELS
-    if lit.any():
-        lit &= mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE
-        bloom = cv2.dilate(lit[patches].view(np.uint8), np.ones((2 * BLOOM + 1,) * 2, np.uint8))
-        proved |= lit[patches] | brighter & bloom.view(bool)
+    if (large := np.bincount(patches[neutral], minlength=count) >= MIN_SURFACE_PIXELS).any():
+        soft |= large & (mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE)
+        lit = ((large & soft)[patches] & brighter).view(np.uint8)
+        proved |= brighter & cv2.dilate(lit, np.ones((2 * BLOOM + 1,) * 2, np.uint8)).view(bool)
 
     blob_count, blobs = label(changed)
     has_core = (mean_by(blobs, blob_count, ~neutral) > MIN_CORE)[blobs]
