@@ -33,6 +33,7 @@ LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next o
 MIN_STEP = 32  # frames that a window finishes, however large they are
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
 MIN_FLOWLESS_FRAMES = 40  # active frames of a stretch that has flow only in key frames
+MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory
 NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
@@ -115,6 +116,7 @@ class StreamingSegmenter:
             if self.run.has_flow:
                 other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
             most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
+            most = most if self.run.has_flow else min(most, MAX_FLOWLESS_WINDOW)
             yield from self._windows(survey, read, most, runner)
 
     def state(self) -> dict[str, Any]:
