@@ -376,7 +376,7 @@ presets:
     tracks: {tracker: joint_flow, size: [320, 568], radius: 25, stride: 8}
     samples: {<<: [*small, *fitted], flow_size: [80, 144]}
     losses: {<<: *levelled, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
-    network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
+    network: {network: dino_decoder, width: 16, input_size: [160, 288]}
     training:
       steps: 600
       decay_steps: 600

@@ -156,8 +156,6 @@ def test_a_folder_dataset_stays_current_and_its_features_are_read(
     release, dinov2_weights, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(work := unpack(release, tmp_path, "folder"))
-    # 0.3.0 could not state this later key of the preset. The upgrade notes give its value.
-    change_config(work, {"presets": {"laptop": {"network": {"encoded_fraction": 1.0}}}})
     run = dry_run(work, FOLDER_TARGET)
     assert not run.jobs
     (work / "resources/weights").mkdir(parents=True, exist_ok=True)
