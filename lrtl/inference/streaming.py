@@ -32,7 +32,7 @@ INPUT_BYTES = 2**19  # of the pictures and flows that a frame keeps for the prop
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
 MIN_STEP = 32  # frames that a window finishes, however large they are
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
-MIN_FLOWLESS_FRAMES = 40  # active frames of a stretch that has flow only in key frames
+MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch; in fewer, objects hide much of the scene
 MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory
 NO_FOREGROUND = np.zeros((1, 1), np.float32)
 

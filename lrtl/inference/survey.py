@@ -3,7 +3,7 @@
 - A frame is idle if neither it nor the 12 frames before it differ from the last frame that changed.
   The threshold is 10 to 18 grey levels in two pixels at 180 x 320, by the noise. An idle frame
   repeats the previous masks.
-- A stretch of at least 40 other frames gets flow and the proposer in every tenth frame only. It
+- A stretch of at least 100 other frames gets flow and the proposer in every tenth frame only. It
   gets neither if its samples show that they add nothing: their masks with and without them have a
   mean IoU of 0.9. `--refine`, `sam` and `sam2` use the flow of every frame.
 - A jump in the frames' times is a pause of the recording. Linking counts it as hidden frames.

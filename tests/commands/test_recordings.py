@@ -180,6 +180,7 @@ def test_a_newcomer_gets_its_own_id_whether_the_camera_stands_or_turns(speed, se
 
 @pytest.mark.long
 def test_idle_frames_and_a_plain_scene_need_no_flow(monkeypatch):
+    monkeypatch.setattr(streaming, "MIN_FLOWLESS_FRAMES", 50)
     flows = count_flows(monkeypatch)
     places = np.cumsum([not 40 < t < 160 for t in range(200)])
     frames, truth = record(200, lambda t: [(40 + 3 * int(places[t]), 120, CAR, RED)])
@@ -192,6 +193,7 @@ def test_idle_frames_and_a_plain_scene_need_no_flow(monkeypatch):
 @pytest.mark.parametrize(("seed", "window_bytes"), [(0, 2**28), (1, 0)])
 def test_key_frames_complete_an_object_that_resembles_the_ground(seed, window_bytes, monkeypatch):
     monkeypatch.setattr(streaming, "WINDOW_BYTES", window_bytes)
+    monkeypatch.setattr(streaming, "MIN_FLOWLESS_FRAMES", 50)
     scene = yard(seed=seed)
     scene[90:] = cv2.blur(np.random.default_rng(seed).normal(130, 40, (90, 320, 1)), (3, 3))[
         ..., None
