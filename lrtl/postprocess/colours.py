@@ -23,7 +23,7 @@ from lrtl.postprocess.window import SERIAL, Runner
 
 WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio
 SAMPLES = 40_000  # pixels that the model is fitted to, over all frames
-MAX_STRIDE, MIN_FITTED = 4, 10  # they come from every fourth frame, or from about ten
+MAX_STRIDE, MIN_FITTED = 4, 10  # they come from every fourth frame, but from ten at least
 MIN_SAMPLES = 20  # pixels needed both inside and around the masks
 BINS = 16  # quantile bins of each feature
 PRIOR_PIXELS = 100.0  # pseudo-counts of each class, distributed like all pixels together
@@ -63,7 +63,7 @@ class ColourModel:
         Earlier frames keep as many samples as the new ones get. A new frame never gets more samples
         than an earlier frame did, so a short last window cannot erase the model.
         """
-        chosen = range(0, len(soft), min(-(-len(soft) // MIN_FITTED), MAX_STRIDE))
+        chosen = range(0, len(soft), min(max(len(soft) // MIN_FITTED, 1), MAX_STRIDE))
         per_frame = self.per_frame = min(self.per_frame, -(-SAMPLES // len(chosen)))
         samples = []
         if self.samples:
