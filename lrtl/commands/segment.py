@@ -78,8 +78,8 @@ def segment_clips(
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
         out: or -o, the output folder. It may be new, or the output of an earlier call.
-        refine: correct the masks with DINOv2 features. More accurate; takes about twice as long
-            as instant, and downloads 88 MB once.
+        refine: correct the masks with DINOv2 features. More accurate; takes about three times as
+            long as instant, and downloads 88 MB once.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
         times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
             END is exclusive, and may be left out.

@@ -7,7 +7,6 @@ Parameters carry the names of DINO's published checkpoints.
 """
 
 from collections.abc import Callable
-from functools import partial
 from pathlib import Path
 from typing import NamedTuple, cast
 
@@ -106,27 +105,16 @@ class DinoKeys(nn.Module):
         return self.norm(x)[:, 1:].mT.unflatten(2, size)
 
     @torch.no_grad()
-    def attended(self, frames: Tensor, stand_ins: Tensor | None = None) -> tuple[Tensor, Tensor]:
+    def attended(self, frames: Tensor) -> tuple[Tensor, Tensor]:
         """The last block's keys (B, C, h, w), and its class token's attention to them (B, h, w).
 
         Attention is the mean over heads, and sums to one over the patches of a frame.
-
-        Args:
-            frames: as for `forward`.
-            stand_ins: (h, w) on the CPU, the flat index of the patch that replaces each one. Only
-                those are encoded, and each is attended to as often as it occurs.
         """
         x, size = self._embed(frames)
         *blocks, last = cast(list[Block], self.blocks)
-        attend, copies = None, slice(None)
-        if stand_ins is not None:
-            found = F.pad(stand_ins.flatten() + 1, (1, 0)).unique(True, True, True)
-            rows, copies, counts = (part.to(x.device) for part in found)
-            x, bias = x[:, rows], counts.log()[None, None, None]
-            attend = partial(F.scaled_dot_product_attention, attn_mask=bias)
         for block in blocks:
-            x = block(x, attend)
-        keys, attention = last.class_attention(x[:, copies])
+            x = block(x)
+        keys, attention = last.class_attention(x)
         return keys.unflatten(2, size), attention.unflatten(1, size)
 
     @torch.no_grad()

@@ -6,8 +6,8 @@ most such errors. It is self-trained: the labels of a round combine the masks, t
 DINOv2's class token, and the previous round's probe. Frames are weighted by how well their masks
 agree with the probe, so good frames correct bad ones, as in "Appearance-based refinement".
 
-Only key frames go through DINOv2, and only some of their patches; see `patch_choice`. The flow
-propagates the masks to the frames between. With a feature store, every frame is a key frame.
+Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
+With a feature store, every frame is a key frame.
 """
 
 from collections.abc import Mapping, Sequence
@@ -24,14 +24,13 @@ from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
-from lrtl.postprocess.patch_choice import stand_ins
 from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
 KEY_STRIDE = 6  # frames from one key frame to the next
-DENSE_FRAMES = 12  # at a clip's start have twice the key frames, so that a short clip has enough
+DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
 MAX_FRAMES = 300  # that share a probe, which bounds memory
 MAX_STORED_FRAMES = 120  # the same with a feature store
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
@@ -77,16 +76,15 @@ class Probe:
 
             self.store = FeatureStore.open(config.features)
 
-    def encode(self, index: int, frame: np.ndarray, soft: np.ndarray) -> Patches:
-        """Compute the features of a clip's frame (H, W, 3) uint8 with probabilities (h, w)."""
+    def encode(self, index: int, frame: np.ndarray) -> Patches:
+        """Compute the features of a clip's frame (H, W, 3) uint8."""
         if self.store:
             keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
             return _patches(keys, attention[0])
-        size, side = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch), self.dino.patch
-        chosen = torch.from_numpy(stand_ins(soft, (size[0] // side, size[1] // side)))
+        size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
         images = network_input([frame], size, "area").to(device())
         with autocast(images.device, self.precision):
-            keys, attention = self.dino.attended(images, chosen)
+            keys, attention = self.dino.attended(images)
         return _patches(keys[0], attention[0])
 
     def __call__(self, window: Window, runner: Runner) -> np.ndarray:
@@ -103,7 +101,7 @@ class Probe:
 
         def features(t: int) -> Patches:
             index = part.start + t
-            return known.get(index) or encode(index, part.frames[t], part.foreground[t])
+            return known.get(index) or encode(index, part.frames[t])
 
         keys = [t for t in range(len(part)) if self.store or _is_key(part.start + t)]
         patches = dict(zip(keys, runner.map("refinement", features, keys), strict=True))

@@ -113,28 +113,6 @@ def test_attention_of_the_class_token_is_that_of_transformers(tmp_path, monkeypa
     torch.testing.assert_close(keys, ours(frames, (1,))[0])
 
 
-@pytest.mark.parametrize("precision", [torch.float32, torch.bfloat16])
-def test_a_stand_in_counts_as_the_copies_that_it_replaces(monkeypatch, precision):
-    tiny = ARCHITECTURES["dinov2_vits14"]._replace(channels=16, heads=2, depth=3)
-    monkeypatch.setitem(ARCHITECTURES, "dinov2_vits14", tiny)
-    torch.manual_seed(0)
-    model, frames = DinoKeys("dinov2_vits14", 14), 255 * torch.rand(1, 3, 42, 56)
-    stand_ins = torch.tensor([[0, 0, 2, 3], [0, 0, 6, 7], [8, 8, 10, 10]])
-    with torch.autocast("cpu", precision, enabled=precision != torch.float32):
-        found = [part.float() for part in model.attended(frames, stand_ins)]
-    tokens, size = model._embed(frames)
-    copies = torch.cat([tokens[:, :1], tokens[:, 1:][:, stand_ins.flatten()]], 1)
-    monkeypatch.setattr(model, "_embed", lambda _: (copies, size))
-    tolerance = 1e-5 if precision == torch.float32 else 0.05
-    torch.testing.assert_close(found, [*model.attended(frames)], atol=tolerance, rtol=0)
-
-
-def test_stand_ins_work_on_another_device():
-    model, frames = DinoKeys("dinov2_vits14", 14).to("meta"), torch.zeros(1, 3, 28, 28)
-    keys, attention = model.attended(frames.to("meta"), torch.zeros(2, 2, dtype=torch.long))
-    assert keys.is_meta and keys.shape == (1, 384, 2, 2) and attention.shape == (1, 2, 2)
-
-
 def test_tokens_of_a_masked_autoencoder_are_those_of_transformers(tmp_path, monkeypatch):
     """It sees all patches, in an order of its own; what its decoder has is left out."""
     from transformers import ViTMAEConfig, ViTMAEForPreTraining

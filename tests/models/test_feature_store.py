@@ -64,9 +64,8 @@ def test_the_probe_reads_every_frame_as_it_would_compute_it(short, network, requ
     stored = request.getfixturevalue("stored")
     monkeypatch.setattr("lrtl.postprocess.probe.with_aspect", lambda *_: network.frame_size)
     config = merge_config(refinement="probe", refinement_weights=network.backbone_weights)
-    monkeypatch.setattr("lrtl.postprocess.patch_choice.FINE_FRACTION", 1)
-    computed = Probe(config).encode(0, short.frame(1), np.zeros((4, 6), np.float32))
-    read = Probe(replace(config, features=stored)).encode(1, None, None)
+    computed = Probe(config).encode(0, short.frame(1))
+    read = Probe(replace(config, features=stored)).encode(1, None)
     assert (read.keys * computed.keys).sum(2).min() > 0.99
     np.testing.assert_allclose(read.attention.exp(), 4 * 6 * computed.attention.exp(), rtol=1e-4)
 

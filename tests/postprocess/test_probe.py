@@ -6,7 +6,6 @@ import numpy as np
 import pytest
 import torch
 import torch.nn.functional as F
-from scipy.ndimage import binary_dilation, binary_erosion
 from sklearn.decomposition import PCA
 from sklearn.linear_model import LogisticRegression
 
@@ -17,7 +16,6 @@ from lrtl.inference.sequences import read_window
 from lrtl.models import regression
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import probe
-from lrtl.postprocess.patch_choice import stand_ins
 from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import REFINEMENTS, WEIGHTS
@@ -143,24 +141,12 @@ def test_a_long_sequence_is_refined_in_parts(
     weights = tiny_backbones["unet_dino"]
     config = merge_config(affinity="proposals", proposals=store.path, refinement_weights=weights)
     window, step = read_window(store, video, FlowStore.open(exact_flow), 1, config), Probe(config)
-    patches = {t - 7: step.encode(t, video.frame(t), window.foreground[t]) for t in (9, 12)}
+    patches = {t - 7: step.encode(t, video.frame(t)) for t in (9, 12)}
     second = refine_by_probe(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
     )
     assert second.max() > 0.5 and not np.array_equal(second, window.foreground[7:])
     np.testing.assert_allclose(step(window, SERIAL)[7:], second, atol=1e-5)
-
-
-@pytest.mark.parametrize("grid", [(24, 43), (43, 24), (1, 5)])
-def test_patches_at_a_boundary_are_encoded_and_most_others_are_not(grid):
-    y, x = np.indices(grid) / np.reshape(grid, (2, 1, 1))
-    inside = np.hypot(y - 0.6, x - 0.4) < 0.2
-    chosen = stand_ins(inside.repeat(3, 0).repeat(3, 1).astype(np.float32), grid)
-    is_own = chosen == np.arange(chosen.size).reshape(grid)
-    assert is_own[binary_dilation(inside) & ~binary_erosion(inside)].all()
-    assert is_own.flat[chosen].all()
-    assert np.abs(np.divmod(chosen, grid[1]) - np.indices(grid)).max() <= 1
-    assert is_own.sum() <= 0.5 * chosen.size + 2
 
 
 def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, monkeypatch):
