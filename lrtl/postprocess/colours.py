@@ -23,7 +23,8 @@ from lrtl.postprocess.window import SERIAL, Runner
 
 WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio
 SAMPLES = 40_000  # pixels that the model is fitted to, over all frames
-MAX_STRIDE, MIN_FITTED = 4, 10  # they come from every fourth frame, but from ten at least
+MAX_STRIDE = 4  # frames from one that is sampled to the next, at most
+MIN_FITTED = 10  # frames that are sampled, if the window has that many
 MIN_SAMPLES = 20  # pixels needed both inside and around the masks
 BINS = 16  # quantile bins of each feature
 PRIOR_PIXELS = 100.0  # pseudo-counts of each class, distributed like all pixels together
