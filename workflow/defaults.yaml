@@ -34,7 +34,8 @@ flow:
 tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
   # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
-  # multi_flow and joint_flow follow the optical flow and need no weights.
+  # multi_flow and joint_flow follow the optical flow and need no weights. long_flow also matches
+  # key frames, with DINOv2's features.
   tracker: cotracker2
   size: [480, 854]
   # Points are tracked this many frames in each direction. The radius covers samples.context, one
@@ -115,8 +116,8 @@ network:
   # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes
   # Swin's patch embedding. The U-Net ignores this setting.
   decoder: paper
-  # For stored features, DINOv2 encodes at least this fraction of a frame's patches, and more where
-  # much moves. The features of the others follow the flow. With 1, every frame is encoded in full.
+  # For dino_decoder's inference, DINOv2 encodes at least this fraction of a frame's patches, and more
+  # where much moves. The features of the others follow the flow. With 1, all patches are encoded.
   encoded_fraction: 1.0
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
@@ -373,10 +374,10 @@ presets:
     seeds: [0]
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
-    tracks: {tracker: joint_flow, size: [320, 568], radius: 25, stride: 8}
+    tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
     samples: {<<: [*small, *fitted], flow_size: [80, 144]}
     losses: {<<: *levelled, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
-    network: {network: dino_decoder, width: 16, input_size: [160, 288]}
+    network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
     training:
       steps: 600
       decay_steps: 600

@@ -24,8 +24,8 @@ def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1
     """Track the query grid of every frame of a sequence into a Zarr store.
 
     Args:
-        source: the prepared sequence. The trackers chained_flow, multi_flow and joint_flow take its
-            flow store instead, which needs gaps 1 and -1.
+        source: the prepared sequence. The trackers whose names end in _flow take its flow store
+            instead, which needs gaps 1 and -1.
         out: the track store to write, `results/tracks/{dataset}/{sequence}/{tracks}.zarr`.
         config: tracker, window and grid.
         part: INDEX/COUNT, to process only one of COUNT parts of the query frames. The store then
@@ -35,7 +35,7 @@ def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1
     tracker, share = TRACKERS[config.tracker](source, config), Part.parse(part)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
-    stated = ("weights", "size")  # by their sha256, and by height and width
+    stated = ("weights", "sequence", "features", "size")  # by the tracker, or by height and width
     # Optional settings are recorded only where they differ, so a new one changes no store.
     settings = {
         key: value

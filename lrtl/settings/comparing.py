@@ -53,10 +53,10 @@ def changed_settings(
 
 
 def unread_settings(run: Record) -> tuple[str, ...]:
-    """Name the settings of tracks that had no effect on a stored run, as it read no tracks."""
+    """Name the settings without effect on a stored run: of inference, and of unread tracks."""
     losses = run.get("losses") or {}
     weighted = {key for key, value in losses.items() if key.endswith("_weight") and value}
-    return () if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS
+    return ("encoded_fraction", *(() if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS))
 
 
 def same_run(stored: Record, wanted: Record) -> bool:

@@ -47,6 +47,7 @@ TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
     "multi_flow": Method("lrtl.motion.trackers.multi:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
+    "long_flow": Method("lrtl.motion.trackers.long.tracker:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
@@ -58,7 +59,8 @@ TRACKERS = {
         "lrtl.motion.trackers.alltracker:open_alltracker", "alltracker.pth", "alltracker"
     ),
 }
-FOLLOW_FLOW = ("chained_flow", "multi_flow", "joint_flow")
+FOLLOW_FLOW = ("chained_flow", "multi_flow", "joint_flow", "long_flow")
+MATCH_FEATURES = ("long_flow",)  # they also read the frames, and stored features
 
 _MASKFORMER = "lrtl.models.maskformer:build_maskformer"
 _CLUSTERS = "lrtl.models.clusters:Clusters"

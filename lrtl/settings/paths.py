@@ -15,6 +15,7 @@ from lrtl.datasets.listing import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import (
+    MATCH_FEATURES,
     MERGING,
     NETWORKS,
     PRETRAINED,
@@ -41,7 +42,7 @@ from lrtl.settings.resolve import (
     stores_of,
     tracks_follow,
 )
-from lrtl.settings.stages import PACE, LossConfig, NetworkConfig
+from lrtl.settings.stages import CELL, PACE, PATCH, LossConfig, NetworkConfig
 
 
 class Paths:
@@ -188,8 +189,10 @@ class Paths:
             if network["network"] not in READ_FEATURES:
                 return []
             trained = NetworkConfig(**network)
-            name = "dinov2-{}x{}".format(*(trained if learnt else trained.at_inference).frame_size)
-            name += f"-{trained.encoded_fraction:g}" if trained.encoded_fraction < 1 else ""
+            size = (trained if learnt else trained.at_inference).frame_size
+            name = "dinov2-{}x{}".format(*size)
+            if size != trained.frame_size and trained.encoded_fraction < 1:
+                name += f"-{trained.encoded_fraction:g}"
             return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
 
         return of
@@ -308,6 +311,20 @@ class Paths:
         where = f"{wildcards.dataset}/{wildcards.sequence}"
         flow = tracks_follow(self.config, wildcards.dataset, wildcards.tracks)
         return f"results/flow/{where}/{flow}.zarr" if flow else f"results/datasets/{where}"
+
+    def matched(self, wildcards: Any) -> dict[str, str]:
+        """Inputs: the frames and the features, if a job's tracker matches them.
+
+        A patch covers 16 px of the flow. At `laptop`, these are the features of training too.
+        """
+        if self.settings(wildcards)["tracks"]["tracker"] not in MATCH_FEATURES:
+            return {}
+        where = f"{wildcards.dataset}/{wildcards.sequence}"
+        flow = str(tracks_follow(self.config, wildcards.dataset, wildcards.tracks))
+        stated = self.settings(wildcards)["flow"] | store_overlay(self.config, "flow", flow)
+        height, width = (PATCH * -(-side // (2 * CELL)) for side in stated["size"])
+        features = f"results/features/{where}/dinov2-{height}x{width}.zarr"
+        return {"sequence": f"results/datasets/{where}", "features": features}
 
     def network(self, wildcards: Any, begin: bool = False) -> dict[str, Any]:
         """Inputs: the files of the run whose network a job uses, or begins with."""

@@ -85,6 +85,10 @@ class TracksConfig:
     """Precision of a learned tracker."""
     weights: Path | None = None
     """The tracker's pretrained weights, if it has any."""
+    sequence: Path | None = None
+    """The prepared sequence, if the tracker reads frames beside flow."""
+    features: Path | None = None
+    """The sequence's feature store, if the tracker finds lost points by features."""
 
 
 @dataclass(frozen=True, config=STRICT)
@@ -196,9 +200,10 @@ class NetworkConfig:
     composes: bool = True
     """Whether a refiner is also trained to reconstruct the features (Eq. 7)."""
     encoded_fraction: EncodedFraction = 1.0
-    """Smallest fraction of a frame's patches that DINOv2 encodes for stored features.
+    """Smallest fraction of a frame's patches that DINOv2 encodes for `dino_decoder`'s inference.
 
-    Below 1, the features of the other patches follow the flow from the previous frame.
+    Below 1, the features of the other patches follow the flow from the previous frame. Training
+    always uses exact features.
     """
 
     def __post_init__(self) -> None:

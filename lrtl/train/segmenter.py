@@ -171,8 +171,7 @@ def adapted(
         features = None
         if network.network in READ_FEATURES and network.backbone_weights:
             features = Path(folder) / "features.zarr"
-            encoding = network.backbone_weights, network.frame_size, network.encoded_fraction
-            write_features(sequence, features, *encoding)
+            write_features(sequence, features, network.backbone_weights, network.frame_size)
         motion = Motion.load(Sequence.open(sequence), store, None, network, features=features)
         run = Path(folder) / "run"
         stages = (

@@ -197,7 +197,7 @@ def _store_changes(record: Record, command: Command, planned: Planned) -> list[s
         stored["size"] = record["height"], record["width"]
     found = changed_settings(command.verb, stored, command.flags, ignored_flags(command))
     found += _changed_file(record.get("weights_sha256"), command.value("weights"))
-    source = command.value("sequence") or command.value("source")
+    source = command.value("source") or command.value("sequence")
     if not source.endswith(".zarr"):
         return found + _changed_frames(record.get("content"), Path(source))
     if source in planned and "flow" in record:  # these tracks follow a flow, and have its size

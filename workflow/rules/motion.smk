@@ -62,6 +62,7 @@ use rule flow as flow_part with:
 rule tracks:
     """Track the query grid of every frame of one sequence."""
     input:
+        unpack(paths.matched),
         source=paths.tracked,
         weights=paths.weights("tracks"),
         parts=paths.parts("results/tracks/{dataset}/{sequence}/{tracks}.part{part}"),
@@ -78,7 +79,7 @@ rule tracks:
         runtime=time_limit("tracks", paths.flags("tracks"), tracks_gpu, config["split"]),
     params:
         settings=paths.flags("tracks"),
-        weights=given("weights"),
+        read=given("weights", "sequence", "features"),
         store=lambda wildcards, output: output[0],
         part="",
     shell:
@@ -88,7 +89,7 @@ rule tracks:
             --out {params.store:q} \
             --threads {threads} \
             {params.settings} \
-            {params.weights} \
+            {params.read} \
             2>&1 | tee {log:q}
         """
 
@@ -96,6 +97,7 @@ rule tracks:
 use rule tracks as tracks_part with:
     # One of the jobs that share a sequence; they fill one partial store, which `tracks` finishes.
     input:
+        unpack(paths.matched),
         source=paths.tracked,
         weights=paths.weights("tracks"),
     output:
@@ -106,6 +108,6 @@ use rule tracks as tracks_part with:
         "benchmarks/tracks/{dataset}/{sequence}/{tracks}.part{part}.tsv"
     params:
         settings=paths.flags("tracks"),
-        weights=given("weights"),
+        read=given("weights", "sequence", "features"),
         store="results/tracks/{dataset}/{sequence}/{tracks}.zarr",
         part=lambda wildcards: f"--part {wildcards.part}/{config['split']}",

@@ -16,6 +16,7 @@ import torch
 from torch import Tensor
 
 from lrtl.machine.device import device
+from lrtl.motion.affine import affine_moments, affine_steps
 from lrtl.motion.camera import camera_motion
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore
@@ -27,7 +28,6 @@ BLOCK = 256  # query points that are fitted together; their affinities fit a CPU
 UNIT_AREA = 240 * 424  # lengths below are in pixels of a frame of this area
 RADIUS = 60.0  # at which a neighbour has a quarter of the weight
 SAME_SPEED = 1.0, 0.05  # squared difference of steps that still agree: absolute and relative
-RIDGE = 100.0  # squared pixels added to the spread of the neighbours, which damps the affine part
 FIRST_STEP = 0.3  # weight of a track's first step in each direction if it is not visible
 
 
@@ -83,12 +83,12 @@ def smooth_jointly(positions: Tensor, visible: Tensor, query: int, anchors: int)
     own = steps - camera_motion(points, steps, trust, anchors)
     given = [part[..., :anchors] for part in (points, own, trust)]
     # A step that no anchor sees takes the mean of the steps that the anchors drift with.
-    moments = _moments(given[0], steps[..., :anchors], seen[:, :anchors].clamp(min=1e-6))
+    moments = affine_moments(given[0], steps[..., :anchors], seen[:, :anchors].clamp(min=1e-6))
     fitted = []
     for block in zip(
         *(x[..., anchors:].split(BLOCK, -1) for x in (points, own, trust)), strict=True
     ):
-        fitted.append(_affine_steps(block[0], moments @ affinities(given, block)))
+        fitted.append(affine_steps(block[0], moments @ affinities(given, block)))
     shifts = torch.nn.functional.pad(torch.cat(fitted, -1).cumsum(0), (0, 0, 0, 0, 1, 0))
     return shifts - shifts[query]
 
@@ -107,21 +107,3 @@ def affinities(anchors: list[Tensor], block: tuple[Tensor, ...]) -> Tensor:
     distances = torch.cdist(places.T / RADIUS, points.T / RADIUS).square_()
     weights = distances.add_(1).square_().mul_(unlike.div_(tolerance).add_(1).pow_(3)).reciprocal_()
     return weights.div_(weights.sum(0))
-
-
-def _moments(points: Tensor, steps: Tensor, weights: Tensor) -> Tensor:
-    """Stack the terms (S, 12, M) whose weighted sums determine an affine fit to each step."""
-    x, y = points
-    terms = torch.stack([torch.ones_like(x), x, y, x * x, x * y, y * y]).expand(len(steps), -1, -1)
-    return weights[:, None] * torch.cat([terms, steps, steps * x, steps * y], 1)
-
-
-def _affine_steps(points: Tensor, sums: Tensor) -> Tensor:
-    """Evaluate at points (2, N) the ridge regressions whose `_moments` have sums (S, 12, N)."""
-    means = sums / sums[:, :1]
-    _, x, y, xx, xy, yy, step, step_x, step_y = means.split([1] * 6 + [2] * 3, 1)
-    xx, xy, yy = xx - x * x + RIDGE, xy - x * y, yy - y * y + RIDGE
-    step_x, step_y = step_x - step * x, step_y - step * y
-    dx, dy = points[0] - x, points[1] - y
-    slope = (yy * dx - xy * dy) * step_x + (xx * dy - xy * dx) * step_y
-    return step + slope / (xx * yy - xy * xy)

@@ -5,6 +5,7 @@ import pytest
 import torch
 
 from lrtl.datasets import demo, sprites
+from lrtl.motion import affine
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.trackers import joint
@@ -56,10 +57,10 @@ def test_the_affine_fit_is_a_ridge_regression():
     rng = np.random.default_rng(0)
     places, steps, weights = rng.normal(0, 50, (2, 40)), rng.normal(size=(1, 2, 40)), rng.random(40)
     point = np.array([[10.0], [-20.0]])
-    moments = joint._moments(*map(torch.from_numpy, (places, steps, weights[None])))
-    found = joint._affine_steps(torch.from_numpy(point), moments.sum(2, keepdim=True))
+    moments = affine.affine_moments(*map(torch.from_numpy, (places, steps, weights[None])))
+    found = affine.affine_steps(torch.from_numpy(point), moments.sum(2, keepdim=True))
     roots = np.sqrt(weights / weights.sum())[:, None]
-    design = np.vstack([roots * np.c_[np.ones(40), places.T], joint.RIDGE**0.5 * np.eye(3)[1:]])
+    design = np.vstack([roots * np.c_[np.ones(40), places.T], affine.RIDGE**0.5 * np.eye(3)[1:]])
     fit = np.linalg.lstsq(design, np.vstack([roots * steps[0].T, np.zeros((2, 2))]))[0]
     np.testing.assert_allclose(found[0, :, 0], np.r_[1, point[:, 0]] @ fit)
 

@@ -1,0 +1,121 @@
+"""Dense correspondences with an uncertainty, and how they are sharpened and composed.
+
+A field (H, W, 3) float32 has each pixel's displacement (x, y) to another frame, and its variance.
+Lengths are in pixels. Variances are estimates in squared pixels, and add up along a chain.
+"""
+
+from functools import cache
+from typing import Any
+
+import cv2
+import numpy as np
+
+from lrtl.motion.chaining import pixel_grid
+
+LOST = 16.0  # variance above which a correspondence is a guess
+MAX_VARIANCE = 200.0  # of a stored field, so that interpolation spreads a lost pixel little
+STEP_VARIANCE = 0.05  # of the flow between consecutive frames, at least
+SPEED_TOLERANCE = 0.01  # per squared pixel of a step; a fast step may be less consistent
+MATCH_VARIANCE = 0.15  # of a match between key frames, at least
+INCONSISTENCY = 2.0  # variance of a match per squared pixel of its forward-backward error
+COLOUR_ERROR = 0.002  # likewise per squared grey level of its photometric error
+DISAGREEMENT = 0.25  # likewise per squared pixel that it lies from a chain that is not lost
+FOUND_VARIANCE = 1.0  # added to a match that no chain confirms
+ROW = 4096  # points that are sampled in a row; OpenCV takes fewer than 2^15
+
+
+class Matcher:
+    """OpenCV's dense inverse search (Kroeger et al. 2016) from a given start, at two scales.
+
+    RAFT-small finds large motion, but only at an eighth of the frame's size. This search makes its
+    flow accurate to a fraction of a pixel, and moves motion boundaries to the edges of objects.
+    """
+
+    def __init__(self, descents: int, refinements: int) -> None:
+        self.search: Any = cv2.DISOpticalFlow.create(cv2.DISOPTICAL_FLOW_PRESET_MEDIUM)
+        self.search.setFinestScale(0)
+        self.search.setCoarsestScale(1)
+        self.search.setPatchSize(8)
+        self.search.setPatchStride(4)
+        self.search.setGradientDescentIterations(descents)
+        self.search.setVariationalRefinementIterations(refinements)
+
+    def __call__(self, frame: np.ndarray, other: np.ndarray, start: np.ndarray) -> np.ndarray:
+        """Improve the displacements (H, W, 2) from one RGB frame (H, W, 3) uint8 to another."""
+        greys = (cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) for one in (frame, other))
+        finite = cv2.patchNaNs(np.array(start, np.float32, order="C"), 0)  # NaN crashes OpenCV
+        return self.search.calc(*greys, finite)
+
+
+def step_field(there: np.ndarray, back: np.ndarray) -> np.ndarray:
+    """Rate the flow (H, W, 2) to the next frame by its consistency with the flow back."""
+    error = _squares(there + _at_targets(back, there)) / (1 + SPEED_TOLERANCE * _squares(there))
+    return _field(there, STEP_VARIANCE + error * _stays_inside(there))
+
+
+def fuse(
+    chained: np.ndarray, there: np.ndarray, back: np.ndarray, frames: tuple[np.ndarray, np.ndarray]
+) -> np.ndarray:
+    """Correct a chained field by a direct match, where that is consistent and looks right.
+
+    Args:
+        chained: the field from the first frame to the second. Its lost pixels hold guesses.
+        there, back: the direct displacements (H, W, 2) in both directions.
+        frames: the two RGB frames (H, W, 3) uint8.
+    """
+    change, known = there - chained[..., :2], chained[..., 2]
+    difference = cv2.absdiff(frames[0], _at_targets(frames[1], there))
+    colour_error = cv2.blur(cv2.cvtColor(difference, cv2.COLOR_RGB2GRAY), (5, 5)).astype(np.float32)
+    variance = (
+        MATCH_VARIANCE
+        + INCONSISTENCY * cv2.blur(_squares(there + _at_targets(back, there)), (3, 3))
+        + COLOUR_ERROR * colour_error**2
+        + np.where(known < LOST, DISAGREEMENT * _squares(change), np.float32(FOUND_VARIANCE))
+    )
+    is_match = (variance < LOST) & _stays_inside(there)
+    gain = is_match * np.where(known < LOST, known / (known + variance), np.float32(1))
+    moved = chained[..., :2] + cv2.merge([gain, gain]) * change
+    return _field(moved, np.where(is_match, np.minimum(known, variance), known))
+
+
+def compose(first: np.ndarray, second: np.ndarray) -> np.ndarray:
+    """Follow one field and then another. Outside the frame, the nearest border pixel counts."""
+    return first + _at_targets(second, first[..., :2])
+
+
+def follow_field(points: np.ndarray, field: np.ndarray) -> np.ndarray:
+    """Move points (3, N), as x, y and variance, along a field."""
+    count = points.shape[1]
+    width = min(count, ROW)
+    x, y = np.pad(points[:2], ((0, 0), (0, -count % width))).reshape(2, -1, width)
+    found = cv2.remap(field, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return points + found.reshape(-1, 3)[:count].T
+
+
+def is_inside(x: np.ndarray, y: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Tell which points lie on a pixel of a frame of `size` = (H, W)."""
+    return (x >= -0.5) & (x <= size[1] - 0.5) & (y >= -0.5) & (y <= size[0] - 0.5)
+
+
+@cache
+def _grid(height: int, width: int) -> np.ndarray:
+    return np.ascontiguousarray(pixel_grid((height, width)).transpose(1, 2, 0))
+
+
+def _at_targets(image: np.ndarray, displacements: np.ndarray) -> np.ndarray:
+    remap: Any = cv2.remap  # its types leave out None for the second map
+    targets = _grid(*image.shape[:2]) + displacements
+    return remap(image, targets, None, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+
+
+def _stays_inside(displacements: np.ndarray) -> np.ndarray:
+    targets = _grid(*displacements.shape[:2]) + displacements
+    return is_inside(targets[..., 0], targets[..., 1], targets.shape)
+
+
+def _squares(vectors: np.ndarray) -> np.ndarray:
+    return vectors[..., 0] ** 2 + vectors[..., 1] ** 2
+
+
+def _field(displacements: np.ndarray, variance: np.ndarray) -> np.ndarray:
+    return cv2.merge([displacements, np.minimum(variance, MAX_VARIANCE, dtype=np.float32)])
