@@ -20,7 +20,7 @@ MATCH_VARIANCE = 0.15  # of a match between key frames, at least
 INCONSISTENCY = 2.0  # variance of a match per squared pixel of its forward-backward error
 COLOUR_ERROR = 0.002  # likewise per squared grey level of its photometric error
 DISAGREEMENT = 0.25  # likewise per squared pixel that it lies from a chain that is not lost
-FOUND_VARIANCE = 1.0  # added to a match that no chain confirms
+FOUND_COLOUR_ERROR = 0.03  # added to `COLOUR_ERROR` for a match that no chain confirms
 ROW = 4096  # points that are sampled in a row; OpenCV takes fewer than 2^15
 
 
@@ -70,7 +70,9 @@ def fuse(
         MATCH_VARIANCE
         + INCONSISTENCY * cv2.blur(_squares(there + _at_targets(back, there)), (3, 3))
         + COLOUR_ERROR * colour_error**2
-        + np.where(known < LOST, DISAGREEMENT * _squares(change), np.float32(FOUND_VARIANCE))
+        + np.where(
+            known < LOST, DISAGREEMENT * _squares(change), 1 + FOUND_COLOUR_ERROR * colour_error**2
+        )
     )
     is_match = (variance < LOST) & _stays_inside(there)
     gain = is_match * np.where(known < LOST, known / (known + variance), np.float32(1))

@@ -3,7 +3,6 @@
 Every field depends only on the video, so the tracks do not depend on the order of the queries.
 """
 
-from collections.abc import Callable
 from typing import Any
 
 import cv2
@@ -54,7 +53,8 @@ class Links:
         """Return the dominant affine motion (2, 3) from a frame to an adjacent one."""
         return self._once(self._cameras, *sorted((frame, other)))[other < frame]
 
-    def _once(self, compute: Callable[..., Any], *frames: int) -> Any:
+    def _once(self, compute: Any, *frames: int) -> Any:
+        """Call a method with some frames, unless its result is kept."""
         key = compute.__name__, *frames
         if key not in self.kept:
             self.kept[key] = compute(*frames)

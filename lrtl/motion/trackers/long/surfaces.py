@@ -19,7 +19,7 @@ SHARPNESS = 12.0  # of the affinity, per unit of the features' cosine
 RADIUS = 7.5  # cells at which a neighbour has a quarter of the affinity
 SAME_STEP = 4.0  # likewise, the squared pixels by which its adjacent steps differ
 # A chain is doubted if the cosine at its end is this far below the frame's best, and lost at this.
-DOUBTED, WRONG = 0.075, 0.2
+DOUBTED, WRONG = 0.1, 0.25
 HALF_TRUST = 4.0  # variance at which a chained anchor has half the weight
 MATCH_TRUST = 0.5  # weight of an anchor that features have found
 MIN_COSINE = 0.6  # of a match
