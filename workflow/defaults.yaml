@@ -209,7 +209,7 @@ training:
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.
 merge:
   # Components are compared by motion, colour or DINO features, or with the masks of `proposals`.
-  # attention chooses those that DINOv2 attends to most, and needs stored features.
+  # dinov2 compares stored features. attention chooses the components that DINOv2 attends to most.
   affinity: motion
   # Feature similarities are at least this large (released: 1.0e-6).
   affinity_floor: 1.0e-12
@@ -375,8 +375,9 @@ presets:
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
-    samples: {<<: [*small, *fitted], flow_size: [80, 144]}
-    losses: {<<: *levelled, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    # These tracks suit Eq. 4 and its windows as published.
+    samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
+    losses: {flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
     training:
       steps: 600

@@ -48,19 +48,21 @@ def write_paper_table(
             reported results.
         rows: the names of the table's rows that are reproduced.
         experiments: the experiment for each of those rows.
-        as_paper: for each row, the experiment that merges components as the paper does.
+        as_paper: for each row, the experiment that merges components as the paper does. If that
+            name is empty, so is the row's `J_as_paper`.
         scores: the CSV files from `lrtl score`, for all of these experiments, datasets and seeds.
         out: the CSV file to write, `results/tables/{name}.csv`.
     """
     measured = _measured(read_runs(scores))
     if name.startswith(OF_ALL):
         measured["J_as_paper"] = measured["J"]
+        as_paper = [merged or own for merged, own in zip(as_paper, experiments, strict=True)]
     else:
         measured["J_oracle"] = measured["J_oracle_released"]
     papers = measured[["dataset", "experiment", "J_as_paper"]]
     papers = papers.rename(columns={"experiment": "as_paper"})
     repeated = pd.DataFrame({"row": rows, "experiment": experiments, "as_paper": as_paper})
-    repeated = repeated.merge(measured.drop(columns="J_as_paper")).merge(papers)
+    repeated = repeated.merge(measured.drop(columns="J_as_paper")).merge(papers, "left")
     published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
     published = published[published["table"] == name].rename(columns=PUBLISHED)
     order = list(dict.fromkeys([*published["row"], *rows]))

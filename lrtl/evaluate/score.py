@@ -79,10 +79,10 @@ def score(
 
     Columns: `sequence, frame, object`; `J` of the mask as predicted, `J_gt_choice` the better of
     the mask and its complement (the papers' matching), with `components` `J_oracle`, the best union
-    of components or either of these two, since a merged mask, the sum of soft components, is not
-    always such a union; `F`, the boundary measure of the mask; all per frame, 0 to 1; `benchmark`
-    and `released`, whether the frame counts under the data set's own protocol (DAVIS's leaves out
-    first and last) and under the released code's: see `counts` of its module.
+    of components, which post-processing may exceed; `F`, the boundary measure of the mask; all per
+    frame, 0 to 1; `benchmark` and `released`, whether the frame counts under the data set's own
+    protocol (DAVIS's leaves out first and last) and under the released code's: see `counts` of its
+    module.
 
     Raises:
         ValueError: a prediction is missing, of no frame, of another size, in colour or grey with
@@ -157,7 +157,7 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
         }
         if store is not None:
             labels = store.labels(stem, size)
-            row["J_oracle"] = max(value, complement, oracle_jaccard(labels[seen], truth[seen]))
+            row["J_oracle"] = oracle_jaccard(labels[seen], truth[seen])
         row["F"] = boundary_measure(mask, truth)
         rows.append(row | protocols)
     _say_objects(masks, sorted(found - {0}))

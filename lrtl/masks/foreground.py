@@ -142,6 +142,29 @@ def by_features(
     return compare
 
 
+def by_stored_features(
+    _components: ComponentStore,
+    _sequence: Sequence,
+    _flow: FlowStore,
+    _gap: int,
+    config: MergeConfig,
+) -> Compare:
+    """Compare the mean DINOv2 keys of components, as the papers compare DINO's."""
+    if config.features is None:
+        raise ValueError("merging by dinov2 needs the feature store; pass --features")
+    store = FeatureStore.open(config.features)
+
+    def compare(masks: Tensor, frames: range) -> tuple[Tensor, ...]:
+        affinities = []
+        for soft, t in zip(masks.split(1), frames, strict=True):
+            keys = torch.tensor(store.read(t, "keys")[0])[None].float()
+            per_patch = F.interpolate(soft, keys.shape[-2:], mode="area")
+            affinities.append(appearance_affinity(per_patch, keys, config.affinity_floor))
+        return torch.cat(affinities), *extents(masks)
+
+    return compare
+
+
 def compare_motion(masks: Tensor, flows: Tensor, config: MergeConfig) -> tuple[Tensor, ...]:
     """Affinity (n, K, K) of components by their motion, and their `extents`.
 

@@ -4,14 +4,17 @@ They have no parameters, so their experiments train for 0 steps. The paper state
 The rest follows the spectral segmentation of Melas-Kyriazi et al. (2022), on which it builds.
 """
 
+from collections.abc import Callable
+
 import numpy as np
 import torch
 import torch.nn.functional as F
 from scipy.sparse.linalg import eigsh
 from torch import Tensor, nn
 
+from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.features import features_of
-from lrtl.settings.stages import NetworkConfig
+from lrtl.settings.stages import CELL, NetworkConfig
 
 CLUSTER_LOGIT = 20.0  # of a pixel's own cluster
 FEATURES = {"dino": "dino_vitb8", "colour": "colour"}
@@ -28,12 +31,32 @@ class Clusters(nn.Module):
 
     def forward(self, frames: Tensor) -> Tensor:
         """Cluster each frame separately; the order of the clusters is arbitrary."""
-        maps = self.features(frames)  # (B, C, h, w)
-        points = maps.flatten(2).mT.cpu().double().numpy()  # (B, hw, C)
-        labels = np.stack([self.cluster(own, self.components) for own in points])
-        masks = F.one_hot(torch.from_numpy(labels).long(), self.components)  # (B, hw, K)
-        masks = masks.mT.unflatten(2, maps.shape[-2:]).float()
+        masks = cluster_masks(self.features(frames).double(), self.cluster, self.components)
         return CLUSTER_LOGIT * F.interpolate(masks, frames.shape[-2:]).to(frames.device)
+
+
+class StoredClusters(nn.Module):
+    """The same on the DINOv2 keys that `dino_decoder` reads, with its inputs and output size."""
+
+    def __init__(self, config: NetworkConfig) -> None:
+        super().__init__()
+        self.cluster, self.components = CLUSTERINGS[config.network.split("_")[0]], config.components
+        self.features = FeatureEncoder(config.backbone_weights)
+
+    def forward(self, frames: Tensor, keys: Tensor | None = None) -> Tensor:
+        """Cluster each frame's keys (B, C, h, w) separately, into logits (B, K, 4h, 4w)."""
+        keys = self.features(frames).keys if keys is None else keys
+        masks = cluster_masks(keys.float(), self.cluster, self.components).to(frames.device)
+        return CLUSTER_LOGIT * F.interpolate(masks, scale_factor=CELL // 2, mode="bilinear")
+
+
+def cluster_masks(
+    maps: Tensor, cluster: Callable[[np.ndarray, int], np.ndarray], count: int
+) -> Tensor:
+    """Cluster each of some feature maps (B, C, h, w) into binary masks (B, K, h, w)."""
+    labels = np.stack([cluster(points, count) for points in maps.flatten(2).mT.cpu().numpy()])
+    masks = F.one_hot(torch.from_numpy(labels).long(), count)  # (B, hw, K)
+    return masks.mT.unflatten(2, maps.shape[-2:]).float()
 
 
 def kmeans(points: np.ndarray, count: int) -> np.ndarray:

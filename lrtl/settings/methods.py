@@ -64,6 +64,7 @@ MATCH_FEATURES = ("long_flow",)  # they also read the frames, and stored feature
 
 _MASKFORMER = "lrtl.models.maskformer:build_maskformer"
 _CLUSTERS = "lrtl.models.clusters:Clusters"
+_STORED_CLUSTERS = "lrtl.models.clusters:StoredClusters"
 _REFINER = "lrtl.models.refiner:build_published_refiner"
 
 # Called with NetworkConfig; gives a module from RGB frames (B, 3, H, W) in 0..255 to logits of the
@@ -91,12 +92,14 @@ NETWORKS = {
     "maskformer_resnet": Method(_MASKFORMER, "resnet50-0676ba61.pth"),
     "kmeans_dino": Method(_CLUSTERS, "dino_vitbase8_pretrain.pth"),  # these learn nothing
     "spectral_dino": Method(_CLUSTERS, "dino_vitbase8_pretrain.pth"),
+    "kmeans_dinov2": Method(_STORED_CLUSTERS, "dinov2_small.safetensors"),
+    "spectral_dinov2": Method(_STORED_CLUSTERS, "dinov2_small.safetensors"),
     "kmeans_colour": Method(_CLUSTERS),
     "spectral_colour": Method(_CLUSTERS),
 }
 
 # They read stored features, see lrtl/models/feature_store.py.
-READ_FEATURES = ("dino_decoder", "refiner_cues")
+READ_FEATURES = ("dino_decoder", "refiner_cues", "kmeans_dinov2", "spectral_dinov2")
 # They see the flow at a frame, see lrtl/models/flow_unet.py.
 SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
 # They see masks of another experiment beside frames.
@@ -119,8 +122,10 @@ AFFINITIES = {
     "attention": Method("lrtl.masks.foreground:by_attention"),
     "dino_vits8": Method(_FEATURES, "dino_deitsmall8_pretrain.pth"),
     "dino_vitb8": Method(_FEATURES, "dino_vitbase8_pretrain.pth"),
+    "dinov2": Method("lrtl.masks.foreground:by_stored_features"),
     "colour": Method(_FEATURES),
 }
+PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' features, and a substitute
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.
 REFINEMENTS = {

@@ -45,6 +45,11 @@ from lrtl.settings.resolve import (
 from lrtl.settings.stages import CELL, PACE, PATCH, LossConfig, NetworkConfig
 
 
+def features_for(size: list[int]) -> str:
+    """Name the features with a patch per 16 px of flow. At `laptop`, training reads them too."""
+    return "dinov2-{}x{}".format(*(PATCH * -(-side // (2 * CELL)) for side in size))
+
+
 class Paths:
     """Paths and flags of the jobs that a config asks for."""
 
@@ -180,14 +185,17 @@ class Paths:
         """Whether a training has losses of tracks."""
         return LossConfig(**self.settings(wildcards)["losses"]).reads_tracks
 
-    def features(self, pattern: str, learnt: bool = False) -> PerJob:
-        """Input: `every` store of features that a job's network reads, if it reads any."""
+    def features(self, pattern: str, learnt: bool = False, merging: bool = False) -> PerJob:
+        """Input: `every` store of features that a job's network, or its `merging`, reads."""
 
         def of(wildcards: Any) -> list[str]:
             run = run_of(self.config, wildcards.dataset, wildcards.experiment)
             network = resolve(self.config, *run)["network"]
             if network["network"] not in READ_FEATURES:
-                return []
+                if not (merging and self.settings(wildcards)["merge"]["affinity"] == "dinov2"):
+                    return []
+                name = features_for(self.settings(wildcards)["flow"]["size"])
+                return self.every(pattern.replace("{features}", name))(wildcards)
             trained = NetworkConfig(**network)
             size = (trained if learnt else trained.at_inference).frame_size
             name = "dinov2-{}x{}".format(*size)
@@ -313,17 +321,13 @@ class Paths:
         return f"results/flow/{where}/{flow}.zarr" if flow else f"results/datasets/{where}"
 
     def matched(self, wildcards: Any) -> dict[str, str]:
-        """Inputs: the frames and the features, if a job's tracker matches them.
-
-        A patch covers 16 px of the flow. At `laptop`, these are the features of training too.
-        """
+        """Inputs: the frames and the features, if a job's tracker matches them."""
         if self.settings(wildcards)["tracks"]["tracker"] not in MATCH_FEATURES:
             return {}
         where = f"{wildcards.dataset}/{wildcards.sequence}"
         flow = str(tracks_follow(self.config, wildcards.dataset, wildcards.tracks))
         stated = self.settings(wildcards)["flow"] | store_overlay(self.config, "flow", flow)
-        height, width = (PATCH * -(-side // (2 * CELL)) for side in stated["size"])
-        features = f"results/features/{where}/dinov2-{height}x{width}.zarr"
+        features = f"results/features/{where}/{features_for(stated['size'])}.zarr"
         return {"sequence": f"results/datasets/{where}", "features": features}
 
     def network(self, wildcards: Any, begin: bool = False) -> dict[str, Any]:

@@ -10,7 +10,15 @@ from unicodedata import normalize
 import yaml
 
 from lrtl.datasets.registry import DATASETS, datasets_of
-from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, RIGID, SHIPPED, SYNTHETIC, TRACKERS
+from lrtl.settings.methods import (
+    ESTIMATORS,
+    FOLLOW_FLOW,
+    READ_FEATURES,
+    RIGID,
+    SHIPPED,
+    SYNTHETIC,
+    TRACKERS,
+)
 from lrtl.settings.stages import PACE, SECTIONS
 
 METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
@@ -104,12 +112,15 @@ def _merge_of(config: dict, experiment: str) -> dict:
 def merged_as_papers(config: dict) -> dict[str, dict]:
     """The experiments `as_paper` speaks of, for every row of a paper's table."""
     rows = [name for table in config["paper_tables"].values() for name in table["rows"].values()]
-    merge = config["paper_merge"]
-    return {
-        as_paper(config, name): {"of": name, "merge": merge | _merge_of(config, name)}
-        for name in rows
-        if as_paper(config, name) != name
-    }
+    has_features = resolve(config, "davis")["network"]["network"] in READ_FEATURES
+    merge = {"affinity": "dinov2" if has_features else "dino_vitb8"} | (config["paper_merge"] or {})
+    merged = {}
+    for name in rows:
+        if as_paper(config, name) != name:
+            has_crf = _merge_of(config, name).get("outlines") == "crf"  # which GWM reports too
+            own = {"outlines": "crf"} if has_crf else {}
+            merged[as_paper(config, name)] = {"of": name, "merge": merge | own}
+    return merged
 
 
 def stores_of(config: dict, dataset: str, experiment: str | None = None) -> dict[str, str]:

@@ -18,6 +18,7 @@ from lrtl.settings.methods import (
     NETWORKS,
     OUTLINES,
     READ_FEATURES,
+    REFINE,
     REFINEMENTS,
     TRACKERS,
     TRACKING,
@@ -232,7 +233,7 @@ class NetworkConfig:
         The flow's halo teaches it that a patch which touches an object is part of it. Smaller
         patches make that error thinner.
         """
-        if self.network != "dino_decoder":
+        if self.network not in READ_FEATURES or self.network in REFINE:
             return self
         height, width = (16 * round(INFERENCE_SCALE * side / 16) for side in self.input_size)
         return replace(self, input_size=(height, width))
@@ -391,7 +392,7 @@ class MergeConfig:
     tracking_weights: Path | None = None
     """SAM 2.1's pretrained weights, if it tracks the objects."""
     features: Path | None = None
-    """The feature store. Its attention helps to choose components, and a probe reads its keys."""
+    """The feature store, whose attention or keys help to choose components. A probe reads it."""
     tracking_side: Annotated[int, Field(ge=64, le=1024, multiple_of=32)] = 448
     """Side in px of the crops that SAM 2.1 takes as input; it was trained on 1024."""
     tracking_stride: PositiveInt = 3

@@ -4,6 +4,7 @@ from typing import Any
 
 from snakemake.io import expand
 
+from lrtl.settings.labels import row_labels, with_paper_merging
 from lrtl.settings.methods import PRETRAINED, RIGID, SYNTHETIC
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
@@ -45,6 +46,14 @@ class Tables:
         """List, for each row of a paper's table, the experiment with the paper's merging."""
         rows = self.config["paper_tables"][wildcards.table]["rows"].values()
         return [as_paper(self.config, experiment) for experiment in rows]
+
+    def labels(self, wildcards: Any) -> str:
+        """Build the flags that label each row of a paper's table, and name its paper's merging."""
+        table = self.config["paper_tables"][wildcards.table]
+        dataset, rows = table["datasets"][0], table["rows"].values()
+        merged = (with_paper_merging(self.config, dataset, name) for name in rows)
+        labels = row_labels(self.config, wildcards.table)
+        return f"{each_of('rows', labels)} {each_of('as_paper', merged)}"
 
     def stills(self, pattern: str) -> PerJob:
         """Build an input function for every benchmark and every image network's run in a table."""

@@ -82,6 +82,9 @@ experiments:
         merge: {affinity: colour}
       fast: *colours
       short: *colours
+      laptop:
+        network: {network: kmeans_dinov2, input_size: [160, 288]}
+        merge: {affinity: dinov2}
   kmeans_2: {<<: *clusters, network: {network: kmeans_dino, components: 2, input_size: [128, 224]}}
   spectral_2:
     <<: *clusters
@@ -90,6 +93,7 @@ experiments:
       cpu: &graph {network: {network: spectral_colour}, merge: {affinity: colour}}
       fast: *graph
       short: *graph
+      laptop: {network: {network: spectral_dinov2, input_size: [160, 288]}, merge: {affinity: dinov2}}
 
 paper_tables:
   gwm_table1:

@@ -82,16 +82,22 @@ experiments:
     network: {network: maskformer_resnet}
     training: *maskformer
 
-# Every row of a paper's table is also scored with the paper's merging. null skips that, and needs
-# no DINO weights.
+# Every row of a paper's table is also scored with the paper's merging, and without post-processing.
+# Unless you state an affinity, it is dino_vitb8, or dinov2 at a preset that stores those features.
+# null skips that score, and needs no DINO weights.
 paper_merge:
-  affinity: dino_vitb8
   affinity_floor: 1.0e-12
   grouping: normalised_cut
   decision: frame
   steady: 0
   refinement: none
   outlines: components
+  proposed: 0.0
+  still: 0.0
+  parallax: kept
+  field_of_view: whole
+  fixed_camera: ignore
+  tracking: none
 
 # Each table becomes results/tables/{name}.csv, .md and .tex. A row maps its label to an experiment.
 paper_tables:
@@ -108,7 +114,13 @@ paper_tables:
       L_t: tracks_only
   lrtl_table4:
     datasets: [davis]
-    rows: {L_f: flow_only, L_t: tracks_only, L_f + L_t: flow_and_tracks, L_f + L_t + L_tau: lrtl}
+    rows:
+      L_f: flow_only
+      L_t: tracks_only
+      L_f + L_t: flow_and_tracks
+      L_f + L_t + L_tau: lrtl
+      # This control is not in the paper. It clusters the same features, without any motion.
+      no motion (our control): kmeans_4
   lrtl_table5:
     datasets: [davis]
     rows: {r = 3: rank_3, r = 4: rank_4, r = 5: lrtl, r = 6: rank_6}

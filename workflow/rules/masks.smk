@@ -62,7 +62,9 @@ rule merge:
         outline_weights=paths.weights("outlines"),
         tracking_weights=paths.weights("tracking"),
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
-        features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
+        features=paths.features(
+            "results/features/{dataset}/{sequence}/{features}.zarr", merging=True
+        ),
     output:
         directory("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
     log:

@@ -28,18 +28,14 @@ rule paper_table:
         mem_mb=memory(1000),
         runtime="10m",
     params:
-        rows=lambda wildcards: each_of(
-            "rows", config["paper_tables"][wildcards.table]["rows"]
-        ),
+        rows=tables.labels,
         experiments=tables.order,
-        as_paper=tables.rows_as_paper,
     shell:
         r"""
         lrtl paper-table \
             --name {wildcards.table} \
             {params.rows} \
             --experiments {params.experiments} \
-            --as-paper {params.as_paper} \
             --scores {input:q} \
             --out {output.csv:q} \
             2>&1 | tee {log:q}
