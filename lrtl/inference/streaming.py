@@ -18,6 +18,7 @@ from lrtl.inference.proposer import REACH
 from lrtl.inference.single_frame import propose_at
 from lrtl.inference.survey import Survey
 from lrtl.inference.threads import PoolRunner
+from lrtl.machine.system import release_memory
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.points import NO_POINTS, POINTS, Points
@@ -168,6 +169,7 @@ class StreamingSegmenter:
             )
             del window, masks, unrefined, results  # frees the frames before more are read
             del held[: before + done - start - min(done, context)]
+            release_memory()
             start = done
 
     def _propose(

@@ -1,6 +1,8 @@
 """Tell the operating systems apart, where lrtl has to."""
 
+import ctypes
 import platform
+import sys
 
 
 def is_macos() -> bool:
@@ -24,3 +26,9 @@ def require_unix(feature: str) -> None:
             f"{feature} needs Linux or macOS, and this is {system}; run it in {remedy}. "
             "The qualities that do not train, such as the default, work here."
         )
+
+
+def release_memory() -> None:
+    """Return freed memory to the system. Otherwise glibc's heap grows over a long recording."""
+    if sys.platform == "linux" and (trim := getattr(ctypes.CDLL(None), "malloc_trim", None)):
+        trim(0)
