@@ -256,9 +256,10 @@ def test_demo_from_frames_to_table(demo_run):
     assert table["experiment"].tolist() == ["proposals", "lrtl"]
     assert table["J"][0] > 90  # nothing was trained for it
     assert table["J"].between(0, 100).all()
-    assert (table["J_oracle"] >= table["J_gt_choice"]).all()
+    assert table["J_oracle"][0] > 80 and table["J_oracle"].between(0, 100).all()
     own = pd.read_csv(demo_run / "results/tables/own.csv")
-    assert own["as_paper"].tolist() == ["proposals", "lrtl_as_paper"]
+    assert own["as_paper"].fillna("").tolist() == ["", "lrtl_as_paper"]
+    assert own["J_as_paper"].isna().tolist() == [True, False]
     made = {name: os.listdir(demo_run / f"results/{name}/demo") for name in ("runs", "components")}
     assert made["runs"] == ["lrtl"] and set(made["components"]) == {"proposals", "lrtl"}  # once,
     masks = os.listdir(demo_run / "results/masks/demo")

@@ -7,6 +7,7 @@ from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import LossConfig, MergeConfig
 
 PAPERS, MODIFIED, OURS = "papers' losses", "papers' losses (modified)", "our addition"
+BASELINE = "no motion"
 
 
 def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
@@ -22,6 +23,8 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
         return OURS
     if network in (*SEE_FLOW, *REFINE):
         return MODIFIED if network == "refiner_cues" else PAPERS
+    if not settings["training"]["steps"]:  # a baseline that only clusters features
+        return BASELINE
     if losses.target_weight or losses.robust_flow_weight or losses.robust_track_weight:
         return OURS
     changes_tracks = losses.reads_tracks and (losses.track_scale or losses.polynomial_basis)

@@ -41,7 +41,7 @@ FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
 SHARED_WORK = (0.8, 0.95, 1.0), (0.14, 0.28, 1.0)
 # Fast motion, whole frames and flow add this much to the `encoded_fraction` of features.
-UPDATING_WORK = 0.12
+UPDATING_WORK = 0.2
 # A measured job stands for others of the same dataset that differ only in these flags.
 PER_JOB_FLAGS = (
     *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),

@@ -79,7 +79,6 @@ def main() -> None:
     for name in ("mirror", "other_checkout", "work", "--folder"):
         parser.add_argument(name, type=lambda text: Path(text).absolute())
     parser.add_argument("--experiments", nargs="+", default=["proposals", "flow_only", "lrtl"])
-    parser.add_argument("--encoded-fraction", type=float, default=1.0, help="of this checkout")
     given = parser.parse_args()
     folder = given.folder or given.work / "excerpts"
     if not given.folder:
@@ -91,9 +90,8 @@ def main() -> None:
         "tables": {"mine": given.experiments},
     }
     checkouts = {"other": given.other_checkout, "this": ROOT}
-    changes = {"presets": {"laptop": {"network": {"encoded_fraction": given.encoded_fraction}}}}
     for name, checkout in checkouts.items():
-        make_table(checkout, given.work / name, config | (changes if name == "this" else {}))
+        make_table(checkout, given.work / name, config)
     report({name: given.work / name for name in checkouts}, given.experiments)
 
 

@@ -46,6 +46,12 @@ def test_rows_by_hand(tmp_path):
     assert table.loc["r = 4"][["J", "seeds", "J_as_paper"]].isna().all(axis=None)
 
 
+def test_a_row_without_the_papers_merging_has_no_such_score(tmp_path):
+    runs = {("davis", "lrtl", 0): {"cat": CAT}}
+    row = paper_table(tmp_path, "lrtl_table5", {"r = 5": "lrtl"}, runs, [""]).loc["r = 5", "davis"]
+    assert row["J"] == 60 and pd.isna(row["J_as_paper"])
+
+
 def test_the_papers_figure_is_compared_with_its_merging(tmp_path):
     experiments = {"lrtl": DOG, "lrtl_published": CAT}
     runs = {("davis", name, 0): {"cat": J} for name, J in experiments.items()}

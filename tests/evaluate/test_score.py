@@ -159,6 +159,16 @@ def test_a_mask_of_no_frame_is_named(folders, name):
         score_sequence(*folders)
 
 
+def test_the_oracle_chooses_among_components_alone(folders, tmp_path):
+    """The first component has one of the objects, and the other object lies in the background."""
+    labels = np.stack([truth(t) == 1 for t in range(LENGTH)]).astype(int)
+    write_labels(tmp_path / "half.zarr", STEMS, labels)
+    for t, stem in enumerate(STEMS):
+        write_mask(folders[1] / f"{stem}.png", truth(t) > 0)
+    rows = score_sequence(*folders[:2], tmp_path / "half.zarr")
+    assert {(row["J"], row["J_oracle"]) for row in rows} == {(1, 0.5)}
+
+
 def test_void_of_the_truth_counts_neither_way(folders):
     """Half of the second object is void: J by hand, whatever is predicted there."""
     ids = truth(2)

@@ -14,6 +14,7 @@ from lrtl.inference.runs import WEIGHTS
 from lrtl.inference.sequences import read_window
 from lrtl.masks.foreground import select_foreground
 from lrtl.models import dino_decoder, feature_encoder
+from lrtl.models.clusters import StoredClusters
 from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.feature_store import FeatureStore, write_features
@@ -190,6 +191,29 @@ def test_attention_helps_to_choose_components(select, affinity, moving, salient,
     labels[:, 4:12, 4:12], labels[:, 4:12, 12:20] = 1, 2
     found = select(labels, np.isin(labels, moving), np.isin(labels, salient), affinity)
     assert np.array_equal(found, np.isin(labels, expected))
+
+
+def test_stored_keys_are_clustered_and_merged_as_in_the_paper(short, network, tmp_path):
+    """Two kinds of background are alike, and so are two parts of an object."""
+    labels = np.zeros((4, 6), int)
+    labels[2:], labels[1:3, 1:3], labels[1:3, 3:5] = 1, 2, 3
+    keys = np.int8([[90, 30, 0, 0], [90, 0, 0, 0], [0, 0, 90, 30], [0, 0, 90, 0]])[labels]
+    store = FeatureStore.build(tmp_path / "f", (6, 4, 6, 4), {})
+    for t in range(6):
+        store.write(t, np.zeros((3, 32, 48)), *[keys.transpose(2, 0, 1)] * 2, np.ones((1, 4, 6)))
+    store.finish()
+    store = FeatureStore.open(store.path)
+    model = StoredClusters(replace(network, network="kmeans_dinov2", components=4))
+    logits = model(*(torch.tensor(part)[None] for part in store.read(0, "colours", "keys")))
+    clusters = logits.argmax(1)[:, 2::4, 2::4].repeat(6, 1, 1).numpy()
+    assert len({*zip(clusters[0].ravel(), labels.ravel(), strict=True)}) == 4
+    large = clusters.repeat(4, 1).repeat(4, 2)
+    components = write_labels(tmp_path / "components", short.frames, large)
+    paper = {"affinity": "dinov2", "grouping": "normalised_cut", "decision": "frame"}
+    select = select_foreground(
+        components, short, None, 1, merge_config(**paper, features=store.path)
+    )
+    assert np.array_equal(select(range(6))[3, ::4, ::4] > 0.5, labels > 1)
 
 
 def test_a_static_region_is_left_out_only_while_another_moves(select):

@@ -28,7 +28,9 @@ LOSSES = {"flow_only": "flow_loss", "tracks_only": "trajectory_loss"}
 @pytest.fixture
 def jaccard_after(motions, comet, tmp_path):
     def run(experiment, steps=STEPS, seed=0):
-        losses = LossConfig(**resolve(read_config(preset="laptop"), "davis", experiment)["losses"])
+        # A small U-Net needs the modified trajectory loss.
+        config = read_config(preset="cpu" if experiment == "tracks_only" else "laptop")
+        losses = LossConfig(**resolve(config, "davis", experiment)["losses"])
         samples = replace(SAMPLES, track_count=256, window_sides="one", moving_share=0.5)
         training = replace(
             TRAINING, steps=steps, decay_steps=STEPS, learning_rate=2e-2, checkpoint_every=STEPS

@@ -3,12 +3,14 @@
 import cv2
 import pytest
 import yaml
+from snakemake.iocontainers import Wildcards
 
 from lrtl.commands.init import init
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
-from lrtl.settings.origin import MODIFIED, OURS, PAPERS, origin
+from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
+from lrtl.settings.paths import Paths
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import resolve
 from tests.conftest import snakemake
@@ -93,6 +95,15 @@ def test_every_row_of_every_table_has_valid_settings():
             check_run(config, table["datasets"][0], name)
 
 
+def test_the_tracker_reads_the_features_of_training():
+    paths = Paths(read_config(preset="laptop", sequences="bear"))
+    job = Wildcards(fromdict={"dataset": "davis", "sequence": "bear", "tracks": "long_flow"})
+    run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
+    pattern = "results/features/{dataset}/{sequence}/{features}.zarr"
+    assert paths.features(pattern, learnt=True)(run) == [paths.matched(job)["features"]]
+    assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-420x756-0.12.zarr"]
+
+
 def test_only_a_network_with_stored_features_is_merged_by_attention():
     config = read_config(preset="laptop")
     for dataset, affinity in (("davis", "attention"), ("demo", "motion")):
@@ -107,4 +118,6 @@ def test_the_table_marks_our_additions(preset, trained):
     config = read_config(preset=preset)
     for name in (*config["tables"]["davis"], "taught"):
         of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
-        assert origin(config, "davis", name) == (trained if of_paper else OURS)
+        expected = PAPERS if name == "tracks_only" else trained  # only the flow loss is modified
+        assert origin(config, "davis", name) == (expected if of_paper else OURS)
+    assert origin(config, "davis", "kmeans_4") == BASELINE

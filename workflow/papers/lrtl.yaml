@@ -114,13 +114,7 @@ paper_tables:
       L_t: tracks_only
   lrtl_table4:
     datasets: [davis]
-    rows:
-      L_f: flow_only
-      L_t: tracks_only
-      L_f + L_t: flow_and_tracks
-      L_f + L_t + L_tau: lrtl
-      # This control is not in the paper. It clusters the same features, without any motion.
-      no motion (our control): kmeans_4
+    rows: {L_f: flow_only, L_t: tracks_only, L_f + L_t: flow_and_tracks, L_f + L_t + L_tau: lrtl}
   lrtl_table5:
     datasets: [davis]
     rows: {r = 3: rank_3, r = 4: rank_4, r = 5: lrtl, r = 6: rank_6}

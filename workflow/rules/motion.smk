@@ -4,6 +4,9 @@
 tracker_of = partial(paths.method, "tracks")
 flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
 tracks_gpu = lambda wildcards: int(ON_GPU and bool(tracker_of(wildcards).weights))
+tracks_memory = lambda job: (
+    16000 if tracker_of(job).weights else 4000 if paths.matched(job) else 2000
+)
 
 
 rule flow:
@@ -75,7 +78,7 @@ rule tracks:
         lambda wildcards: f"../../envs/{tracker_of(wildcards).environment}.yaml"
     resources:
         gpu=tracks_gpu,
-        mem_mb=memory(lambda job: 16000 if tracker_of(job).weights else 2000),
+        mem_mb=memory(tracks_memory),
         runtime=time_limit("tracks", paths.flags("tracks"), tracks_gpu, config["split"]),
     params:
         settings=paths.flags("tracks"),

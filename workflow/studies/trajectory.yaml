@@ -14,11 +14,15 @@ experiments:
   perspective_plain: {of: perspective, merge: *plain, presets: *salient}
   rec5_plain: {of: rec5, merge: *plain, presets: *salient}
   tracks_as_flow_plain: {of: tracks_as_flow, merge: *plain, presets: *salient}
-  # Eq. 4 as published, without the polynomial basis and the scale that small presets give it.
+  # Eq. 4 as published, without the polynomial basis and the scale that cpu and fast give it.
   tracks_unmodified:
     losses: {flow_weight: 0.0, smoothness_weight: 0.0, polynomial_basis: false, track_scale: 0.0}
 
 paper_tables:
+  # A control for Table 4: the same features, clustered without any motion.
+  no_motion:
+    datasets: [davis]
+    rows: {K-means: kmeans_4, L_f: flow_only, L_f + L_t + L_tau: lrtl}
   plain:
     datasets: [davis]
     rows:
