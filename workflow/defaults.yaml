@@ -208,7 +208,8 @@ training:
 # Merging groups the components into foreground and background, without ground truth. The paper uses
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.
 merge:
-  # Components are compared by motion, colour or DINO features, or with the masks of `proposals`.
+  # Components are compared by motion, colour or DINO features, or with the masks of a proposer:
+  # `proposals`, or `gap_proposals`, which also finds slow objects.
   # dinov2 compares stored features. attention chooses the components that DINOv2 attends to most.
   affinity: motion
   # Feature similarities are at least this large (released: 1.0e-6).
@@ -225,7 +226,7 @@ merge:
   outlines: components
   # Temporal smoothing radius in frames. 0 disables smoothing, as in the papers.
   steady: 0
-  # With affinity proposals, the proposals are blended into the foreground with this weight.
+  # With a proposer as the affinity, its masks are blended into the foreground with this weight.
   proposed: 0.0
   # A foreground that moves less against the background, in pixels at 854 x 480, is dropped.
   still: 0.0
@@ -375,9 +376,9 @@ presets:
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
-    # These tracks suit Eq. 4 and its windows as published.
+    # These tracks suit the paper's windows. Eq. 4 only gets a scale, as the flow loss does.
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
-    losses: {flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
     training:
       steps: 600
@@ -391,7 +392,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: {<<: *looks, steady: 0, outlines: learned}
+    merge: {affinity: gap_proposals, steady: 0, outlines: learned}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:

@@ -32,7 +32,7 @@ from lrtl.postprocess.regions import NEARBY_FRAMES
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.window import OnDemand, Window
-from lrtl.settings.methods import SEE_FLOW
+from lrtl.settings.methods import PROPOSERS, SEE_FLOW
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 
 logger = logging.getLogger(__name__)
@@ -107,7 +107,7 @@ def read_window(
     count, size = len(video.frames), tuple(store.attributes["size"])
     foreground = select_foreground(store, video, flow, gap, config)
     from_flow = store.attributes.get("network") in SEE_FLOW
-    is_blended = config.proposed and config.affinity == "proposals" and not from_flow
+    is_blended = config.proposed and config.affinity in PROPOSERS and not from_flow
     steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
 
     def proposals(frames: range) -> np.ndarray:

@@ -19,13 +19,15 @@ from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES, TELL_APART
+from lrtl.settings.methods import AFFINITIES, PROPOSERS, TELL_APART
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
 
 BLOCK = 64  # frames whose components and flow are held together
-UNATTENDED_WEIGHT = 0.05  # of the proposals, where DINOv2 pays little attention
+# The weight of the proposals where DINOv2 pays little attention. The proposer of one gap takes
+# ripples for objects. That of several gaps seldom does, so it can outvote the attention.
+UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.4}
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -82,7 +84,7 @@ def decide(
             "%s: %d frames are too few for flow at the stored gaps", sequence.name, count
         )
         return np.zeros((1, said[0].shape[1]), bool)
-    if config.affinity == "proposals":
+    if config.affinity in PROPOSERS:
         return like_proposals(*said, config.decision)
     if config.affinity == "attention":
         return most_salient(said[0], said[1], config.decision)
@@ -104,7 +106,7 @@ def by_proposals(
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
     has_objects = components.attributes.get("network") in TELL_APART  # keep all, salient or not
-    return bool(config.features) and config.affinity == "proposals" and not has_objects
+    return bool(config.features) and config.affinity in PROPOSERS and not has_objects
 
 
 def by_attention(
@@ -240,5 +242,5 @@ def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> T
 
 def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
     """Weight the proposals (n, h, w) by attention, of which ripples and reflections get little."""
-    weights = read_salient(config, frames, size).clamp(min=UNATTENDED_WEIGHT)
+    weights = read_salient(config, frames, size).clamp(min=UNATTENDED_WEIGHT[config.affinity])
     return weights * read_proposals(config, frames, size)

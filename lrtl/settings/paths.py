@@ -19,6 +19,7 @@ from lrtl.settings.methods import (
     MERGING,
     NETWORKS,
     PRETRAINED,
+    PROPOSERS,
     READ_FEATURES,
     REFINE,
     SEE_FLOW,
@@ -301,9 +302,9 @@ class Paths:
         """Input: `every` store of proposals a job merges by: its own, or of the first seed."""
 
         def of(wildcards: Any) -> list[str]:
-            if self.settings(wildcards)["merge"]["affinity"] != "proposals":
+            if (proposer := self.settings(wildcards)["merge"]["affinity"]) not in PROPOSERS:
                 return []
-            run = f"proposals/seed{first_seed(self.config, wildcards.dataset)}"
+            run = f"{proposer}/seed{first_seed(self.config, wildcards.dataset)}"
             if self.architecture(wildcards) in PRETRAINED:
                 run = "{components}/seed{seed}"
             return self.every(pattern.replace("{run}", run))(wildcards)

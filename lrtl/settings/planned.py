@@ -4,7 +4,15 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from lrtl.settings.methods import PRETRAINED, READ_FEATURES, REFINE, SEE_FLOW, SYNTHETIC, TELL_APART
+from lrtl.settings.methods import (
+    PRETRAINED,
+    PROPOSERS,
+    READ_FEATURES,
+    REFINE,
+    SEE_FLOW,
+    SYNTHETIC,
+    TELL_APART,
+)
 from lrtl.settings.resolve import components_of, resolve, run_of, stores_of, tracks_follow
 from lrtl.settings.stages import CLUSTERED, SECTIONS
 from lrtl.settings.types import explain, require
@@ -46,7 +54,7 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         merge.affinity,
         f"another affinity, because {network.network} has no stored features",
     )
-    is_grouped = merge.affinity not in ("proposals", "attention")
+    is_grouped = merge.affinity not in (*PROPOSERS, "attention")
     compared = is_grouped and merge.grouping == "correlation_clustering"
     require(
         not compared or network.components <= CLUSTERED,
