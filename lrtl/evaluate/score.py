@@ -40,7 +40,7 @@ def score_masks(
         dataset: the name of the dataset, such as davis.
         data: the folder of prepared sequences. The default is results/datasets/DATASET.
         names: the sequences to score, separated by commas. The default is all with ground truth.
-        components: a folder with a component store for each sequence. It adds J_oracle, the score
+        components: a folder with a component store for each sequence. It adds J_union, the score
             of the union of components that best matches the ground truth.
         out: or -o, a CSV file for the scores, with one row per frame. By default none is written.
         experiment: the experiment's name, which is recorded in the CSV file.
@@ -78,11 +78,11 @@ def score(
     """Score masks in DAVIS's layout; arguments are folders in the same order of sequences.
 
     Columns: `sequence, frame, object`; `J` of the mask as predicted, `J_gt_choice` the better of
-    the mask and its complement (the papers' matching), with `components` `J_oracle`, the best union
-    of components, which post-processing may exceed; `F`, the boundary measure of the mask; all per
-    frame, 0 to 1; `benchmark` and `released`, whether the frame counts under the data set's own
-    protocol (DAVIS's leaves out first and last) and under the released code's: see `counts` of its
-    module.
+    the mask and its complement (the papers' matching), with `components` `J_union`, the best union
+    of components, which tables report as their oracle, and `J_oracle`, the best of these three;
+    `F`, the boundary measure of the mask; all per frame, 0 to 1; `benchmark` and `released`,
+    whether the frame counts under the data set's own protocol (DAVIS's leaves out first and last)
+    and under the released code's: see `counts` of its module.
 
     Raises:
         ValueError: a prediction is missing, of no frame, of another size, in colour or grey with
@@ -156,8 +156,8 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
             "J_gt_choice": max(value, complement),
         }
         if store is not None:
-            labels = store.labels(stem, size)
-            row["J_oracle"] = oracle_jaccard(labels[seen], truth[seen])
+            union = oracle_jaccard(store.labels(stem, size)[seen], truth[seen])
+            row |= {"J_oracle": max(value, complement, union), "J_union": union}
         row["F"] = boundary_measure(mask, truth)
         rows.append(row | protocols)
     _say_objects(masks, sorted(found - {0}))

@@ -47,7 +47,7 @@ TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
     "multi_flow": Method("lrtl.motion.trackers.multi:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
-    "long_flow": Method("lrtl.motion.trackers.long.tracker:LongFlow.open"),
+    "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),

@@ -11,6 +11,7 @@ from PIL import Image
 
 from lrtl.datasets.layout import write_sequence
 from lrtl.evaluate.score import check_sequences, score, score_sequence
+from lrtl.evaluate.tables import sequence_figures
 from lrtl.files.images import write_mask
 from tests.conftest import write_labels
 
@@ -23,6 +24,7 @@ COLUMNS = [
     "J",
     "J_gt_choice",
     "J_oracle",
+    "J_union",
     "F",
     "benchmark",
     "released",
@@ -166,7 +168,8 @@ def test_the_oracle_chooses_among_components_alone(folders, tmp_path):
     for t, stem in enumerate(STEMS):
         write_mask(folders[1] / f"{stem}.png", truth(t) > 0)
     rows = score_sequence(*folders[:2], tmp_path / "half.zarr")
-    assert {(row["J"], row["J_oracle"]) for row in rows} == {(1, 0.5)}
+    assert {(row["J"], row["J_union"]) for row in rows} == {(1, 0.5)}
+    assert sequence_figures(pd.DataFrame(rows))["J_oracle"].tolist() == [50]
 
 
 def test_void_of_the_truth_counts_neither_way(folders):

@@ -118,6 +118,5 @@ def test_the_table_marks_our_additions(preset, trained):
     config = read_config(preset=preset)
     for name in (*config["tables"]["davis"], "taught"):
         of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
-        expected = PAPERS if name == "tracks_only" else trained  # only the flow loss is modified
-        assert origin(config, "davis", name) == (expected if of_paper else OURS)
+        assert origin(config, "davis", name) == (trained if of_paper else OURS)
     assert origin(config, "davis", "kmeans_4") == BASELINE

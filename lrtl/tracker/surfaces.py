@@ -12,7 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.motion.affine import affine_moments, affine_steps
-from lrtl.motion.trackers.long.fields import LOST
+from lrtl.tracker.fields import LOST
 
 CELLS = 2  # along the side of a patch of features; guesses are made per cell
 SHARPNESS = 12.0  # of the affinity, per unit of the features' cosine

@@ -11,9 +11,9 @@ from lrtl.datasets.layout import Sequence
 from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.store import FlowStore
 from lrtl.motion.trackers.chained import about_flow
-from lrtl.motion.trackers.long.fields import LOST, follow_field, is_inside
-from lrtl.motion.trackers.long.links import REACH, Links
 from lrtl.settings.stages import TracksConfig
+from lrtl.tracker.fields import LOST, follow_field, is_inside
+from lrtl.tracker.links import REACH, Links
 
 TOGETHER = 16.0  # squared pixels within which other ways are averaged with the most certain one
 KEY_SHARE = 0.2  # of a key frame's variance, which counts against the chain that starts there
@@ -27,7 +27,7 @@ class LongFlow:
     again after an occlusion. A hidden point moves with its surface. The choice between chains by
     their uncertainty follows MFT (Neoral, Serych and Matas 2024). Nothing here is trained.
 
-    Points are arrays (3, N) of x, y and variance; see `lrtl.motion.trackers.long.fields`.
+    Points are arrays (3, N) of x, y and variance; see `lrtl.tracker.fields`.
     """
 
     def __init__(self, video: Sequence, flow: FlowStore, features: FeatureStore) -> None:

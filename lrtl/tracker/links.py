@@ -15,8 +15,8 @@ from lrtl.machine.device import device
 from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.chaining import pixel_grid
 from lrtl.motion.store import FlowStore
-from lrtl.motion.trackers.long.fields import Matcher, compose, fuse, step_field
-from lrtl.motion.trackers.long.surfaces import CELLS, Surfaces, fill_lost, of_cells
+from lrtl.tracker.fields import Matcher, compose, fuse, step_field
+from lrtl.tracker.surfaces import CELLS, Surfaces, fill_lost, of_cells
 
 KEY_STRIDE = 4  # frames between key frames; the last frame is one too
 REACH = 6  # later key frames that each is linked with

@@ -13,10 +13,10 @@ from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.trackers.chained import ChainedFlow
-from lrtl.motion.trackers.long import fields, links
-from lrtl.motion.trackers.long.surfaces import Surfaces
-from lrtl.motion.trackers.long.tracker import LongFlow
 from lrtl.motion.tracks import track_sequence
+from lrtl.tracker import fields, links
+from lrtl.tracker.long_flow import LongFlow
+from lrtl.tracker.surfaces import Surfaces
 from tests.conftest import tracks_config
 
 SIZE, FRAMES = (96, 192), 22
@@ -135,7 +135,7 @@ def test_only_the_window_is_kept_in_memory(scene):
 
 
 def test_windows_may_be_longer_than_the_links(scene, monkeypatch):
-    monkeypatch.setattr("lrtl.motion.trackers.long.tracker.REACH", 2)
+    monkeypatch.setattr("lrtl.tracker.long_flow.REACH", 2)
     points = np.float32([[170, 170], [10, 85]])
     for frame, other in ((1, 21), (21, 1)):
         positions, visible = LongFlow.open(*scene).track(points, frame, 0, FRAMES - 1)
