@@ -43,7 +43,7 @@ from lrtl.settings.resolve import (
     stores_of,
     tracks_follow,
 )
-from lrtl.settings.stages import CELL, PACE, PATCH, LossConfig, NetworkConfig
+from lrtl.settings.stages import CELL, PACE, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
 
 
 def features_for(size: list[int]) -> str:
@@ -200,7 +200,8 @@ class Paths:
             trained = NetworkConfig(**network)
             size = (trained if learnt else trained.at_inference).frame_size
             name = "dinov2-{}x{}".format(*size)
-            if size != trained.frame_size and trained.encoded_fraction < 1:
+            is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
+            if size != trained.frame_size and is_large and trained.encoded_fraction < 1:
                 name += f"-{trained.encoded_fraction:g}"
             return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
 

@@ -33,6 +33,7 @@ OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing 
 MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
 INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
+UPDATED_PATCHES = 256  # in a frame with fewer, encoding only some of them saves little
 
 EncodedFraction = Annotated[float, Field(ge=0.01, le=1)]
 
@@ -203,8 +204,8 @@ class NetworkConfig:
     encoded_fraction: EncodedFraction = 1.0
     """Smallest fraction of a frame's patches that DINOv2 encodes for `dino_decoder`'s inference.
 
-    Below 1, the features of the other patches follow the flow from the previous frame. Training
-    always uses exact features.
+    Below 1, the features of the other patches follow the flow from the previous frame. Training,
+    and frames of fewer than 256 patches, always have exact features.
     """
 
     def __post_init__(self) -> None:

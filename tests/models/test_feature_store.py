@@ -179,6 +179,8 @@ def select(short, tmp_path):
 @pytest.mark.parametrize(
     ("affinity", "moving", "salient", "expected"),
     [
+        ("gap_proposals", [1, 2], [2], [2]),
+        ("gap_proposals", [1], [1, 2], [1]),
         ("proposals", [1, 2], [1, 2], [1, 2]),
         ("proposals", [1, 2], [2], [2]),  # an object and its wake
         ("proposals", [1], [1, 2], [1]),  # a passing and a parked car
@@ -191,6 +193,12 @@ def test_attention_helps_to_choose_components(select, affinity, moving, salient,
     labels[:, 4:12, 4:12], labels[:, 4:12, 12:20] = 1, 2
     found = select(labels, np.isin(labels, moving), np.isin(labels, salient), affinity)
     assert np.array_equal(found, np.isin(labels, expected))
+
+
+def test_a_large_object_without_attention_outvotes_a_small_salient_one(select):
+    labels = np.zeros((6, 16, 24), int)
+    labels[:, 4:12, 4:16], labels[:, 4:8, 16:20] = 1, 2
+    assert select(labels, labels > 0, labels == 2, "gap_proposals")[labels == 1].all()
 
 
 def test_stored_keys_are_clustered_and_merged_as_in_the_paper(short, network, tmp_path):
