@@ -9,10 +9,12 @@ from lrtl.commands.init import init
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
+from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
 from lrtl.settings.paths import Paths
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import resolve
+from lrtl.workflow.costs import read_costs
 from tests.conftest import snakemake
 from tests.models.published import dinov2
 from tests.small import read_config
@@ -102,6 +104,10 @@ def test_the_tracker_reads_the_features_of_training():
     pattern = "results/features/{dataset}/{sequence}/{features}.zarr"
     assert paths.features(pattern, learnt=True)(run) == [paths.matched(job)["features"]]
     assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-420x756-0.12.zarr"]
+
+
+def test_every_choice_of_foreground_has_a_cost():
+    assert {method for verb, method, _ in read_costs() if verb == "merge"} >= AFFINITIES.keys()
 
 
 def test_only_a_network_with_stored_features_is_merged_by_attention():
