@@ -13,7 +13,6 @@ from lrtl.datasets.registry import DATASETS, datasets_of
 from lrtl.settings.methods import (
     ESTIMATORS,
     FOLLOW_FLOW,
-    READ_FEATURES,
     RIGID,
     SHIPPED,
     SYNTHETIC,
@@ -112,9 +111,7 @@ def _merge_of(config: dict, experiment: str) -> dict:
 def merged_as_papers(config: dict) -> dict[str, dict]:
     """The experiments `as_paper` speaks of, for every row of a paper's table."""
     rows = [name for table in config["paper_tables"].values() for name in table["rows"].values()]
-    has_features = resolve(config, "davis")["network"]["network"] in READ_FEATURES
-    merge = {"affinity": "dinov2" if has_features else "dino_vitb8"} | (config["paper_merge"] or {})
-    merged = {}
+    merge, merged = config["paper_merge"], {}
     for name in rows:
         if as_paper(config, name) != name:
             has_crf = _merge_of(config, name).get("outlines") == "crf"  # which GWM reports too

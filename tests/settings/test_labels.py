@@ -4,6 +4,7 @@ import pandas as pd
 import pytest
 
 from lrtl.settings.labels import NAMED, row_labels, with_paper_merging
+from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers, resolve
 from lrtl.settings.stages import MergeConfig
 from tests.small import read_config
@@ -41,7 +42,7 @@ def test_a_replaced_row_says_what_was_run(preset, table, first):
 
 def test_the_papers_merging_has_no_post_processing_at_any_preset():
     for preset in read_config()["presets"]:
-        config = read_config(preset=preset)
+        config = layered(ROOT, overrides={"preset": preset})
         config["experiments"] |= merged_as_papers(config)
         name = with_paper_merging(config, "davis", "lrtl")
         merge = MergeConfig(**resolve(config, "davis", name)["merge"])
@@ -51,8 +52,10 @@ def test_the_papers_merging_has_no_post_processing_at_any_preset():
 
 
 def test_a_stated_affinity_is_kept_at_laptop():
-    config = read_config(preset="laptop", paper_merge={"affinity": "dino_vits8"})
-    assert merged_as_papers(config)["lrtl_as_paper"]["merge"]["affinity"] == "dino_vits8"
+    config = layered(
+        ROOT, overrides={"preset": "laptop", "paper_merge": {"affinity": "dino_vitb8"}}
+    )
+    assert merged_as_papers(config)["lrtl_as_paper"]["merge"]["affinity"] == "dino_vitb8"
 
 
 @pytest.mark.parametrize(

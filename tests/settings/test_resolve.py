@@ -116,8 +116,7 @@ def test_a_training_has_the_network_whose_weights_it_begins_with(config):
 
 def test_rows_of_papers_are_merged_as_papers_do(config):
     merged = merged_as_papers(config)
-    merge = config["paper_merge"] | {"affinity": "dino_vitb8"}
-    assert merged["rank_3_as_paper"] == {"of": "rank_3", "merge": merge}
+    assert merged["rank_3_as_paper"] == {"of": "rank_3", "merge": config["paper_merge"]}
     assert as_paper(config, "lrtl_published") == "lrtl_published"  # says itself how it is merged
     assert as_paper(config, "refined_adapted") == "refined_adapted"  # as what it is of does
     assert as_paper(config, "lrtl") == "lrtl_as_paper"
@@ -126,7 +125,7 @@ def test_rows_of_papers_are_merged_as_papers_do(config):
     assert merged_as_papers(config | {"paper_merge": None}) == {}
     table = {"datasets": ["davis"], "rows": {"GWM with a CRF": "gwm_crf"}}
     merged = merged_as_papers(config | {"paper_tables": {"own": table}})
-    assert merged["gwm_crf_as_paper"]["merge"] == merge | {"outlines": "crf"}
+    assert merged["gwm_crf_as_paper"]["merge"] == config["paper_merge"] | {"outlines": "crf"}
 
 
 def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):

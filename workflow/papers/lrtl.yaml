@@ -83,9 +83,10 @@ experiments:
     training: *maskformer
 
 # Every row of a paper's table is also scored with the paper's merging, and without post-processing.
-# Unless you state an affinity, it is dino_vitb8, or dinov2 at a preset that stores those features.
+# At the preset laptop, the affinity is dinov2 unless your own config states one.
 # null skips that score, and needs no DINO weights.
 paper_merge:
+  affinity: dino_vitb8
   affinity_floor: 1.0e-12
   grouping: normalised_cut
   decision: frame
