@@ -81,7 +81,7 @@ def score(
     the mask and its complement (the papers' matching), with `components` `J_union`, the best union
     of components, which tables report as their oracle, and `J_oracle`, the best of these three;
     `F`, the boundary measure of the mask; all per frame, 0 to 1; `benchmark` and `released`,
-    whether the frame counts under the data set's own protocol (DAVIS's leaves out first and last)
+    whether the frame counts under the dataset's own protocol (DAVIS's leaves out first and last)
     and under the released code's: see `counts` of its module.
 
     Raises:
