@@ -20,7 +20,8 @@ MATCH_VARIANCE = 0.15  # of a match between key frames, at least
 INCONSISTENCY = 2.0  # variance of a match per squared pixel of its forward-backward error
 COLOUR_ERROR = 0.002  # likewise per squared grey level of its photometric error
 DISAGREEMENT = 0.25  # likewise per squared pixel that it lies from a chain that is not lost
-FOUND_COLOUR_ERROR = 0.03  # added to `COLOUR_ERROR` for a match that no chain confirms
+FOUND_VARIANCE = 1.0  # added to the variance of a match that no chain confirms
+FOUND_COLOUR_ERROR = 0.03  # added to `COLOUR_ERROR` for such a match
 ROW = 4096  # points that are sampled in a row; OpenCV takes fewer than 2^15
 
 
@@ -66,13 +67,12 @@ def fuse(
     change, known = there - chained[..., :2], chained[..., 2]
     difference = cv2.absdiff(frames[0], _at_targets(frames[1], there))
     colour_error = cv2.blur(cv2.cvtColor(difference, cv2.COLOR_RGB2GRAY), (5, 5)).astype(np.float32)
+    unconfirmed = FOUND_VARIANCE + FOUND_COLOUR_ERROR * colour_error**2
     variance = (
         MATCH_VARIANCE
         + INCONSISTENCY * cv2.blur(_squares(there + _at_targets(back, there)), (3, 3))
         + COLOUR_ERROR * colour_error**2
-        + np.where(
-            known < LOST, DISAGREEMENT * _squares(change), 1 + FOUND_COLOUR_ERROR * colour_error**2
-        )
+        + np.where(known < LOST, DISAGREEMENT * _squares(change), unconfirmed)
     )
     is_match = (variance < LOST) & _stays_inside(there)
     gain = is_match * np.where(known < LOST, known / (known + variance), np.float32(1))

@@ -17,6 +17,7 @@ from lrtl.tracker.links import REACH, Links
 
 TOGETHER = 16.0  # squared pixels within which other ways are averaged with the most certain one
 KEY_SHARE = 0.2  # of a key frame's variance, which counts against the chain that starts there
+START_SHARE = 0.1  # of the variance at which a way starts, which ranks ways that are all lost
 GUESS_WEIGHT = 0.01  # of the interpolation between key frames, in inverse squared pixels
 
 
@@ -139,7 +140,7 @@ def _most_certain(starts: np.ndarray, ends: np.ndarray) -> np.ndarray:
 
     Of ways that are all lost, the one that started best has the best guess.
     """
-    cost = np.minimum(ends[:, 2], LOST) + 0.1 * np.minimum(starts[:, 2], 100 * LOST) + 1e-3
+    cost = np.minimum(ends[:, 2], LOST) + START_SHARE * np.minimum(starts[:, 2], 100 * LOST) + 1e-3
     cost += LOST * (starts[:, 2] > LOST)
     best = np.take_along_axis(ends, cost.argmin(0)[None, None], 0)[0]
     weights = (np.square(ends - best)[:, :2].sum(1) < TOGETHER) / cost**2

@@ -107,7 +107,8 @@ def test_the_tracker_reads_the_features_of_training():
 
 
 def test_every_choice_of_foreground_has_a_cost():
-    assert {method for verb, method, _ in read_costs() if verb == "merge"} >= AFFINITIES.keys()
+    with_cost = {method for subcommand, method, _ in read_costs() if subcommand == "merge"}
+    assert with_cost >= AFFINITIES.keys()
 
 
 def test_only_a_network_with_stored_features_is_merged_by_attention():
