@@ -21,7 +21,7 @@ from lrtl.datasets.annotations import Annotations
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     MASK_WORD,
-    SPLIT_VIDEO,
+    MOVE_VIDEO,
     LayoutError,
     and_more,
     check_sequence,
@@ -113,6 +113,8 @@ class Folder:
 
     def _list(self) -> None:
         root = self.root
+        if root.is_file():
+            raise LayoutError(f"{root} is not a folder; set `folder` to the folder that holds it")
         if not root.is_dir():
             raise LayoutError(
                 f"{root} is not a folder; correct `folder` in the config, or mount it"
@@ -137,14 +139,14 @@ class Folder:
         found = [*entries(self.frames), *entries(self.root)]
         expected = f"expected frames in {self.frames}/SEQUENCE/"
         if movies := [*filter(is_video, found)]:
-            return f"{movies[0]} is a video; {expected}, so {SPLIT_VIDEO}"
+            return f"{movies[0]} is a video; {expected}. Otherwise {MOVE_VIDEO}"
         if self.root.name == FRAMES or self.root.parent.name == FRAMES:
             return f"{self.root} is inside a dataset; set `folder` to the folder that has {FRAMES}"
         nested = [path for path in subfolders(self.root) if (path / FRAMES).is_dir()]
         if nested:
             return f"{self.root} has no {FRAMES}; set `folder` to {nested[0]}"
         found = [path for path in found if path not in (self.frames, self.root / ANNOTATIONS)]
-        return f"{self.root} has no sequences; {expected}" + (
+        return f"{self.root} has no sequences; {expected} or videos" + (
             f", and found {and_more(found)}" if found else ""
         )
 
@@ -167,7 +169,7 @@ class Folder:
         """Describe what lies beside the sequences, and may be meant as one or as annotations."""
         places = dict.fromkeys([self.frames, self.root / FRAMES, self.root])
         if movies := [path for place in places for path in entries(place) if is_video(path)]:
-            yield f"Left out: {and_more(movies)}; to use it, {SPLIT_VIDEO}"
+            yield f"Left out: {and_more(movies)}; to use it, {MOVE_VIDEO}"
         loose = frames_in(self.frames)
         for level in (self.frames, self.annotations):
             if level.parent != self.root:

@@ -19,7 +19,7 @@ CLUTTER = re.compile(
 )
 MASK_WORD = re.compile(r"annot|mask|label|truth|segmentation|(?<![a-z])(gt|seg)(?![a-z])", re.I)
 DIGITS = re.compile(r"\d+")
-SPLIT_VIDEO = "split a video into frames, as with `ffmpeg -i VIDEO -q:v 2 SEQUENCE/%05d.jpg`"
+MOVE_VIDEO = "put videos in a dataset folder of their own, without JPEGImages"
 
 
 class LayoutError(ValueError):
@@ -77,6 +77,17 @@ def check_sequence(frames: Path, annotations: Path | None) -> list[str]:
     if len(images) < 2:
         raise LayoutError(_too_few(frames, images))
     mixed = _check_patterns(images)
+    check_masks(masks, images)
+    if not masks and (nested := [m for sub in subfolders(annotations) for m in masks_in(sub)]):
+        raise LayoutError(
+            f"{nested[0]} is in a subfolder; join the objects of a frame in one mask, such as "
+            f"{annotations}/{images[0].stem}.png"
+        )
+    return [*mixed, *_left_out(frames, images, annotations, masks)]
+
+
+def check_masks(masks: list[Path], images: list[Path]) -> None:
+    """Raise a LayoutError unless every mask is lossless, and is the only one of some frame."""
     stems = dict.fromkeys(path.stem for path in images)
     for path in masks:
         if path.suffix.lower() in LOSSY_SUFFIXES:
@@ -87,12 +98,6 @@ def check_sequence(frames: Path, annotations: Path | None) -> list[str]:
         if path.stem not in stems:
             raise LayoutError(_without_frame(path, images))
     _check_distinct(masks, "remove one")
-    if not masks and (nested := [m for sub in subfolders(annotations) for m in masks_in(sub)]):
-        raise LayoutError(
-            f"{nested[0]} is in a subfolder; join the objects of a frame in one mask, such as "
-            f"{annotations}/{images[0].stem}.png"
-        )
-    return [*mixed, *_left_out(frames, images, annotations, masks)]
 
 
 def _check_distinct(paths: list[Path], remedy: str) -> None:
@@ -109,7 +114,7 @@ def _too_few(folder: Path, images: list[Path]) -> str:
     if nested := [path for path in others if frames_in(path)]:
         return f"{nested[0]} is a subfolder; move its frames up, or make it a sequence of its own"
     if movies := [*filter(is_video, others)]:
-        return f"{movies[0]} is not read as frames; {SPLIT_VIDEO}"
+        return f"{movies[0]} is not read as frames; {MOVE_VIDEO}"
     if len(others) > 1:
         return f"{and_more(others)} are in no known image format; save frames such as {expected}"
     return (
@@ -165,7 +170,7 @@ def _left_out(
     stems, annotated = ({path.stem for path in paths} for paths in (images, masks))
     beside = [path for path in entries(frames) if path not in used]
     if movies := [*filter(is_video, beside)]:
-        yield f"Left out: {and_more(movies)}; {SPLIT_VIDEO}"
+        yield f"Left out: {and_more(movies)}; {MOVE_VIDEO}"
     others = [path for path in beside if path not in movies]
     unread = [p for p in others if masks_in(p) or (p.stem not in stems and _pattern(p) in patterns)]
     if unread:

@@ -21,15 +21,17 @@ from types import ModuleType
 from typing import Any
 
 from lrtl.datasets import clips, davis, davis17m, demo, fbms59, segtrackv2, sprites, ytvos18m
-from lrtl.datasets.folder import Folder, prepare_folder
+from lrtl.datasets.folder import prepare_folder
+from lrtl.datasets.listing import is_video
 from lrtl.datasets.stills import BENCHMARKS
+from lrtl.datasets.video_folder import open_folder, prepare_video
 
 MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, clips)
 DATASETS: dict[str, ModuleType] = {module.NAME: module for module in MODULES}
 ARCHIVES = {name: at for module in MODULES for name, at in module.ARCHIVES.items()}
 ARCHIVES |= {name: at for images in BENCHMARKS.values() for name, at in images.archives.items()}
 
-_listed = cache(Folder)
+_listed = cache(open_folder)
 
 
 def folders_of(config: dict[str, Any]) -> dict[str, Path]:
@@ -68,10 +70,12 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
         sequence: the name of the sequence, such as blackswan.
         out: the folder to write, `results/datasets/{dataset}/{sequence}`.
         archive: the archives that hold the sequence; a synthetic dataset needs none. For a user's
-            dataset, the folder of frames, followed by the folder of annotations if there is one.
+            dataset, a video or a folder of frames, followed by any folder of annotations.
     """
     if dataset not in DATASETS and archive and archive[0].is_dir():
         return prepare_folder(dataset, sequence, out, *archive)
+    if dataset not in DATASETS and archive and is_video(archive[0]):
+        return prepare_video(dataset, sequence, out, *archive)
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
     if not archive and (names := getattr(DATASETS[dataset], "ARCHIVES", None)):

@@ -92,7 +92,7 @@ class Dataset(Sections):
 
     seeds: Seeds | None = None
     folder: str | None = None
-    """The folder of a dataset of your own, with `JPEGImages/` and optionally `Annotations/`."""
+    """The folder of a dataset of your own, with videos or `JPEGImages/`, and any `Annotations/`."""
 
 
 class AtPreset(Learnt):

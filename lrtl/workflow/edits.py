@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from lrtl.datasets.folder import Folder
 from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.video_folder import open_folder
 from lrtl.files.code import code_of
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, RIGID, TRACKERS
 from lrtl.settings.subcommands import FUNCTIONS
@@ -22,7 +22,8 @@ def modules_of(job: Job) -> tuple[str, ...]:
     functions = [FUNCTIONS[command.verb], *(method.code for method in methods if method)]
     modules = [function.partition(":")[0] for function in functions]
     if (dataset := command.value("dataset")) and dataset not in RIGID:
-        modules.append(DATASETS[dataset].__name__ if dataset in DATASETS else Folder.__module__)
+        reader = DATASETS[dataset].__name__ if dataset in DATASETS else open_folder.__module__
+        modules.append(reader)
     return tuple(modules)
 
 

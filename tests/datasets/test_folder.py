@@ -143,9 +143,10 @@ def test_a_sequence_that_is_named_like_masks_gives_a_warning(root, caplog):
     assert "JPEGImages/a_masks" in caplog.text
 
 
-def test_a_folder_of_videos_gets_the_remedy(tmp_path):
-    (tmp_path / "b.mp4").touch()
-    with pytest.raises(ValueError, match=r"b\.mp4.*ffmpeg"):
+def test_videos_in_place_of_folders_of_frames_get_the_remedy(tmp_path):
+    (tmp_path / "JPEGImages").mkdir()
+    (tmp_path / "JPEGImages/b.mp4").touch()
+    with pytest.raises(ValueError, match=r"b\.mp4.*without JPEGImages"):
         check(tmp_path)
 
 

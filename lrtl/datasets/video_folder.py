@@ -1,0 +1,110 @@
+"""A user's dataset of video files. Each file is a sequence, and any masks are in `Annotations/`."""
+
+import logging
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from lrtl.datasets.annotations import Annotations
+from lrtl.datasets.folder import ANNOTATIONS, FRAMES, READER, Folder
+from lrtl.datasets.layout import write_sequence
+from lrtl.datasets.listing import (
+    and_more,
+    check_masks,
+    entries,
+    frames_in,
+    is_video,
+    masks_in,
+    subfolders,
+)
+from lrtl.files.images import encode_jpeg
+from lrtl.files.sources import recorded_sha256
+from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
+from lrtl.media.paths import folded, safe_name
+
+# A folder that has one of these holds a dataset of frames, or videos that lrtl wrote.
+NOT_SEARCHED = (FRAMES, "pipeline/instant", "pipeline/together", "pictures/*/motion")
+
+logger = logging.getLogger(__name__)
+
+
+def open_folder(root: Path) -> Folder:
+    """List a user's dataset: its folders of frames if it has `JPEGImages`, or else its videos."""
+    try:
+        has_videos = any(videos_in(root))
+    except OSError:  # `Folder` reports it
+        has_videos = False
+    return VideoFolder(root) if has_videos else Folder(root)
+
+
+def videos_in(folder: Path, above: frozenset[Path] = frozenset()) -> Iterator[Path]:
+    """Yield the videos at any depth below a folder."""
+    if folder.resolve() in above or any(any(folder.glob(mark)) for mark in NOT_SEARCHED):
+        return
+    for path in entries(folder):
+        if is_video(path):
+            yield path
+        elif path.is_dir() and path.name != ANNOTATIONS:
+            yield from videos_in(path, above | {folder.resolve()})
+
+
+class VideoFolder(Folder):
+    """The videos of a folder. A sequence is named after its file's path, as `cam1_dog`."""
+
+    def archive_of(self, sequence: str) -> list[str]:
+        """Name a sequence's video, and the folder of its annotations if it has any."""
+        self.check(whole=False)
+        annotations = [self.annotations / sequence] * (sequence in self.SCORED)
+        return [str(path) for path in (self.videos[sequence], *annotations)]
+
+    def _list(self) -> None:
+        self.frames, self._misnamed = self.root, []
+        self.videos: dict[str, Path] = {}
+        taken: dict[str, Path] = {}
+        for video in videos_in(self.root):
+            name = safe_name("_".join(video.relative_to(self.root).with_suffix("").parts))
+            name = f"_{name[1:]}" if name.startswith("-") else name
+            if (other := taken.setdefault(folded(name), video)) == video:
+                self.videos[name] = video
+            else:
+                self._misnamed.append(f"{other} and {video} would both be {name}; rename one")
+        self.SEQUENCES = tuple(self.videos)
+        self.SCORED = tuple(name for name in self.videos if masks_in(self.annotations / name))
+        for path in entries(self.annotations):
+            if path.name not in self.videos and (masks_in(path) or path.suffix.lower() == ".png"):
+                self._misnamed.append(
+                    f"{path} belongs to no video; put masks in {self.annotations}/SEQUENCE/, where "
+                    f"SEQUENCE is one of {', '.join(self.videos)}"
+                )
+        others = [p for p in subfolders(self.root) if p != self.annotations and frames_in(p)[1:]]
+        self._unread = [f"Left out: the images in {and_more(others)}"] if others else []
+
+
+def prepare_video(
+    dataset: str, sequence: str, out: Path, video: Path, annotations: Path | None = None
+) -> None:
+    """Lay out all frames of a video as a sequence, and report what was read.
+
+    Raises:
+        ValueError: the video is damaged, or an annotation is ambiguous or belongs to no frame.
+    """
+    try:
+        names = [f"{frame.number:05d}" for frame in read_frames(video)]
+    except ValueError as error:
+        remedy = "For this dataset, replace the file or remove it from the folder"
+        raise ValueError(f"{error}\n{remedy}") from error
+    if len(names) < 2:
+        raise ValueError(f"{video} has only one frame; remove it from the folder")
+    frames, masks = [Path(f"{video}:", name) for name in names], masks_in(annotations)
+    check_masks(masks, frames)
+    height, width, _ = next(decode(video, logger.debug)).shape
+    truth = Annotations(masks, frames, (height, width))
+    source: dict[str, Any] = {p.name: recorded_sha256(p) for p in (video, annotations) if p}
+    source[ANNOTATIONS] = {**READER, "warnings": truth.warnings}
+    jpegs = zip(names, map(encode_jpeg, decode(video, logger.warning)), strict=True)
+    timing = frame_rate(video), aspect_of(video)
+    write_sequence(out, dataset, sequence, jpegs, truth.read(), source, *timing)
+    print(f"{dataset}/{sequence}: {len(names)} frames, {truth.summary()}", file=sys.stderr)
+    for text in truth.warnings:
+        logger.warning(text)

@@ -1,0 +1,86 @@
+"""A folder of videos as a dataset."""
+
+import numpy as np
+import pytest
+import yaml
+
+from lrtl.datasets.folder import annotation_warnings
+from lrtl.datasets.layout import Sequence
+from lrtl.datasets.registry import prepare
+from lrtl.datasets.video_folder import open_folder
+from lrtl.files.images import write_mask
+from lrtl.media.decoding import decode
+from tests.conftest import snakemake
+from tests.datasets.test_clips import scene, write_video
+
+
+def video(path, count=4):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    write_video(path, [scene(0, t) for t in range(count)])
+    return path
+
+
+def prepared(root, name):
+    sources = [root / path for path in open_folder(root).archive_of(name)]
+    prepare("mine", name, root.parent / "out" / name, sources)
+    return Sequence.open(root.parent / "out" / name)
+
+
+@pytest.fixture
+def root(tmp_path):
+    video(tmp_path / "videos/a.mp4")
+    return tmp_path / "videos"
+
+
+def test_videos_at_any_depth_get_usable_names(root):
+    for name in ("cam 1/a.MOV", "-b, {c}.mp4", "._a.mp4", "out/a.mp4", "other/b.mp4"):
+        (root / name).parent.mkdir(exist_ok=True)
+        (root / name).touch()
+    (root / "out/pipeline/instant").mkdir(parents=True)
+    (root / "other/JPEGImages").mkdir()
+    (root / "loop").symlink_to(root)
+    assert {*open_folder(root).SEQUENCES} == {"a", "cam_1_a", "_b_c_"}
+
+
+def test_a_dataset_of_frames_gains_no_sequence_from_a_video(root):
+    (root / "JPEGImages/b").mkdir(parents=True)
+    assert open_folder(root).SEQUENCES == ("b",)
+
+
+def test_the_frames_are_those_that_segment_reads_and_masks_go_by_number(root):
+    frames = [*decode(root / "a.mp4")]
+    ids = np.pad(np.full((16, 16), 2, np.uint8), [(8, side - 24) for side in frames[0].shape[:2]])
+    write_mask(root / "Annotations/a/00002.png", ids)
+    sequence = prepared(root, "a")
+    assert len(sequence.frames) == 4 and sequence.annotated == ("00002",) and sequence.rate
+    assert np.array_equal(sequence.mask(2), ids) and not annotation_warnings(sequence.folder)
+    errors = [np.abs(sequence.frame(2) - frame.astype(int)).mean() for frame in frames]
+    assert np.argmin(errors) == 2 and errors[2] < 3
+
+
+@pytest.mark.parametrize(
+    "added", ["A.mov", "Annotations/b/00000.png", "Annotations/a/00004.png", "Annotations/a/2.png"]
+)
+def test_an_ambiguous_or_misplaced_file_is_named(root, added):
+    (root / added).parent.mkdir(parents=True, exist_ok=True)
+    (root / added).touch()
+    with pytest.raises(ValueError, match=added.removesuffix("/00000.png")):
+        open_folder(root).check()
+        prepared(root, "a")
+
+
+@pytest.mark.long
+def test_the_workflow_names_a_damaged_video_before_training_and_goes_on_without_it(root, checkout):
+    whole = video(root / "cut.mp4", 30).read_bytes()
+    (root / "cut.mp4").write_bytes(whole[: len(whole) // 2])
+    config = {"preset": "short", "datasets": {"mine": {"folder": str(root)}}}
+    (checkout / "config.yaml").write_text(yaml.safe_dump(config))
+    run = snakemake(checkout, "results/runs/mine/flow_only/seed0/metrics.csv", config=())
+    assert run.returncode and str(root / "cut.mp4") in run.stdout + run.stderr
+    assert not (checkout / "logs/train").exists()
+    (root / "cut.mp4").unlink()
+    target = "results/masks/mine/proposals/seed0/a"
+    for count in (4, 6):  # another video under the same name is read again
+        video(root / "a.mp4", count)
+        assert not snakemake(checkout, target, config=()).returncode
+        assert len([*(checkout / target).glob("*.png")]) == count
