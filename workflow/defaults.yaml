@@ -371,16 +371,16 @@ presets:
     merge: &looks {affinity: proposals, steady: 5, outlines: appearance}
 
   # The papers' design without a GPU: a small decoder on DINOv2 features that are computed once.
-  laptop:
+  laptop: &laptop
     seeds: [0]
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
     # These tracks suit the paper's windows. Eq. 4 only gets a scale, as the flow loss does.
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
-    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    losses: &scaled {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
-    training:
+    training: &decoding
       steps: 600
       decay_steps: 600
       optimizer: muon
@@ -392,7 +392,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: {affinity: gap_proposals, steady: 0, outlines: learned}
+    merge: &chosen {affinity: gap_proposals, steady: 0, outlines: learned}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:
@@ -438,6 +438,12 @@ presets:
     <<: *light
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
     merge: *any_camera
+  # `laptop` with half the steps, which are enough for a few clips.
+  lrtl:
+    <<: *laptop
+    losses: {<<: *scaled, smoothness_ramp: 300}
+    training: {<<: *decoding, steps: 300, decay_steps: 300}
+    merge: {<<: *chosen, fixed_camera: detect}
   # Trains a U-Net with DINOv2 features on the flow of the clips.
   dino:
     <<: *light

@@ -4,6 +4,9 @@ stores:
   flow:
     # The flow of the preset `instant`.
     instant: {estimator: dis_fast, size: [160, 288], updates: 1, precision: float32}
+  tracks:
+    # These are enough to link objects.
+    instant: {flow: instant, tracker: chained_flow, radius: 10, stride: 4}
 
 experiments:
   # The proposer segments moving objects from RGB and flow. It is pretrained on synthetic scenes.
@@ -60,6 +63,10 @@ experiments:
   segment_refined: {of: segment, merge: {refinement: probe}}
   # SAM 2.1 was trained on masks that people annotated, so this experiment is not label-free.
   segment_sam2: {of: segment_refined, merge: {tracking: sam2}}
+
+  # `lrtl segment --quality lrtl` trains LRTL on excerpts. Only these need RAFT and long tracks.
+  lrtl_excerpts: {}
+  lrtl_clips: {of: lrtl_excerpts, flow: instant, tracks: instant, merge: {proposed: 0.0}}
 
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}

@@ -13,6 +13,7 @@ from pydantic import TypeAdapter
 import lrtl
 from lrtl import losses
 from lrtl.__main__ import app
+from lrtl.clips.qualities import QUALITIES
 from lrtl.settings.config import Config, Experiment
 from lrtl.settings.layers import ROOT, SHIPPED, layered, read_yaml
 from lrtl.settings.stages import SECTIONS
@@ -42,6 +43,9 @@ def _cli() -> Iterator[str]:
     names = re.findall(r"^## lrtl (\S+)$", subcommands, re.MULTILINE)
     yield "Subcommands: " + ", ".join(f"[`{name}`](#lrtl-{name})" for name in names) + "."
     yield COMMON_OPTION.sub("", subcommands).strip()
+    yield "## Qualities"
+    yield "These are all values of `lrtl segment --quality`. The times are for two cores."
+    yield table(["Quality", "Method"], ([f"`{n}`", q.description] for n, q in QUALITIES.items()))
 
 
 def _python() -> Iterator[str]:

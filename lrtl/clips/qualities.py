@@ -13,6 +13,7 @@ from lrtl.clips.timing import NO_TIMING, Timing
 from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
+from lrtl.settings.methods import PROPOSERS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import CLUSTERED, MULTIPLES, PACE
 from lrtl.settings.types import require
@@ -27,10 +28,17 @@ class Quality(NamedTuple):
 
     experiment: str | None  # trained on the clips; None for a training-free quality
     description: str  # for the help text, with cost and downloads
+    applied_by: str | None = None  # the experiment for whole shots, if only excerpts are trained on
 
 
 QUALITIES = {
     "instant": Quality(None, "DIS optical flow. 5 to 25 frames a second; no download."),
+    "lrtl": Quality(
+        "lrtl_excerpts",
+        "the paper's method: trains a network on the point tracks of your clips, for lrtl predict "
+        "too. 3 minutes, and 1 s for each frame; downloads 92 MB.",
+        applied_by="lrtl_clips",
+    ),
     "sam2": Quality(
         None,
         "the best masks and ids: SAM 2.1, which was trained on annotated masks, tracks the "
@@ -53,6 +61,7 @@ QUALITIES = {
         "lrtl", "trains as in the paper. Hours on a GPU; downloads RAFT, CoTracker2, DINO."
     ),
 }
+RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
 STREAMING_SECTIONS = ("flow", "merge", "objects")
 TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
 
@@ -84,6 +93,11 @@ class Options:
         """The experiment that is trained on the clips, if any."""
         return QUALITIES[self.quality].experiment if self.quality in QUALITIES else "lrtl"
 
+    @property
+    def applied_by(self) -> str | None:
+        """The experiment that segments whole shots, if the network is trained on excerpts."""
+        return QUALITIES[self.quality].applied_by if self.quality in QUALITIES else None
+
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
@@ -105,7 +119,11 @@ class Options:
         return {"quality": str(self.quality)} | flatten(self.settings) | region
 
     def _resolve(self, config: Config) -> dict[str, Config]:
-        sections = resolve(config | {"preset": self.quality}, "clips", self.experiment)
+        config = config | {"preset": self.quality}
+        sections = resolve(config, "clips", self.experiment)
+        if self.applied_by:
+            applied = resolve(config, "clips", self.applied_by)
+            sections |= {name: applied[name] for name in ("merge", "objects")}
         sections["training"] = {k: v for k, v in sections["training"].items() if k not in PACE}
         used = TRAINED_SECTIONS if self.experiment else STREAMING_SECTIONS
         return {name: sections[name] for name in used}
@@ -155,7 +173,8 @@ def choose_quality(
     if components is not None:
         require(2 <= components <= 255, "components", components, "2 to 255")
         overrides["network"]["components"] = components
-        if components > CLUSTERED and Options(quality).settings["merge"]["affinity"] != "proposals":
+        affinity = Options(quality).settings["merge"]["affinity"]
+        if components > CLUSTERED and affinity not in PROPOSERS:
             overrides["merge"]["grouping"] = "normalised_cut"  # the other compares 2^K groupings
     if size is not None:
         multiple = MULTIPLES["unet_dino"] if quality == "dino" else 32
@@ -163,7 +182,8 @@ def choose_quality(
         require(fits, "size", size, f"multiples of {multiple} px")
         overrides["network"]["input_size"] = list(size)
         if quality != "dino":  # its masks have a quarter of the input size
-            overrides["samples"]["flow_size"] = list(size)
+            scale = 2 if quality == "lrtl" else 1
+            overrides["samples"]["flow_size"] = [side // scale for side in size]
     overrides["merge"] |= {"refinement": "probe"} if refine else {}
     overrides["merge"] |= {"parallax": "background"} if drop_parallax else {}
     return quality, overrides

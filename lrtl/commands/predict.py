@@ -80,7 +80,7 @@ def find_run(path: Path) -> Path:
     if (path / WORK).is_dir() and is_output_folder(path):
         found = sorted(weights.parent for weights in (path / WORK).glob(f"*/{runs}"))
         if len(found) != 1:
-            remedy = f"name one of {', '.join(map(str, found))}" if found else "use --quality fast"
+            remedy = f"name one of {', '.join(map(str, found))}" if found else "use --quality lrtl"
             raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
         return found[0]
     if path.exists() or not path.match(f"{WORK}/*/results/runs/{FIRST_RUN}"):

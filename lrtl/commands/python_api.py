@@ -92,8 +92,8 @@ def segment(
 
     Args:
         frames: a video, a folder of frames, an RGB array (F, H, W, 3) uint8, or a list of frames.
-        quality: `instant`, `raft`, `sam2` or `sam`; or `fast`, `dino`, `cpu` or `paper`, which
-            train a network on the clip.
+        quality: `instant`; `lrtl`, which trains a network on the clip; `sam2`; or another quality
+            of `lrtl segment`.
         components: the number of segments that a trained network predicts before they are merged.
             Without a `quality`, this argument and `size` select `fast`.
         size: height and width of that network's input.

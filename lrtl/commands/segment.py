@@ -22,6 +22,7 @@ from lrtl.clips.ignored import Ignored
 from lrtl.clips.qualities import (
     DEFAULT_QUALITY,
     QUALITIES,
+    RECOMMENDED,
     Options,
     choose_quality,
     read_user_config,
@@ -41,10 +42,11 @@ TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
+    show_choices=False,
     show_default=False,
-    help="the method. The default, instant, suits most clips; then try --refine or sam2.\n\n"
-    + "\n".join(f"- {name}: {quality.description}" for name, quality in QUALITIES.items())
-    + "\n\nThe times are for two cores.",
+    help="the method. The default, instant, suits most clips; then try --refine, lrtl or sam2.\n\n"
+    + "\n".join(f"- {name}: {QUALITIES[name].description}" for name in RECOMMENDED)
+    + "\n\nThe times are for two cores. docs/reference/cli.md lists further qualities.",
 )
 
 logger = logging.getLogger(__name__)

@@ -15,6 +15,7 @@ import pandas as pd
 import torch
 import yaml
 
+from lrtl.clips.excerpts import choose_excerpts
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
@@ -25,6 +26,7 @@ from lrtl.datasets.clips import Shot, archive_of
 from lrtl.files.images import read_ids
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
+from lrtl.inference.proposals import QUICK_FLOW
 from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR
@@ -74,22 +76,31 @@ def train_on(
         for path in sorted(work.glob("benchmarks/*/**/*.tsv")):
             seconds = pd.read_csv(path, sep="\t")["cpu_time"].sum()  # short jobs have none
             clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
+    if options.applied_by:  # `lrtl predict` looks for the shares under the name of the run
+        name = f"clips/{options.applied_by}/seed0"
+        _copy(work / RESULTS / f"foreground/{name}.csv", work / RESULTS / shares)
     return lambda shot: read_result(shot, work / RESULTS, name, options.ignored)
 
 
 def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list[str]:
     """Write the shots and the settings into a work folder, and return Snakemake's arguments."""
-    for shot in shots:
+    excerpts, overrides = choose_excerpts(shots) if options.applied_by else [], options.overrides
+    if excerpts:
+        used, total = (sum(shot.length for shot in some) for some in (excerpts, shots))
+        logger.info(f"The network is trained on {used} of {total} frames, and segments all")
+    for shot in (*shots, *excerpts):
         shot.save((work / archive_of(shot.name)).parent)
-    overrides = options.overrides
+    stores = {}
     if sum(shot.upright for shot in shots) > len(shots) / 2:
         turned = {s: {key: sorted(options.settings[s][key], reverse=True)} for s, key in SIZES}
         overrides = overlay(overrides, turned)
+        stores = {"flow": {"instant": {"size": QUICK_FLOW.size[::-1]}}} if excerpts else {}
     call = {
         "preset": str(options.quality),
-        "clips": [shot.name for shot in shots],
+        "clips": [shot.name for shot in (*shots, *excerpts)],
+        "stores": stores,
         "datasets": {"clips": overrides},
-        "tables": {"clips": [options.experiment]},
+        "tables": {"clips": [options.applied_by or options.experiment]},
         "seeds": [0],
         "sequences": None,
     }

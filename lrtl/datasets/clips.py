@@ -25,6 +25,7 @@ NAME = "clips"
 ARCHIVES: dict = {}
 SEQUENCES = SCORED = ()  # the shots are named in the config; nothing is annotated
 LENGTH, OVER_FRAMES = 69, False
+EXCERPT_MARK = "@"  # in the name of a sequence that is only trained on; no shot has it
 
 
 @dataclass(frozen=True)

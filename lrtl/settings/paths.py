@@ -11,6 +11,7 @@ from typing import Any
 
 from snakemake.io import expand, local
 
+from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.listing import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.settings.flags import flag, to_flags
@@ -62,7 +63,8 @@ class Paths:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
         if dataset in folders_of(self.config):
             self.datasets[dataset].check(whole=self.config["sequences"] is None)
-        available = self.config["clips"] if dataset == "clips" else self.datasets[dataset].SEQUENCES
+        shots = [name for name in self.config["clips"] if EXCERPT_MARK not in name]
+        available = shots if dataset == "clips" else self.datasets[dataset].SEQUENCES
         names = sequence_names(self.config, tuple(available))
         if scored:
             names = [name for name in names if name in self.datasets[dataset].SCORED]
@@ -165,7 +167,8 @@ class Paths:
         experiment, learnt = wildcards.experiment, {}
         stated = self.config["experiments"][experiment]
         for name in (wildcards.dataset, *stated.get("joint_with", [])):
-            learnt[name] = self.sequences(name)
+            excerpts = [one for one in self.config["clips"] if EXCERPT_MARK in one]
+            learnt[name] = excerpts if name == "clips" and excerpts else self.sequences(name)
             if stated.get("unseen"):
                 learnt[name] = [n for n in learnt[name] if n not in self.datasets[name].SCORED]
                 if not learnt[name]:

@@ -28,7 +28,9 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
     network, samples, losses = stages["network"], stages["samples"], stages["losses"]
     reads_tracks = losses.reads_tracks and network.network not in PRETRAINED
     _check_experiment(config, dataset, experiment, network.network, bool(losses.target_weight))
-    _check_stores(config, dataset, experiment, stages, reads_tracks)
+    stated = config["experiments"][experiment]
+    only_links = bool(stated.get("of") and stated.get("tracks"))  # its network had other tracks
+    _check_stores(config, dataset, experiment, stages, reads_tracks and not only_links)
     require(
         not (reads_tracks and samples.batches == "frames"),
         f"config.samples.batches of {where}",

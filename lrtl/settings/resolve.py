@@ -42,7 +42,7 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
         ValueError: an unknown preset, data set, experiment or store; the known ones are listed.
     """
     preset = config["preset"]
-    lacks_features = preset == "laptop" and dataset in WITHOUT_FEATURES
+    lacks_features = preset in ("laptop", "lrtl") and dataset in WITHOUT_FEATURES
     if lacks_features:
         preset = "cpu"
     layers = [config, _look_up(config, "presets", preset), _of_dataset(config, dataset)]
