@@ -184,7 +184,7 @@ def test_masks_that_are_changed_during_training_stay(trainings, monkeypatch):
 def test_the_run_of_the_first_release_is_trained_when_it_is_asked_for(trainings):
     segment_clips([clip_at(Path("a.mp4"), 4)], out=OUT, frames="1:4")
     before = contents(OUT / "a")
-    with pytest.raises(ValueError, match="--quality fast"):
+    with pytest.raises(ValueError, match="--quality lrtl"):
         find_run(OUT)
     runs = TOGETHER / "results/runs/clips"
     assert [find_run(runs / "lrtl/seed0") for _ in range(2)] == [runs / "taught/seed0"] * 2

@@ -139,7 +139,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     unlike = {name: tracks for name, tracks in unlike.items() if name not in by_flow}
     assert unlike == {
         **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
-        **{"shared_tracks": "shared", "released": "released"},
+        **{"shared_tracks": "shared", "released": "released", "lrtl_clips": "instant"},
         **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
     }
     assert resolve(config, "davis", "context_30")["tracks"]["radius"] == 36
