@@ -3,12 +3,14 @@
 The closest pair of groups is merged first, unless the evidence says that they are two objects. The
 evidence is the time that they spend in different regions, the shear between them, and their
 colours. Shear is measured against each group's own deformation, so a slight difference separates
-two cars, while a swinging leg stays with its walker.
+two cars, while a swinging leg stays with its walker. Groups that were ever clearly apart are never
+merged, however alike they move and look.
 """
 
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
+import cv2
 import numpy as np
 
 from lrtl.postprocess.bundles import Trajectories, find_bundles
@@ -18,6 +20,9 @@ from lrtl.settings.stages import ObjectsConfig
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
 # colours, and without any of these.
 APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, PRIOR_ODDS = 1.6, 3.0, 3.4, -8.5
+CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
+CLEAR_FRAMES = 3  # with such a gap
+CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached part
 STRIDE_FRAMES = 15  # over which shear is averaged, so that a limb's swing cancels out
 MIN_SHEAR = 0.2  # less is no further evidence of one object
 FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
@@ -46,11 +51,14 @@ class Groups:
     Args:
         tracks: they start as bundles.
         known: (N,) the object that a track is known to be on, or 0. Two objects are never merged.
+        images: (h, w) the regions of each frame.
     """
 
-    def __init__(self, tracks: Trajectories, known: np.ndarray) -> None:
+    def __init__(
+        self, tracks: Trajectories, known: np.ndarray, images: Sequence[np.ndarray]
+    ) -> None:
         self.of_track, self.linkage = find_bundles(tracks)
-        self.regions = tracks.regions
+        self.regions, self.images = tracks.regions, images
         member = self.of_track == np.arange(len(self.linkage.masses))[:, None]
         steps = tracks.velocities
         seen = ~np.isnan(steps)
@@ -75,7 +83,8 @@ class Groups:
         while np.isfinite(table := np.where(refused, np.inf, table)).any():
             kept, gone = sorted(divmod(int(table.argmin()), len(self)))
             first, second = self.known[[kept, gone]].argmax(1)
-            if (first and second and first != second) or not agree(kept, gone):
+            are_known = first and second and first != second
+            if are_known or not agree(kept, gone) or self.were_apart(kept, gone):
                 refused[kept, gone] = refused[gone, kept] = True
                 continue
             self.of_track = self.linkage.merge(np.array([kept]), np.array([gone]))[self.of_track]
@@ -90,7 +99,7 @@ class Groups:
         """Estimate the log-odds that two groups which meet are two objects."""
         count, p, v, pp, pv, vv = self.moments[[one, other]].transpose(1, 0, 2)  # each (2, F)
         count = count.real
-        weights = (count / (MIN_SHOWN * count.max(1, keepdims=True) + 1)).clip(max=1).min(0)
+        weights = self._shown(one, other)
         p, v = p / count.clip(1), v / count.clip(1)
         spread = (pp.real - count * abs(p) ** 2).clip(0)
         pv, vv = (pv - count * p.conj() * v).sum(0), (vv.real - count * abs(v) ** 2).sum(0)
@@ -102,30 +111,64 @@ class Groups:
         noise = deformation + FLOW_NOISE * (1 + abs(v.mean(0)))
         lever = abs(p[0] - p[1]) / (np.sqrt(spread / count.clip(1)).sum(0) + 1) + 0.2
         slip, noise, lever = np.average([slip, noise, lever], 1, weights)
-        shared, _, apart = self.linkage.sums[:, one, other]
+        first, second = self._places(one, other)
+        apart = first.sum(1) * second.sum(1) - (first * second).sum(1)
         return float(
-            APART_ODDS * np.log1p(apart / shared * weights.sum())
+            APART_ODDS * np.log1p(apart @ weights)
             + SHEAR_ODDS * np.log1p(slip / (noise * lever * MIN_SHEAR))
             + COLOUR_ODDS * (1 - self.likeness(one, other))
             + PRIOR_ODDS
         )
+
+    def were_apart(self, one: int, other: int) -> bool:
+        """Tell whether two sizeable groups lay in regions with a wide gap, in several frames."""
+        small, large = sorted(map(self._usual_area, (one, other)))
+        if small < CLEAR_RATIO * large or not self.linkage.sums[2, one, other]:
+            return False
+        first, second = self._places(one, other)
+        frames = 0
+        for t in np.flatnonzero((self._shown(one, other) == 1) & ((first * second).sum(1) < 0.1)):
+            outside = self.images[t] != first[t].argmax()
+            gaps = cv2.distanceTransform(outside.view(np.uint8), cv2.DIST_L2, 3)
+            frames += gaps[self.images[t] == second[t].argmax()].min() > CLEAR_GAP * large**0.5
+            if frames == CLEAR_FRAMES:
+                return True
+        return False
+
+    def _shown(self, one: int, other: int) -> np.ndarray:
+        """Weight the frames (F,) from 0 to 1 by how well they show both of two groups."""
+        count = self.moments[[one, other], 0].real
+        return (count / (MIN_SHOWN * count.max(1, keepdims=True) + 1)).clip(max=1).min(0)
+
+    def _places(self, *groups: int) -> list[np.ndarray]:
+        """Find the fraction (F, R + 1) of each group's tracks in each region of each frame."""
+        places, shape = [], (self.regions.shape[1], int(self.regions.max()) + 1)
+        for group in groups:
+            labels = self.regions[self.of_track == group]
+            codes = (labels + shape[1] * np.arange(shape[0]))[labels > 0]
+            counts = np.bincount(codes, minlength=shape[0] * shape[1]).reshape(shape)
+            places.append(counts / counts.sum(1, keepdims=True).clip(1))
+        return places
+
+    def _usual_area(self, group: int) -> float:
+        """Average a group's area, so that frames with a few stray tracks hardly lower it."""
+        return self.areas[group] @ self.areas[group] / max(self.areas[group].sum(), 1)
 
     def likeness(self, one: int, other: int) -> float:
         """Compare the colours of two groups, from 0 for disjoint to 1 for equal histograms."""
         first, second = self.palettes[[one, other]]
         return float(np.sqrt(first * second / max(first.sum() * second.sum(), 1)).sum())
 
-    def cells(self, group: int, time: int, regions: Sequence[np.ndarray]) -> np.ndarray:
+    def cells(self, group: int, time: int) -> np.ndarray:
         """List the cells (n,), as x + iy, of the regions in which a group lies in one frame."""
         labels = self.regions[self.of_track == group, time]
-        y, x = np.nonzero(np.isin(regions[time], labels[labels > 0]))
+        y, x = np.nonzero(np.isin(self.images[time], labels[labels > 0]))
         return x + 1j * y
 
     def ends(self, group: int) -> tuple[End, End, float]:
         """Return a group's first and last end, and the square root of its usual area."""
         areas, (count, p, v) = self.areas[group], self.moments[group, :3]
-        shown = count.real > 0
-        usual = areas @ areas / max(areas.sum(), 1)  # a few stray tracks hardly lower it
+        shown, usual = count.real > 0, self._usual_area(group)
         times = np.flatnonzero(shown & (areas >= usual / 2))
         if not len(times):
             return End(0, 0, 0), End(len(areas), 0, 0), 0
@@ -142,7 +185,7 @@ def group_tracks(
     """Return the object (N,) of each track, from 0, given the regions (h, w) of its frames."""
     if not len(tracks.names):
         return np.zeros(0, int)
-    groups = Groups(tracks, known)
+    groups = Groups(tracks, known, regions)
 
     def is_part(one: int, other: int) -> bool:
         areas = groups.areas[[one, other]]
@@ -185,8 +228,8 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfi
         fits = missed < config.gap and groups.likeness(one, other) > MIN_LIKENESS
         if fits and config.overlap > COURSE_OVERLAP:
             start, end = t0[one, 0], t1[other]
-            moved = groups.cells(one, start, regions) + (end - start) * (v0[one] + v1[other]) / 2
-            shape = groups.cells(other, end, regions)
+            moved = groups.cells(one, start) + (end - start) * (v0[one] + v1[other]) / 2
+            shape = groups.cells(other, end)
             shared = np.isin(moved.round(), shape).sum()
             fits = shared >= config.overlap * min(len(moved), len(shape))
         possible[one, other] = fits

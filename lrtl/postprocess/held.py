@@ -5,8 +5,10 @@ from typing import Any, Self
 
 import numpy as np
 
+from lrtl.postprocess.independence import region_motion
 from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import Tracks, on_grid
+from lrtl.postprocess.points import Points
 
 MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
 
@@ -21,6 +23,7 @@ class Held:
     tracks: Tracks
     colours: np.ndarray | None  # (n, 3) uint8
     fixed_camera: bool
+    motion: np.ndarray  # (count + 1,) see `region_motion`
     owners: np.ndarray  # (N,) the tracklet of each track, once the frame is linked
     waits: list[tuple[int, bool]] = field(default_factory=list)  # see `ObjectLinker.wait`
 
@@ -33,9 +36,11 @@ class Held:
         tracks: Tracks,
         frame: np.ndarray | None,
         fixed_camera: bool,
+        points: Points,
     ) -> Self:
         """Pack a foreground (H, W) bool, its regions (H, W) and arguments of `ObjectLinker.add`."""
         count, colours, cells = int(regions.max()), None, on_grid(regions)
+        motion = region_motion(regions, foreground, points)
         if tracked is not None:
             regions = np.where(tracked > 0, tracked.astype(np.int32) + count, regions)
         if frame is not None:
@@ -43,7 +48,7 @@ class Held:
             colours = frame.reshape(-1, 3).take(pixels[:: 1 + len(pixels) // MAX_COLOURS], 0)
         owners = np.zeros_like(tracks.names)
         packed, cells = Labels.pack(regions, foreground), Labels.pack(cells, cells > 0)
-        return cls(packed, count, cells, tracks, colours, fixed_camera, owners)
+        return cls(packed, count, cells, tracks, colours, fixed_camera, motion, owners)
 
     def regions(self) -> np.ndarray:
         """Return the regions (H, W) int32 that are to be linked."""

@@ -7,7 +7,8 @@ Before a fixed camera, predicted shapes link objects too; see `standing`. Compon
 since those of a trained network split one object as often as they separate two.
 
 A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the
-object that it split from or merged into, or else is dropped.
+object that it split from or merged into, or else is dropped. The same goes for a small one
+that hardly ever moves independently, such as glitter or a caption.
 """
 
 import json
@@ -34,6 +35,7 @@ from lrtl.postprocess.tracklets import (
     Tracklet,
     continue_groups,
     inherit,
+    note_motion,
     number_objects,
 )
 from lrtl.postprocess.window import OnDemand
@@ -98,7 +100,8 @@ class ObjectLinker:
         if not has_flow and not self.block and tracked is None:  # nothing to wait for
             self._link_at_once(foreground, regions, frame)
             return
-        self.block.append(Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera))
+        held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, points)
+        self.block.append(held)
         if not has_flow:
             self.finish()
         elif len(self.block) == BLOCK:
@@ -167,6 +170,7 @@ class ObjectLinker:
             labels = continue_groups(regions, painted, numbers, self.tracklets)
             if predicts:
                 self.predictor.update(labels, labels, frame)
+        note_motion(labels, regions, one.motion, self.tracklets, one.fixed_camera)
         for frames, hidden in one.waits:
             self.predictor.wait(frames, hidden)
         one.owners = values_at(on_grid(labels), one.tracks.positions)

@@ -3,8 +3,9 @@
 Motion misses the parts of an object that rest, and includes the reflections and wakes that move
 with it. A logistic regression on a few principal components of DINOv2's keys is too simple to copy
 most such errors. It is self-trained: the labels of a round combine the masks, the attention of
-DINOv2's class token, and the previous round's probe. Frames are weighted by how well their masks
-agree with the probe, so good frames correct bad ones, as in "Appearance-based refinement".
+DINOv2's class token, the previous round's probe, and long tracks, which show slow objects that the
+masks lack. Frames are weighted by how well their masks agree with the probe, so good frames correct
+bad ones, as in "Appearance-based refinement".
 
 Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
 With a feature store, every frame is a key frame.
@@ -24,6 +25,7 @@ from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
+from lrtl.postprocess.independence import motion_evidence
 from lrtl.postprocess.regions import keep_supported, nearby_motion
 from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window
@@ -42,6 +44,7 @@ ATTENTION_SLOPE = 2.0  # logits per e-fold of attention
 TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's foreground
 MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
 PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's foreground
+TRACK_LOGIT = 3.0  # that long tracks add where they surely move independently
 MAX_MASK_LOGIT = 1.0  # that a frame's own mask adds to the probe's
 
 
@@ -141,26 +144,32 @@ def refine_by_probe(
     masks = _resized(given[[*patches]], attention, "bilinear")
     if not masks.min() < 0.5 < masks.max():
         return soft
-    of_keys = _resized(self_train(keys, attention, masks), given, "bicubic").sigmoid().numpy()
+    moving = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
+    prior = masks.logit(MASK_EPS) + TRACK_LOGIT * _resized(torch.tensor(moving), masks, "bilinear")
+    logits = self_train(keys, attention, masks, prior)
+    of_keys = _resized(logits, given, "bicubic").sigmoid().numpy()
     of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)
     predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
     own = agreement(predicted, given) * given.logit(MASK_EPS).clamp(max=MAX_MASK_LOGIT)
-    return keep_near_motion((predicted.logit() + own).sigmoid().numpy(), soft)
+    motion = soft.copy()
+    motion[[*patches]] = np.maximum(soft[[*patches]], moving)
+    return keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
 
 
-def self_train(keys: Tensor, attention: Tensor, masks: Tensor) -> Tensor:
+def self_train(keys: Tensor, attention: Tensor, masks: Tensor, prior: Tensor) -> Tensor:
     """Fit the probe to noisy masks, and return its logits (n, h, w).
 
     Args:
         keys: (n, h, w, C) of n frames, see `Patches`.
         attention: (n, h, w), likewise.
         masks: (n, h, w) foreground, 0 to 1.
+        prior: (n, h, w) logits from motion.
     """
     features = principal_components(keys.flatten(0, 2).float())  # (nhw, D)
     labels, logits, quality = masks, torch.zeros_like(masks), torch.ones(())
     for _ in range(ROUNDS):
-        labels = (masks.logit(MASK_EPS) + salience(attention, labels) + FEEDBACK * logits).sigmoid()
+        labels = (prior + salience(attention, labels) + FEEDBACK * logits).sigmoid()
         logits = regress(features, labels, quality * (1 + (FOREGROUND_WEIGHT - 1) * labels))
         quality = agreement(logits.sigmoid(), masks)
     return logits

@@ -20,6 +20,11 @@ PART_REACH = 1.0  # gap between a part and its object, in square roots of the ob
 PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of the smaller area
 MAX_PIECE_AGE = 0.25  # frames of a piece that never touched its object, relative to the object's
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
+MIN_MOVING = 0.2  # fraction of the frames with a verdict in which a small object must move
+MAX_STILL_AREA = 0.25  # of the largest object's; a larger one may be a slow boat on rough water
+# Flow misses tiny objects. With a fixed camera, one also moves if it is this far from its start, in
+# square roots of its own area and of the frame's.
+MIN_TRAVEL, MIN_FRAME_TRAVEL = 2.0, 0.05
 
 logger = logging.getLogger(__name__)
 
@@ -35,6 +40,11 @@ class Tracklet:
     host: int = 0  # the latest such tracklet
     stayed: bool = False  # whether it never moved before a fixed camera
     parted: int = 0  # frames with a moving camera in which it touched no other
+    moving: int = 0  # frames in which its region moved independently
+    still: int = 0  # and those in which tracks showed that it did not
+    largest: int = 0  # area in pixels, in frames with flow
+    x: int = 0  # its centre in the first of them
+    y: int = 0
 
 
 def continue_groups(
@@ -56,6 +66,31 @@ def continue_groups(
         tracklet.alone += 1
         tracklet.parted += not touches[present == group].any()
     return look_up(table, groups)
+
+
+def note_motion(
+    labels: np.ndarray,
+    regions: np.ndarray,
+    motion: np.ndarray,
+    tracklets: dict[int, Tracklet],
+    fixed_camera: bool,
+) -> None:
+    """Count the verdicts (R + 1,) on a frame's regions (H, W) for its tracklets (H, W)."""
+    side, cells = cell_side(labels.shape), on_grid(labels)
+    y, x = np.nonzero(cells)
+    numbers, index, areas = np.unique(cells[y, x], return_inverse=True, return_counts=True)
+    values = side * x, side * y, motion[on_grid(regions)[y, x]]
+    means = (np.bincount(index, one) / areas for one in values)
+    for number, area, column, row, verdict in zip(numbers.tolist(), areas, *means, strict=True):
+        one = tracklets[number]
+        if not one.largest:
+            one.x, one.y = int(column), int(row)
+        one.largest = max(one.largest, side**2 * int(area))
+        travel = np.hypot(column - one.x, row - one.y) * fixed_camera
+        far = max(MIN_TRAVEL * one.largest**0.5, MIN_FRAME_TRAVEL * labels.size**0.5)
+        moves = bool(verdict > 0 or travel > far)
+        one.moving += moves
+        one.still += bool(verdict < 0 and not moves)
 
 
 def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[int, int]:
@@ -205,6 +240,12 @@ def _reach(tracklets: dict[int, Tracklet], number: int, host: int) -> float:
     return PIECE_REACH * min(part.area, whole.area) ** 0.5 if part.joins == host else 0
 
 
+def _is_still(one: Tracklet, shortest: int) -> bool:
+    """Tell whether a tracklet has verdicts in enough of its frames, and moved in few."""
+    judged = one.moving + one.still
+    return 3 * judged >= one.alone and one.moving < min(MIN_MOVING * judged, shortest)
+
+
 def number_objects(
     tracklets: dict[int, Tracklet], shortest: int, at_ends: Container[int] = ()
 ) -> np.ndarray:
@@ -223,6 +264,9 @@ def number_objects(
         for n, one in tracklets.items()
         if one.alone * (2 if n in at_ends and not one.joins else 1) >= shortest and not one.stayed
     }
+    limit = MAX_STILL_AREA * max((tracklets[n].largest for n in lasting), default=0)
+    small = (n for n in lasting if tracklets[n].largest < limit)
+    lasting -= {n for n in small if _is_still(tracklets[n], shortest)}
     whole = lasting - parts
 
     def owner(number: int) -> int:

@@ -78,6 +78,26 @@ def test_objects_that_were_apart_stay_two_through_blocks_of_contact(short_blocks
     assert_match(*linked([[(min(20 + t, 35), 30), (50, 30)] for t in range(50)]))
 
 
+def test_lookalikes_that_were_clearly_apart_stay_two_though_they_move_as_one():
+    places = [[(15 + t, 30), (30 + t, 30), (45 + t, 30)] for t in range(24)]
+    masks = [square(15 + t) | square(45 + t) | square(30 + t) & (t >= 8) for t in range(24)]
+    objects, truth = found(places, masks)
+    assert_match(objects * (truth != 2), np.array([0, 1, 0, 2])[truth])
+
+
+def test_an_object_that_passes_behind_a_pole_is_one():
+    places = [[(15 + 2 * t, 30), (30 + 2 * t, 30)] for t in range(30)]
+    masks = [(square(*a) | square(*b)) & (abs(np.arange(100) - 50) > 2) for a, b in places]
+    assert found(places, masks)[0].max() == 1
+
+
+@pytest.mark.parametrize(("steps", "count"), [(0, 1), (CONFIG.shortest + 1, 2)])
+def test_a_small_region_needs_some_motion_of_its_own_for_an_id(steps, count):
+    places = [[(15 + t, 15), (85 - min(t, steps), 45)] for t in range(50)]
+    masks = [square(*large) | square(*small, radius=2) for large, small in places]
+    assert found(places, masks)[0].max() == count
+
+
 @pytest.mark.parametrize("has_flow", [True, False])
 def test_ids_last_while_the_camera_stops_and_starts(has_flow, short_blocks):
     fixed = range(14, 26)

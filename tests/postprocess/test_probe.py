@@ -35,13 +35,13 @@ def scene(length: int = 24) -> torch.Tensor:
     return kinds
 
 
-def refined(kinds: torch.Tensor, masks: torch.Tensor) -> torch.Tensor:
+def refined(kinds: torch.Tensor, masks: torch.Tensor, flows=None) -> torch.Tensor:
     """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
     noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
     keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
     patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
     flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
-    soft = refine_by_probe(masks.float().numpy(), patches, flow, flow)
+    soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow))
     assert soft.min() >= 0 and soft.max() <= 1
     return torch.from_numpy(soft > 0.5)
 

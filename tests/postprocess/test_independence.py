@@ -1,0 +1,45 @@
+"""Independent motion, on tracks of a projected scene and on exact flow."""
+
+import numpy as np
+import torch
+
+from lrtl.postprocess.independence import MOVING_RATIO, motion_evidence, residual_ratios
+from tests.postprocess.test_probe import BODY, GROUND, LEGS, refined
+
+
+def test_parallax_is_background_with_one_direction_for_it_and_a_slow_object_is_not():
+    rng = np.random.default_rng(0)
+    pixels, depths = rng.uniform(0, 200, (2, 600)), rng.uniform(6, 12, 600)
+    depths[:40] = 3.5  # a static object, nearer than all the background
+    camera = np.cumsum(rng.normal(0.02, 0.02, (11, 2, 1)), 0)
+    tracks = pixels + 200 * (camera - camera[0]) / depths + rng.normal(0, 0.03, (11, 2, 600))
+    tracks[:, 0, 40:80] += 0.15 * np.arange(11)[:, None]
+    planar, deep = (residual_ratios(tracks, np.arange(600) >= 80, 200, most) for most in (0, 2))
+    assert np.median(planar[:40]) > MOVING_RATIO > np.median(deep[:40])
+    assert np.median(deep[40:80]) > MOVING_RATIO > np.median(planar[40:80])
+
+
+def two_speeds(count):
+    """Make the flow of a nearly fixed camera, with a fast small region and a slow large one."""
+    flows = np.random.default_rng(0).normal(0, 0.005, (count, 2, 40, 72)).astype(np.float32)
+    flows[:, 0] += 0.002
+    flows[:, 1, 4:12, 4:12] += 2
+    flows[:, 1, 14:34, 40:60] += 0.05
+    return [*flows], [*-flows]
+
+
+def test_a_slow_region_has_evidence_and_the_background_none():
+    soft = np.zeros((40, 72), np.float32)
+    soft[4:12, 4:12] = 1
+    for t in (0, 6, 12):
+        evidence = motion_evidence(soft, t, *two_speeds(12))
+        assert evidence[18:30, 44:56].min() > 0.9
+        assert evidence[:, 16:36].max() == evidence[36:].max() == 0
+    assert not motion_evidence(soft, 1, *two_speeds(3)).any()
+
+
+def test_the_probe_finds_a_slow_object_that_no_mask_has():
+    kinds = torch.full((13, 40, 72), GROUND)
+    kinds[:, 4:12, 4:12], kinds[:, 14:34, 40:60] = BODY, LEGS
+    assert not refined(kinds, kinds == BODY)[kinds == LEGS].any()
+    assert refined(kinds, kinds == BODY, two_speeds(12))[kinds == LEGS].float().mean() > 0.9
