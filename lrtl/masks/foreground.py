@@ -27,7 +27,7 @@ logger = logging.getLogger(__name__)
 BLOCK = 64  # frames whose components and flow are held together
 # The weight of the proposals where DINOv2 pays little attention. The proposer of one gap takes
 # ripples for objects. That of several gaps seldom does, so it can outvote the attention.
-UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.4}
+UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.25}
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -101,7 +101,14 @@ def by_proposals(
     """Compare components with proposals."""
     size = tuple(components.attributes["size"])
     read = read_salient_motion if _uses_salient_motion(components, config) else read_proposals
+    if config.affinity == "gap_proposals" and config.features:
+        return lambda masks, frames: overlaps(_largest(masks), read(config, frames, size))
     return lambda masks, frames: overlaps(masks, read(config, frames, size))
+
+
+def _largest(masks: Tensor) -> Tensor:
+    """Give each pixel of soft masks (F, K, h, w) to its largest component."""
+    return torch.zeros_like(masks).scatter_(1, masks.max(1, keepdim=True).indices, 1)
 
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
@@ -180,7 +187,7 @@ def compare_motion(masks: Tensor, flows: Tensor, config: MergeConfig) -> tuple[T
     """
     masks = masks[: len(flows)]
     if config.decision == "video":
-        masks = torch.zeros_like(masks).scatter_(1, masks.max(1, keepdim=True).indices, 1)
+        masks = _largest(masks)
     return motion_affinity(masks, flows), *extents(masks)
 
 
