@@ -101,14 +101,7 @@ def by_proposals(
     """Compare components with proposals."""
     size = tuple(components.attributes["size"])
     read = read_salient_motion if _uses_salient_motion(components, config) else read_proposals
-    if config.affinity == "gap_proposals" and config.features:
-        return lambda masks, frames: overlaps(_largest(masks), read(config, frames, size))
     return lambda masks, frames: overlaps(masks, read(config, frames, size))
-
-
-def _largest(masks: Tensor) -> Tensor:
-    """Give each pixel of soft masks (F, K, h, w) to its largest component."""
-    return torch.zeros_like(masks).scatter_(1, masks.max(1, keepdim=True).indices, 1)
 
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
@@ -187,7 +180,7 @@ def compare_motion(masks: Tensor, flows: Tensor, config: MergeConfig) -> tuple[T
     """
     masks = masks[: len(flows)]
     if config.decision == "video":
-        masks = _largest(masks)
+        masks = torch.zeros_like(masks).scatter_(1, masks.max(1, keepdim=True).indices, 1)
     return motion_affinity(masks, flows), *extents(masks)
 
 
