@@ -145,6 +145,8 @@ def refine_by_probe(
     if not masks.min() < 0.5 < masks.max():
         return soft
     moving = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
+    salient = attention.exp() > attention.exp().mean((1, 2), keepdim=True)
+    moving *= _resized(salient.float(), given, "bilinear").numpy()  # water and smoke move too
     prior = masks.logit(MASK_EPS) + TRACK_LOGIT * _resized(torch.tensor(moving), masks, "bilinear")
     logits = self_train(keys, attention, masks, prior)
     of_keys = _resized(logits, given, "bicubic").sigmoid().numpy()
