@@ -42,11 +42,10 @@ TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
-    show_choices=False,
     show_default=False,
     help="the method. The default, instant, suits most clips; then try --refine, lrtl or sam2.\n\n"
     + "\n".join(f"- {name}: {QUALITIES[name].description}" for name in RECOMMENDED)
-    + "\n\nThe times are for two cores. docs/reference/cli.md lists further qualities.",
+    + "\n\nThe times are for two cores. docs/reference/cli.md describes the other choices.",
 )
 
 logger = logging.getLogger(__name__)

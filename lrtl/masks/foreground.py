@@ -27,7 +27,7 @@ logger = logging.getLogger(__name__)
 BLOCK = 64  # frames whose components and flow are held together
 # The weight of the proposals where DINOv2 pays little attention. The proposer of one gap takes
 # ripples for objects. That of several gaps seldom does, so it can outvote the attention.
-UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.25}
+UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.3}
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 

@@ -21,7 +21,7 @@ PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of
 MAX_PIECE_AGE = 0.25  # frames of a piece that never touched its object, relative to the object's
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
 MIN_MOVING = 0.2  # fraction of the frames with a verdict in which a small object must move
-MAX_STILL_AREA = 0.25  # of the largest object's; a larger one may be a slow boat on rough water
+MAX_STILL_AREA = 0.25  # of a frame's largest tracklet; a larger one may be a boat on rough water
 # Flow misses tiny objects. With a fixed camera, one also moves if it is this far from its start, in
 # square roots of its own area and of the frame's.
 MIN_TRAVEL, MIN_FRAME_TRAVEL = 2.0, 0.05
@@ -41,7 +41,7 @@ class Tracklet:
     stayed: bool = False  # whether it never moved before a fixed camera
     parted: int = 0  # frames with a moving camera in which it touched no other
     moving: int = 0  # frames in which its region moved independently
-    still: int = 0  # and those in which tracks showed that it did not
+    still: int = 0  # and those in which it did not, beside a much larger tracklet
     largest: int = 0  # area in pixels, in frames with flow
     x: int = 0  # its centre in the first of them
     y: int = 0
@@ -90,7 +90,7 @@ def note_motion(
         far = max(MIN_TRAVEL * one.largest**0.5, MIN_FRAME_TRAVEL * labels.size**0.5)
         moves = bool(verdict > 0 or travel > far)
         one.moving += moves
-        one.still += bool(verdict < 0 and not moves)
+        one.still += bool(verdict < 0 and not moves and area < MAX_STILL_AREA * areas.max())
 
 
 def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[int, int]:
@@ -264,9 +264,7 @@ def number_objects(
         for n, one in tracklets.items()
         if one.alone * (2 if n in at_ends and not one.joins else 1) >= shortest and not one.stayed
     }
-    limit = MAX_STILL_AREA * max((tracklets[n].largest for n in lasting), default=0)
-    small = (n for n in lasting if tracklets[n].largest < limit)
-    lasting -= {n for n in small if _is_still(tracklets[n], shortest)}
+    lasting -= {n for n in lasting if _is_still(tracklets[n], shortest)}
     whole = lasting - parts
 
     def owner(number: int) -> int:
