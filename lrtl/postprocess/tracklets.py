@@ -20,6 +20,7 @@ PART_REACH = 1.0  # gap between a part and its object, in square roots of the ob
 PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of the smaller area
 MAX_PIECE_AGE = 0.25  # frames of a piece that never touched its object, relative to the object's
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
+MIN_JUDGED = 1 / 3  # fraction of its frames with a verdict, from which a tracklet can be still
 MIN_MOVING = 0.2  # fraction of the frames with a verdict in which a small object must move
 MAX_STILL_AREA = 0.25  # of a frame's largest tracklet; a larger one may be a boat on rough water
 # Flow misses tiny objects. With a fixed camera, one also moves if it is this far from its start, in
@@ -243,7 +244,7 @@ def _reach(tracklets: dict[int, Tracklet], number: int, host: int) -> float:
 def _is_still(one: Tracklet, shortest: int) -> bool:
     """Tell whether a tracklet has verdicts in enough of its frames, and moved in few."""
     judged = one.moving + one.still
-    return 3 * judged >= one.alone and one.moving < min(MIN_MOVING * judged, shortest)
+    return judged >= MIN_JUDGED * one.alone and one.moving < min(MIN_MOVING * judged, shortest)
 
 
 def number_objects(
