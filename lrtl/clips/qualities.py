@@ -13,9 +13,9 @@ from lrtl.clips.timing import NO_TIMING, Timing
 from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
-from lrtl.settings.methods import PROPOSERS
+from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.resolve import resolve
-from lrtl.settings.stages import CLUSTERED, MULTIPLES, PACE
+from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
 
 Config = dict[str, Any]
@@ -177,7 +177,7 @@ def choose_quality(
         if components > CLUSTERED and affinity not in PROPOSERS:
             overrides["merge"]["grouping"] = "normalised_cut"  # the other compares 2^K groupings
     if size is not None:
-        multiple = MULTIPLES["unet_dino"] if quality == "dino" else 32
+        multiple = network_entry("unet_dino").multiple if quality == "dino" else 32
         fits = all(side > 0 and side % multiple == 0 for side in size)
         require(fits, "size", size, f"multiples of {multiple} px")
         overrides["network"]["input_size"] = list(size)

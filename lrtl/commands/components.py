@@ -7,20 +7,11 @@ from pydantic import NonNegativeInt, PositiveInt
 import lrtl
 from lrtl.datasets import layout
 from lrtl.files.whole import sha256_of, sha256_of_folder
-from lrtl.inference.components import (
-    FlipAveraged,
-    predict,
-    predict_from_features,
-    predict_from_flow,
-)
-from lrtl.inference.runs import load_run
+from lrtl.inference.runs import load_run, predict_components
 from lrtl.models.components import ComponentStore
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.feature_store import FeatureStore
-from lrtl.models.flow_unet import input_size
-from lrtl.models.refiner import Refiner
+from lrtl.models.inputs import input_size
+from lrtl.models.interface import Inputs
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import SEE_FLOW
 
 
 def write_components(
@@ -55,15 +46,17 @@ def write_components(
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
     """
     frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
-    takes_flow = network.network in SEE_FLOW
+    takes_flow, refines = "flow" in network.reads, "masks" in network.reads
     size = input_size(network, frames.size) if takes_flow else network.at_inference.output_size
-    adapts_to_flow = adapt and not isinstance(model, Refiner | CueRefiner)
+    adapts_to_flow = adapt and not refines
     if (takes_flow or adapts_to_flow) and flow is None:
         raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
-    if isinstance(model, Refiner | CueRefiner) and masks is None:
+    if refines and masks is None:
         raise ValueError(f"{weights} refines masks; pass --masks")
     if mirrored and (takes_flow or masks):
         raise ValueError(f"{weights} takes flow or masks as input; omit `mirrored`")
+    if features and network.reads == ("frames",) and not mirrored:
+        raise ValueError(f"{network.network} does not read features such as {features}; omit them")
     about = {
         "network": network.network,
         "weights_sha256": sha256_of(weights),
@@ -81,18 +74,8 @@ def write_components(
         model = adapted(weights, network, sequence, flow, adapt)
     store = ComponentStore.build(out, frames.frames, network.components, size, about)
     todo = [frame for frame in range(len(frames.frames)) if not store.is_done(frame)]
-    if isinstance(model, Refiner | CueRefiner) and masks:
-        from lrtl.train.adaptation import adapt_and_refine  # a slow import
-
-        found = enumerate(adapt_and_refine(model, frames, masks, network, adapt, features))
-        predicted = (components for t, components in found if t in todo)
-    elif flow and takes_flow:
-        predicted = predict_from_flow(model, frames, FlowStore.open(flow), gap, size, todo)
-    elif features and not mirrored:
-        stored = FeatureStore.open_for(features, frames, network.at_inference)
-        predicted = predict_from_features(model, stored, todo)
-    else:
-        predicted = predict(FlipAveraged(model) if mirrored else model, frames, network, todo)
+    inputs = Inputs(frames, flow, gap, masks, features, adapt, mirrored)
+    predicted = predict_components(model, network, inputs, todo)
     for frame, components in zip(todo, predicted, strict=True):
         store.write(frame, components.numpy())
     store.finish()

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -15,8 +16,6 @@ from lrtl.files.tables import write_csv
 from lrtl.inference.cue_refiner import read_clips, select_exemplars
 from lrtl.inference.refiner import read_parts, score_masks
 from lrtl.inference.runs import load_run
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.refiner import Refiner
 from lrtl.settings.stages import NetworkConfig
 
 RANKED = 10  # frames, the best of an object and as many of the worst
@@ -56,7 +55,7 @@ def score_selection(
         ValueError: the run's network judges no masks, or no object has any.
     """
     model, network = load_run(weights, backbone_weights)
-    if not isinstance(model, Refiner | CueRefiner):
+    if "masks" not in network.reads:
         raise ValueError(f"{weights} is a {network.network}, which has no selector")
     rows, about = [], {"dataset": dataset, "experiment": experiment, "seed": seed}
     for name in names.split(","):
@@ -78,10 +77,10 @@ def score_selection(
 
 
 def _scored_parts(
-    model: Refiner | CueRefiner, sequence: Sequence, objects: Path, network: NetworkConfig
+    model: Any, sequence: Sequence, objects: Path, network: NetworkConfig
 ) -> Iterator[tuple[Tensor, Tensor, Tensor]]:
     """Yield binary masks (T, K, H, W), features (T, C, h, w) and scores (K, T) of each part."""
-    if isinstance(model, CueRefiner):
+    if "features" in network.reads:
         for clip, covered in read_clips(model, sequence, objects, network):
             scores = select_exemplars(model, clip, covered).scores
             yield covered.round(), clip.tokens.permute(0, 3, 1, 2), scores

@@ -10,13 +10,9 @@ import torch
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv, write_text
-from lrtl.inference.components import predict
-from lrtl.inference.runs import load_run
+from lrtl.inference.runs import load_run, predict_components
 from lrtl.machine.device import device
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.refiner import Refiner
-from lrtl.settings.methods import REFINE, SEE_FLOW
-from lrtl.train.adaptation import adapt_and_refine
+from lrtl.models.interface import Inputs
 
 PUBLISHED = {"unet": 6.4, "maskformer_dino": 3.3}  # "during DAVIS evaluation", device not stated
 REFINING, ADAPTING = 0.098, 2.03  # s a frame as published, without and with learning from it
@@ -50,19 +46,19 @@ def measure_speed(
         ValueError: the network sees flow, or masks that are not given.
     """
     model, network = load_run(weights, backbone_weights)
-    if network.network in SEE_FLOW or (network.network in REFINE and not masks):
+    if "flow" in network.reads or ("masks" in network.reads and not masks):
         raise ValueError(
             f"{weights} is a {network.network}; time an image network, or pass --masks"
         )
     opened, published = Sequence.open(sequence), PUBLISHED.get(network.network)
     frames = range(len(opened.frames))
+    if "masks" in network.reads:
+        published = round(1 / (ADAPTING if adapt else REFINING), 2)
     for _ in range(2):
         start = time.perf_counter()
-        if isinstance(model, Refiner | CueRefiner) and masks:
-            deque(adapt_and_refine(model, opened, masks, network, adapt), 0)
-            published = round(1 / (ADAPTING if adapt else REFINING), 2)
-        else:
-            deque(predict(model, opened, network, frames), 0)
+        deque(
+            predict_components(model, network, Inputs(opened, masks=masks, adapt=adapt), frames), 0
+        )
         seconds = time.perf_counter() - start
     where = device()
     row = {

@@ -1,6 +1,8 @@
 """Run a `CueRefiner` on the objects of a video. It is small, so only DINOv2 uses a GPU."""
 
+from collections import abc
 from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
@@ -16,6 +18,7 @@ from lrtl.models.cue_refiner import CueRefiner
 from lrtl.models.exemplar_cues import Appearance, exemplar_cues
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
+from lrtl.models.interface import Inputs, only
 from lrtl.models.refiner import judge
 from lrtl.settings.stages import NetworkConfig
 
@@ -29,6 +32,16 @@ class Selection(NamedTuple):
     errors: Tensor  # (K, T, 3, H, W), see `CueRefiner.errors`
     scores: Tensor  # (K, T), see `judge`
     exemplars: Tensor  # (T, K) bool
+
+
+def predict(
+    model: CueRefiner, network: NetworkConfig, inputs: Inputs, frames: abc.Sequence[int]
+) -> Iterator[Tensor]:
+    """Yield the refined components (1 + K, h, w) of some frames."""
+    assert inputs.masks
+    clips = read_clips(model, inputs.sequence, inputs.masks, network, inputs.features)
+    refined = (refine_clip(model, clip, objects, inputs.adapt) for clip, objects in clips)
+    return only(chain.from_iterable(refined), frames)
 
 
 def read_clips(

@@ -4,18 +4,34 @@ The network may order the objects differently in each clip. They are matched by 
 overlapping frames, without ground truth, as in the published evaluation of OCLR.
 """
 
-from collections.abc import Callable, Iterator
-from itertools import permutations
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 
 import numpy as np
 import torch
+from scipy.optimize import linear_sum_assignment
 from torch import Tensor
 
 from lrtl.losses.layers import compose
 from lrtl.machine.device import device
+from lrtl.models.inputs import input_size
+from lrtl.models.interface import Inputs, only
 from lrtl.models.layered import Layered
+from lrtl.motion.reading import flow_around
+from lrtl.motion.store import FlowStore
+from lrtl.settings.stages import NetworkConfig
 
 CLIP_FRAMES = 30  # frames
+
+
+def predict(
+    model: Layered, network: NetworkConfig, inputs: Inputs, frames: Sequence[int]
+) -> Iterator[Tensor]:
+    """Yield the components (1 + K, h, w) of some frames, from the sequence's stored flow."""
+    assert inputs.flow
+    flow, size = FlowStore.open(inputs.flow), input_size(network, inputs.sequence.size)
+    read = partial(flow_around, flow, gap=inputs.gap, size=size)
+    return only(predict_layers(model, read, flow.attributes["frames"]), frames)
 
 
 @torch.inference_mode()
@@ -61,5 +77,4 @@ def match_objects(before: Tensor, after: Tensor) -> list[int]:
     first, second = (masks.transpose(0, 1).flatten(1) for masks in (before, after))  # (K, Thw)
     shared = first @ second.T
     overlap = shared / (first.sum(1)[:, None] + second.sum(1) - shared).clamp(min=1e-6)
-    places = range(len(first))
-    return list(max(permutations(places), key=lambda way: float(overlap[places, way].sum())))
+    return linear_sum_assignment(overlap.numpy(), maximize=True)[1].tolist()

@@ -20,8 +20,8 @@ from lrtl.inference.proposer import (
     load_bundled_proposer,
     propose_by_gaps,
 )
-from lrtl.models.flow_unet import input_size
 from lrtl.models.gaps_input import DETAIL
+from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import FlowStep, summarise_step
 from lrtl.postprocess.field_of_view import Correction
 from lrtl.postprocess.points import Points, track_back

@@ -12,7 +12,7 @@ from torch import Tensor, nn
 
 from lrtl.inference.blending import likely_parallax, missed_objects
 from lrtl.models.bundled import bundled_config, load_bundled
-from lrtl.models.flow_unet import appearance_channels, input_size, proposer_input
+from lrtl.models.flow_unet import appearance_channels, proposer_input
 from lrtl.models.gaps_input import (
     GAPS,
     Neighbour,
@@ -21,6 +21,7 @@ from lrtl.models.gaps_input import (
     gaps_input,
     nearest_speeds,
 )
+from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import (
     MAX_REPEATS,
     FlowStep,

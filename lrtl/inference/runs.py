@@ -1,18 +1,21 @@
-"""Load a run, trained or converted: a folder with `weights.safetensors` and `config.yaml`."""
+"""Load and apply a run, which is a folder with `weights.safetensors` and `config.yaml`."""
 
+from collections.abc import Iterator, Sequence
 from pathlib import Path
+from pkgutil import resolve_name
 
 import yaml
 from pydantic import ValidationError
 from safetensors import SafetensorError
 from safetensors.torch import load_file
-from torch import nn
+from torch import Tensor, nn
 
 from lrtl.compat.records import migrate_run
 from lrtl.files.formats import LaterFormatError, check_format
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
-from lrtl.settings.methods import NETWORKS
+from lrtl.models.interface import Inputs, Predict
+from lrtl.settings.methods import NETWORKS, network_entry
 from lrtl.settings.stages import NetworkConfig
 from lrtl.settings.types import explain
 
@@ -51,7 +54,7 @@ def load_run(
         reason = explain(error) if isinstance(error, ValidationError) else error
         remedy = f"make it again, in the workflow with --forcerun {weights}"
         raise ValueError(f"{run} is not a finished run ({reason}); {remedy}") from error
-    if network.network == "boundary_net":
+    if not network_entry(network.network).predict:
         remedy = "set merge.outlines to learned in an experiment that has masks"
         raise ValueError(f"{run} only refines boundaries; {remedy}")
     found = checked_sha256(network.backbone_weights)
@@ -71,6 +74,14 @@ def load_run(
             f"{run} does not fit the network {network.network} ({reason}); train it again"
         ) from error
     return model.eval(), network
+
+
+def predict_components(
+    model: nn.Module, network: NetworkConfig, inputs: Inputs, frames: Sequence[int]
+) -> Iterator[Tensor]:
+    """Yield the components (K, h, w) of some frames, with the function that a network names."""
+    predict: Predict = resolve_name(str(network_entry(network.network).predict))
+    return predict(model, network, inputs, frames)
 
 
 def folder_of(run: Path) -> Path:

@@ -32,7 +32,7 @@ from lrtl.postprocess.regions import NEARBY_FRAMES
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.window import OnDemand, Window
-from lrtl.settings.methods import PROPOSERS, SEE_FLOW
+from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 
 logger = logging.getLogger(__name__)
@@ -106,7 +106,7 @@ def read_window(
         FeatureStore.open(config.features).check(video)
     count, size = len(video.frames), tuple(store.attributes["size"])
     foreground = select_foreground(store, video, flow, gap, config)
-    from_flow = store.attributes.get("network") in SEE_FLOW
+    from_flow = "flow" in network_entry(store.attributes.get("network")).reads
     is_blended = config.proposed and config.affinity in PROPOSERS and not from_flow
     steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
 

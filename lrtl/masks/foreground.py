@@ -19,7 +19,7 @@ from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES, PROPOSERS, TELL_APART
+from lrtl.settings.methods import AFFINITIES, PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
@@ -105,7 +105,7 @@ def by_proposals(
 
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
-    has_objects = components.attributes.get("network") in TELL_APART  # keep all, salient or not
+    has_objects = network_entry(components.attributes.get("network")).per_object  # salient or not
     return bool(config.features) and config.affinity in PROPOSERS and not has_objects
 
 

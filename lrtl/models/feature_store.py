@@ -15,7 +15,6 @@ from lrtl.machine.device import device
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
 from lrtl.models.feature_updates import UpdatingEncoder
 from lrtl.models.inputs import network_input
-from lrtl.settings.methods import READ_FEATURES
 from lrtl.settings.stages import CELL, PATCH, EncodedFraction, NetworkConfig
 from lrtl.settings.types import Size, require
 
@@ -65,7 +64,7 @@ class FeatureStore(Store):
         Raises:
             ValueError: it was computed from other frames or weights, or at another size.
         """
-        if network.network not in READ_FEATURES:
+        if "features" not in network.reads:
             raise ValueError(f"{network.network} does not read features such as {path}; omit them")
         store = cls.open(path)
         store.check(sequence, **_origin(sequence, network.frame_size, network.backbone_weights))

@@ -14,7 +14,6 @@ from lrtl.files.images import resize_frame, with_aspect
 from lrtl.models.unet import UNet
 from lrtl.settings.stages import NetworkConfig
 
-MULTIPLE = 16  # px, of the sides of its input
 NOISE_FLOOR = 0.4 / 854  # of the longer side; smaller motion is not scaled up
 MAX_INPUT = 4.0
 FRAME = (240, 424)  # the area at which a frame's contrast is measured
@@ -25,16 +24,6 @@ FIT_ROUNDS, FIT_STRIDE = 8, 4  # of the planar fit
 def build_flow_unet(config: NetworkConfig) -> UNet:
     """Build the network; see `NETWORKS` in lrtl/settings/methods.py."""
     return UNet(config.components, config.width, inputs=CHANNELS)
-
-
-def input_size(network: NetworkConfig, frame: tuple[int, int]) -> tuple[int, int]:
-    """Return the input size (h, w): the configured area, in the aspect ratio of the frames.
-
-    The authors' layered network takes a fixed size.
-    """
-    if network.network == "layered_released":
-        return network.input_size
-    return with_aspect(network.input_size, frame, MULTIPLE)
 
 
 def proposer_input(flows: np.ndarray, appearance: np.ndarray) -> np.ndarray:

@@ -6,7 +6,9 @@ import torch.nn.functional as F
 from PIL import Image
 from torch import Tensor, nn
 
-from lrtl.files.images import resize_frame
+from lrtl.files.images import resize_frame, with_aspect
+from lrtl.settings.methods import network_entry
+from lrtl.settings.stages import NetworkConfig
 
 RGB_MEAN, RGB_STD = (123.675, 116.28, 103.53), (58.395, 57.12, 57.375)  # of ImageNet
 
@@ -52,3 +54,11 @@ def network_input(frames: list[np.ndarray], size: tuple[int, int], resize: str) 
     images = torch.from_numpy(np.stack(frames)).permute(0, 3, 1, 2).float()
     small = F.interpolate(images, size, mode="bicubic", align_corners=False)
     return small.clamp(0, 255)
+
+
+def input_size(network: NetworkConfig, frame: tuple[int, int]) -> tuple[int, int]:
+    """Return a network's input size (h, w) for frames (H, W); see `Network.keeps_aspect`."""
+    entry = network_entry(network.network)
+    if not entry.keeps_aspect:
+        return network.input_size
+    return with_aspect(network.input_size, frame, entry.multiple)

@@ -14,8 +14,7 @@ from numpy._core import multiarray
 
 from lrtl.files.weights import FETCH_AGAIN, Model, load_weights, read_state, renamed
 from lrtl.models.dino import ARCHITECTURES
-from lrtl.models.layered import Layered
-from lrtl.models.refiner import ReleasedRefiner
+from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig
 
 NAMES = {
@@ -179,14 +178,18 @@ def load_released(model: Model, path: Path) -> Model:
     Raises:
         ValueError: the file is not such a checkpoint.
     """
-    names = OCLR if isinstance(model, Layered) else NAMES
     with torch.serialization.safe_globals(RANDOM_STATE):
-        return load_weights(model, path, *PUBLISHED, lambda state: renamed(state, names))
+        return load_weights(
+            model,
+            path,
+            *PUBLISHED,
+            lambda state: renamed(state, OCLR if LAYERS in state else NAMES),
+        )
 
 
 def load_refiner(
     config: NetworkConfig, selector: Path, corrector: Path, dino: list[Path]
-) -> ReleasedRefiner:
+) -> torch.nn.Module:
     """The network of a released selector and a released corrector.
 
     Args:
@@ -197,7 +200,7 @@ def load_refiner(
     Raises:
         ValueError: a file is not what it should be.
     """
-    model = ReleasedRefiner(config)
+    model = NETWORKS[config.network](config)
     for part, path, name, names in (
         (model.selector, selector, "selector", SELECTOR),
         (model.corrector, corrector, "corrector", CORRECTOR),

@@ -4,9 +4,10 @@ A method is one line here. Its code is imported when it is called, so that the w
 this table at every start, waits neither for torch nor for code that is not chosen.
 """
 
+from functools import partial
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from lrtl.files.sources import ReplaceableSource, Source
 
@@ -21,6 +22,37 @@ class Method(NamedTuple):
     def __call__(self, *arguments: Any) -> Any:
         """Import the code and call it."""
         return resolve_name(self.code)(*arguments)
+
+
+class Network(NamedTuple):
+    """An entry of `NETWORKS`: how a network is built, what it reads, and how it predicts.
+
+    The first three fields are those of `Method`. lrtl/models/interface.py has the signatures.
+    """
+
+    code: str
+    weights: str | None = None
+    environment: str = "lrtl"
+    reads: tuple[Literal["frames", "features", "flow", "masks"], ...] = ("frames",)
+    predict: str | None = "lrtl.inference.components:predict_from_frames"
+    """The function that yields its components; None if the network is only part of a step."""
+    per_object: bool = False
+    """Whether each component but the first is one object."""
+    task: str | None = None
+    """Its `Task` on synthetic videos. Without one, the losses of motion train it."""
+    multiple: int = 16
+    """The sides of its input are multiples of this, in pixels."""
+    keeps_aspect: bool = False
+    """Whether its input size is an area, which takes the aspect ratio of the frames."""
+
+    def __call__(self, config: Any) -> Any:
+        """Build the network from a `NetworkConfig`."""
+        return resolve_name(self.code)(config)
+
+    @property
+    def is_pretrained(self) -> bool:
+        """Whether it is trained on synthetic videos. Its first component is the background then."""
+        return bool(self.task or {"flow", "masks"} & {*self.reads})
 
 
 _PYRAMIDS = "lrtl.motion.estimators.pyramids:PyramidFlow"
@@ -62,52 +94,87 @@ TRACKERS = {
 FOLLOW_FLOW = ("chained_flow", "multi_flow", "joint_flow", "long_flow")
 MATCH_FEATURES = ("long_flow",)  # they also read the frames, and stored features
 
-_MASKFORMER = "lrtl.models.maskformer:build_maskformer"
+_DINO_BASE, _DINOV2_SMALL = "dino_vitbase8_pretrain.pth", "dinov2_small.safetensors"
 _CLUSTERS = "lrtl.models.clusters:Clusters"
 _STORED_CLUSTERS = "lrtl.models.clusters:StoredClusters"
-_REFINER = "lrtl.models.refiner:build_published_refiner"
+_PUBLISHED_REFINER = "lrtl.models.refiner:build_published_refiner"
+_maskformer = partial(Network, "lrtl.models.maskformer:build_maskformer", multiple=32)
+_on_features = partial(
+    Network,
+    weights=_DINOV2_SMALL,
+    reads=("features",),
+    predict="lrtl.inference.components:predict_from_features",
+)
+_proposer = partial(Network, reads=("frames", "flow"), keeps_aspect=True)
+_layers = partial(
+    Network, reads=("flow",), predict="lrtl.inference.layers:predict", per_object=True
+)
+_refiner = partial(
+    Network,
+    reads=("frames", "masks"),
+    predict="lrtl.train.adaptation:predict",
+    per_object=True,
+    task="lrtl.train.refiner:REFINER_TASK",
+)
 
-# Called with NetworkConfig; gives a module from RGB frames (B, 3, H, W) in 0..255 to logits of the
-# components (B, K, H, W), which may be smaller in training.
-NETWORKS = {
+# Called with NetworkConfig. A `Method` here stands for a network that reads frames: it maps RGB
+# (B, 3, H, W) in 0..255 to logits of the components (B, K, H, W), which may be smaller in training.
+NETWORKS: dict[str, Network | Method] = {
     "unet": Method("lrtl.models.unet:build_unet"),
-    "unet_dino": Method("lrtl.models.unet_dino:build_unet_dino", "dinov2_small.safetensors"),
-    "dino_decoder": Method("lrtl.models.dino_decoder:DinoDecoder", "dinov2_small.safetensors"),
-    "flow_unet": Method("lrtl.models.flow_unet:build_flow_unet"),
-    "gaps_net": Method("lrtl.models.gaps_net:GapsNet"),
-    "boundary_net": Method("lrtl.models.boundary_net:BoundaryNet"),
-    "layered": Method("lrtl.models.layered:build_layered"),
-    "layered_released": Method("lrtl.models.layered:build_layered_released"),
-    "refiner_correspondence": Method("lrtl.models.refiner:build_correspondence_refiner"),
-    "refiner_cues": Method("lrtl.models.cue_refiner:CueRefiner", "dinov2_small.safetensors"),
-    "refiner_descriptors": Method("lrtl.models.refiner:build_descriptor_refiner"),
-    "refiner_dino": Method(_REFINER, "dino_deitsmall8_pretrain.pth"),
-    "refiner_dinov2": Method(_REFINER, "dinov2_small.safetensors"),
-    "refiner_mae": Method(_REFINER, "mae_base.safetensors"),
-    "refiner_released": Method("lrtl.models.refiner:ReleasedRefiner"),
-    "maskformer_dino": Method(_MASKFORMER, "dino_vitbase8_pretrain.pth"),
-    "maskformer_swin": Method(_MASKFORMER, "swin_tiny_patch4_window7_224.pth"),
-    "maskformer_swin_moby": Method(_MASKFORMER, "moby_swin_t_300ep_pretrained.pth"),
-    "maskformer_swin_scratch": Method(_MASKFORMER),
-    "maskformer_resnet": Method(_MASKFORMER, "resnet50-0676ba61.pth"),
-    "kmeans_dino": Method(_CLUSTERS, "dino_vitbase8_pretrain.pth"),  # these learn nothing
-    "spectral_dino": Method(_CLUSTERS, "dino_vitbase8_pretrain.pth"),
-    "kmeans_dinov2": Method(_STORED_CLUSTERS, "dinov2_small.safetensors"),
-    "spectral_dinov2": Method(_STORED_CLUSTERS, "dinov2_small.safetensors"),
+    "unet_dino": Network("lrtl.models.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
+    "dino_decoder": _on_features("lrtl.models.dino_decoder:DinoDecoder"),
+    "flow_unet": _proposer(
+        "lrtl.models.flow_unet:build_flow_unet",
+        predict="lrtl.inference.proposer_components:predict_by_one_gap",
+        task="lrtl.train.fields:TASK",
+    ),
+    "gaps_net": _proposer(
+        "lrtl.models.gaps_net:GapsNet",
+        predict="lrtl.inference.proposer_components:predict_by_gaps",
+        task="lrtl.train.videos:TASK",
+    ),
+    "boundary_net": Network(
+        "lrtl.models.boundary_net:BoundaryNet", predict=None, task="lrtl.train.boundaries:TASK"
+    ),
+    "layered": _layers(
+        "lrtl.models.layered:build_layered",
+        task="lrtl.train.refiner:LAYERED_TASK",
+        keeps_aspect=True,
+    ),
+    "layered_released": _layers("lrtl.models.layered:build_layered_released"),
+    "refiner_correspondence": _refiner("lrtl.models.refiner:build_correspondence_refiner"),
+    "refiner_cues": _refiner(
+        "lrtl.models.cue_refiner:CueRefiner",
+        _DINOV2_SMALL,
+        reads=("features", "masks"),
+        predict="lrtl.inference.cue_refiner:predict",
+        task="lrtl.train.cue_refiner:TASK",
+    ),
+    "refiner_descriptors": _refiner("lrtl.models.refiner:build_descriptor_refiner"),
+    "refiner_dino": _refiner(_PUBLISHED_REFINER, "dino_deitsmall8_pretrain.pth"),
+    "refiner_dinov2": _refiner(_PUBLISHED_REFINER, _DINOV2_SMALL),
+    "refiner_mae": _refiner(_PUBLISHED_REFINER, "mae_base.safetensors"),
+    "refiner_released": _refiner("lrtl.models.refiner:ReleasedRefiner", task=None),
+    "maskformer_dino": _maskformer(_DINO_BASE),
+    "maskformer_swin": _maskformer("swin_tiny_patch4_window7_224.pth"),
+    "maskformer_swin_moby": _maskformer("moby_swin_t_300ep_pretrained.pth"),
+    "maskformer_swin_scratch": _maskformer(),
+    "maskformer_resnet": _maskformer("resnet50-0676ba61.pth"),
+    "kmeans_dino": Method(_CLUSTERS, _DINO_BASE),  # these learn nothing
+    "spectral_dino": Method(_CLUSTERS, _DINO_BASE),
+    "kmeans_dinov2": _on_features(_STORED_CLUSTERS),
+    "spectral_dinov2": _on_features(_STORED_CLUSTERS),
     "kmeans_colour": Method(_CLUSTERS),
     "spectral_colour": Method(_CLUSTERS),
 }
 
-# They read stored features, see lrtl/models/feature_store.py.
-READ_FEATURES = ("dino_decoder", "refiner_cues", "kmeans_dinov2", "spectral_dinov2")
-# They see the flow at a frame, see lrtl/models/flow_unet.py.
-SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
-# They see masks of another experiment beside frames.
-REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))
-# These are trained on synthetic videos; their first component is the background.
-PRETRAINED = (*SEE_FLOW, *REFINE, "boundary_net")
-SYNTHETIC = "synthetic"  # the data set that stands for it
-TELL_APART = ("layered", "layered_released", *REFINE)  # those with a component for each object
+
+def network_entry(name: str | None) -> Network:
+    """Look up a network. Components that another program wrote count as predicted from frames."""
+    return Network(*NETWORKS.get(name or "", Method("")))
+
+
+SYNTHETIC = "synthetic"  # the dataset of runs on synthetic videos
 SHIPPED = Path(__file__).parents[1] / "models/shipped"  # runs on it that come with lrtl
 
 RIGID = ("movi", "movi_mini")  # data sets of videos with exact trajectories, see lrtl/exact

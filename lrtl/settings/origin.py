@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from lrtl.settings.methods import REFINE, SEE_FLOW
+from lrtl.settings.methods import network_entry
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import LossConfig, MergeConfig
 
@@ -16,13 +16,13 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
     The network's size, the choice of foreground components and the boundary step do not count.
     """
     settings = resolve(config, dataset, experiment)
-    network = settings["network"]["network"]
+    network = network_entry(settings["network"]["network"])
     losses, merge = LossConfig(**settings["losses"]), MergeConfig(**settings["merge"])
-    is_proposer = network in ("flow_unet", "gaps_net")
+    is_proposer = "flow" in network.reads and not network.per_object
     if is_proposer or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
         return OURS
-    if network in (*SEE_FLOW, *REFINE):
-        return MODIFIED if network == "refiner_cues" else PAPERS
+    if network.per_object:
+        return MODIFIED if "features" in network.reads else PAPERS
     if not settings["training"]["steps"]:  # a baseline that only clusters features
         return BASELINE
     if losses.target_weight or losses.robust_flow_weight or losses.robust_track_weight:

@@ -19,14 +19,11 @@ from lrtl.settings.methods import (
     MATCH_FEATURES,
     MERGING,
     NETWORKS,
-    PRETRAINED,
     PROPOSERS,
-    READ_FEATURES,
-    REFINE,
-    SEE_FLOW,
     SYNTHETIC,
-    TELL_APART,
     Method,
+    Network,
+    network_entry,
 )
 from lrtl.settings.params import PerJob
 from lrtl.settings.planned import check_run
@@ -195,7 +192,7 @@ class Paths:
         def of(wildcards: Any) -> list[str]:
             run = run_of(self.config, wildcards.dataset, wildcards.experiment)
             network = resolve(self.config, *run)["network"]
-            if network["network"] not in READ_FEATURES:
+            if "features" not in network_entry(network["network"]).reads:
                 if not (merging and self.settings(wildcards)["merge"]["affinity"] == "dinov2"):
                     return []
                 name = features_for(self.settings(wildcards)["flow"]["size"])
@@ -237,8 +234,8 @@ class Paths:
 
     def sees_flow(self, wildcards: Any) -> bool:
         """Whether a job's network sees flow, or learns from it."""
-        network = self.architecture(wildcards)
-        return network in SEE_FLOW or (network not in REFINE and bool(self.adapt(wildcards)))
+        reads = network_entry(self.architecture(wildcards)).reads
+        return "flow" in reads or ("masks" not in reads and bool(self.adapt(wildcards)))
 
     def refined(self, pattern: str) -> PerJob:
         """Input: what the experiment made whose objects a job's network refines, if it does.
@@ -256,10 +253,10 @@ class Paths:
 
     def adapting(self, yes: bool) -> str:
         """Regex of the experiments that go on from a run on synthetic videos, or of all others."""
-        experiments, known = self.config["experiments"], PRETRAINED
+        experiments = self.config["experiments"]
         begun = [name for name, stated in experiments.items() if stated.get("start")]
         used = {name: resolve(self.config, "davis", name)["network"]["network"] for name in begun}
-        return "|".join(name for name in experiments if (used.get(name) in known) == yes)
+        return "|".join(n for n in experiments if network_entry(used.get(n)).is_pretrained == yes)
 
     def taught(self, pattern: str) -> PerJob:
         """Input: the objects of all videos that a network goes on learning from."""
@@ -309,7 +306,7 @@ class Paths:
             if (proposer := self.settings(wildcards)["merge"]["affinity"]) not in PROPOSERS:
                 return []
             run = f"{proposer}/seed{first_seed(self.config, wildcards.dataset)}"
-            if self.architecture(wildcards) in PRETRAINED:
+            if network_entry(self.architecture(wildcards)).is_pretrained:
                 run = "{components}/seed{seed}"
             return self.every(pattern.replace("{run}", run))(wildcards)
 
@@ -317,7 +314,7 @@ class Paths:
 
     def tells_apart(self, wildcards: Any) -> bool:
         """Whether a job's network tells objects apart."""
-        return self.architecture(wildcards) in TELL_APART
+        return network_entry(self.architecture(wildcards)).per_object
 
     def tracked(self, wildcards: Any) -> str:
         """Input: what a job's tracker looks at, the flow that it follows or the frames."""
@@ -372,7 +369,7 @@ class Paths:
             dataset.check_case(sequence, Path("results/datasets", wildcards.dataset))
         return dataset.archive_of(sequence) or []
 
-    def method(self, section: str, wildcards: Any) -> Method:
+    def method(self, section: str, wildcards: Any) -> Method | Network:
         """What does a job's work: its estimator, tracker or network, or a part of its merging."""
         if section == "network":
             return NETWORKS[self.architecture(wildcards)]

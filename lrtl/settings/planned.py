@@ -5,13 +5,9 @@ from typing import Any
 from pydantic import ValidationError
 
 from lrtl.settings.methods import (
-    PRETRAINED,
     PROPOSERS,
-    READ_FEATURES,
-    REFINE,
-    SEE_FLOW,
     SYNTHETIC,
-    TELL_APART,
+    network_entry,
 )
 from lrtl.settings.resolve import components_of, resolve, run_of, stores_of, tracks_follow
 from lrtl.settings.stages import CLUSTERED, SECTIONS
@@ -26,7 +22,7 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
     except ValidationError as error:
         raise ValueError(f"config of {where}: {explain(error)}") from error
     network, samples, losses = stages["network"], stages["samples"], stages["losses"]
-    reads_tracks = losses.reads_tracks and network.network not in PRETRAINED
+    reads_tracks = losses.reads_tracks and not network_entry(network.network).is_pretrained
     _check_experiment(config, dataset, experiment, network.network, bool(losses.target_weight))
     stated = config["experiments"][experiment]
     only_links = bool(stated.get("of") and stated.get("tracks"))  # its network had other tracks
@@ -44,14 +40,14 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         "more than losses.rank",
     )
     require(
-        not (samples.augment and network.network in READ_FEATURES),
+        not (samples.augment and "features" in network.reads),
         f"config.samples.augment of {where}",
         samples.augment,
         f"false, because {network.network} is trained on stored features",
     )
     merge = stages["merge"]
     require(
-        merge.affinity != "attention" or network.network in READ_FEATURES,
+        merge.affinity != "attention" or "features" in network.reads,
         f"config.merge.affinity of {where}",
         merge.affinity,
         f"another affinity, because {network.network} has no stored features",
@@ -73,22 +69,23 @@ def _check_experiment(
     trained_on, trained = run_of(config, dataset, experiment)
     source = components_of(config, dataset, experiment)
     experiments, run = config["experiments"], config["experiments"][trained]
-    start, synthetic = run.get("start"), network in PRETRAINED
+    entry = network_entry(network)
+    start, synthetic, is_refiner = run.get("start"), entry.is_pretrained, "masks" in entry.reads
     goes_on = synthetic and bool(start)
     require(
-        not start or {*run.get("network", {})} <= ({"composes"} if network in REFINE else set()),
+        not start or {*run.get("network", {})} <= ({"composes"} if is_refiner else set()),
         f"config.experiments.{trained}.network",
         run.get("network"),
         "none with `start`, which sets the network; a refiner may state `composes`",
     )
     require(
-        not goes_on or network in TELL_APART,
+        not goes_on or entry.per_object,
         f"config.experiments.{trained}.start",
         start,
         "an experiment whose network separates objects",
     )
     require(
-        not goes_on or network not in READ_FEATURES,
+        not goes_on or "features" not in entry.reads,
         f"config.experiments.{trained}.start",
         start,
         f"none, because {network} adapts to each video; use `of` with `adapt`",
@@ -101,12 +98,12 @@ def _check_experiment(
     )
     refines = experiments[source].get("refines")
     require(
-        (network in REFINE) == bool(refines),
+        is_refiner == bool(refines),
         f"config.experiments.{source}.refines",
         refines,
-        f"an experiment for {' and '.join(REFINE)}, and for no other network",
+        "an experiment if the network refines masks, and none otherwise",
     )
-    needed = goes_on and network in SEE_FLOW if synthetic else taught
+    needed = goes_on and "flow" in entry.reads if synthetic else taught
     require(
         needed == bool(run.get("targets")),
         f"config.experiments.{experiment}.targets",

@@ -17,11 +17,10 @@ from lrtl.settings.methods import (
     ESTIMATORS,
     NETWORKS,
     OUTLINES,
-    READ_FEATURES,
-    REFINE,
     REFINEMENTS,
     TRACKERS,
     TRACKING,
+    network_entry,
 )
 from lrtl.settings.rigid import FeasibilityConfig, MoviConfig
 from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Size, require
@@ -30,7 +29,6 @@ CLUSTERED = 16  # components at most whose 2^K groupings correlation clustering 
 RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three times
 RELEASED_REACH = 50  # frames either way that the released code tracks
 OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
-MULTIPLES = {"maskformer": 32, "unet_dino": 64}  # px, of the sides of what networks see; others: 16
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
 INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
 UPDATED_PATCHES = 256  # in a frame with fewer, encoding only some of them saves little
@@ -209,15 +207,20 @@ class NetworkConfig:
     """
 
     def __post_init__(self) -> None:
-        multiple = next((n for name, n in MULTIPLES.items() if self.network.startswith(name)), 16)
+        multiple = network_entry(self.network).multiple
         fits = all(side % multiple == 0 for side in self.input_size)
         require(fits, "input_size", self.input_size, f"multiples of {multiple} px")
+
+    @property
+    def reads(self) -> tuple[str, ...]:
+        """The network's inputs, among frames, features, flow and masks."""
+        return network_entry(self.network).reads
 
     @property
     def frame_size(self) -> tuple[int, int]:
         """The size to which frames are resized. A frozen DINOv2 takes more than its decoder."""
         height, width = self.input_size
-        if self.network in READ_FEATURES:
+        if "features" in self.reads:
             return height // CELL * PATCH, width // CELL * PATCH
         return height, width
 
@@ -225,7 +228,7 @@ class NetworkConfig:
     def output_size(self) -> tuple[int, int]:
         """The size of the predicted components."""
         height, width = self.input_size
-        return (height // 2, width // 2) if self.network in READ_FEATURES else (height, width)
+        return (height // 2, width // 2) if "features" in self.reads else (height, width)
 
     @property
     def at_inference(self) -> "NetworkConfig":
@@ -234,7 +237,7 @@ class NetworkConfig:
         The flow's halo teaches it that a patch which touches an object is part of it. Smaller
         patches make that error thinner.
         """
-        if self.network not in READ_FEATURES or self.network in REFINE:
+        if "features" not in self.reads or "masks" in self.reads:
             return self
         height, width = (16 * round(INFERENCE_SCALE * side / 16) for side in self.input_size)
         return replace(self, input_size=(height, width))

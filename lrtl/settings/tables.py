@@ -5,7 +5,7 @@ from typing import Any
 from snakemake.io import expand
 
 from lrtl.settings.labels import row_labels, with_paper_merging
-from lrtl.settings.methods import PRETRAINED, RIGID, SYNTHETIC
+from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
@@ -65,7 +65,9 @@ class Tables:
             return expand(
                 pattern,
                 benchmark=self.config["stills"],
-                experiment=[name for name, kind in networks if kind not in PRETRAINED],
+                experiment=[
+                    name for name, kind in networks if not network_entry(kind).is_pretrained
+                ],
                 seed=run_seeds(self.config, dataset),
                 dataset=dataset,
             )

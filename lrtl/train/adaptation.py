@@ -5,9 +5,11 @@ layered network is fine-tuned on refined masks, at another flow gap than it is u
 truth is read.
 """
 
+from collections import abc
 from collections.abc import Callable, Iterator
 from copy import deepcopy
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import NamedTuple
 
@@ -20,22 +22,21 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import sha256_of, sha256_of_folder
-from lrtl.inference.cue_refiner import read_clips, refine_clip
 from lrtl.inference.layers import CLIP_FRAMES
 from lrtl.inference.refiner import correct, has_enough_frames, read_objects, read_parts, refine
 from lrtl.inference.runs import load_run
 from lrtl.losses.layers import modal_loss
 from lrtl.machine.device import device
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.flow_unet import input_size
+from lrtl.models.inputs import input_size
+from lrtl.models.interface import Batch, Forward, Inputs, only
 from lrtl.models.layered import Layered
 from lrtl.models.refiner import Refiner
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
 from lrtl.settings.stages import NetworkConfig, TrainConfig
-from lrtl.train.loop import Batch, Forward, fit, stop_at_sigterm
+from lrtl.train.loop import fit, stop_at_sigterm
+from lrtl.train.refiner import correction_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
-from lrtl.train.synthetic import correction_terms
 
 LEARNING_RATE, COARSE_LEARNING_RATE = 2e-5, 1e-4  # of a corrector on one video
 Sampler = Callable[[int, int], Batch]  # of a seed and a step
@@ -101,28 +102,17 @@ def adapt_network(
     fit(model, sample, objective, training, seed, settings_text(settings), out, stop)
 
 
-def adapt_and_refine(
-    model: Refiner | CueRefiner,
-    frames: Sequence,
-    masks: Path,
-    network: NetworkConfig,
-    steps: int,
-    features: Path | None = None,
+def predict(
+    model: Refiner, network: NetworkConfig, inputs: Inputs, frames: abc.Sequence[int]
 ) -> Iterator[Tensor]:
-    """Yield the refined components (1 + K, h, w) of every frame of a sequence.
+    """Yield the refined components (1 + K, h, w) of some frames.
 
-    Args:
-        model: in evaluation mode; it is not changed.
-        frames, masks, network: as for `read_parts`.
-        steps: of test-time adaptation to each part of the sequence; may be 0.
-        features: the sequence's feature store, for a `CueRefiner`.
+    A copy of the model adapts to each part of the sequence, for `inputs.adapt` steps.
     """
-    if isinstance(model, CueRefiner):
-        for clip, objects in read_clips(model, frames, masks, network, features):
-            yield from refine_clip(model, clip, objects, steps)
-        return
-    for images, objects in read_parts(frames, masks, network, model.objects):
-        yield from refine(adapt_to_video(model, images, objects, steps), images, objects)
+    assert inputs.masks
+    parts = read_parts(inputs.sequence, inputs.masks, network, model.objects)
+    refined = (refine(adapt_to_video(model, *part, inputs.adapt), *part) for part in parts)
+    return only(chain.from_iterable(refined), frames)
 
 
 def adapt_to_video(model: Refiner, frames: Tensor, covered: Tensor, steps: int) -> Refiner:

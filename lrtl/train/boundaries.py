@@ -10,13 +10,12 @@ from torch import Tensor
 
 from lrtl.losses import foreground_loss
 from lrtl.models.boundary_net import boundary_input, standard_colours
+from lrtl.models.interface import Batch, Forward, Task
 from lrtl.postprocess.colours import ColourModel
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.coarse import coarse_mask, displaced, signed_distance
 from lrtl.synthetic.shapes import log_uniform
 from lrtl.synthetic.videos.scene import draw_video
-from lrtl.train.loader import Batch
-from lrtl.train.loop import Forward
 
 SAMPLES = 16  # of a step
 POOL = 1500  # frames that a step chooses from
@@ -93,3 +92,6 @@ def boundary_objective(forward: Forward, batch: dict[str, Tensor], _step: int) -
     """Compute the foreground loss at twice the size of the input."""
     logits, mask = forward(batch["seen"], batch["colours"]), batch["mask"]
     return {"loss": foreground_loss(logits, mask, torch.ones_like(mask))}
+
+
+TASK = Task(draw_boundaries, boundary_objective, 2)

@@ -12,14 +12,14 @@ from torch import Tensor
 
 from lrtl.losses import foreground_loss
 from lrtl.losses.refinement import selection_loss
+from lrtl.models.cue_refiner import OBJECTS
 from lrtl.models.exemplar_cues import Appearance, exemplar_cues
 from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.inputs import network_input
+from lrtl.models.interface import Batch, Forward, Task
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.mistakes import with_mistakes
 from lrtl.synthetic.videos.scene import draw_video
-from lrtl.train.loader import Batch
-from lrtl.train.loop import Forward
 
 POOL = 56  # clips
 TIMES = np.array([0.0, 4, 8, 12, -4, -8])  # of a clip's frames
@@ -78,3 +78,6 @@ def cue_objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dic
     both = torch.stack([torch.zeros_like(logits), logits], 1)
     correction = foreground_loss(both, truth, torch.ones_like(truth))
     return {"loss": selection + correction, "selection": selection, "correction": correction}
+
+
+TASK = Task(draw_cues, cue_objective, OBJECTS + 1)

@@ -16,18 +16,16 @@ from contextlib import suppress
 from functools import partial
 from threading import Event
 
-import numpy as np
 import torch
 from torch import Tensor
 from torch.utils.data import Dataset, default_convert
 
 from lrtl.machine.system import is_macos
+from lrtl.models.interface import Batch
 
 POLL_SECONDS = 0.2  # between checks whether the training has to stop
 TIMEOUT = 45  # s without a byte from a worker, after which it counts as stuck
 LENGTH_BYTES = 8
-
-Batch = dict[str, np.ndarray]
 
 
 class Steps(Dataset):

@@ -21,9 +21,10 @@ from lrtl.files.tables import write_csv
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, is_fast, resolve_precision
+from lrtl.models.interface import Batch, Objective
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
-from lrtl.train.loader import Batch, Steps, read_ahead
+from lrtl.train.loader import Steps, read_ahead
 from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
 
@@ -32,10 +33,6 @@ WARMUP_START = 1e-6  # of the learning rate
 REMEDY = "lower training.learning_rate"
 READ_EVERY = 25  # steps between readings of losses, for which a GPU is waited for
 GRACE_SECONDS = 50  # from SIGTERM to the end of a training whose step or checkpoint is stuck
-
-Forward = Callable[..., Any]  # the model, in the precision of its passes
-# Of the model, a batch and the step: what is minimised, `loss`, and what is in it, by name.
-Objective = Callable[[Forward, dict[str, Tensor], int], dict[str, Tensor]]
 
 
 def fit(

@@ -20,10 +20,11 @@ from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.models.feature_store import FeatureStore, write_features
+from lrtl.models.interface import Forward
 from lrtl.motion.store import FlowStore, TrackStore
-from lrtl.settings.methods import NETWORKS, READ_FEATURES
+from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
-from lrtl.train.loop import Forward, fit, stop_at_sigterm
+from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
@@ -63,7 +64,7 @@ def train_segmenter(
         gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
         features: one feature store per sequence, if the network is trained on stored features.
     """
-    if network.network in READ_FEATURES and len(features or []) != len(sequences):
+    if "features" in network.reads and len(features or []) != len(sequences):
         raise ValueError(
             f"{network.network} is trained on stored features; pass --features, with a store of "
             "`lrtl features` for each sequence"
@@ -169,7 +170,7 @@ def adapted(
     pace = {"checkpoint_every": steps, "workers": 0}
     with TemporaryDirectory() as folder:
         features = None
-        if network.network in READ_FEATURES and network.backbone_weights:
+        if "features" in network.reads and network.backbone_weights:
             features = Path(folder) / "features.zarr"
             write_features(sequence, features, network.backbone_weights, network.frame_size)
         motion = Motion.load(Sequence.open(sequence), store, None, network, features=features)

@@ -17,11 +17,12 @@ from lrtl.models.gaps_input import (
     distant_neighbour,
     gaps_input,
 )
+from lrtl.models.interface import Batch, Task
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.neighbours import smaller_flow
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.synthetic.videos.scene import Video, draw_video
-from lrtl.train.loader import Batch
+from lrtl.train.fields import foreground_objective
 
 SAMPLES = 12  # of a step
 POOL = 4000  # videos that a step chooses from, which take 2 GB
@@ -97,3 +98,6 @@ def varied(
     offsets[sides[..., None] + (2, 3)], offsets[-1] = contrast + rng.normal(0.1, 0.15), contrast
     seen = stored.reshape(-1, CHANNELS).astype(np.float32) @ mixing + offsets
     return seen.reshape(stored.shape), mask / np.float32(255)
+
+
+TASK = Task(draw_gaps, foreground_objective, 2)

@@ -5,7 +5,7 @@ from typing import Any
 from lrtl.datasets.registry import DATASETS
 from lrtl.datasets.video_folder import open_folder
 from lrtl.files.code import code_of
-from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, RIGID, TRACKERS
+from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, RIGID, TRACKERS, network_entry
 from lrtl.settings.subcommands import FUNCTIONS
 from lrtl.workflow.jobs import Job
 
@@ -20,7 +20,11 @@ def modules_of(job: Job) -> tuple[str, ...]:
     flags = () if command.verb == "score" else METHODS  # it only writes down the network's name
     methods = [METHODS[flag].get(command.value(flag)) for flag in flags]
     functions = [FUNCTIONS[command.verb], *(method.code for method in methods if method)]
-    modules = [function.partition(":")[0] for function in functions]
+    if command.verb == "train-synthetic":
+        functions.append(network_entry(command.value("network")).task or "")
+    if command.verb in ("components", "speed"):  # only the run that they load names its network
+        functions += sorted({network_entry(name).predict or "" for name in NETWORKS})
+    modules = [function.partition(":")[0] for function in functions if function]
     if (dataset := command.value("dataset")) and dataset not in RIGID:
         reader = DATASETS[dataset].__name__ if dataset in DATASETS else open_folder.__module__
         modules.append(reader)

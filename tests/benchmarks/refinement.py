@@ -19,7 +19,7 @@ from lrtl.motion.following import sample
 from lrtl.motion.grids import query_grid
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.proposed import Proposed
-from lrtl.train.synthetic import proposed_clip
+from lrtl.train.refiner import proposed_clip
 
 RUNS = Path("results/runs/synthetic")
 CLIPS, SEED = 48, 777  # no training has this seed

@@ -30,7 +30,7 @@ from lrtl.settings.config import read_config
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import SECTIONS
-from lrtl.train import loop, synthetic
+from lrtl.train import fields, loop
 from lrtl.train.muon import Muon
 from lrtl.train.objective import loss_terms
 from tests.device import tracker_costs
@@ -182,14 +182,14 @@ def merge():
 @cache
 def drawn():
     """Render a batch of the proposer's training data."""
-    return synthetic.draw_fields(0, 0, settings("network", "proposals"))
+    return fields.draw_fields(0, 0, settings("network", "proposals"))
 
 
 def train_synthetic():
     batch = {name: empty(*array.shape) for name, array in drawn().items()}
 
     def objective(forward):
-        return synthetic.foreground_objective(forward, batch, 0)
+        return fields.foreground_objective(forward, batch, 0)
 
     training = settings("training", "proposals")
     trace = trace_step(network("proposals"), objective, training, "float32")

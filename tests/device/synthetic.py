@@ -16,12 +16,12 @@ NETWORKS_AT = {"proposals": "paper", "layered": "paper", "refined": "cpu"}  # th
 def proposers(call):
     """The loss of a batch against the CPU's, and the seconds of both passes."""
     from lrtl.settings.methods import NETWORKS
-    from lrtl.train.synthetic import TASKS
+    from lrtl.train.synthetic import task_of
 
     for name, preset in NETWORKS_AT.items():
         network = stages(call, name, preset)[0]
         torch.manual_seed(0)
-        model, task = NETWORKS[network.network](network).eval(), TASKS[network.network]
+        model, task = NETWORKS[network.network](network).eval(), task_of(network.network)
         loss = partial(_loss, model, task.objective, task.draw(0, 0, network))
         with full_float32(), torch.no_grad():
             error = relative(loss(call.device), loss(CPU))
@@ -40,7 +40,7 @@ def best_row(call):
     from lrtl.train.loop import fit
     from lrtl.train.runs import network_settings, settings_text
     from lrtl.train.segmenter import train
-    from lrtl.train.synthetic import TASKS
+    from lrtl.train.synthetic import task_of
 
     shipped = SHIPPED / "proposals/seed0"
     network, training, merge = stages(call, "proposals", "cpu")
@@ -59,7 +59,7 @@ def best_row(call):
     both = settings._replace(merge=replace(merge, proposed=share))
     yield "J_with_segmenter", score(run, folders, both, shipped), "0 to 100", case
 
-    task, run = TASKS[network.network], call.work / "proposer"
+    task, run = task_of(network.network), call.work / "proposer"
     if not run.exists():
         torch.manual_seed(0)
         model, draw = NETWORKS[network.network](network), partial(task.draw, network=network)

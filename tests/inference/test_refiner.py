@@ -9,6 +9,7 @@ import torch
 from lrtl.files.images import write_mask
 from lrtl.inference import refiner as refining
 from lrtl.inference.refiner import read_objects, refine
+from lrtl.models.interface import Inputs
 from lrtl.models.patch_features import Correspondence
 from lrtl.models.refiner import Refiner
 from lrtl.train import adaptation
@@ -148,7 +149,9 @@ def test_long_videos_are_refined_in_parts(model, comet, tmp_path, monkeypatch):
     for name in comet.frames:
         write_mask(tmp_path / f"{name}.png", np.ones((comet.height, comet.width), np.uint8))
     network = type("Network", (), {"input_size": SIZE, "resize": "area"})
-    components = list(adaptation.adapt_and_refine(model, comet, tmp_path, network, 0))
+    components = list(
+        adaptation.predict(model, network, Inputs(comet, masks=tmp_path), range(len(comet.frames)))
+    )
     assert len(components) == sum(lengths) == len(comet.frames) and max(lengths) <= 9
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from lrtl.settings.config import check
-from lrtl.settings.methods import PRETRAINED, SHIPPED
+from lrtl.settings.methods import SHIPPED, network_entry
 from lrtl.settings.resolve import (
     as_paper,
     components_of,
@@ -134,7 +134,9 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     unlike = {name: s["tracks"] for name, s in names.items() if s["tracks"] != "cotracker2"}
     by_flow = {name for name, tracks in unlike.items() if tracks == "chained_flow"}
     assert by_flow == {"taught"} | {  # they learn from no tracks
-        name for name in names if resolve(config, "davis", name)["network"]["network"] in PRETRAINED
+        name
+        for name in names
+        if network_entry(resolve(config, "davis", name)["network"]["network"]).is_pretrained
     }
     unlike = {name: tracks for name, tracks in unlike.items() if name not in by_flow}
     assert unlike == {

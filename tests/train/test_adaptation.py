@@ -16,13 +16,14 @@ from lrtl.inference.layers import CLIP_FRAMES, predict_layers
 from lrtl.inference.refiner import read_objects
 from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
-from lrtl.models.flow_unet import input_size
+from lrtl.models.inputs import input_size
+from lrtl.models.interface import Inputs
 from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig, TrainConfig
-from lrtl.train.adaptation import adapt_and_refine, adapt_network, clip_sampler
+from lrtl.train.adaptation import adapt_network, clip_sampler, predict
 from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK, TRAINING
 
@@ -116,7 +117,9 @@ def test_components_are_those_of_refined_masks_and_of_layers(
     weights, masks = run("refiner_correspondence"), objects(99)
     write_components(weights, comet.folder, tmp_path / "refined.zarr", masks=masks, adapt=2)
     model, network = load_run(weights)
-    refining = torch.stack([*adapt_and_refine(model, comet, masks, network, 2)])
+    refining = torch.stack(
+        [*predict(model, network, Inputs(comet, masks=masks, adapt=2), range(len(comet.frames)))]
+    )
     weights, flow = run("layered"), FlowStore.open(exact_flow)
     write_components(weights, comet.folder, tmp_path / "layers.zarr", flow=exact_flow)
     model, network = load_run(weights)

@@ -8,10 +8,10 @@ import torch
 from torch import Tensor, nn
 
 from lrtl.evaluate.selection import average_precision
+from lrtl.models.interface import Batch, Objective
 from lrtl.models.layered import build_layered
 from lrtl.models.refiner import build_descriptor_refiner, judge
-from lrtl.train.loop import Batch, Objective
-from lrtl.train.synthetic import draw_clips, draw_refinement, layers_objective, refinement_objective
+from lrtl.train.refiner import draw_clips, draw_refinement, layers_objective, refinement_objective
 from tests.small import NETWORK
 
 pytestmark = pytest.mark.long

@@ -16,17 +16,9 @@ from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_things
 from lrtl.synthetic.images import draw_field
-from lrtl.train.synthetic import (
-    FLOW,
-    FRAME,
-    LOOKS,
-    MASK,
-    draw_refinement,
-    refinement_objective,
-    seen_field,
-    train_synthetic,
-    varied,
-)
+from lrtl.train.fields import FLOW, LOOKS, MASK, seen_field, varied
+from lrtl.train.refiner import draw_refinement, refinement_objective
+from lrtl.train.synthetic import FRAME, train_synthetic
 from tests.small import NETWORK, TRAINING
 
 pytestmark = pytest.mark.long

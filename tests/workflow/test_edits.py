@@ -42,7 +42,7 @@ def test_every_subcommand_of_a_rule_is_watched():
     assert len(CALLED) > 30
     for name in CALLED:
         module = FUNCTIONS[name].partition(":")[0]
-        assert modules_of(job_of(name)) == (module,)
+        assert modules_of(job_of(name))[0] == module
         assert not f"{module}.".startswith(code.UNWATCHED)
 
 
@@ -50,6 +50,8 @@ def test_every_subcommand_of_a_rule_is_watched():
     ("line", "names"),
     [
         ("components", ["commands/components.py", "inference/refiner.py", "train/adaptation.py"]),
+        ("components", ["inference/components.py", "inference/proposer.py"]),
+        ("train-synthetic --network gaps_net", ["train/videos.py", "models/gaps_net.py"]),
         ("objects", ["inference/sequences.py", "postprocess/linking.py"]),
         ("flow --estimator=dis", ["files/images.py", "datasets/layout.py", "files/store.py"]),
         ("prepare --dataset davis", ["datasets/registry.py", "datasets/davis.py"]),

@@ -10,7 +10,6 @@ from torch.export import Dim
 
 from lrtl.inference.runs import WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import find_shares, read_shares
-from lrtl.settings.methods import SEE_FLOW
 
 MULTIPLE = 32  # px, of the sides of its input: what every network takes
 
@@ -46,7 +45,7 @@ def write_onnx(run: Path, out: Path) -> None:
     """
     folder = folder_of(run)
     model, network = load_run(folder / WEIGHTS)
-    if network.network in SEE_FLOW:
+    if "flow" in network.reads:
         raise ValueError(f"{folder} takes flow as input; export a network that takes frames")
     known = read_shares(find_shares(folder), network.components, folder / WEIGHTS)
     shares = torch.from_numpy(known)
