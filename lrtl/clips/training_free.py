@@ -113,7 +113,7 @@ class TrainingFree:
             linker.stability.value,
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
-            results.masks("unrefined") if self.segmenter.chain.unrefined_boundaries else (),
+            results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
             scene=linked.scene.summary(),
             journal=journal,
         )

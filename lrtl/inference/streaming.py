@@ -153,12 +153,9 @@ class StreamingSegmenter:
                 as_window(held[:before], held[before:], start, end - done, runner),
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
+                propose_at=None if run.has_flow else partial(propose_at, self.proposer, runner),
             )
-            if run.has_flow:
-                masks = self.chain.postprocess(window, runner)
-            else:
-                propose = partial(propose_at, self.proposer, runner)
-                masks = self.chain.without_flow(window, propose, runner)
+            masks = self.chain.postprocess(window, runner)
             unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
             indices = numbers[start:done].tolist()
             results = zip(indices, held[before:], masks.frames, unrefined, strict=False)

@@ -1,11 +1,12 @@
 """Boundary steps, which turn small foreground probabilities into masks at the frames' size.
 
-`OUTLINES` in lrtl/settings/methods.py names them. A step is built from a `MergeConfig` and called
-with a window. It returns a soft mask (H, W) float32 for each frame before the window's lookahead.
+`OUTLINES` in lrtl/settings/methods.py names them. Each draws a soft mask (H, W) float32 for every
+frame before a window's lookahead.
 """
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Any, cast
 
 import cv2
@@ -30,7 +31,8 @@ from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.pixels import resize_by_halving
 from lrtl.postprocess.regions import NEARBY_FRAMES, bounding_box, nearby_motion
 from lrtl.postprocess.sam import Sam
-from lrtl.postprocess.window import Runner, Window, key_frames
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import Mask, Runner, Window, key_frames
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import MergeConfig
 
@@ -43,13 +45,19 @@ MIN_SOFT = 0.1  # probability from which a pixel belongs in the network's box
 MARGIN = 6  # pixels of the network's input around such pixels, at least
 
 
-class BilinearBoundaries:
-    """Upsample the probabilities."""
+class BilinearBoundaries(Step):
+    """Upsample the probabilities. The other boundary steps override `draw`."""
+
+    needs_flow = False
 
     def __init__(self, config: MergeConfig) -> None:
         pass
 
-    def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Give the window its masks."""
+        return replace(window, masks=map(Mask, self.draw(window, runner)))
+
+    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Yield the soft mask of each frame."""
         size = window.frames[0].shape[:2]
         for soft in torch.from_numpy(window.foreground[: len(window) - window.lookahead]):
@@ -59,14 +67,14 @@ class BilinearBoundaries:
 class CrfBoundaries(BilinearBoundaries):
     """Upsample the probabilities, and refine them with a dense CRF on the frame's colours."""
 
-    def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Yield the binary mask of each frame."""
-        for soft, frame in zip(super().__call__(window, runner), window.frames, strict=False):
+        for soft, frame in zip(super().draw(window, runner), window.frames, strict=False):
             labels = runner.timed("outlines", dense_crf)(frame, np.stack([1 - soft, soft]))
             yield labels.astype(np.float32)
 
 
-class ColourBoundaries:
+class ColourBoundaries(BilinearBoundaries):
     """Refine the probabilities with a colour model that is fitted to the clip's own masks."""
 
     def __init__(self, config: MergeConfig) -> None:
@@ -75,7 +83,7 @@ class ColourBoundaries:
         self.fitted = 0  # frames of the clip that the model has seen
         self.earlier: list[np.ndarray] = []  # probabilities of the frames before the next window
 
-    def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Update the model with the window's new frames, and yield the soft mask of each frame."""
         if window.start == 0:
             self.model, self.fitted, self.earlier = ColourModel(self.radius), 0, []
@@ -169,13 +177,15 @@ def _box_around(mask: np.ndarray) -> tuple[slice, ...]:
 class SamBoundaries(LearnedBoundaries):
     """Redraw the masks of `LearnedBoundaries` with Segment Anything."""
 
+    needs_flow = True  # for masks that are good enough as prompts
+
     def __init__(self, config: MergeConfig) -> None:
         super().__init__(config)
         self.sam = Sam(config.outlines, config.outline_weights)
 
-    def __call__(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         """Yield the binary mask of each frame."""
-        for soft, frame in zip(super().__call__(window, runner), window.frames, strict=False):
+        for soft, frame in zip(super().draw(window, runner), window.frames, strict=False):
             with runner.all_cores():
                 mask = runner.timed("sam", self.sam.redraw)(frame, soft > 0.5)
             yield mask.astype(np.float32)

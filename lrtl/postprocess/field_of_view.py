@@ -17,7 +17,8 @@ from lrtl.models.flow_unet import fit_planar_flow
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.postprocess.pixels import difference, disc, extend, largest_channel, shrink
 from lrtl.postprocess.regions import bounding_box
-from lrtl.postprocess.window import Runner, Window, spread_over
+from lrtl.postprocess.step import Step, apply_steps
+from lrtl.postprocess.window import Mask, Runner, Window, spread_over
 
 # Computes the flow and the proposer's foreground of frames, as a window. The function that it is
 # given corrects each flow (2, h, w) first.
@@ -33,6 +34,35 @@ FLOW_MARGIN = 6  # pixels from the edge of the field within which flow is unreli
 MIN_RING = 0.6  # fraction of that ring which never has the surround's colour
 MIN_TRAVEL = 2 * RIM  # pixels that the scene moves
 DIM = 0.3  # fraction of the scene's typical change, below which a vignette hides its motion
+
+
+class InsideField(Step):
+    """Apply other steps to the part of the frame that shows the scene."""
+
+    def __init__(self, steps: list[Step], propose: Proposer) -> None:
+        self.steps, self.propose = steps, propose
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's probabilities, and note its field of view if that is masked."""
+        if (field := runner.timed("proposals", find_field)(window)) is None:
+            return apply_steps(self.steps, window, runner)
+        inside = apply_steps(self.steps, look_inside(window, field, self.propose, runner), runner)
+        soft = paste(inside.foreground, field, window.foreground.shape[1:])
+        return replace(window, foreground=soft, field=field)
+
+
+class CutSurround(Step):
+    """Clear the masks outside a masked field of view."""
+
+    needs_flow = False
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's masks."""
+        if window.field is None:
+            return window
+        visible = cv2.resize(window.field.astype(np.float32), window.frames[0].shape[1::-1]) > 0
+        masks = (Mask(mask.soft * visible, masked_view=True) for mask in window.masks)
+        return replace(window, masks=masks)
 
 
 def find_field(window: Window) -> np.ndarray | None:

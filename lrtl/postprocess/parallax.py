@@ -8,11 +8,14 @@ together.
 
 import logging
 from collections.abc import Sequence
+from dataclasses import replace
 
 import cv2
 import numpy as np
 
 from lrtl.models.flow_unet import fit_planar_flow
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import Runner, Window
 
 POINTS = 150  # matches from the background, and from a region, that the geometry is fitted to
 MIN_PIXELS = 20  # of the background and of a region; smaller ones get no vote
@@ -26,6 +29,15 @@ MIN_AREA = 0.05  # fraction of the frame that a static region must cover before 
 RIM = np.ones((7, 7), np.uint8)  # flow is blurred in this neighbourhood of a region
 
 logger = logging.getLogger(__name__)
+
+
+class RemoveParallax(Step):
+    """The step that applies `remove_parallax`."""
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's probabilities."""
+        soft = remove_parallax(window.foreground, window.forward, window.backward)
+        return replace(window, foreground=soft)
 
 
 def remove_parallax(

@@ -12,6 +12,7 @@ With a feature store, every frame is a key frame.
 """
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -27,6 +28,7 @@ from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
 from lrtl.postprocess.independence import motion_evidence
 from lrtl.postprocess.regions import keep_supported, nearby_motion
+from lrtl.postprocess.step import Step
 from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
@@ -55,18 +57,7 @@ class Patches(NamedTuple):
     attention: Tensor  # (h, w) log attention of the class token, averaged over heads
 
 
-class NoRefinement:
-    """The refinement step that changes nothing. `REFINEMENTS` in settings/methods.py names it."""
-
-    def __init__(self, config: MergeConfig) -> None:
-        pass
-
-    def __call__(self, window: Window, runner: Runner) -> np.ndarray:
-        """Return the window's probabilities (F, h, w)."""
-        return window.foreground
-
-
-class Probe:
+class Probe(Step):
     """The refinement step that fits a probe to the features of DINOv2's ViT-S/14."""
 
     def __init__(self, config: MergeConfig) -> None:
@@ -90,13 +81,14 @@ class Probe:
             keys, attention = self.dino.attended(images)
         return _patches(keys[0], attention[0])
 
-    def __call__(self, window: Window, runner: Runner) -> np.ndarray:
-        """Refine the window's probabilities (F, h, w), in parts of bounded length."""
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Refine the window's probabilities, in parts of bounded length."""
         longest = MAX_STORED_FRAMES if self.store else MAX_FRAMES
         parts = np.array_split(np.arange(len(window)), -(-len(window) // longest))
         known, self.ahead = self.ahead if window.start else {}, {}
         crops = (window.crop(int(part[0]), int(part[-1]) + 1) for part in parts)
-        return np.concatenate([self._refine(crop, known, runner) for crop in crops])
+        refined = [self._refine(crop, known, runner) for crop in crops]
+        return replace(window, foreground=np.concatenate(refined))
 
     def _refine(self, part: Window, known: dict[int, Patches], runner: Runner) -> np.ndarray:
         """Encode the key frames that are not `known` yet, and fit one probe."""

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Sequence
+from dataclasses import replace
 
 import cv2
 import numpy as np
@@ -10,12 +11,29 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.flow import quadratic_basis, squared_residuals
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import Runner, Window
+from lrtl.settings.stages import MergeConfig
 
 MOTION_FILE = "motion.json"  # the result of the check, beside the masks
 NOISE_FACTOR = 3  # panned walls reached 2.5, and DAVIS's training objects at least 3.4
 MIN_FRAMES = 4  # in which a foreground must move; half the frames of a clip shorter than 8
 MIN_OVERLAP = 0.5  # of a resting region with the foreground before or after it
 BATCH = 64  # frames whose flow is in memory together
+
+
+class RemoveStatic(Step):
+    """The step that applies `remove_static`. A masked field of view would mislead it."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        self.still = config.still
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's probabilities, and note the result of the check."""
+        if window.field is not None:
+            return window
+        soft, motion = remove_static(window.foreground, window.reference_flow, self.still)
+        return replace(window, foreground=soft, motion=motion)
 
 
 def remove_static(

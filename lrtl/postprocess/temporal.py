@@ -1,6 +1,7 @@
 """Weight, smooth and interpolate foreground probabilities along optical flow."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 import cv2
@@ -9,7 +10,9 @@ import numpy as np
 from lrtl.models.flow_unet import fit_planar_flow
 from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.motion.neighbours import MIN_SHARED
-from lrtl.postprocess.window import SERIAL, Runner
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import SERIAL, Runner, Window
+from lrtl.settings.stages import MergeConfig
 
 REFERENCE_QUANTILE = 0.3  # of the relative errors in a frame's foreground
 MIN_REFERENCE_ERROR = 0.01  # relative to a pixel's motion; no flow is more accurate
@@ -24,6 +27,28 @@ class Carried(NamedTuple):
 
     values: np.ndarray  # (h, w)
     weights: np.ndarray  # (h, w), lower for a distant key frame and where the flow is inconsistent
+
+
+class SmoothAndBlend(Step):
+    """Smooth the probabilities over time, and blend them with the proposer's."""
+
+    def __init__(self, config: MergeConfig) -> None:
+        self.radius, self.weight = config.steady, config.proposed
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's probabilities."""
+
+        def smooth(soft: np.ndarray, from_flow: bool) -> np.ndarray:
+            if not self.radius:
+                return soft
+            if from_flow:
+                soft = downweight_inconsistent(soft, window.forward, window.backward, runner)
+            return smooth_along_flow(soft, window.forward, window.backward, self.radius, runner)
+
+        soft = smooth(window.foreground, window.from_flow)
+        if self.weight and window.proposals is not None:
+            soft = (1 - self.weight) * soft + self.weight * smooth(window.proposals, True)
+        return replace(window, foreground=soft)
 
 
 def downweight_inconsistent(

@@ -8,6 +8,8 @@ from typing import Any, NamedTuple, Self
 import numpy as np
 
 Pair = Sequence[np.ndarray]  # two consecutive frames (h, w, 3) uint8, at a reduced size
+# Computes the proposer's probabilities (h, w) for the frame at an index, from any thread.
+ProposeAt = Callable[[Sequence[np.ndarray], int], np.ndarray]
 
 
 class Stretch(NamedTuple):
@@ -16,6 +18,25 @@ class Stretch(NamedTuple):
     first: int
     end: int
     samples: Callable[[], Sequence[Pair]]  # reads pairs from all over the stretch, in order
+
+
+class Mask(NamedTuple):
+    """The output for a frame."""
+
+    soft: np.ndarray
+    """(H, W) float32, above 0.5 on the foreground."""
+    fixed_camera: bool = False
+    """Whether a background model was used."""
+    masked_view: bool = False
+    """Whether the frame has a surround that never shows the scene."""
+    tracked: np.ndarray | None = None
+    """(H, W) numbers of the objects that the tracking step follows, and 0 elsewhere."""
+    fell_back: bool = False
+    """Whether the tracking step left the motion mask of an object."""
+    given: np.ndarray | None = None
+    """(h, w) the probabilities before post-processing."""
+    matched: np.ndarray | None = None
+    """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
 
 
 @dataclass(frozen=True)
@@ -50,6 +71,16 @@ class Window:
     """The index of each frame in its shot, if the driver has surveyed the shot."""
     stretches: Sequence[Stretch] | None = None
     """The stretches of that shot in which the camera stands."""
+    propose_at: ProposeAt | None = None
+    """In place of flow and probabilities, if no step needs them and the camera stands."""
+    field: np.ndarray | None = None
+    """(h, w) bool, the pixels that show the scene, if an aperture hides the others."""
+    motion: dict | None = None
+    """The result of the static-scene check, if it ran."""
+    from_motion: np.ndarray | None = None
+    """(F, h, w) the probabilities before the refinement step."""
+    masks: Iterable[Mask] = ()
+    """From the boundary step on, one for each frame before the lookahead, computed on demand."""
 
     def __len__(self) -> int:
         return len(self.foreground)
@@ -73,6 +104,7 @@ class Window:
             lookahead=max(self.lookahead - (len(self) - end), 0),
             proposals=None if self.proposals is None else self.proposals[frames],
             reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
+            from_motion=None if self.from_motion is None else self.from_motion[frames],
             numbers=None if self.numbers is None else self.numbers[frames],
         )
 
@@ -108,25 +140,6 @@ def key_frames(count: int, stride: int, start: int) -> list[int]:
     [0, 2, 5, 7]
     """
     return sorted({0, *range(-start % stride, count, stride), count - 1})
-
-
-class Mask(NamedTuple):
-    """The output for a frame."""
-
-    soft: np.ndarray
-    """(H, W) float32, above 0.5 on the foreground."""
-    fixed_camera: bool = False
-    """Whether a background model was used."""
-    masked_view: bool = False
-    """Whether the frame has a surround that never shows the scene."""
-    tracked: np.ndarray | None = None
-    """(H, W) numbers of the objects that the tracking step follows, and 0 elsewhere."""
-    fell_back: bool = False
-    """Whether the tracking step left the motion mask of an object."""
-    given: np.ndarray | None = None
-    """(h, w) the probabilities before post-processing."""
-    matched: np.ndarray | None = None
-    """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
 
 
 class Runner:

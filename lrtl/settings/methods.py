@@ -198,7 +198,7 @@ PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' feature
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.
 REFINEMENTS = {
-    "none": Method("lrtl.postprocess.probe:NoRefinement"),
+    "none": Method("lrtl.postprocess.step:Unchanged"),
     "probe": Method("lrtl.postprocess.probe:Probe", "dinov2_small.safetensors"),
 }
 
@@ -217,7 +217,7 @@ OUTLINES = {
 
 # Steps that follow each object, built from a MergeConfig; see lrtl/postprocess/sam2/step.py.
 TRACKING = {
-    "none": Method("lrtl.postprocess.chain:no_tracking"),
+    "none": Method("lrtl.postprocess.step:Unchanged"),
     "sam2": Method("lrtl.postprocess.sam2.step:Sam2Tracking", "sam2.1_hiera_tiny.safetensors"),
 }
 # By the settings that name them.

@@ -101,7 +101,7 @@ def _check_experiment(
         is_refiner == bool(refines),
         f"config.experiments.{source}.refines",
         refines,
-        "an experiment if the network refines masks, and none otherwise",
+        "an experiment if the network is a refiner, and none otherwise",
     )
     needed = goes_on and "flow" in entry.reads if synthetic else taught
     require(

@@ -38,7 +38,7 @@ app = App()
 
 def outlined(frames, soft):
     """Apply the boundary network, and return binary masks at the frames' size."""
-    masks = LearnedBoundaries(merge_config())(Window(frames, soft.numpy(), [], []), SERIAL)
+    masks = LearnedBoundaries(merge_config()).draw(Window(frames, soft.numpy(), [], []), SERIAL)
     return np.stack([mask > 0.5 for mask in masks])
 
 

@@ -25,7 +25,7 @@ from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess import boundaries, chain, static_scene
+from lrtl.postprocess import boundaries, static_scene, temporal
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
@@ -279,7 +279,7 @@ def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, 
 def test_masks_are_doubted_where_flow_alone_made_them(
     short, flow_of_short, tmp_path, monkeypatch, network, kept
 ):
-    monkeypatch.setattr(chain, "downweight_inconsistent", lambda soft, *_: 0 * soft)
+    monkeypatch.setattr(temporal, "downweight_inconsistent", lambda soft, *_: 0 * soft)
     about = {"resize": "area", "network": network}
     store = ComponentStore.build(tmp_path / "parts.zarr", short.frames, 2, short.size, about)
     for t in range(6):

@@ -22,7 +22,7 @@ from lrtl.machine.clock import Clock
 from lrtl.models.components import ComponentStore
 from lrtl.models.gaps_input import CHANNELS
 from lrtl.motion.flow import estimate_flow
-from lrtl.postprocess import chain
+from lrtl.postprocess import temporal
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config
@@ -101,7 +101,7 @@ def test_a_setting_that_needs_more_than_a_window_is_refused(changes):
 
 @pytest.mark.parametrize(("steady", "found"), [(5, False), (0, True)])
 def test_consistency_weighting_belongs_to_smoothing(frames, monkeypatch, steady, found):
-    monkeypatch.setattr(chain, "downweight_inconsistent", lambda soft, *_: 0 * soft)
+    monkeypatch.setattr(temporal, "downweight_inconsistent", lambda soft, *_: 0 * soft)
     assert masks_of(stream(frames[:4], replace(MERGE, steady=steady))).any() == found
 
 

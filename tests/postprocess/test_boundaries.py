@@ -30,7 +30,7 @@ def overlap(soft, mask):
 
 def refined(frame, soft):
     window = Window([frame] * 2, np.stack([soft] * 2), [], [])
-    return next(LearnedBoundaries(merge_config(outlines="learned"))(window, SERIAL))
+    return next(LearnedBoundaries(merge_config(outlines="learned")).draw(window, SERIAL))
 
 
 @pytest.fixture(scope="module")

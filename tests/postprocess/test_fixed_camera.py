@@ -7,6 +7,7 @@ import pytest
 
 import lrtl
 from lrtl.evaluate.metrics import jaccard
+from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.background import _quantile
 from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
@@ -15,7 +16,7 @@ from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.pixels import boxes_around
 from lrtl.postprocess.points import NO_POINTS
-from lrtl.postprocess.window import SERIAL, Window
+from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes
 from tests.conftest import merge_config
@@ -24,14 +25,21 @@ from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
 
 def subtracted(frames, moving=None, length=None):
     """Masks of the step, given windows of some length; None if the camera never stands."""
-    step, found = BackgroundSubtraction(no_motion, merge_config()), []
+    step, found = subtraction(), []
     moving = np.zeros(frames.shape[:3]) if moving is None else moving
     whole = no_motion(frames)
     if length:
         whole = replace(whole, numbers=range(len(frames)), stretches=find_stretches(frames))
     for t in range(0, len(frames), length := length or len(frames)):
-        found += step(whole.crop(t, t + length), moving[t : t + length], SERIAL)
+        found += step(
+            replace(whole.crop(t, t + length), masks=map(Mask, moving[t : t + length])), SERIAL
+        ).masks
     return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
+
+
+def subtraction():
+    config = merge_config(fixed_camera="detect")
+    return BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
 
 
 def no_motion(frames, *_):
@@ -108,7 +116,7 @@ def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_th
     frames, truth = scenes.walker(frames=16)
     stretches = find_stretches(frames[:11])
     window = replace(no_motion(frames), numbers=range(16), stretches=stretches).crop(10, 16)
-    masks = [*BackgroundSubtraction(no_motion, merge_config())(window, truth[10:], SERIAL)]
+    masks = [*subtraction()(replace(window, masks=map(Mask, truth[10:])), SERIAL).masks]
     assert [one.fixed_camera for one in masks] == [True] + [False] * 5
     np.testing.assert_array_equal([one.soft for one in masks[1:]], truth[11:])
 

@@ -146,7 +146,7 @@ def test_a_long_sequence_is_refined_in_parts(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
     )
     assert second.max() > 0.5 and not np.array_equal(second, window.foreground[7:])
-    np.testing.assert_allclose(step(window, SERIAL)[7:], second, atol=1e-5)
+    np.testing.assert_allclose(step(window, SERIAL).foreground[7:], second, atol=1e-5)
 
 
 def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, monkeypatch):
@@ -159,7 +159,9 @@ def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, 
     resumed.restore(journal.decode(journal.encode(step.state())))
     encoded, encode = [], resumed.encode
     monkeypatch.setattr(resumed, "encode", lambda t, *rest: encoded.append(t) or encode(t, *rest))
-    np.testing.assert_array_equal(resumed(clip.crop(4, 12), SERIAL), step(clip.crop(4, 12), SERIAL))
+    np.testing.assert_array_equal(
+        *(one(clip.crop(4, 12), SERIAL).foreground for one in (resumed, step))
+    )
     assert encoded == [9]
 
 

@@ -124,9 +124,9 @@ def test_it_draws_what_a_video_looks_like_anew(short, weights):
     config = merge_config(outlines="sam_base", outline_weights=weights("sam_base"))
     soft = np.float32([short.mask(t) > 0 for t in range(2)])
     window = Window([short.frame(0), short.frame(1)], soft, [], [])
-    drawn = list(SamBoundaries(config)(window, SERIAL))
+    drawn = list(SamBoundaries(config).draw(window, SERIAL))
     asked = Sam("sam_base", config.outline_weights)
-    for t, mask in enumerate(LearnedBoundaries(config)(window, SERIAL)):
+    for t, mask in enumerate(LearnedBoundaries(config).draw(window, SERIAL)):
         np.testing.assert_array_equal(drawn[t], asked.redraw(short.frame(t), mask > 0.5))
 
 

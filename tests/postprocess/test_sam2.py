@@ -97,7 +97,9 @@ def tracked(tracking, frames, masks, length=None, resume=False, fixed=True):
         some, given = frames[start : start + length], masks[start : start + length]
         flows = np.zeros((len(some) - 1, 2, 36, 64), np.float32)
         soft = np.stack([cv2.resize(mask.astype(np.float32), (64, 36)) for mask in given])
-        results += tracking(Window(some, soft, flows, flows, start=start), given, fixed, SERIAL)
+        results += tracking.track(
+            Window(some, soft, flows, flows, start=start), given, fixed, SERIAL
+        )
         if resume:
             state = plain(tracking.state())
             tracking.tracks, tracking.started = [], 0
@@ -143,7 +145,7 @@ def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first
     tracked(tracking, frames[:12], wide[:12])
     tracking.sam.blind, flows = True, np.zeros((11, 2, 36, 64), np.float32)
     window = Window(frames[12:], np.zeros((12, 36, 64), np.float32), flows, flows, start=first)
-    results = [*tracking(window, wide[12:], True, SERIAL)]
+    results = [*tracking.track(window, wide[12:], True, SERIAL)]
     np.testing.assert_array_equal([one.foreground for one in results], wide[12:])
     assert all(one.fell_back for one in results)
 
@@ -189,7 +191,7 @@ def test_track_numbers_go_beyond_255(tracking):
     tracking.restore({"started": 300, "tracks": []})
     flows = np.zeros((35, 2, 36, 64), np.float32)
     window = Window(frames, np.zeros((36, 36, 64), np.float32), flows, flows, start=1)
-    *_, last = tracking(window, wide, True, SERIAL)
+    *_, last = tracking.track(window, wide, True, SERIAL)
     assert [np.median(last.identities[truth[-1] == n]) for n in (1, 2)] == [301, 302]
 
 

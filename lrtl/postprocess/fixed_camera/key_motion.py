@@ -5,7 +5,7 @@ shows which of those pixels it covers in between, so those frames need no flow.
 """
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Any
@@ -15,10 +15,7 @@ import numpy as np
 
 from lrtl.files.images import with_aspect
 from lrtl.postprocess.fixed_camera.background import find_swaying
-from lrtl.postprocess.window import Runner, spread_over
-
-# Computes the proposer's probabilities (h, w) for the frame at an index, from any thread.
-ProposeAt = Callable[[Sequence[np.ndarray], int], np.ndarray]
+from lrtl.postprocess.window import ProposeAt, Runner, spread_over
 
 KEY_STRIDE = 10  # frames from one key frame to the next, at most
 MIN_SOFT = 0.25  # probability in a key frame from which any change belongs to an object

@@ -1,6 +1,6 @@
 """The post-processing step that combines a background model with the motion masks."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import groupby, islice, repeat
 from typing import Any
@@ -11,14 +11,13 @@ import numpy as np
 from lrtl.postprocess.field_of_view import Proposer
 from lrtl.postprocess.fixed_camera.background import Background, find_swaying
 from lrtl.postprocess.fixed_camera.camera import Stabiliser
-from lrtl.postprocess.fixed_camera.key_motion import KeyMotion, ProposeAt
+from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import Model, View, fit_model, motion_matters
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
 from lrtl.postprocess.pixels import reduced_size
-from lrtl.postprocess.window import Mask, Runner, Stretch, Window, spread_over
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import Mask, ProposeAt, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
-
-Boundaries = Callable[[Window, Runner], Iterator[np.ndarray]]
 
 UPDATE_FRAMES = 200  # after which the next window updates the model
 UPDATE_SAMPLES = 12  # frames of that window
@@ -30,32 +29,41 @@ MAX_FADING = 64  # frames after a stretch in which its background may appear in 
 NO_SWAYING = np.zeros((1, 1), bool)
 
 
-class BackgroundSubtraction:
+class BackgroundSubtraction(Step):
     """Correct the masks of the stretches in which the camera stands.
 
     A stretch that is longer than its window starts with a model of samples from all of it. Later
     windows update the model around the objects, so an object can rest for any time.
 
     Args:
-        propose: finds the motion in those samples.
         config: the settings that made the masks.
+        propose: finds the motion in those samples.
+        boundaries: the step that draws the motion masks, which a window without flow lacks.
     """
 
-    def __init__(self, propose: Proposer, config: MergeConfig) -> None:
-        self.propose = propose
+    def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
+        self.propose, self.boundaries = propose, boundaries
+        self.is_enabled = config.fixed_camera == "detect"
+        self.needs_flow = not self.is_enabled
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
         self.min_overlap = unrefined if config.refinement == "none" else REFINED_OVERLAP
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
 
-    def __call__(
-        self, window: Window, masks: Iterable[np.ndarray], runner: Runner
-    ) -> Iterator[Mask]:
-        """Yield the mask of each frame before a window's lookahead, given its soft motion mask."""
-        if window.start == 0:
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's masks, unless its field of view is masked."""
+        if window.start == 0 or window.field is not None:
             self.model = None
-        masks, numbers = iter(masks), window.numbers or range(len(window))
+        if window.field is not None or not self.is_enabled:
+            return window
+        if window.propose_at:
+            return replace(window, masks=self._without_flow(window, window.propose_at, runner))
+        return replace(window, masks=self._with_flow(window, runner))
+
+    def _with_flow(self, window: Window, runner: Runner) -> Iterator[Mask]:
+        """Yield the mask of each frame before a window's lookahead."""
+        masks, numbers = (one.soft for one in window.masks), window.numbers or range(len(window))
         every = window.stretches
         if every is None:
             every = runner.timed("background", find_stretches)(window.frames)
@@ -79,22 +87,13 @@ class BackgroundSubtraction:
                 frames = window.crop(part[0], part[-1] + 1)
                 yield from self._correct(stretch, span, frames, own, runner)
 
-    def without_flow(
-        self, window: Window, propose_at: ProposeAt, boundaries: Boundaries, runner: Runner
+    def _without_flow(
+        self, window: Window, propose_at: ProposeAt, runner: Runner
     ) -> Iterator[Mask]:
-        """Yield the masks of a window that has no flow, and lies within one stretch.
-
-        Args:
-            window: with its `numbers` and `stretches`.
-            propose_at: finds the motion of a key frame, if the model needs motion masks at all.
-            boundaries: turns rough probabilities into those masks.
-            runner: executes the work.
-        """
+        """Yield the masks of a window that has no flow, and lies within one stretch."""
         assert window.numbers and window.stretches is not None
         frames, span = window.frames, (window.numbers[0], window.numbers[-1] + 1)
         stretch = next((one for one in window.stretches if one.first <= span[0] < one.end), None)
-        if window.start == 0:
-            self.model = None
         if stretch is None:  # a single frame between two stretches
             yield Mask(np.zeros(frames[0].shape[:2], np.float32))
             return
@@ -112,8 +111,8 @@ class BackgroundSubtraction:
             return keys.between(t, *model.changes(views[t], keys.size))
 
         soft = np.stack([*runner.map("background", rough, range(len(frames)))])
-        masks = boundaries(replace(window, foreground=soft), runner)
-        moving = (cv2.resize(255 * (one > 0.5).view(np.uint8), small[::-1]) for one in masks)
+        masks = self.boundaries(replace(window, foreground=soft), runner).masks
+        moving = (cv2.resize(255 * (m.soft > 0.5).view(np.uint8), small[::-1]) for m in masks)
         plain = cv2.resize(model.background.misleading.view(np.uint8), keys.size[::-1]) == 0
         for t, mask in enumerate(self._subtract(window, views, moving, runner)):
             yield mask._replace(given=keys.soft[t] * plain if t in keys.soft else None)

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.files.packed import Packed
 from lrtl.machine.device import device
 from lrtl.models.sam2 import load_sam2
 from lrtl.postprocess.sam2.crops import Patch, interpolate
@@ -19,7 +20,8 @@ from lrtl.postprocess.sam2.tracks import (
     Sighting,
     Track,
 )
-from lrtl.postprocess.window import Runner, Window
+from lrtl.postprocess.step import Step
+from lrtl.postprocess.window import Mask, Runner, Window
 from lrtl.settings.stages import MergeConfig
 
 MAX_TRACKS = 8  # that a window starts or continues; further objects keep their motion masks
@@ -37,7 +39,7 @@ class Tracked(NamedTuple):
     fell_back: bool  # whether an object has its motion mask, because SAM 2.1 did not hold it
 
 
-class Sam2Tracking:
+class Sam2Tracking(Step):
     """Track the objects of successive windows. Memory does not grow with their number."""
 
     def __init__(self, config: MergeConfig) -> None:
@@ -46,7 +48,23 @@ class Sam2Tracking:
         self.tracks: list[Track] = []
         self.started = 0
 
-    def __call__(
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Replace the window's masks by those of the tracked objects."""
+        return replace(window, masks=self._masks(window, runner))
+
+    def _masks(self, window: Window, runner: Runner) -> Iterator[Mask]:
+        findings, foregrounds = [], Packed()
+        for mask in window.masks:
+            findings.append(mask._replace(soft=np.empty(0)))
+            foregrounds.append((mask.soft > 0.5).view(np.uint8))
+        is_fixed = 2 * sum(mask.fixed_camera for mask in findings) > len(findings)
+        moving = replace(window, foreground=window.from_motion)
+        tracked = self.track(moving, (one.view(bool) for one in foregrounds), is_fixed, runner)
+        for mask, one in zip(findings, tracked, strict=True):
+            soft = one.foreground.astype(np.float32)
+            yield mask._replace(soft=soft, tracked=one.identities, fell_back=one.fell_back)
+
+    def track(
         self, window: Window, masks: Iterable[np.ndarray], fixed_camera: bool, runner: Runner
     ) -> Iterator[Tracked]:
         """Yield the result for each frame before the window's lookahead.

@@ -1,0 +1,59 @@
+"""The chain takes steps with today's signature and with the earlier ones."""
+
+import numpy as np
+import pytest
+
+from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.window import Window
+from lrtl.settings.methods import OUTLINES, REFINEMENTS, Method
+from tests.conftest import merge_config
+
+
+class Invert:
+    """A refinement as version 0.3.0 took it."""
+
+    def __init__(self, config):
+        self.calls = 0
+
+    def __call__(self, window, runner):
+        self.calls += 1
+        return 1 - window.foreground
+
+    def state(self):
+        return {"calls": self.calls}
+
+    def restore(self, state):
+        self.calls = state["calls"]
+
+
+def repeat_pixels(config):
+    """A boundary step as version 0.3.0 took it."""
+    return lambda window, runner: (soft.repeat(2, 0).repeat(2, 1) for soft in window.foreground)
+
+
+@pytest.fixture
+def config(monkeypatch):
+    monkeypatch.setitem(REFINEMENTS, "probe", Method(f"{__name__}:Invert"))
+    monkeypatch.setitem(OUTLINES, "crf", Method(f"{__name__}:repeat_pixels"))
+    return merge_config(refinement="probe", outlines="crf", steady=0)
+
+
+def test_steps_of_an_earlier_release_run_and_keep_their_state(config):
+    soft = np.random.default_rng(0).random((3, 4, 6), np.float32)
+    chain, resumed = Chain(config, None), Chain(config, None)
+    masks = chain.postprocess(Window(np.zeros((3, 8, 12, 3), np.uint8), soft, [], []))
+    np.testing.assert_array_equal([mask.soft[::2, ::2] for mask in masks.frames], 1 - soft)
+    resumed.restore(chain.state())
+    assert resumed.state() == [{}, {"calls": 1}]
+
+
+def test_the_state_keeps_the_order_that_recordings_have_stored(monkeypatch):
+    monkeypatch.setitem(REFINEMENTS, "probe", Method(f"{__name__}:Invert"))
+    chain = Chain(merge_config(refinement="probe", outlines="appearance"), None, True)
+    boundaries = ["model", "fitted", "earlier"]
+    assert [[*state] for state in chain.state()] == [boundaries, [], boundaries, [], ["calls"]]
+
+
+@pytest.mark.parametrize(("camera", "needs_flow"), [("detect", False), ("ignore", True)])
+def test_only_a_background_model_can_do_without_flow(camera, needs_flow):
+    assert Chain(merge_config(fixed_camera=camera), None).needs_flow == needs_flow
