@@ -7,7 +7,7 @@ import cv2
 import numpy as np
 
 from lrtl.datasets.clips import EXCERPT_MARK, Shot
-from lrtl.postprocess.pixels import reduce
+from lrtl.masks.pixels import reduce
 from lrtl.postprocess.window import spread_over
 
 EXCERPT_FRAMES = 50  # somewhat more than a window of the trajectory loss

@@ -10,8 +10,8 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import UNREADABLE, open_image
+from lrtl.masks.pixels import extend
 from lrtl.media.contents import check_there
-from lrtl.postprocess.pixels import extend
 
 MAX_ASPECT_ERROR = 0.01  # relative, beyond the rounding of the mask's sides
 FILL_SIDE = 64  # pixels along each side of the frame, at which the paint is computed

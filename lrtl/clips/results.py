@@ -10,9 +10,10 @@ import numpy as np
 from lrtl.clips.ignored import Ignored, painter, resize_region
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal
+from lrtl.files.on_demand import OnDemand
+from lrtl.masks.pixels import disc, reduce, reduced_size
 from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.pixels import disc, reduce, reduced_size
-from lrtl.postprocess.window import Mask, OnDemand
+from lrtl.postprocess.window import Mask
 
 
 class View:

@@ -20,7 +20,6 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal, decode, encode
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.inference.survey import Survey
-from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
 from lrtl.machine.device import device
 from lrtl.machine.packages import optional
@@ -31,6 +30,7 @@ from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.scene import Scene
+from lrtl.postprocess.threads import open_pool
 from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 

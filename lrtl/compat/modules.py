@@ -32,16 +32,28 @@ MOVED = {
     "lrtl.motion.learned": _from("motion.trackers.learned", "both_ways", "Learned"),
 }
 
+# Whole modules that have moved, by their names within the package.
+RENAMED = {
+    "inference.threads": "postprocess.threads",
+    "postprocess.regions": "masks.regions",
+    "postprocess.pixels": "masks.pixels",
+    "postprocess.points": "motion.points",
+}  # end
+
 
 class _MovedModules(MetaPathFinder, Loader):
-    """Imports a module of `MOVED` after every other way to find it has failed."""
+    """Imports a module of `MOVED` or `RENAMED` after every other way to find it has failed."""
 
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        return ModuleSpec(fullname, self) if fullname in MOVED else None
+        is_renamed = fullname.startswith("lrtl.") and fullname.removeprefix("lrtl.") in RENAMED
+        return ModuleSpec(fullname, self) if is_renamed or fullname in MOVED else None
 
     def exec_module(self, module: ModuleType) -> None:
+        if new := RENAMED.get(module.__name__.removeprefix("lrtl.")):
+            sys.modules[module.__name__] = resolve_name(f"lrtl.{new}:")
+            return
         for name, place in MOVED[module.__name__].items():
             setattr(module, name, resolve_name(place))
 

@@ -23,8 +23,8 @@ from lrtl.inference.proposer import (
 from lrtl.models.gaps_input import DETAIL
 from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import FlowStep, summarise_step
+from lrtl.motion.points import Points, track_back
 from lrtl.postprocess.field_of_view import Correction
-from lrtl.postprocess.points import Points, track_back
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, NetworkConfig

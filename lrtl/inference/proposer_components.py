@@ -9,7 +9,7 @@ from torch import Tensor, nn
 from tqdm import tqdm
 
 from lrtl.files.images import resize_frame
-from lrtl.inference.job_runner import job_runner, on_cores
+from lrtl.files.on_demand import OnDemand
 from lrtl.inference.key_frames import KEY_STRIDE, propose_on_key_frames
 from lrtl.inference.proposer import REACH, Side, gather_motion, propose, propose_by_gaps
 from lrtl.machine.device import device
@@ -18,7 +18,7 @@ from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
 from lrtl.motion.reading import flow_around, steps_from
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess.window import OnDemand
+from lrtl.postprocess.threads import job_runner, on_cores
 from lrtl.settings.stages import NetworkConfig
 
 BATCH = 8

@@ -14,24 +14,25 @@ from tqdm import tqdm
 
 from lrtl.datasets import layout
 from lrtl.files.images import read_mask, write_mask
+from lrtl.files.on_demand import OnDemand
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
-from lrtl.inference.job_runner import job_runner
 from lrtl.inference.proposals import FlowProposer
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
+from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
+from lrtl.motion.points import Points, as_pixels
 from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.windows import rows_of
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.points import Points, as_pixels
-from lrtl.postprocess.regions import NEARBY_FRAMES
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
-from lrtl.postprocess.window import OnDemand, Window
+from lrtl.postprocess.threads import job_runner
+from lrtl.postprocess.window import Window
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 

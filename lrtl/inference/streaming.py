@@ -17,12 +17,12 @@ from lrtl.inference.proposals import FlowProposer, Proposal, as_window
 from lrtl.inference.proposer import REACH
 from lrtl.inference.single_frame import propose_at
 from lrtl.inference.survey import Survey
-from lrtl.inference.threads import PoolRunner
 from lrtl.machine.system import release_memory
+from lrtl.masks.regions import NEARBY_FRAMES
+from lrtl.motion.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
-from lrtl.postprocess.points import NO_POINTS, POINTS, Points
-from lrtl.postprocess.regions import NEARBY_FRAMES
+from lrtl.postprocess.threads import PoolRunner
 from lrtl.postprocess.window import Mask
 from lrtl.settings.stages import FlowConfig, MergeConfig
 

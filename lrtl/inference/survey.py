@@ -17,8 +17,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from lrtl.masks.pixels import difference
 from lrtl.postprocess.fixed_camera.stretches import StretchFinder
-from lrtl.postprocess.pixels import difference
 from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks

@@ -11,7 +11,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from lrtl.models.gaps_input import OPPONENTS
+from lrtl.models.inputs import OPPONENTS
 from lrtl.models.pyramid import Pyramid
 from lrtl.settings.stages import NetworkConfig
 

@@ -10,8 +10,10 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import NOISE_FLOOR, fit_planar_flow
+from lrtl.models.flow_unet import NOISE_FLOOR
+from lrtl.models.inputs import OPPONENTS
 from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.planar import fit_planar_flow
 from lrtl.settings.stages import FlowConfig
 
 GAPS = (1, 4, 12)  # frames
@@ -20,7 +22,6 @@ PER_SIDE, PER_GAP = 4, 11  # channels
 CAMERA = PER_GAP * len(GAPS)  # the first of three channels on the camera's motion
 COLOURS = CAMERA + 3  # the first of brightness, two hues and contrast
 CHANNELS = COLOURS + 4
-OPPONENTS = np.array([[1 / 3, 1 / 3, 1 / 3], [1, -1, 0], [0.58, 0.58, -1.16]], np.float32)
 
 
 class Neighbour(NamedTuple):

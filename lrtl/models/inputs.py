@@ -11,6 +11,8 @@ from lrtl.settings.methods import network_entry
 from lrtl.settings.stages import NetworkConfig
 
 RGB_MEAN, RGB_STD = (123.675, 116.28, 103.53), (58.395, 57.12, 57.375)  # of ImageNet
+# From RGB to brightness and two hues.
+OPPONENTS = np.array([[1 / 3, 1 / 3, 1 / 3], [1, -1, 0], [0.58, 0.58, -1.16]], np.float32)
 
 
 class Normalise(nn.Module):

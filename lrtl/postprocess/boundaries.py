@@ -16,6 +16,8 @@ import torch.nn.functional as F
 
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
+from lrtl.masks.pixels import resize_by_halving
+from lrtl.masks.regions import NEARBY_FRAMES, bounding_box, nearby_motion
 from lrtl.models.boundary_net import (
     MAX_LOGIT,
     MULTIPLE,
@@ -28,8 +30,6 @@ from lrtl.models.boundary_net import (
 from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
-from lrtl.postprocess.pixels import resize_by_halving
-from lrtl.postprocess.regions import NEARBY_FRAMES, bounding_box, nearby_motion
 from lrtl.postprocess.sam import Sam
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, Runner, Window, key_frames

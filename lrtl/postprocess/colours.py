@@ -17,8 +17,8 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import resize_frame
-from lrtl.postprocess.pixels import resize_by_halving
-from lrtl.postprocess.regions import keep_supported
+from lrtl.masks.pixels import resize_by_halving
+from lrtl.masks.regions import keep_supported
 from lrtl.postprocess.window import SERIAL, Runner
 
 WORKING_AREA = 120 * 212  # pixels at which frames are classified, in their own aspect ratio

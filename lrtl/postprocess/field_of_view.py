@@ -13,10 +13,10 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import fit_planar_flow
+from lrtl.masks.pixels import difference, disc, extend, largest_channel, shrink
+from lrtl.masks.regions import bounding_box
 from lrtl.motion.chaining import pixel_grid, warp
-from lrtl.postprocess.pixels import difference, disc, extend, largest_channel, shrink
-from lrtl.postprocess.regions import bounding_box
+from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step, apply_steps
 from lrtl.postprocess.window import Mask, Runner, Window, spread_over
 

@@ -5,10 +5,10 @@ from typing import Any, Self
 
 import numpy as np
 
-from lrtl.postprocess.independence import region_motion
+from lrtl.motion.independence import region_motion
+from lrtl.motion.points import Points
 from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import Tracks, on_grid
-from lrtl.postprocess.points import Points
 
 MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
 

@@ -5,7 +5,7 @@ from typing import NamedTuple, Self
 import cv2
 import numpy as np
 
-from lrtl.postprocess.regions import bounding_box
+from lrtl.masks.regions import bounding_box
 
 
 class Labels(NamedTuple):

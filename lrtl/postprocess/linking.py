@@ -22,12 +22,13 @@ from typing import Any
 import numpy as np
 
 from lrtl.files.images import write_mask
+from lrtl.files.on_demand import OnDemand
+from lrtl.masks.regions import find_regions
+from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
 from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.postprocess.held import Held
 from lrtl.postprocess.labels import Labels
 from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
-from lrtl.postprocess.points import NO_POINTS, POINTS, Points, values_at
-from lrtl.postprocess.regions import find_regions
 from lrtl.postprocess.splitting import label_tracks, paint
 from lrtl.postprocess.stability import Stability
 from lrtl.postprocess.standing import FIXED_CAMERA_SMALLEST, continue_standing, worth_tracking
@@ -38,7 +39,6 @@ from lrtl.postprocess.tracklets import (
     note_motion,
     number_objects,
 )
-from lrtl.postprocess.window import OnDemand
 from lrtl.settings.stages import ObjectsConfig
 
 OBJECTS_FILE = "objects.json"  # beside the PNGs

@@ -13,7 +13,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import fit_planar_flow
+from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Runner, Window
 

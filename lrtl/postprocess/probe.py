@@ -23,11 +23,11 @@ from torch import Tensor
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
+from lrtl.masks.regions import keep_supported, nearby_motion
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.regression import principal_components, regress
-from lrtl.postprocess.independence import motion_evidence
-from lrtl.postprocess.regions import keep_supported, nearby_motion
+from lrtl.motion.independence import motion_evidence
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.temporal import carry, mix
 from lrtl.postprocess.window import Runner, Window

@@ -18,9 +18,9 @@ from torch import Tensor
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
 from lrtl.machine.packages import optional
+from lrtl.masks.regions import find_regions
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.inputs import RGB_MEAN, RGB_STD
-from lrtl.postprocess.regions import find_regions
 from lrtl.settings.methods import OUTLINES
 
 SIDE, PROMPT_SIDE = 1024, 256  # pixels of the square input image and of a mask prompt

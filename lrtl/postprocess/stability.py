@@ -9,8 +9,8 @@ from typing import Any
 
 import numpy as np
 
+from lrtl.motion.points import Points, values_at
 from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.points import Points, values_at
 
 MIN_STABILITY = 0.4  # runs below this had a mean J of 13 on DAVIS, and the others 61
 

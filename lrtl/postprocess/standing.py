@@ -11,10 +11,10 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import label
+from lrtl.motion.points import values_at
 from lrtl.postprocess.fixed_camera.prediction import Predictor
 from lrtl.postprocess.labels import look_up
-from lrtl.postprocess.pixels import label
-from lrtl.postprocess.points import values_at
 from lrtl.postprocess.tracklets import Tracklet, continue_tracklets, inherit, note_parts
 from lrtl.settings.stages import ObjectsConfig
 

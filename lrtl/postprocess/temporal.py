@@ -7,9 +7,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import fit_planar_flow
 from lrtl.motion.chaining import chain_flow, pixel_grid, warp
 from lrtl.motion.neighbours import MIN_SHARED
+from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import SERIAL, Runner, Window
 from lrtl.settings.stages import MergeConfig

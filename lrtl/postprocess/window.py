@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, Self
+from typing import NamedTuple, Self
 
 import numpy as np
 
@@ -107,25 +107,6 @@ class Window:
             from_motion=None if self.from_motion is None else self.from_motion[frames],
             numbers=None if self.numbers is None else self.numbers[frames],
         )
-
-
-class OnDemand(Sequence):
-    """A sequence whose items are read at each access. Slicing reads nothing.
-
-    >>> list(OnDemand(str, range(5))[1:4][::-1])
-    ['3', '2', '1']
-    """
-
-    def __init__(self, read: Callable[[int], Any], indices: range) -> None:
-        self.read, self.indices = read, indices
-
-    def __len__(self) -> int:
-        return len(self.indices)
-
-    def __getitem__(self, index: int | slice) -> Any:
-        if isinstance(index, slice):
-            return OnDemand(self.read, self.indices[index])
-        return self.read(self.indices[index])
 
 
 def spread_over(count: int, most: int) -> list[int]:

@@ -25,8 +25,8 @@ import lrtl
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.overlays import draw_segmentation, object_areas
 from lrtl.figures.sheets import spaced
+from lrtl.masks.pixels import shrink
 from lrtl.media.decoding import decode
-from lrtl.postprocess.pixels import shrink
 from tests import scenes
 
 ROOT = Path(__file__).parents[2]

@@ -17,12 +17,12 @@ from lrtl.inference import proposals, streaming
 from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
-from lrtl.inference.threads import open_pool
 from lrtl.machine.clock import Clock
 from lrtl.models.components import ComponentStore
 from lrtl.models.gaps_input import CHANNELS
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import temporal
+from lrtl.postprocess.threads import open_pool
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config
@@ -167,7 +167,7 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
 @pytest.mark.parametrize(("kind", "most"), [("meta", 2), ("mps", 1)])
 def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
     users, propose = set(), proposals.propose_by_gaps
-    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
     monkeypatch.setattr(
         proposals, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
     )
@@ -177,7 +177,7 @@ def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
 
 @pytest.mark.parametrize(("kind", "waits"), [("meta", False), ("mps", True)])
 def test_apple_s_gpu_runs_no_network_beside_a_large_one(monkeypatch, kind, waits):
-    monkeypatch.setattr("lrtl.inference.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
     with open_pool(2, Clock()) as runner:
         with runner.all_cores():
             small = runner.pool.submit(runner.on_device(int), "7")

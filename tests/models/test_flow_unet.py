@@ -6,8 +6,9 @@ from sklearn.datasets import load_sample_image
 
 from lrtl.inference.proposer import propose
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.models.flow_unet import appearance_channels, fit_planar_flow, flow_input, proposer_input
+from lrtl.models.flow_unet import appearance_channels, flow_input, proposer_input
 from lrtl.models.inputs import input_size
+from lrtl.motion.planar import fit_planar_flow
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of

@@ -8,6 +8,7 @@ import torch.nn.functional as F
 from scipy.ndimage import uniform_filter
 
 from lrtl.evaluate.metrics import jaccard
+from lrtl.masks.regions import NEARBY_FRAMES, keep_supported, nearby_motion
 from lrtl.postprocess.colours import (
     FILTER_EPS,
     FILTER_RADIUS,
@@ -17,7 +18,6 @@ from lrtl.postprocess.colours import (
     downsample,
     guided_filter,
 )
-from lrtl.postprocess.regions import NEARBY_FRAMES, keep_supported, nearby_motion
 
 
 def rough(mask, size=(36, 64)):

@@ -7,6 +7,8 @@ import pytest
 
 import lrtl
 from lrtl.evaluate.metrics import jaccard
+from lrtl.masks.pixels import boxes_around
+from lrtl.motion.points import NO_POINTS
 from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.background import _quantile
 from lrtl.postprocess.fixed_camera.camera import match_exposure
@@ -14,8 +16,6 @@ from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.pixels import boxes_around
-from lrtl.postprocess.points import NO_POINTS
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes

@@ -7,10 +7,10 @@ import pytest
 
 from lrtl.files.journal import decode, encode
 from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.points import NO_POINTS, track_back
 from lrtl.postprocess import linking
 from lrtl.postprocess.bundles import UNSEEN, Trajectories, _linkage
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.points import NO_POINTS, track_back
 from tests import scenes
 from tests.postprocess.test_linking import CONFIG, found, points_of, square
 from tests.recordings import CAR, DARK, RED, id_on, record

@@ -14,10 +14,10 @@ from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, read_mask, write_mask
 from lrtl.inference import sequences
 from lrtl.inference.sequences import write_objects
+from lrtl.masks.regions import find_regions
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.regions import find_regions
 from lrtl.postprocess.tracklets import Tracklet, best_matching, number_objects
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.postprocess.pixels import (
+from lrtl.masks.pixels import (
     difference,
     disc,
     edge_strength,

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.postprocess.pixels import local_deviation, reduce, shrink
+from lrtl.masks.pixels import local_deviation, reduce, shrink
 
 ALIGN_AREA = 180 * 320  # pixels at which corners are tracked
 MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the longer side

@@ -6,6 +6,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
 from lrtl.postprocess.fixed_camera.background import (
     MARGIN,
     MIN_TOLERANCE,
@@ -23,7 +24,6 @@ from lrtl.postprocess.fixed_camera.camera import (
 )
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
-from lrtl.postprocess.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
 MIN_AGREEMENT = 0.9  # their mean IoU between the masks with them and those without

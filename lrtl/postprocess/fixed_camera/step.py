@@ -8,13 +8,13 @@ from typing import Any
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import reduced_size
 from lrtl.postprocess.field_of_view import Proposer
 from lrtl.postprocess.fixed_camera.background import Background, find_swaying
 from lrtl.postprocess.fixed_camera.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import Model, View, fit_model, motion_matters
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.pixels import reduced_size
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, ProposeAt, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig

@@ -12,6 +12,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import difference, reduce
 from lrtl.postprocess.fixed_camera.camera import (
     ALIGN_AREA,
     FEW_FRAMES,
@@ -23,7 +24,6 @@ from lrtl.postprocess.fixed_camera.camera import (
     match_exposure,
     to_reference,
 )
-from lrtl.postprocess.pixels import difference, reduce
 from lrtl.postprocess.window import Stretch, spread_over
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model

@@ -3,8 +3,7 @@
 import cv2
 import numpy as np
 
-from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
-from lrtl.postprocess.pixels import (
+from lrtl.masks.pixels import (
     boxes_around,
     close,
     difference,
@@ -16,6 +15,7 @@ from lrtl.postprocess.pixels import (
     mean_by,
     outline_ratio,
 )
+from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
 
 SEED_FACTOR = 2  # tolerances by which a few pixels of an object differ from all colours nearby
 SEED_PIXELS = 4

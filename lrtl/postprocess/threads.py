@@ -1,22 +1,24 @@
-"""The thread pool of the streaming driver.
+"""The thread pool on which steps and networks run, for `lrtl segment` and for workflow jobs.
 
 Each thread works on a frame of its own, which is faster than splitting small operations over cores.
 Libraries are therefore limited to one thread each while a pool is open.
 """
 
 from collections import deque
-from collections.abc import Callable, Generator, Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from threading import Lock
+from typing import Any
 
 import cv2
 import torch
 from threadpoolctl import threadpool_limits
+from tqdm import tqdm
 
 from lrtl.machine.clock import Clock
 from lrtl.machine.device import device
-from lrtl.postprocess.window import Runner
+from lrtl.postprocess.window import SERIAL, Runner
 
 GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 
@@ -114,3 +116,17 @@ class OneThread:
 
 
 ONE_THREAD = OneThread()
+
+
+def job_runner() -> AbstractContextManager[Runner]:
+    """Open a pool with as many threads as torch has, which `--threads` sets."""
+    cores = torch.get_num_threads()
+    return open_pool(cores, Clock()) if cores > 1 else nullcontext(SERIAL)
+
+
+def on_cores(network: Callable[[int], Any], items: Sequence[int], label: str) -> Iterator:
+    """Yield a network's result for each item in order, computed on all of the job's cores."""
+    with job_runner() as runner:
+        yield from tqdm(
+            runner.map("components", runner.on_device(network), items), label, len(items)
+        )

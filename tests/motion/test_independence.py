@@ -3,7 +3,7 @@
 import numpy as np
 import torch
 
-from lrtl.postprocess.independence import MOVING_RATIO, motion_evidence, residual_ratios
+from lrtl.motion.independence import MOVING_RATIO, motion_evidence, residual_ratios
 from tests.postprocess.test_probe import BODY, GROUND, LEGS, refined
 
 

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from lrtl.motion.chaining import chain_flow, pixel_grid
-from lrtl.postprocess.points import Points, values_at
+from lrtl.motion.points import Points, values_at
 
 ROUNDS = 4  # of the robust fit
 MIN_FITTED, MAX_FITTED = 50, 1000  # tracks of the background
