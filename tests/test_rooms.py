@@ -8,7 +8,17 @@ import lrtl
 # From what people call to what everything stands on; see CONTRIBUTING.md.
 ROOMS = [
     *("__main__", "commands", "clips", "workflow", "exact", "evaluate", "train", "inference"),
-    *("postprocess", "masks", "figures", "tracker", "models", "motion", "losses", "settings"),
+    *(
+        "postprocess",
+        "objects",
+        "masks",
+        "figures",
+        "tracker",
+        "models",
+        "motion",
+        "losses",
+        "settings",
+    ),
     *("datasets", "synthetic", "media", "machine", "files", "published", "compat"),
 ]
 ROOT = Path(lrtl.__file__).parent

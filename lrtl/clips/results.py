@@ -12,7 +12,7 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.pixels import disc, reduce, reduced_size
-from lrtl.postprocess.labels import Labels
+from lrtl.objects.labels import Labels
 from lrtl.postprocess.window import Mask
 
 

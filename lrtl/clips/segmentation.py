@@ -14,7 +14,7 @@ class Segmentation(NamedTuple):
 
     masks: Sequence[np.ndarray]  # (H, W) bool
     objects: Sequence[np.ndarray]  # (H, W) ids from 1 on, 0 for none; uint16 above 255 objects
-    stability: float | None  # see `lrtl.postprocess.stability`
+    stability: float | None  # see `lrtl.objects.stability`
     write_motion_sheet: Callable[[Path], object]
     soft: Sequence[np.ndarray] | None = (
         None  # (H, W) uint8 probabilities, where they were asked for

@@ -19,10 +19,10 @@ from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
 from lrtl.media.decoding import name_frames
 from lrtl.media.paths import common_folder
+from lrtl.objects.linking import OBJECTS_FILE
+from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.doubts import find_doubts
-from lrtl.postprocess.linking import OBJECTS_FILE
 from lrtl.postprocess.scene import frames_of
-from lrtl.postprocess.stability import MIN_STABILITY
 
 Summary = dict[str, Any]
 

@@ -26,9 +26,9 @@ from lrtl.machine.packages import optional
 from lrtl.media.decoding import name_frames
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
-from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE
+from lrtl.objects.linking import ObjectLinker
+from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
-from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.scene import Scene
 from lrtl.postprocess.threads import open_pool
 from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method

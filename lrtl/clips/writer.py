@@ -22,7 +22,7 @@ from lrtl.files.whole import whole_file, whole_folder
 from lrtl.media.decoding import Frame
 from lrtl.media.paths import mask_file
 from lrtl.media.videos import VideoPixels
-from lrtl.postprocess.linking import OBJECTS_FILE
+from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.threads import in_order
 
 FRAMES_AHEAD = 2  # that are drawn while the video is encoded

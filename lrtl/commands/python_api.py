@@ -35,9 +35,9 @@ from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device
 from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
+from lrtl.objects.tracklets import MAX_OBJECTS
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
-from lrtl.postprocess.tracklets import MAX_OBJECTS
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require

@@ -30,7 +30,7 @@ from lrtl.inference.proposals import QUICK_FLOW
 from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR
-from lrtl.postprocess.linking import OBJECTS_FILE
+from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.settings.layers import CONFIG, overlay
 from lrtl.workflow.replacing import REPLACED, RESULTS

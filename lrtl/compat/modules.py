@@ -38,6 +38,17 @@ RENAMED = {
     "postprocess.regions": "masks.regions",
     "postprocess.pixels": "masks.pixels",
     "postprocess.points": "motion.points",
+    "postprocess.linking": "objects.linking",
+    "postprocess.tracklets": "objects.tracklets",
+    "postprocess.grouping": "objects.grouping",
+    "postprocess.bundles": "objects.bundles",
+    "postprocess.long_tracks": "objects.long_tracks",
+    "postprocess.splitting": "objects.splitting",
+    "postprocess.standing": "objects.standing",
+    "postprocess.held": "objects.held",
+    "postprocess.labels": "objects.labels",
+    "postprocess.stability": "objects.stability",
+    "postprocess.fixed_camera.prediction": "objects.prediction",
 }  # end
 
 

@@ -26,9 +26,9 @@ from lrtl.motion.points import Points, as_pixels
 from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.windows import rows_of
+from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.crf import dense_crf
-from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.threads import job_runner

@@ -1,1 +1,1 @@
-"""Post-processing of foreground probabilities into masks and objects; see `chain.py`."""
+"""Post-processing of foreground probabilities into masks; start at `chain.py`."""

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
+from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
-from lrtl.postprocess.stability import MIN_STABILITY
 
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.

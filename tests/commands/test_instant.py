@@ -25,7 +25,7 @@ from lrtl.files.images import read_mask
 from lrtl.files.verify import verify
 from lrtl.media.bars import Bars
 from lrtl.models import dino
-from lrtl.postprocess.linking import ObjectLinker
+from lrtl.objects.linking import ObjectLinker
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic.render import apply, similarity
 from tests.benchmarks.parallax import foreground_share, still_scenes

@@ -9,13 +9,13 @@ import lrtl
 from lrtl.evaluate.metrics import jaccard
 from lrtl.masks.pixels import boxes_around
 from lrtl.motion.points import NO_POINTS
+from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.background import _quantile
 from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw
-from lrtl.postprocess.linking import ObjectLinker
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.settings.stages import ObjectsConfig
 from tests import scenes

@@ -14,7 +14,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.cache import cached_weights
 from lrtl.models import sam2
 from lrtl.motion.points import NO_POINTS
-from lrtl.postprocess.linking import ObjectLinker
+from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.sam2 import prompts, step
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import WEIGHTS

@@ -52,7 +52,7 @@ def test_every_subcommand_of_a_rule_is_watched():
         ("components", ["commands/components.py", "inference/refiner.py", "train/adaptation.py"]),
         ("components", ["inference/components.py", "inference/proposer.py"]),
         ("train-synthetic --network gaps_net", ["train/videos.py", "models/gaps_net.py"]),
-        ("objects", ["inference/sequences.py", "postprocess/linking.py"]),
+        ("objects", ["inference/sequences.py", "objects/linking.py"]),
         ("flow --estimator=dis", ["files/images.py", "datasets/layout.py", "files/store.py"]),
         ("prepare --dataset davis", ["datasets/registry.py", "datasets/davis.py"]),
         ("prepare --dataset demo", ["datasets/demo.py", "synthetic/render.py"]),

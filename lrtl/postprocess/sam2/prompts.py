@@ -7,7 +7,7 @@ import numpy as np
 
 from lrtl.files.packed import Packed
 from lrtl.motion.points import track_back
-from lrtl.postprocess.linking import ObjectLinker
+from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.sam2.tracks import BRIEF, iou
 from lrtl.postprocess.window import Window
 from lrtl.settings.stages import ObjectsConfig

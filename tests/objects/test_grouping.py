@@ -8,11 +8,11 @@ import pytest
 from lrtl.files.journal import decode, encode
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.points import NO_POINTS, track_back
-from lrtl.postprocess import linking
-from lrtl.postprocess.bundles import UNSEEN, Trajectories, _linkage
-from lrtl.postprocess.linking import ObjectLinker
+from lrtl.objects import linking
+from lrtl.objects.bundles import UNSEEN, Trajectories, _linkage
+from lrtl.objects.linking import ObjectLinker
 from tests import scenes
-from tests.postprocess.test_linking import CONFIG, found, points_of, square
+from tests.objects.test_linking import CONFIG, found, points_of, square
 from tests.recordings import CAR, DARK, RED, id_on, record
 
 PARTING = [[(35 - max(t - 12, 0), 30), (50 + max(t - 12, 0), 30)] for t in range(24)]

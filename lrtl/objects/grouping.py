@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from lrtl.motion.points import values_at
-from lrtl.postprocess.bundles import Trajectories, find_bundles
+from lrtl.objects.bundles import Trajectories, find_bundles
 from lrtl.settings.stages import ObjectsConfig
 
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint

@@ -17,8 +17,8 @@ from lrtl.inference.sequences import write_objects
 from lrtl.masks.regions import find_regions
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.postprocess.linking import ObjectLinker
-from lrtl.postprocess.tracklets import Tracklet, best_matching, number_objects
+from lrtl.objects.linking import ObjectLinker
+from lrtl.objects.tracklets import Tracklet, best_matching, number_objects
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render
 from tests.conftest import first_frames, tracks_config, write_labels
@@ -263,7 +263,7 @@ def test_of_too_many_objects_the_longest_are_kept(caplog, monkeypatch):
     tracklets = {n: Tracklet(9, alone=5 if n % 6 == 0 else 9) for n in range(1, 301)}
     tracklets[300].joins = 1
     assert number_objects(tracklets, 5).tolist() == [*range(301)]
-    monkeypatch.setattr("lrtl.postprocess.tracklets.MAX_OBJECTS", 255)
+    monkeypatch.setattr("lrtl.objects.tracklets.MAX_OBJECTS", 255)
     ids = number_objects(tracklets, 5)
     assert [record.args for record in caplog.records] == [(300, 255)]
     assert ids.max() == 255 and len(np.unique(ids[ids > 0])) == 255

@@ -9,9 +9,9 @@ import numpy as np
 
 from lrtl.masks.regions import bounding_box, min_area
 from lrtl.motion.points import nearest_owners
-from lrtl.postprocess.grouping import tally
-from lrtl.postprocess.labels import look_up
-from lrtl.postprocess.long_tracks import cell_side, on_grid
+from lrtl.objects.grouping import tally
+from lrtl.objects.labels import look_up
+from lrtl.objects.long_tracks import cell_side, on_grid
 from lrtl.settings.stages import ObjectsConfig
 
 MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds

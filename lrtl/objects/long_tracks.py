@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from lrtl.motion.points import Points, values_at
-from lrtl.postprocess.labels import Labels
+from lrtl.objects.labels import Labels
 
 GRID_AREA = 160 * 288  # cells to which a frame is reduced, roughly
 TRACKS = 250  # on the foreground of a frame, if that is one region

@@ -25,14 +25,14 @@ from lrtl.files.images import write_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.regions import find_regions
 from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
-from lrtl.postprocess.fixed_camera.prediction import LONG_PAUSE, Body, Predictor
-from lrtl.postprocess.held import Held
-from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.long_tracks import NO_TRACKS, Tracker, on_grid
-from lrtl.postprocess.splitting import label_tracks, paint
-from lrtl.postprocess.stability import Stability
-from lrtl.postprocess.standing import FIXED_CAMERA_SMALLEST, continue_standing, worth_tracking
-from lrtl.postprocess.tracklets import (
+from lrtl.objects.held import Held
+from lrtl.objects.labels import Labels
+from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
+from lrtl.objects.prediction import LONG_PAUSE, Body, Predictor
+from lrtl.objects.splitting import label_tracks, paint
+from lrtl.objects.stability import Stability
+from lrtl.objects.standing import FIXED_CAMERA_SMALLEST, continue_standing, worth_tracking
+from lrtl.objects.tracklets import (
     Tracklet,
     continue_groups,
     inherit,

@@ -7,8 +7,8 @@ import numpy as np
 
 from lrtl.motion.independence import region_motion
 from lrtl.motion.points import Points
-from lrtl.postprocess.labels import Labels
-from lrtl.postprocess.long_tracks import Tracks, on_grid
+from lrtl.objects.labels import Labels
+from lrtl.objects.long_tracks import Tracks, on_grid
 
 MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
 

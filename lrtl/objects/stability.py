@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 
 from lrtl.motion.points import Points, values_at
-from lrtl.postprocess.labels import Labels
+from lrtl.objects.labels import Labels
 
 MIN_STABILITY = 0.4  # runs below this had a mean J of 13 on DAVIS, and the others 61
 

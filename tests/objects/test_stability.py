@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from lrtl.postprocess.stability import Stability
+from lrtl.objects.stability import Stability
 
 SIZE, LENGTH, GAP = (30, 60), 12, 4
 

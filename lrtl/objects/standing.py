@@ -13,9 +13,9 @@ import numpy as np
 
 from lrtl.masks.pixels import label
 from lrtl.motion.points import values_at
-from lrtl.postprocess.fixed_camera.prediction import Predictor
-from lrtl.postprocess.labels import look_up
-from lrtl.postprocess.tracklets import Tracklet, continue_tracklets, inherit, note_parts
+from lrtl.objects.labels import look_up
+from lrtl.objects.prediction import Predictor
+from lrtl.objects.tracklets import Tracklet, continue_tracklets, inherit, note_parts
 from lrtl.settings.stages import ObjectsConfig
 
 FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from lrtl.motion.points import values_at
-from lrtl.postprocess.long_tracks import Tracks
+from lrtl.objects.long_tracks import Tracks
 
 MAX_TRACKS = 1500  # that are clustered; time and memory grow with the square
 MIN_LIFE = 3  # frames of such a track

@@ -5,8 +5,8 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from lrtl.postprocess.linking import ObjectLinker
-from tests.postprocess.test_linking import CONFIG, SIZE, found, points_of, square
+from lrtl.objects.linking import ObjectLinker
+from tests.objects.test_linking import CONFIG, SIZE, found, points_of, square
 
 FRAMES, CHANGE = 16, 8
 

@@ -16,10 +16,10 @@ import numpy as np
 
 from lrtl.masks.regions import bounding_box
 from lrtl.motion.points import values_at
-from lrtl.postprocess.bundles import Trajectories
-from lrtl.postprocess.grouping import group_tracks, tally
-from lrtl.postprocess.labels import look_up
-from lrtl.postprocess.long_tracks import Tracks, cell_side, nearest_track, on_grid
+from lrtl.objects.bundles import Trajectories
+from lrtl.objects.grouping import group_tracks, tally
+from lrtl.objects.labels import look_up
+from lrtl.objects.long_tracks import Tracks, cell_side, nearest_track, on_grid
 from lrtl.settings.stages import ObjectsConfig
 
 

@@ -1,0 +1,1 @@
+"""Splitting a foreground into objects with ids that last; start at `linking.py`."""
