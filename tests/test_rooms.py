@@ -9,6 +9,7 @@ import lrtl
 ROOMS = [
     *("__main__", "commands", "clips", "workflow", "exact", "evaluate", "train", "inference"),
     *(
+        "proposer",
         "postprocess",
         "objects",
         "masks",

@@ -42,7 +42,7 @@ experiments:
 
   # The proposer of `lrtl segment` compares a frame with its neighbours at three gaps. It is pretrained
   # on synthetic videos, and its seed 0 is bundled too. Its output is blended with that of the bundled
-  # `proposals`; see lrtl/inference/blending.py.
+  # `proposals`; see lrtl/proposer/blending.py.
   gap_proposals:
     trained_on: synthetic
     flow: instant

@@ -11,8 +11,8 @@ from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
 from lrtl.figures.trails import draw_tracks, track_legend
 from lrtl.figures.wheel import colour_flows
 from lrtl.files.images import resize_frame
-from lrtl.inference.proposals import Proposal
 from lrtl.inference.streaming import FrameResult
+from lrtl.proposer.proposals import Proposal
 
 
 class MotionSheet:

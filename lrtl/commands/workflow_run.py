@@ -26,12 +26,12 @@ from lrtl.datasets.clips import Shot, archive_of
 from lrtl.files.images import read_ids
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
-from lrtl.inference.proposals import QUICK_FLOW
 from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
+from lrtl.proposer.proposals import QUICK_FLOW
 from lrtl.settings.layers import CONFIG, overlay
 from lrtl.workflow.replacing import REPLACED, RESULTS
 

@@ -49,6 +49,13 @@ RENAMED = {
     "postprocess.labels": "objects.labels",
     "postprocess.stability": "objects.stability",
     "postprocess.fixed_camera.prediction": "objects.prediction",
+    "models.flow_unet": "proposer.flow_unet",
+    "models.gaps_net": "proposer.gaps_net",
+    "models.gaps_input": "proposer.gaps_input",
+    "inference.proposer": "proposer.inference",
+    "inference.proposals": "proposer.proposals",
+    "inference.blending": "proposer.blending",
+    "train.videos": "proposer.gaps_task",
 }  # end
 
 

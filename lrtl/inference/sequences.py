@@ -17,7 +17,6 @@ from lrtl.files.images import read_mask, write_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
-from lrtl.inference.proposals import FlowProposer
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.models.components import ComponentStore
@@ -33,6 +32,7 @@ from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.threads import job_runner
 from lrtl.postprocess.window import Window
+from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig, ObjectsConfig
 

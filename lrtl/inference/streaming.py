@@ -13,9 +13,6 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.inference.proposals import FlowProposer, Proposal, as_window
-from lrtl.inference.proposer import REACH
-from lrtl.inference.single_frame import propose_at
 from lrtl.inference.survey import Survey
 from lrtl.machine.system import release_memory
 from lrtl.masks.regions import NEARBY_FRAMES
@@ -24,6 +21,9 @@ from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.threads import PoolRunner
 from lrtl.postprocess.window import Mask
+from lrtl.proposer.inference import REACH
+from lrtl.proposer.proposals import FlowProposer, Proposal, as_window
+from lrtl.proposer.single_frame import propose_at
 from lrtl.settings.stages import FlowConfig, MergeConfig
 
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices

@@ -11,7 +11,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.flow_unet import flow_input
 from lrtl.models.oclr_blocks import (
     DROPOUT,
     HEADS,
@@ -24,11 +23,25 @@ from lrtl.models.oclr_blocks import (
     coordinate_grid,
     feed_forward,
 )
+from lrtl.motion.planar import NOISE_FLOOR, fit_planar_flow
 from lrtl.settings.stages import NetworkConfig
 
 PRIOR_LOGIT = -3.0  # initial bias, since objects cover little of a frame (Lin et al. 2017)
 PUBLISHED_WIDTH = 32  # a narrower network trains briefly, and is `direct`
 RESIDUAL_INIT_SCALE = 0.05  # of the transformer's residual branches
+MAX_INPUT = 4.0
+
+
+def flow_input(flows: np.ndarray) -> np.ndarray:
+    """Build the input (4, h, w) float32 of `layered`: the normalised residual flow.
+
+    Args:
+        flows: (2, 2, h, w) in pixels, to a later frame and from an earlier one.
+    """
+    residuals = np.stack([flow - fit_planar_flow(flow) for flow in flows])
+    size = np.sqrt(np.square(residuals).sum(1).mean((1, 2)).max())
+    moving = residuals / max(size, NOISE_FLOOR * max(flows.shape[2:]))
+    return moving.clip(-MAX_INPUT, MAX_INPUT).astype(np.float32).reshape(4, *flows.shape[2:])
 
 
 class Layered(nn.Module):

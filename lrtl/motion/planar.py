@@ -4,6 +4,7 @@ from functools import lru_cache
 
 import numpy as np
 
+NOISE_FLOOR = 0.4 / 854  # of the longer side; networks do not scale up a smaller residual
 FIT_ROUNDS, FIT_STRIDE = 8, 4  # of the planar fit
 
 

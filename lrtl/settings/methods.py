@@ -124,14 +124,14 @@ NETWORKS: dict[str, Network | Method] = {
     "unet_dino": Network("lrtl.models.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
     "dino_decoder": _on_features("lrtl.models.dino_decoder:DinoDecoder"),
     "flow_unet": _proposer(
-        "lrtl.models.flow_unet:build_flow_unet",
-        predict="lrtl.inference.proposer_components:predict_by_one_gap",
-        task="lrtl.train.fields:TASK",
+        "lrtl.proposer.flow_unet:build_flow_unet",
+        predict="lrtl.proposer.components:predict_by_one_gap",
+        task="lrtl.proposer.flow_unet_task:TASK",
     ),
     "gaps_net": _proposer(
-        "lrtl.models.gaps_net:GapsNet",
-        predict="lrtl.inference.proposer_components:predict_by_gaps",
-        task="lrtl.train.videos:TASK",
+        "lrtl.proposer.gaps_net:GapsNet",
+        predict="lrtl.proposer.components:predict_by_gaps",
+        task="lrtl.proposer.gaps_task:TASK",
     ),
     "boundary_net": Network(
         "lrtl.models.boundary_net:BoundaryNet", predict=None, task="lrtl.train.boundaries:TASK"

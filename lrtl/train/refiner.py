@@ -18,9 +18,10 @@ from lrtl.losses.refinement import (
     selection_loss,
 )
 from lrtl.models.corrector import Correction
-from lrtl.models.flow_unet import appearance_channels, flow_input, proposer_input
 from lrtl.models.interface import Batch, Forward, Task
+from lrtl.models.layered import flow_input
 from lrtl.models.refiner import JUDGED
+from lrtl.proposer.flow_unet import appearance_channels, proposer_input
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike

@@ -8,12 +8,12 @@ import numpy as np
 import torch
 
 from lrtl.datasets import sprites
-from lrtl.inference.proposer import propose
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses.layers import compose
-from lrtl.models.flow_unet import flow_input
+from lrtl.models.layered import flow_input
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.neighbours import smaller_flow
+from lrtl.proposer.inference import propose
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import Scene, front_of
 from lrtl.synthetic.sprites import points_of

@@ -26,11 +26,12 @@ from lrtl.inference.components import BATCH as FRAMES_AT_ONCE
 from lrtl.models import backbones, dino
 from lrtl.motion.estimators import raft
 from lrtl.postprocess import probe
+from lrtl.proposer import flow_unet_task as fields
 from lrtl.settings.config import read_config
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import SECTIONS
-from lrtl.train import fields, loop
+from lrtl.train import loop
 from lrtl.train.muon import Muon
 from lrtl.train.objective import loss_terms
 from tests.device import tracker_costs

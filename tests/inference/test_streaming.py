@@ -13,16 +13,17 @@ import torch
 from lrtl.commands.components import write_components
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
-from lrtl.inference import proposals, streaming
-from lrtl.inference.proposer import BUNDLED_RUN, load_bundled_proposer
+from lrtl.inference import streaming
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
 from lrtl.machine.clock import Clock
 from lrtl.models.components import ComponentStore
-from lrtl.models.gaps_input import CHANNELS
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import temporal
 from lrtl.postprocess.threads import open_pool
+from lrtl.proposer import proposals
+from lrtl.proposer.gaps_input import CHANNELS
+from lrtl.proposer.inference import BUNDLED_RUN, load_bundled_proposer
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config

@@ -9,15 +9,15 @@ import torch
 from scipy.ndimage import center_of_mass
 from sklearn.metrics import roc_auc_score
 
-from lrtl.inference.proposer import propose
 from lrtl.inference.runs import load_run
 from lrtl.losses.sampling import sample_masks
-from lrtl.models.flow_unet import FRAME
 from lrtl.models.refiner import build_correspondence_refiner
+from lrtl.proposer.flow_unet import FRAME
+from lrtl.proposer.flow_unet_task import FLOW, LOOKS, MASK, seen_field, varied
+from lrtl.proposer.inference import propose
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_things
 from lrtl.synthetic.images import draw_field
-from lrtl.train.fields import FLOW, LOOKS, MASK, seen_field, varied
 from lrtl.train.refiner import draw_refinement, refinement_objective
 from lrtl.train.synthetic import train_synthetic
 from tests.small import NETWORK, TRAINING

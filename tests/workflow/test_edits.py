@@ -50,8 +50,8 @@ def test_every_subcommand_of_a_rule_is_watched():
     ("line", "names"),
     [
         ("components", ["commands/components.py", "inference/refiner.py", "train/adaptation.py"]),
-        ("components", ["inference/components.py", "inference/proposer.py"]),
-        ("train-synthetic --network gaps_net", ["train/videos.py", "models/gaps_net.py"]),
+        ("components", ["inference/components.py", "proposer/inference.py"]),
+        ("train-synthetic --network gaps_net", ["proposer/gaps_task.py", "proposer/gaps_net.py"]),
         ("objects", ["inference/sequences.py", "objects/linking.py"]),
         ("flow --estimator=dis", ["files/images.py", "datasets/layout.py", "files/store.py"]),
         ("prepare --dataset davis", ["datasets/registry.py", "datasets/davis.py"]),

@@ -10,11 +10,9 @@ import numpy as np
 
 from lrtl.files.images import resize_frame, with_aspect
 from lrtl.models.unet import UNet
-from lrtl.motion.planar import FIT_STRIDE, fit_planar_flow
+from lrtl.motion.planar import FIT_STRIDE, NOISE_FLOOR, fit_planar_flow
 from lrtl.settings.stages import NetworkConfig
 
-NOISE_FLOOR = 0.4 / 854  # of the longer side; smaller motion is not scaled up
-MAX_INPUT = 4.0
 FRAME = (240, 424)  # the area at which a frame's contrast is measured
 CHANNELS = 12  # of `proposer_input`
 
@@ -32,7 +30,7 @@ def proposer_input(flows: np.ndarray, appearance: np.ndarray) -> np.ndarray:
     it. 8 to 10 are standardised colours, and 11 is the contrast.
 
     Args:
-        flows: as for `flow_input`.
+        flows: (2, 2, h, w) in pixels, to a later frame and from an earlier one.
         appearance: (4, h, w) from `appearance_channels`.
     """
     planes = np.stack([fit_planar_flow(flow) for flow in flows]).astype(np.float32)
@@ -55,15 +53,3 @@ def appearance_channels(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     appearance = cv2.cvtColor(frame, cv2.COLOR_RGB2RGBA).astype(np.float32)
     appearance[..., 3] = (np.abs(dx) + np.abs(dy)) / np.float32(8)
     return cv2.resize(appearance, size[::-1], interpolation=cv2.INTER_AREA).transpose(2, 0, 1)
-
-
-def flow_input(flows: np.ndarray) -> np.ndarray:
-    """Build the input (4, h, w) float32 of `layered`: the normalised residual flow.
-
-    Args:
-        flows: (2, 2, h, w) in pixels, to a later frame and from an earlier one.
-    """
-    residuals = np.stack([flow - fit_planar_flow(flow) for flow in flows])
-    size = np.sqrt(np.square(residuals).sum(1).mean((1, 2)).max())
-    moving = residuals / max(size, NOISE_FLOOR * max(flows.shape[2:]))
-    return moving.clip(-MAX_INPUT, MAX_INPUT).astype(np.float32).reshape(4, *flows.shape[2:])

@@ -7,9 +7,9 @@ import numpy as np
 from torch import Tensor
 
 from lrtl.losses import foreground_loss
-from lrtl.models.flow_unet import FRAME, appearance_channels, proposer_input
 from lrtl.models.interface import Batch, Forward, Task
 from lrtl.motion.neighbours import smaller_flow
+from lrtl.proposer.flow_unet import FRAME, appearance_channels, proposer_input
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.synthetic.images import draw_field

@@ -10,15 +10,15 @@ from tqdm import tqdm
 
 from lrtl.files.images import resize_frame
 from lrtl.files.on_demand import OnDemand
-from lrtl.inference.key_frames import KEY_STRIDE, propose_on_key_frames
-from lrtl.inference.proposer import REACH, Side, gather_motion, propose, propose_by_gaps
 from lrtl.machine.device import device
-from lrtl.models.gaps_input import DETAIL
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
 from lrtl.motion.reading import flow_around, steps_from
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess.threads import job_runner, on_cores
+from lrtl.proposer.gaps_input import DETAIL
+from lrtl.proposer.inference import REACH, Side, gather_motion, propose, propose_by_gaps
+from lrtl.proposer.key_frames import KEY_STRIDE, propose_on_key_frames
 from lrtl.settings.stages import NetworkConfig
 
 BATCH = 8

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from lrtl.inference.key_frames import KEY_STRIDE, propose_on_key_frames
+from lrtl.proposer.key_frames import KEY_STRIDE, propose_on_key_frames
 
 SIZE = (24, 64)
 

@@ -5,7 +5,11 @@ from functools import lru_cache
 import cv2
 import numpy as np
 
-from lrtl.models.gaps_input import (
+from lrtl.models.interface import Batch, Task
+from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.neighbours import smaller_flow
+from lrtl.proposer.flow_unet_task import foreground_objective
+from lrtl.proposer.gaps_input import (
     CAMERA,
     CHANNELS,
     COLOURS,
@@ -17,12 +21,8 @@ from lrtl.models.gaps_input import (
     distant_neighbour,
     gaps_input,
 )
-from lrtl.models.interface import Batch, Task
-from lrtl.motion.estimators.dis import DisFlow
-from lrtl.motion.neighbours import smaller_flow
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.synthetic.videos.scene import Video, draw_video
-from lrtl.train.fields import foreground_objective
 
 SAMPLES = 12  # of a step
 POOL = 4000  # videos that a step chooses from, which take 2 GB

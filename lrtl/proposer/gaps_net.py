@@ -4,8 +4,8 @@ Attention lets a region compare its motion with that of the whole frame, which l
 scenes of water need.
 """
 
-from lrtl.models.gaps_input import CHANNELS
 from lrtl.models.pyramid import Pyramid
+from lrtl.proposer.gaps_input import CHANNELS
 from lrtl.settings.stages import NetworkConfig
 
 WIDTHS = (3, 4, 6, 12, 16)  # of the levels, in halves of `network.width`

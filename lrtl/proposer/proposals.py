@@ -12,20 +12,20 @@ import numpy as np
 from torch import nn
 
 from lrtl.files.images import resize_frame, with_aspect
-from lrtl.inference.key_frames import propose_on_key_frames
-from lrtl.inference.proposer import (
+from lrtl.models.inputs import input_size
+from lrtl.motion.neighbours import FlowStep, summarise_step
+from lrtl.motion.points import Points, track_back
+from lrtl.postprocess.field_of_view import Correction
+from lrtl.postprocess.window import Runner, Window
+from lrtl.proposer.gaps_input import DETAIL
+from lrtl.proposer.inference import (
     REACH,
     Side,
     gather_motion,
     load_bundled_proposer,
     propose_by_gaps,
 )
-from lrtl.models.gaps_input import DETAIL
-from lrtl.models.inputs import input_size
-from lrtl.motion.neighbours import FlowStep, summarise_step
-from lrtl.motion.points import Points, track_back
-from lrtl.postprocess.field_of_view import Correction
-from lrtl.postprocess.window import Runner, Window
+from lrtl.proposer.key_frames import propose_on_key_frames
 from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 

@@ -6,10 +6,10 @@ import pytest
 import torch
 from sklearn.datasets import load_sample_image
 
-from lrtl.inference.blending import likely_parallax, missed_objects
-from lrtl.inference.proposals import FlowProposer
-from lrtl.inference.proposer import REACH, Side, compare_sides
-from lrtl.models.gaps_input import (
+from lrtl.motion.neighbours import FlowStep
+from lrtl.postprocess.window import SERIAL
+from lrtl.proposer.blending import likely_parallax, missed_objects
+from lrtl.proposer.gaps_input import (
     CHANNELS,
     COLOURS,
     PER_GAP,
@@ -18,11 +18,11 @@ from lrtl.models.gaps_input import (
     gaps_input,
     nearest_speeds,
 )
-from lrtl.models.gaps_net import GapsNet
-from lrtl.motion.neighbours import FlowStep
-from lrtl.postprocess.window import SERIAL
+from lrtl.proposer.gaps_net import GapsNet
+from lrtl.proposer.gaps_task import LEVELS, varied
+from lrtl.proposer.inference import REACH, Side, compare_sides
+from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.stages import NetworkConfig
-from lrtl.train.videos import LEVELS, varied
 
 SIZE = (32, 48)
 SCENE, THING = (load_sample_image(name) for name in ("china.jpg", "flower.jpg"))

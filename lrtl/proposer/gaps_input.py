@@ -10,10 +10,9 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.models.flow_unet import NOISE_FLOOR
 from lrtl.models.inputs import OPPONENTS
 from lrtl.motion.estimators.dis import DisFlow
-from lrtl.motion.planar import fit_planar_flow
+from lrtl.motion.planar import NOISE_FLOOR, fit_planar_flow
 from lrtl.settings.stages import FlowConfig
 
 GAPS = (1, 4, 12)  # frames

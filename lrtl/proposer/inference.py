@@ -10,17 +10,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from lrtl.inference.blending import likely_parallax, missed_objects
 from lrtl.models.bundled import bundled_config, load_bundled
-from lrtl.models.flow_unet import appearance_channels, proposer_input
-from lrtl.models.gaps_input import (
-    GAPS,
-    Neighbour,
-    distant_neighbour,
-    flow_advantage,
-    gaps_input,
-    nearest_speeds,
-)
 from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import (
     MAX_REPEATS,
@@ -28,6 +18,16 @@ from lrtl.motion.neighbours import (
     first_moving,
     flow_either_way,
     smaller_flow,
+)
+from lrtl.proposer.blending import likely_parallax, missed_objects
+from lrtl.proposer.flow_unet import appearance_channels, proposer_input
+from lrtl.proposer.gaps_input import (
+    GAPS,
+    Neighbour,
+    distant_neighbour,
+    flow_advantage,
+    gaps_input,
+    nearest_speeds,
 )
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig

@@ -8,12 +8,12 @@ import numpy as np
 
 from lrtl.files.images import resize_frame, with_aspect
 from lrtl.files.on_demand import OnDemand
-from lrtl.inference.proposals import FLOW_MULTIPLE, FlowProposer
-from lrtl.inference.proposer import REACH, Side, gather_motion, propose_by_gaps
-from lrtl.models.gaps_input import DETAIL
 from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import MAX_REPEATS, MIN_MOTION, summarise_step
 from lrtl.postprocess.window import Runner
+from lrtl.proposer.gaps_input import DETAIL
+from lrtl.proposer.inference import REACH, Side, gather_motion, propose_by_gaps
+from lrtl.proposer.proposals import FLOW_MULTIPLE, FlowProposer
 from lrtl.settings.methods import ESTIMATORS
 
 
