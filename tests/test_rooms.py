@@ -7,7 +7,17 @@ import lrtl
 
 # From what people call to what everything stands on; see CONTRIBUTING.md.
 ROOMS = [
-    *("__main__", "commands", "clips", "workflow", "exact", "evaluate", "train", "inference"),
+    *(
+        "__main__",
+        "commands",
+        "clips",
+        "workflow",
+        "exact",
+        "evaluate",
+        "refinement",
+        "train",
+        "inference",
+    ),
     *(
         "proposer",
         "postprocess",

@@ -56,6 +56,23 @@ RENAMED = {
     "inference.proposals": "proposer.proposals",
     "inference.blending": "proposer.blending",
     "train.videos": "proposer.gaps_task",
+    "models.refiner": "refinement.refiner",
+    "models.corrector": "refinement.corrector",
+    "models.coarse_corrector": "refinement.coarse_corrector",
+    "models.cue_refiner": "refinement.cue_refiner",
+    "models.exemplar_cues": "refinement.exemplar_cues",
+    "models.label_propagation": "refinement.label_propagation",
+    "models.layered": "refinement.layered",
+    "models.oclr_blocks": "refinement.oclr_blocks",
+    "models.patch_features": "refinement.patch_features",
+    "inference.refiner": "refinement.inference",
+    "inference.cue_refiner": "refinement.cue_inference",
+    "inference.layers": "refinement.layered_inference",
+    "train.adaptation": "refinement.adaptation",
+    "train.cue_refiner": "refinement.cue_task",
+    "synthetic.proposed": "refinement.proposed",
+    "synthetic.mistakes": "refinement.mistakes",
+    "losses.refinement": "refinement.losses",
 }  # end
 
 

@@ -11,13 +11,13 @@ from torch import Tensor
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.segments import draw_components, draw_objects
 from lrtl.figures.sheets import SHEET_FRAMES, spaced, swatch, write_sheet
-from lrtl.inference.cue_refiner import correct_clip, read_clips, select_exemplars
-from lrtl.inference.refiner import correct, read_parts, refine
 from lrtl.inference.runs import load_run
 from lrtl.machine.device import device
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.refiner import MISSED, WRONG, Refiner
-from lrtl.train.adaptation import adapt_to_video
+from lrtl.refinement.adaptation import adapt_to_video
+from lrtl.refinement.cue_inference import correct_clip, read_clips, select_exemplars
+from lrtl.refinement.cue_refiner import CueRefiner
+from lrtl.refinement.inference import correct, read_parts, refine
+from lrtl.refinement.refiner import MISSED, WRONG, Refiner
 
 RED, BLUE = (255, 40, 40), (40, 140, 255)
 LEGEND = [("judged wrong", swatch(RED, 6)), ("judged missing", swatch(BLUE, 6))]

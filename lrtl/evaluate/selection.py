@@ -13,9 +13,9 @@ from torch import Tensor
 
 from lrtl.datasets.layout import VOID, Sequence
 from lrtl.files.tables import write_csv
-from lrtl.inference.cue_refiner import read_clips, select_exemplars
-from lrtl.inference.refiner import read_parts, score_masks
 from lrtl.inference.runs import load_run
+from lrtl.refinement.cue_inference import read_clips, select_exemplars
+from lrtl.refinement.inference import read_parts, score_masks
 from lrtl.settings.stages import NetworkConfig
 
 RANKED = 10  # frames, the best of an object and as many of the worst

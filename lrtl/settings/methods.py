@@ -97,7 +97,7 @@ MATCH_FEATURES = ("long_flow",)  # they also read the frames, and stored feature
 _DINO_BASE, _DINOV2_SMALL = "dino_vitbase8_pretrain.pth", "dinov2_small.safetensors"
 _CLUSTERS = "lrtl.models.clusters:Clusters"
 _STORED_CLUSTERS = "lrtl.models.clusters:StoredClusters"
-_PUBLISHED_REFINER = "lrtl.models.refiner:build_published_refiner"
+_PUBLISHED_REFINER = "lrtl.refinement.refiner:build_published_refiner"
 _maskformer = partial(Network, "lrtl.models.maskformer:build_maskformer", multiple=32)
 _on_features = partial(
     Network,
@@ -107,14 +107,14 @@ _on_features = partial(
 )
 _proposer = partial(Network, reads=("frames", "flow"), keeps_aspect=True)
 _layers = partial(
-    Network, reads=("flow",), predict="lrtl.inference.layers:predict", per_object=True
+    Network, reads=("flow",), predict="lrtl.refinement.layered_inference:predict", per_object=True
 )
 _refiner = partial(
     Network,
     reads=("frames", "masks"),
-    predict="lrtl.train.adaptation:predict",
+    predict="lrtl.refinement.adaptation:predict",
     per_object=True,
-    task="lrtl.train.refiner:REFINER_TASK",
+    task="lrtl.refinement.tasks:REFINER_TASK",
 )
 
 # Called with NetworkConfig. A `Method` here stands for a network that reads frames: it maps RGB
@@ -137,24 +137,24 @@ NETWORKS: dict[str, Network | Method] = {
         "lrtl.models.boundary_net:BoundaryNet", predict=None, task="lrtl.train.boundaries:TASK"
     ),
     "layered": _layers(
-        "lrtl.models.layered:build_layered",
-        task="lrtl.train.refiner:LAYERED_TASK",
+        "lrtl.refinement.layered:build_layered",
+        task="lrtl.refinement.tasks:LAYERED_TASK",
         keeps_aspect=True,
     ),
-    "layered_released": _layers("lrtl.models.layered:build_layered_released"),
-    "refiner_correspondence": _refiner("lrtl.models.refiner:build_correspondence_refiner"),
+    "layered_released": _layers("lrtl.refinement.layered:build_layered_released"),
+    "refiner_correspondence": _refiner("lrtl.refinement.refiner:build_correspondence_refiner"),
     "refiner_cues": _refiner(
-        "lrtl.models.cue_refiner:CueRefiner",
+        "lrtl.refinement.cue_refiner:CueRefiner",
         _DINOV2_SMALL,
         reads=("features", "masks"),
-        predict="lrtl.inference.cue_refiner:predict",
-        task="lrtl.train.cue_refiner:TASK",
+        predict="lrtl.refinement.cue_inference:predict",
+        task="lrtl.refinement.cue_task:TASK",
     ),
-    "refiner_descriptors": _refiner("lrtl.models.refiner:build_descriptor_refiner"),
+    "refiner_descriptors": _refiner("lrtl.refinement.refiner:build_descriptor_refiner"),
     "refiner_dino": _refiner(_PUBLISHED_REFINER, "dino_deitsmall8_pretrain.pth"),
     "refiner_dinov2": _refiner(_PUBLISHED_REFINER, _DINOV2_SMALL),
     "refiner_mae": _refiner(_PUBLISHED_REFINER, "mae_base.safetensors"),
-    "refiner_released": _refiner("lrtl.models.refiner:ReleasedRefiner", task=None),
+    "refiner_released": _refiner("lrtl.refinement.refiner:ReleasedRefiner", task=None),
     "maskformer_dino": _maskformer(_DINO_BASE),
     "maskformer_swin": _maskformer("swin_tiny_patch4_window7_224.pth"),
     "maskformer_swin_moby": _maskformer("moby_swin_t_300ep_pretrained.pth"),

@@ -26,7 +26,7 @@ RULES = {
     "features": "lrtl.models.feature_store:write_features",
     "train": "lrtl.train.segmenter:train_segmenter",
     "train-synthetic": "lrtl.train.synthetic:train_synthetic",
-    "adapt": "lrtl.train.adaptation:adapt_network",
+    "adapt": "lrtl.refinement.adaptation:adapt_network",
     "components": "lrtl.commands.components:write_components",
     "merge": "lrtl.inference.sequences:write_foreground",
     "foreground": "lrtl.masks.shares:write_shares",

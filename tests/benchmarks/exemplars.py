@@ -19,13 +19,13 @@ import lrtl
 from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
 from lrtl.evaluate.metrics import jaccard
-from lrtl.inference.cue_refiner import correct_clip, read_clips, refine_clip, select_exemplars
 from lrtl.inference.runs import load_run
-from lrtl.models.exemplar_cues import Appearance
 from lrtl.models.inputs import network_input
-from lrtl.models.label_propagation import Exemplars, propagate_labels
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
+from lrtl.refinement.cue_inference import correct_clip, read_clips, refine_clip, select_exemplars
+from lrtl.refinement.exemplar_cues import Appearance
+from lrtl.refinement.label_propagation import Exemplars, propagate_labels
 from tests.benchmarks.footage import UNSCORED, object_score, read_annotated
 from tests.conftest import merge_config
 

@@ -10,10 +10,10 @@ import torch
 from lrtl.datasets import sprites
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses.layers import compose
-from lrtl.models.layered import flow_input
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.neighbours import smaller_flow
 from lrtl.proposer.inference import propose
+from lrtl.refinement.layered import flow_input
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import Scene, front_of
 from lrtl.synthetic.sprites import points_of

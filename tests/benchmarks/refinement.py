@@ -10,16 +10,16 @@ import torch
 from torch import Tensor
 
 from lrtl.evaluate.selection import average_precision
-from lrtl.inference.refiner import correct, refine, score_masks
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.models.label_propagation import Exemplars, propagate_labels
-from lrtl.models.refiner import Refiner
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.following import sample
 from lrtl.motion.grids import query_grid
+from lrtl.refinement.inference import correct, refine, score_masks
+from lrtl.refinement.label_propagation import Exemplars, propagate_labels
+from lrtl.refinement.proposed import Proposed
+from lrtl.refinement.refiner import Refiner
+from lrtl.refinement.tasks import proposed_clip
 from lrtl.settings.stages import FlowConfig
-from lrtl.synthetic.proposed import Proposed
-from lrtl.train.refiner import proposed_clip
 
 RUNS = Path("results/runs/synthetic")
 CLIPS, SEED = 48, 777  # no training has this seed

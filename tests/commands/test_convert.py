@@ -12,10 +12,10 @@ from PIL import Image
 from lrtl.commands.convert import convert
 from lrtl.commands.predict import predict_paths
 from lrtl.files.whole import sha256_of, whole_file
-from lrtl.inference.refiner import refine
 from lrtl.inference.runs import load_run
 from lrtl.masks.shares import SHARES
 from lrtl.models.dino import ARCHITECTURES, DinoKeys
+from lrtl.refinement.inference import refine
 from lrtl.train import runs
 from lrtl.train.segmenter import adapted
 from tests.models.published import corrector_checkpoint, oclr_checkpoint, selector_checkpoint

@@ -10,14 +10,14 @@ from torch import Tensor
 from lrtl import losses
 from lrtl.losses.flow import equalise_flow
 from lrtl.masks.affinity import appearance_affinity, motion_affinity
-from lrtl.models.coarse_corrector import CoarseCorrector
 from lrtl.models.dino import DinoKeys
 from lrtl.models.dino_decoder import DinoDecoder
-from lrtl.models.label_propagation import Exemplars
-from lrtl.models.patch_features import Descriptors
 from lrtl.models.unet import UNet
 from lrtl.motion.estimators.raft import Raft
 from lrtl.postprocess.static_scene import background_residual
+from lrtl.refinement.coarse_corrector import CoarseCorrector
+from lrtl.refinement.label_propagation import Exemplars
+from lrtl.refinement.patch_features import Descriptors
 from lrtl.settings.stages import NetworkConfig
 
 

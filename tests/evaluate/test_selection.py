@@ -17,7 +17,7 @@ from lrtl.evaluate.selection import (
 )
 from lrtl.files.images import write_mask
 from lrtl.files.tables import write_csv
-from lrtl.models.refiner import build_correspondence_refiner
+from lrtl.refinement.refiner import build_correspondence_refiner
 from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK
 

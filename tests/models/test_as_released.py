@@ -15,11 +15,11 @@ from torch import Tensor, nn
 
 from lrtl.files.weights import renamed
 from lrtl.losses.layers import layers_loss, modal_masks
-from lrtl.models.corrector import QueryCorrector
-from lrtl.models.label_propagation import Exemplars
-from lrtl.models.layered import Layered
-from lrtl.models.refiner import Selector, judge
 from lrtl.models.released import CORRECTOR, OCLR, SELECTOR
+from lrtl.refinement.corrector import QueryCorrector
+from lrtl.refinement.label_propagation import Exemplars
+from lrtl.refinement.layered import Layered
+from lrtl.refinement.refiner import Selector, judge
 
 pytestmark = pytest.mark.long
 

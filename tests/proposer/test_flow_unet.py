@@ -6,10 +6,10 @@ from sklearn.datasets import load_sample_image
 
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.models.inputs import input_size
-from lrtl.models.layered import flow_input
 from lrtl.motion.planar import fit_planar_flow
 from lrtl.proposer.flow_unet import appearance_channels, proposer_input
 from lrtl.proposer.inference import propose
+from lrtl.refinement.layered import flow_input
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.fields import Camera, camera_flow
 from lrtl.synthetic.shapes import grid_of

@@ -9,9 +9,14 @@ from torch import Tensor, nn
 
 from lrtl.evaluate.selection import average_precision
 from lrtl.models.interface import Batch, Objective
-from lrtl.models.layered import build_layered
-from lrtl.models.refiner import build_descriptor_refiner, judge
-from lrtl.train.refiner import draw_clips, draw_refinement, layers_objective, refinement_objective
+from lrtl.refinement.layered import build_layered
+from lrtl.refinement.refiner import build_descriptor_refiner, judge
+from lrtl.refinement.tasks import (
+    draw_clips,
+    draw_refinement,
+    layers_objective,
+    refinement_objective,
+)
 from tests.small import NETWORK
 
 pytestmark = pytest.mark.long

@@ -11,14 +11,14 @@ from sklearn.metrics import roc_auc_score
 
 from lrtl.inference.runs import load_run
 from lrtl.losses.sampling import sample_masks
-from lrtl.models.refiner import build_correspondence_refiner
 from lrtl.proposer.flow_unet import FRAME
 from lrtl.proposer.flow_unet_task import FLOW, LOOKS, MASK, seen_field, varied
 from lrtl.proposer.inference import propose
+from lrtl.refinement.refiner import build_correspondence_refiner
+from lrtl.refinement.tasks import draw_refinement, refinement_objective
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.synthetic.fields import draw_things
 from lrtl.synthetic.images import draw_field
-from lrtl.train.refiner import draw_refinement, refinement_objective
 from lrtl.train.synthetic import train_synthetic
 from tests.small import NETWORK, TRAINING
 

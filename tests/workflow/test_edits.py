@@ -49,7 +49,10 @@ def test_every_subcommand_of_a_rule_is_watched():
 @pytest.mark.parametrize(
     ("line", "names"),
     [
-        ("components", ["commands/components.py", "inference/refiner.py", "train/adaptation.py"]),
+        (
+            "components",
+            ["commands/components.py", "refinement/inference.py", "refinement/adaptation.py"],
+        ),
         ("components", ["inference/components.py", "proposer/inference.py"]),
         ("train-synthetic --network gaps_net", ["proposer/gaps_task.py", "proposer/gaps_net.py"]),
         ("objects", ["inference/sequences.py", "objects/linking.py"]),

@@ -8,13 +8,13 @@ import torch
 import torch.nn.functional as F
 from sklearn.decomposition import TruncatedSVD
 
-from lrtl.inference.cue_refiner import refine_clip, select_exemplars
-from lrtl.models.cue_refiner import OBJECTS, CueRefiner
-from lrtl.models.exemplar_cues import BACKGROUND_RANK, CUES, Appearance, exemplar_cues, novelty
 from lrtl.models.feature_encoder import Features
+from lrtl.refinement import cue_task as training
+from lrtl.refinement.cue_inference import refine_clip, select_exemplars
+from lrtl.refinement.cue_refiner import OBJECTS, CueRefiner
+from lrtl.refinement.exemplar_cues import BACKGROUND_RANK, CUES, Appearance, exemplar_cues, novelty
 from lrtl.settings.stages import NetworkConfig
 from lrtl.synthetic.videos.scene import draw_video
-from lrtl.train import cue_refiner as training
 
 NETWORK = NetworkConfig("refiner_cues", 8, OBJECTS + 1, (96, 160), "area", "paper", exemplars=5)
 

@@ -16,9 +16,9 @@ from lrtl.losses.layers import compose
 from lrtl.machine.device import device
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs, only
-from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
+from lrtl.refinement.layered import Layered
 from lrtl.settings.stages import NetworkConfig
 
 CLIP_FRAMES = 30  # frames

@@ -1,15 +1,15 @@
 """A coarse correction head, which lets a narrow corrector learn in a short training run.
 
 It is our addition. The published corrector takes days to learn to compare frames. Here fixed rules
-compare them (`lrtl.models.label_propagation`), and a small network learns to weight the results.
+compare them (`lrtl.refinement.label_propagation`), and a small network learns to weight the results.
 """
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from lrtl.models.label_propagation import Exemplars, colour_votes, propagate_labels
-from lrtl.models.oclr_blocks import UNetDecoder
+from lrtl.refinement.label_propagation import Exemplars, colour_votes, propagate_labels
+from lrtl.refinement.oclr_blocks import UNetDecoder
 
 INITIAL_LOGIT = 3.0  # of an input mask, before training
 CUES, WIDTH, DOWNSAMPLING = 9, 12, 4

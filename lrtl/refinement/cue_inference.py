@@ -12,14 +12,14 @@ from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
-from lrtl.inference.refiner import MAX_FRAMES, MIN_COVERAGE, as_components, read_objects
 from lrtl.machine.device import device
-from lrtl.models.cue_refiner import CueRefiner
-from lrtl.models.exemplar_cues import Appearance, exemplar_cues
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.interface import Inputs, only
-from lrtl.models.refiner import judge
+from lrtl.refinement.cue_refiner import CueRefiner
+from lrtl.refinement.exemplar_cues import Appearance, exemplar_cues
+from lrtl.refinement.inference import MAX_FRAMES, MIN_COVERAGE, as_components, read_objects
+from lrtl.refinement.refiner import judge
 from lrtl.settings.stages import NetworkConfig
 
 STRETCHES = 5  # of an object's frames, which contribute equally many exemplars

@@ -8,8 +8,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.models.dino_decoder import bilateral_upsample
-from lrtl.models.exemplar_cues import CUES, TOKEN_SIDE
 from lrtl.models.feature_encoder import FeatureEncoder
+from lrtl.refinement.exemplar_cues import CUES, TOKEN_SIDE
 from lrtl.settings.stages import NetworkConfig
 
 OBJECTS = 6  # of a video that are refined separately

@@ -17,7 +17,7 @@ from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
 from lrtl.machine.device import device
 from lrtl.models.inputs import network_input
-from lrtl.models.refiner import JUDGED, Refiner, judge
+from lrtl.refinement.refiner import JUDGED, Refiner, judge
 from lrtl.settings.stages import NetworkConfig
 
 MAX_FRAMES = 100  # that are scored together

@@ -3,10 +3,10 @@
 import pytest
 import torch
 
-from lrtl.models.coarse_corrector import CoarseCorrector
 from lrtl.models.inputs import Normalise
-from lrtl.models.label_propagation import Exemplars, colour_votes, propagate_labels
-from lrtl.models.patch_features import Descriptors
+from lrtl.refinement.coarse_corrector import CoarseCorrector
+from lrtl.refinement.label_propagation import Exemplars, colour_votes, propagate_labels
+from lrtl.refinement.patch_features import Descriptors
 
 TIMES = torch.arange(3)
 

@@ -22,20 +22,20 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import sha256_of, sha256_of_folder
-from lrtl.inference.layers import CLIP_FRAMES
-from lrtl.inference.refiner import correct, has_enough_frames, read_objects, read_parts, refine
 from lrtl.inference.runs import load_run
 from lrtl.losses.layers import modal_loss
 from lrtl.machine.device import device
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Batch, Forward, Inputs, only
-from lrtl.models.layered import Layered
-from lrtl.models.refiner import Refiner
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
+from lrtl.refinement.inference import correct, has_enough_frames, read_objects, read_parts, refine
+from lrtl.refinement.layered import Layered
+from lrtl.refinement.layered_inference import CLIP_FRAMES
+from lrtl.refinement.refiner import Refiner
+from lrtl.refinement.tasks import correction_terms
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.train.loop import fit, stop_at_sigterm
-from lrtl.train.refiner import correction_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
 
 LEARNING_RATE, COARSE_LEARNING_RATE = 2e-5, 1e-4  # of a corrector on one video

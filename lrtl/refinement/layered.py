@@ -11,7 +11,8 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.oclr_blocks import (
+from lrtl.motion.planar import NOISE_FLOOR, fit_planar_flow
+from lrtl.refinement.oclr_blocks import (
     DROPOUT,
     HEADS,
     LAYERS,
@@ -23,7 +24,6 @@ from lrtl.models.oclr_blocks import (
     coordinate_grid,
     feed_forward,
 )
-from lrtl.motion.planar import NOISE_FLOOR, fit_planar_flow
 from lrtl.settings.stages import NetworkConfig
 
 PRIOR_LOGIT = -3.0  # initial bias, since objects cover little of a frame (Lin et al. 2017)

@@ -5,12 +5,12 @@ from dataclasses import replace
 import pytest
 import torch
 
-from lrtl.inference.refiner import refine
-from lrtl.models.corrector import QueryCorrector
-from lrtl.models.label_propagation import Exemplars
-from lrtl.models.oclr_blocks import SlotAttention, attention
-from lrtl.models.patch_features import Correspondence
-from lrtl.models.refiner import (
+from lrtl.refinement.corrector import QueryCorrector
+from lrtl.refinement.inference import refine
+from lrtl.refinement.label_propagation import Exemplars
+from lrtl.refinement.oclr_blocks import SlotAttention, attention
+from lrtl.refinement.patch_features import Correspondence
+from lrtl.refinement.refiner import (
     MISSED,
     RIGHT,
     WRONG,

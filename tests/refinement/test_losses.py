@@ -5,7 +5,7 @@ import math
 import pytest
 import torch
 
-from lrtl.losses.refinement import (
+from lrtl.refinement.losses import (
     composition_loss,
     correction_loss,
     correspondence_loss,

@@ -5,7 +5,7 @@ import pytest
 import torch
 from torch import nn
 
-from lrtl.inference.layers import CLIP_FRAMES, predict_layers
+from lrtl.refinement.layered_inference import CLIP_FRAMES, predict_layers
 
 SIZE, COUNT = (16, 32), 70
 

@@ -3,8 +3,8 @@
 import pytest
 import torch
 
-from lrtl.models.layered import Layered
-from lrtl.models.oclr_blocks import CrossFrameTransformer
+from lrtl.refinement.layered import Layered
+from lrtl.refinement.oclr_blocks import CrossFrameTransformer
 
 
 def test_it_has_the_published_size():

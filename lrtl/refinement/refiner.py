@@ -12,19 +12,19 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.coarse_corrector import CoarseCorrector, coarse_corrector_for
-from lrtl.models.corrector import Correction, Corrector, QueryCorrector, SpatialCorrector
 from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
 from lrtl.models.inputs import Normalise
-from lrtl.models.label_propagation import Exemplars
-from lrtl.models.oclr_blocks import (
+from lrtl.refinement.coarse_corrector import CoarseCorrector, coarse_corrector_for
+from lrtl.refinement.corrector import Correction, Corrector, QueryCorrector, SpatialCorrector
+from lrtl.refinement.label_propagation import Exemplars
+from lrtl.refinement.oclr_blocks import (
     MASKED_SCORE,
     CrossFrameTransformer,
     UNetDecoder,
     UNetEncoder,
     convolutions,
 )
-from lrtl.models.patch_features import Correspondence, Descriptors
+from lrtl.refinement.patch_features import Correspondence, Descriptors
 from lrtl.settings.stages import NetworkConfig
 
 WRONG, RIGHT, MISSED = range(3)  # channels of an error map

@@ -7,12 +7,12 @@ import pytest
 import torch
 
 from lrtl.files.images import write_mask
-from lrtl.inference import refiner as refining
-from lrtl.inference.refiner import read_objects, refine
 from lrtl.models.interface import Inputs
-from lrtl.models.patch_features import Correspondence
-from lrtl.models.refiner import Refiner
-from lrtl.train import adaptation
+from lrtl.refinement import adaptation
+from lrtl.refinement import inference as refining
+from lrtl.refinement.inference import read_objects, refine
+from lrtl.refinement.patch_features import Correspondence
+from lrtl.refinement.refiner import Refiner
 from tests.small import NETWORK
 
 SIZE = (32, 48)

@@ -12,18 +12,18 @@ from lrtl.evaluate.refinement import write_refinement_sheet
 from lrtl.evaluate.speed import measure_speed
 from lrtl.files.images import write_mask
 from lrtl.files.whole import whole_folder
-from lrtl.inference.layers import CLIP_FRAMES, predict_layers
-from lrtl.inference.refiner import read_objects
 from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
-from lrtl.models.layered import Layered
 from lrtl.motion.reading import flow_around
 from lrtl.motion.store import FlowStore
+from lrtl.refinement.adaptation import adapt_network, clip_sampler, predict
+from lrtl.refinement.inference import read_objects
+from lrtl.refinement.layered import Layered
+from lrtl.refinement.layered_inference import CLIP_FRAMES, predict_layers
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig, TrainConfig
-from lrtl.train.adaptation import adapt_network, clip_sampler, predict
 from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK, TRAINING
 

@@ -11,14 +11,14 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses import foreground_loss
-from lrtl.losses.refinement import selection_loss
-from lrtl.models.cue_refiner import OBJECTS
-from lrtl.models.exemplar_cues import Appearance, exemplar_cues
 from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.inputs import network_input
 from lrtl.models.interface import Batch, Forward, Task
+from lrtl.refinement.cue_refiner import OBJECTS
+from lrtl.refinement.exemplar_cues import Appearance, exemplar_cues
+from lrtl.refinement.losses import selection_loss
+from lrtl.refinement.mistakes import with_mistakes
 from lrtl.settings.stages import NetworkConfig
-from lrtl.synthetic.mistakes import with_mistakes
 from lrtl.synthetic.videos.scene import draw_video
 
 POOL = 56  # clips

@@ -11,9 +11,9 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.shapes import check_shapes
-from lrtl.models.coarse_corrector import coarse_corrector_for
-from lrtl.models.label_propagation import Exemplars
-from lrtl.models.oclr_blocks import (
+from lrtl.refinement.coarse_corrector import coarse_corrector_for
+from lrtl.refinement.label_propagation import Exemplars
+from lrtl.refinement.oclr_blocks import (
     HEADS,
     LAYERS,
     CrossAttentionLayer,

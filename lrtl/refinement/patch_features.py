@@ -7,7 +7,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.models.inputs import Normalise
-from lrtl.models.oclr_blocks import convolutions
+from lrtl.refinement.oclr_blocks import convolutions
 
 PATCH = 8  # px
 COLOUR_BINS, ANGLE_BINS = 4, 8

@@ -6,7 +6,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.models.oclr_blocks import MASKED_SCORE, coordinate_grid
+from lrtl.refinement.oclr_blocks import MASKED_SCORE, coordinate_grid
 
 NEIGHBOURS, TEMPERATURE = 5, 0.1  # of the softmax over the cosines of the nearest features
 SEARCH_RADIUS = 0.25  # fraction of the frame's sides

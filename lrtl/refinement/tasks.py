@@ -8,7 +8,11 @@ from torch import Tensor, nn
 
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses import layers_loss
-from lrtl.losses.refinement import (
+from lrtl.models.interface import Batch, Forward, Task
+from lrtl.proposer.flow_unet import appearance_channels, proposer_input
+from lrtl.refinement.corrector import Correction
+from lrtl.refinement.layered import flow_input
+from lrtl.refinement.losses import (
     BOUNDARY_WEIGHT,
     CORRESPONDENCE_WEIGHT,
     composition_loss,
@@ -17,14 +21,10 @@ from lrtl.losses.refinement import (
     overlap_loss,
     selection_loss,
 )
-from lrtl.models.corrector import Correction
-from lrtl.models.interface import Batch, Forward, Task
-from lrtl.models.layered import flow_input
-from lrtl.models.refiner import JUDGED
-from lrtl.proposer.flow_unet import appearance_channels, proposer_input
+from lrtl.refinement.proposed import Proposed, draw_proposed, lifelike
+from lrtl.refinement.refiner import JUDGED
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig
-from lrtl.synthetic.proposed import Proposed, draw_proposed, lifelike
 from lrtl.synthetic.sprites import OBJECTS, draw_clip
 
 CHANCE = 0.2  # probability that a frame gets a random rank when exemplars are chosen
@@ -119,7 +119,7 @@ def correction_terms(
     counted: Tensor,
     outlines: float = BOUNDARY_WEIGHT,
 ) -> dict[str, Tensor]:
-    """Compute the corrector's total `loss` and its terms; see `lrtl.losses.refinement`."""
+    """Compute the corrector's total `loss` and its terms; see `lrtl.refinement.losses`."""
     loss = correction_loss(correction.logits.float(), truth, counted, outlines)
     terms = {"loss": loss, "correction": loss}
     if correction.composed:
