@@ -73,7 +73,11 @@ RENAMED = {
     "synthetic.proposed": "refinement.proposed",
     "synthetic.mistakes": "refinement.mistakes",
     "losses.refinement": "refinement.losses",
-}  # end
+    "losses.robust": "compat.retired.robust_tracks",
+    "losses.robust_flow": "compat.retired.robust_flow",
+    "motion.trackers.multi": "compat.retired.multi_flow",
+    "models.unet_dino": "compat.retired.unet_dino",
+}
 
 
 class _MovedModules(MetaPathFinder, Loader):

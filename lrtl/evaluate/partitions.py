@@ -7,9 +7,9 @@ import pandas as pd
 import torch
 from torch import Tensor
 
+from lrtl.compat.retired.robust_tracks import relative_distance
 from lrtl.datasets.layout import Sequence, any_object
 from lrtl.files.tables import write_csv
-from lrtl.losses.robust import relative_distance
 from lrtl.losses.sampling import sample_segments
 from lrtl.losses.trajectory import excess_rank
 from lrtl.motion.reading import Tracks, normalise_points, read_tracks

@@ -1,7 +1,8 @@
 """A coarse correction head, which lets a narrow corrector learn in a short training run.
 
 It is our addition. The published corrector takes days to learn to compare frames. Here fixed rules
-compare them (`lrtl.refinement.label_propagation`), and a small network learns to weight the results.
+compare them (`lrtl.refinement.label_propagation`), and a small network learns to weight the
+results.
 """
 
 import torch

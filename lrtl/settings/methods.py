@@ -77,7 +77,7 @@ _COTRACKER, _TAPIR = (
 # gives a `Tracker` of lrtl/motion/windows.py.
 TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
-    "multi_flow": Method("lrtl.motion.trackers.multi:MultiFlow.open"),
+    "multi_flow": Method("lrtl.compat.retired.multi_flow:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
@@ -121,7 +121,9 @@ _refiner = partial(
 # (B, 3, H, W) in 0..255 to logits of the components (B, K, H, W), which may be smaller in training.
 NETWORKS: dict[str, Network | Method] = {
     "unet": Method("lrtl.models.unet:build_unet"),
-    "unet_dino": Network("lrtl.models.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
+    "unet_dino": Network(
+        "lrtl.compat.retired.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64
+    ),
     "dino_decoder": _on_features("lrtl.models.dino_decoder:DinoDecoder"),
     "flow_unet": _proposer(
         "lrtl.proposer.flow_unet:build_flow_unet",

@@ -5,6 +5,7 @@ from collections.abc import Callable
 import torch
 from torch import Tensor
 
+from lrtl.compat.retired.robust_flow import near_boundaries
 from lrtl.losses import (
     flow_loss,
     perspective_loss,
@@ -17,7 +18,6 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.flow import equalise_flow
-from lrtl.losses.robust_flow import near_boundaries
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
 from lrtl.settings.stages import LossConfig
 

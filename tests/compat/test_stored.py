@@ -14,6 +14,7 @@ from safetensors.torch import load_file
 
 from lrtl.__main__ import app, parse
 from lrtl.compat.commands import upgrade_command
+from lrtl.compat.modules import RENAMED
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
@@ -247,3 +248,8 @@ def test_the_old_movi_subcommands_take_their_old_flags():
 def test_the_imports_of_the_first_tutorials(old, new):
     was, now = (getattr(import_module(n.split(":")[0]), n.split(":")[1]) for n in (old, new))
     assert was is now
+
+
+@pytest.mark.parametrize(("old", "new"), RENAMED.items())
+def test_a_moved_module_keeps_its_earlier_name(old, new):
+    assert import_module(f"lrtl.{old}") is import_module(f"lrtl.{new}")

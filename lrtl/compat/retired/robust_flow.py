@@ -1,15 +1,15 @@
 """A flow loss for flow that is wrong in places. It is our addition.
 
 The published loss squares residuals, so that the fastest videos and the estimator's worst errors
-make most of its gradient. This one is `lrtl.losses.robust` for a single dense step.
+make most of its gradient. This one is `lrtl.compat.retired.robust_tracks` for a single dense step.
 """
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from lrtl.compat.retired.robust_tracks import NOISE
 from lrtl.losses.flow import quadratic_basis, squared_residuals
-from lrtl.losses.robust import NOISE
 from lrtl.losses.shapes import check_shapes
 
 STEEPEST = 0.05  # fraction of a flow's pixels that count as motion boundaries

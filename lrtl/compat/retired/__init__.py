@@ -1,0 +1,1 @@
+"""Methods that gained nothing. They stay because a release offered them."""
