@@ -40,10 +40,11 @@ test: .venv/installed  ## unit tests, which download nothing; tests/tiers.py ass
 test-long: .venv/installed  ## all other tests: the workflow, training, real data, injected faults, Slurm
 	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long)
 
-lint: .venv/installed  ## style of Python and Snakemake files, types
+lint: .venv/installed  ## style of Python and Snakemake files, types, imports
 	ruff check .
 	ruff format --check .
 	ty check lrtl
+	lint-imports --no-cache
 	snakefmt --check Snakefile workflow
 	snakemake --lint
 	mkdocs build --strict --quiet

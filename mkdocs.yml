@@ -6,6 +6,17 @@ theme:
   highlightjs: false          # it loads from a CDN, and the site must work offline
   locale: en
 hooks: [docs/hooks.py]        # adds README.md as the first page, and generates the reference
+plugins:
+  - search
+  - mkdocstrings:
+      handlers:
+        python:
+          options:
+            heading_level: 3
+            show_source: false
+            show_root_toc_entry: false
+            separate_signature: true
+            docstring_options: {warn_missing_types: false, returns_multiple_items: false, returns_named_value: false}
 validation:
   anchors: warn
   unrecognized_links: warn

@@ -3,6 +3,7 @@
 import re
 import shlex
 import subprocess
+import tomllib
 
 import pytest
 import yaml
@@ -12,7 +13,6 @@ from lrtl.__main__ import parse
 from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
-from tests.test_rooms import ROOMS
 
 GUIDES = ("README.md", *(f"docs/{name}.md" for name in ("install", "clips", "export", "reproduce")))
 TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "")
@@ -86,4 +86,5 @@ def test_a_doubled_or_malformed_figure_is_refused(tmp_path, line):
 def test_contributing_lists_the_subpackages_in_their_order():
     text = (ROOT / "CONTRIBUTING.md").read_text().partition("\n## Structure\n")[2]
     listed = re.findall(r"^\| `(\w+)` \|", text.partition("\n## ")[0], re.MULTILINE)
-    assert ["__main__", *listed] == ROOMS
+    linter = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]
+    assert ["__main__", *listed] == linter["contracts"][0]["layers"]

@@ -1,0 +1,19 @@
+"""Ground truth only scores."""
+
+import ast
+from pathlib import Path
+
+import lrtl
+
+ROOT = Path(lrtl.__file__).parent
+
+
+def test_nothing_that_makes_masks_reads_true_ones():
+    """`Sequence.mask` is their one door. Data sets write them, scores and pictures read them."""
+    readers = set()
+    for path in ROOT.rglob("*.py"):
+        for node in ast.walk(ast.parse(path.read_text())):
+            called = ast.unparse(node.func) if isinstance(node, ast.Call) else ""
+            if called.endswith(".mask") and not called.startswith("self."):
+                readers.add(path.relative_to(ROOT).parts[0])
+    assert readers == {"datasets", "evaluate", "figures"}
