@@ -314,7 +314,7 @@ tables:
   demo: [proposals, lrtl]
   segtrackv2: [proposals, probed, flow_only, lrtl]
   fbms59: [proposals, probed, flow_only, lrtl]
-  davis17m: [proposals, layered, refined]
+  davis17m: [proposals, layered, refined, segment, segment_refined, segment_ar, lrtl]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]
   clips: [taught]

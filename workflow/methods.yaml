@@ -63,6 +63,8 @@ experiments:
   segment_refined: {of: segment, merge: {refinement: probe}}
   # SAM 2.1 was trained on masks that people annotated, so this experiment is not label-free.
   segment_sam2: {of: segment_refined, merge: {tracking: sam2}}
+  # Appearance-based refinement starts from the objects of `--refine`.
+  segment_ar: {of: refined_dinov2, refines: segment_refined}
 
   # `lrtl segment --quality lrtl` trains LRTL on excerpts. Only these need RAFT and long tracks.
   lrtl_excerpts: {}

@@ -26,6 +26,7 @@ from lrtl.machine.packages import optional
 from lrtl.media.decoding import name_frames
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
+from lrtl.objects.confirmation import confirmation
 from lrtl.objects.linking import ObjectLinker
 from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
@@ -114,7 +115,7 @@ class TrainingFree:
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
-            scene=linked.scene.summary(),
+            scene=linked.scene.summary() | confirmation(linker.moving),
             journal=journal,
         )
 

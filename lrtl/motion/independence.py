@@ -3,10 +3,11 @@
 The tracks of a static scene have low rank. Here they are a quadratic function of position, for the
 camera's motion, plus one direction for parallax, which the background shows. A track is rated by
 its distance from that model relative to the background's, so the speed of other objects does not
-matter.
+matter. A static object in front of that scene follows the camera's motion too, but faster.
 """
 
 from collections.abc import Sequence
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -22,23 +23,32 @@ MIN_SPAN, SPAN = 4, 10  # frames that a track must cover, and that it covers if 
 MOVING_RATIO = 6.0  # median ratio from which a region moves, over `MIN_SPAN` frames
 FIRST_RATIO, CERTAIN_RATIO = 1.7, 5.5  # between them, a pixel's evidence rises from 0 to 1
 MAX_PARALLAX = 2.0  # times the motion of the camera; a fixed camera has none
+NEAR_EXCESS = (0.3, 4.0)  # by which a near static object outruns the background, in multiples of it
+MAX_NEAR_ERROR = 0.25  # fraction of its distance from the model that this may leave unexplained
 HALO = 1 / 72  # of the frame's longer side, by which flow spills over an object's boundary
 
 
-def residual_ratios(
+class Residuals(NamedTuple):
+    """How N tracks differ from the background's motion."""
+
+    ratios: np.ndarray  # (N,) their distances from it, in units of its noise
+    is_near: np.ndarray  # (N,) bool, whether they clearly move like a near static object
+
+
+def compare_with_background(
     tracks: np.ndarray, background: np.ndarray, side: float, parallax: float = 0.0
-) -> np.ndarray:
-    """Rate tracks (N,) by their distance from the background's motion, in units of its noise.
+) -> Residuals:
+    """Fit the background's motion to some tracks, and compare all of them with it.
 
     Args:
         tracks: (n, 2, N) positions in pixels.
-        background: (N,) bool, the tracks to which the model is fitted. With too few, all are NaN.
+        background: (N,) bool, the tracks to which the model is fitted. Too few give NaN ratios.
         side: the square root of the frame's area.
         parallax: the most that is put down to depth, as a multiple of the camera's motion.
     """
     fitted = np.flatnonzero(background)
     if len(fitted) < MIN_FITTED:
-        return np.full(len(background), np.nan)
+        return Residuals(np.full(len(background), np.nan), np.zeros_like(background))
     fitted = fitted[:: 1 + len(fitted) // MAX_FITTED]
     x, y = tracks[0].astype(float) / side - 0.5
     basis = np.stack([np.ones_like(x), x, y, x * x, x * y, y * y], 1)
@@ -60,7 +70,18 @@ def residual_ratios(
         left = targets - known @ model
         direction = np.linalg.eigh((weights * left).T @ left)[1][:, -1]
         distances = unexplained(fitted)
-    return unexplained(slice(None)) / noise()
+    ratios = unexplained(slice(None)) / noise()
+    is_near = _outruns(moves, basis @ model, fitted) if parallax else np.zeros_like(background)
+    return Residuals(ratios, is_near)
+
+
+def _outruns(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray) -> np.ndarray:
+    """Tell which displacements (N, D) are clearly a larger multiple of the camera's (N, D)."""
+    left = moves - camera
+    excess, distance = (left * camera).sum(1) / (np.square(camera).sum(1) + 1e-6), _lengths(left)
+    error = _lengths(left - excess.clip(max=NEAR_EXCESS[1])[:, None] * camera)
+    is_clear = distance > CERTAIN_RATIO * np.quantile(distance[fitted], NOISE_QUANTILE)
+    return is_clear & (excess > NEAR_EXCESS[0]) & (error < MAX_NEAR_ERROR * distance)
 
 
 def motion_evidence(
@@ -68,7 +89,8 @@ def motion_evidence(
 ) -> np.ndarray:
     """Rate from 0 to 1 how surely the pixels (h, w) of frame `t` move independently.
 
-    A pixel must do so in every direction of time in which it can be tracked.
+    A pixel that moves like a near static object gets -1. Either verdict must hold in every
+    direction of time in which the pixel can be tracked.
 
     Args:
         soft: (h, w) foreground probabilities of that frame.
@@ -77,27 +99,35 @@ def motion_evidence(
     """
     grid, ahead, behind = pixel_grid(soft.shape), slice(t, t + SPAN), slice(max(t - SPAN, 0), t)
     halo = np.ones((2 * round(HALO * max(soft.shape)) + 1,) * 2, np.uint8)
-    background, ratios = cv2.dilate(soft, halo).ravel() < 0.3, np.full(soft.size, np.nan)
+    background, least = cv2.dilate(soft, halo).ravel() < 0.3, np.full((2, soft.size), np.nan)
     sides = (forward[ahead], backward[ahead]), (backward[behind][::-1], forward[behind][::-1])
     for flows, opposites in (side for side in sides if len(side[0]) >= MIN_SPAN):
         positions, visible = zip(*chain_flow(grid, flows, opposites), strict=True)
         tracks, seen = np.stack([grid, *positions]).reshape(-1, 2, soft.size), visible[-1].ravel()
-        own = residual_ratios(tracks, background & seen, soft.size**0.5, MAX_PARALLAX)
-        ratios = np.fmin(ratios, np.where(seen, own, np.nan))
-    ratios = cv2.erode(np.nan_to_num(ratios).astype(np.float32).reshape(soft.shape), halo)
+        own = compare_with_background(tracks, background & seen, soft.size**0.5, MAX_PARALLAX)
+        least = np.fmin(least, np.where(seen, own, np.nan))
+    ratios, is_near = np.nan_to_num(least).astype(np.float32).reshape(2, *soft.shape)
     lowest = np.float32(FIRST_RATIO)
-    return np.log(ratios.clip(lowest, CERTAIN_RATIO) / lowest) / np.log(CERTAIN_RATIO / lowest)
+    ratios = cv2.erode(ratios, halo).clip(lowest, CERTAIN_RATIO)
+    return np.where(is_near, -1, np.log(ratios / lowest) / np.log(CERTAIN_RATIO / lowest))
 
 
-def region_motion(regions: np.ndarray, foreground: np.ndarray, points: Points) -> np.ndarray:
-    """Judge the R regions (H, W) of a foreground: (R + 1,) 1 if moving, -1 if not, 0 if unknown."""
-    verdicts, (pixels, visible) = np.zeros(regions.max() + 1, np.int8), points
-    if len(pixels) > MIN_SPAN and len(verdicts) > 1:
-        tracks = pixels[: MIN_SPAN + 1].compress(visible[MIN_SPAN], 2)
-        ratios = residual_ratios(tracks, ~values_at(foreground, tracks[0]), regions.size**0.5)
-        at, votes = values_at(regions, tracks[0]), np.nan_to_num(np.sign(ratios - MOVING_RATIO))
-        verdicts[:] = np.sign(np.bincount(at, votes, len(verdicts)))
-    return verdicts
+def rate_points(foreground: np.ndarray, points: Points) -> tuple[np.ndarray, np.ndarray]:
+    """Return a frame's points (2, N) that last `MIN_SPAN` frames, and their ratios (N,)."""
+    pixels, visible = points
+    if len(pixels) <= MIN_SPAN or not foreground.any():
+        return np.zeros((2, 0), np.float32), np.zeros(0)
+    tracks = pixels[: MIN_SPAN + 1].compress(visible[MIN_SPAN], 2)
+    background = ~values_at(foreground, tracks[0])
+    return tracks[0], compare_with_background(tracks, background, foreground.size**0.5).ratios
+
+
+def region_motion(regions: np.ndarray, points: np.ndarray, ratios: np.ndarray) -> np.ndarray:
+    """Judge R regions (H, W) by `rate_points`: (R + 1,) 1 if moving, -1 if not, 0 if unknown."""
+    votes = np.nan_to_num(np.sign(ratios - MOVING_RATIO))
+    return np.sign(np.bincount(values_at(regions, points), votes, regions.max() + 1)).astype(
+        np.int8
+    )
 
 
 def _lengths(vectors: np.ndarray) -> np.ndarray:

@@ -5,8 +5,6 @@ from typing import Any, Self
 
 import numpy as np
 
-from lrtl.motion.independence import region_motion
-from lrtl.motion.points import Points
 from lrtl.objects.labels import Labels
 from lrtl.objects.long_tracks import Tracks, on_grid
 
@@ -36,11 +34,10 @@ class Held:
         tracks: Tracks,
         frame: np.ndarray | None,
         fixed_camera: bool,
-        points: Points,
+        motion: np.ndarray,
     ) -> Self:
         """Pack a foreground (H, W) bool, its regions (H, W) and arguments of `ObjectLinker.add`."""
         count, colours, cells = int(regions.max()), None, on_grid(regions)
-        motion = region_motion(regions, foreground, points)
         if tracked is not None:
             regions = np.where(tracked > 0, tracked.astype(np.int32) + count, regions)
         if frame is not None:

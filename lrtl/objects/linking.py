@@ -24,7 +24,9 @@ import numpy as np
 from lrtl.files.images import write_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.regions import find_regions
+from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
+from lrtl.objects.confirmation import confirmation, count_moving
 from lrtl.objects.held import Held
 from lrtl.objects.labels import Labels
 from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
@@ -57,10 +59,8 @@ class ObjectLinker:
         self.labels: list[Labels] = []  # of all linked frames, unless a driver takes them out
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
         self.count = self.linked = 0  # frames that were added, and those that have their labels
-        self.opening, self.latest = (
-            list[int](),
-            list[int](),
-        )  # tracklets of the first and last frame
+        self.opening, self.latest = list[int](), list[int]()  # tracklets of the outer frames
+        self.moving = np.zeros(3, int)  # the sum of `count_moving`
         self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
@@ -100,7 +100,10 @@ class ObjectLinker:
         if not has_flow and not self.block and tracked is None:  # nothing to wait for
             self._link_at_once(foreground, regions, frame)
             return
-        held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, points)
+        rated = rate_points(foreground, points)
+        self.moving += count_moving(foreground, *rated)
+        motion = region_motion(regions, *rated)
+        held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, motion)
         self.block.append(held)
         if not has_flow:
             self.finish()
@@ -225,6 +228,7 @@ class ObjectLinker:
             "stability": self.stability.state(),
             "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
             "tracked": self.tracked,
+            "moving": self.moving,
             "ends": [self.opening, self.latest],
             "counts": [self.count, self.linked, self.since_fixed],
         }
@@ -238,15 +242,16 @@ class ObjectLinker:
         self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
         self.count, self.linked, self.since_fixed = state["counts"]
         self.opening, self.latest = state["ends"]
+        self.moving += state.get("moving", 0)
 
     def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
 
         Its keys are the number of `objects`, `stability` and `found`. For each id, `found` has its
         number of frames, the first and last of them, the frames missed between, and its mean
-        fraction of the frame. The key `scene` holds that argument, unless it is empty.
+        fraction of the frame. The key `scene` holds that argument and the `confirmation`.
         """
-        names, seen = list(names), {}
+        names, seen, scene = list(names), {}, (scene or {}) | confirmation(self.moving)
         for index, (name, objects) in enumerate(zip(names, self.objects(), strict=True)):
             write_mask(folder / f"{name}.png", objects)
             shares = np.bincount(objects[objects > 0]) / objects.size

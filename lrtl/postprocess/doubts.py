@@ -7,6 +7,8 @@ from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
 
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
+MIN_CONFIRMED = 0.5  # from which tracks vouch for masks with a lower agreement
+MAX_MISSED = 0.5  # then more points move outside the masks than lie on them
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
 MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame
@@ -22,7 +24,7 @@ def find_doubts(
 
     Args:
         stability: see `Stability`. A background model does not depend on flow, so it may be low.
-        scene: the result of `Scene.summary`.
+        scene: the results of `Scene.summary` and of `confirmation`.
         frames: their number.
         area: the median fraction of the frame that is foreground.
     """
@@ -32,7 +34,8 @@ def find_doubts(
         doubts.append(
             f"the foreground comes and goes (stability {stability:.2f}, below {MIN_STABILITY})"
         )
-    if agreement < MIN_AGREEMENT and not (is_fixed and (stability or 1) > STABLE):
+    is_confirmed = scene.get("confirmed", 0) >= MIN_CONFIRMED
+    if agreement < MIN_AGREEMENT and not (is_confirmed or (is_fixed and (stability or 1) > STABLE)):
         doubts.append(
             "motion alone shows the objects poorly, as with water, smoke or "
             f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
@@ -41,6 +44,8 @@ def find_doubts(
     jumps = scene.get("continuity", 1) < MIN_CONTINUITY or scene.get("matched", 1) < MIN_MATCHED
     if (untracked or jumps) and not is_fixed:
         doubts.append("the objects move too far between frames for optical flow")
+    if scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene):
+        doubts.append("most independent motion lies outside them, so an object may be missing")
     if area > MAX_AREA:
         doubts.append(f"they cover {area:.0%} of the frame, so they may show the background")
     return doubts

@@ -4,8 +4,8 @@ Motion misses the parts of an object that rest, and includes the reflections and
 with it. A logistic regression on a few principal components of DINOv2's keys is too simple to copy
 most such errors. It is self-trained: the labels of a round combine the masks, the attention of
 DINOv2's class token, the previous round's probe, and long tracks, which show slow objects that the
-masks lack. Frames are weighted by how well their masks agree with the probe, so good frames correct
-bad ones, as in "Appearance-based refinement".
+masks lack and static ones that they include. Frames are weighted by how well their masks agree with
+the probe, so good frames correct bad ones, as in "Appearance-based refinement".
 
 Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
 With a feature store, every frame is a key frame.
@@ -46,7 +46,9 @@ ATTENTION_SLOPE = 2.0  # logits per e-fold of attention
 TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's foreground
 MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
 PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's foreground
-TRACK_LOGIT = 3.0  # that long tracks add where they surely move independently
+MOVING_LOGIT = 3.0  # that long tracks add where they surely move independently
+STATIC_LOGIT = 9.0  # that they subtract where they move like a near static object
+CONFIDENCE_POWER = 4  # of a mask's probability, which is the fraction of that logit that it cancels
 MAX_MASK_LOGIT = 1.0  # that a frame's own mask adds to the probe's
 
 
@@ -136,10 +138,13 @@ def refine_by_probe(
     masks = _resized(given[[*patches]], attention, "bilinear")
     if not masks.min() < 0.5 < masks.max():
         return soft
-    moving = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
+    evidence = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
     salient = attention.exp() > attention.exp().mean((1, 2), keepdim=True)
-    moving *= _resized(salient.float(), given, "bilinear").numpy()  # water and smoke move too
-    prior = masks.logit(MASK_EPS) + TRACK_LOGIT * _resized(torch.tensor(moving), masks, "bilinear")
+    moving = evidence.clip(0) * _resized(salient.float(), given, "bilinear").numpy()  # not water
+    # An oncoming car outruns the background too, so a confident mask outweighs that verdict.
+    static = (evidence < 0) * (1 - soft[[*patches]] ** CONFIDENCE_POWER)
+    by_tracks = torch.tensor(MOVING_LOGIT * moving - STATIC_LOGIT * static)
+    prior = masks.logit(MASK_EPS) + _resized(by_tracks, masks, "bilinear")
     logits = self_train(keys, attention, masks, prior)
     of_keys = _resized(logits, given, "bicubic").sigmoid().numpy()
     of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)

@@ -54,7 +54,13 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
     found = [jaccard(mask, comet.mask(t) > 0) for t, mask in enumerate(masks)]
     assert np.mean(found) > 0.8
     about = json.loads((out / "clip_objects/objects.json").read_text())
-    assert about["objects"] == 1 and [*about["scene"]] == ["agreement", "continuity", "matched"]
+    assert about["objects"] == 1 and [*about["scene"]] == [
+        "agreement",
+        "continuity",
+        "matched",
+        "confirmed",
+        "missed",
+    ]
     (tmp_path / "linked").mkdir()
     linker.save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
     assert [about["found"]["1"].pop(key) for key in ("first_time", "last_time")] == [None, None]

@@ -13,7 +13,7 @@ from lrtl.datasets import demo
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
 from lrtl.files.images import read_mask
-from lrtl.inference import job_runner, sequences
+from lrtl.inference import sequences
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.inference.sequences import write_foreground
@@ -25,7 +25,7 @@ from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess import boundaries, static_scene, temporal
+from lrtl.postprocess import boundaries, static_scene, temporal, threads
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
@@ -329,7 +329,7 @@ def test_a_long_sequence_is_merged_in_windows(comet, exact_flow, tmp_path, monke
 @pytest.mark.long
 def test_masks_do_not_depend_on_the_cores(short, flow_of_short, tmp_path, monkeypatch):
     def masks(cores):
-        monkeypatch.setattr(job_runner, "torch", Mock(get_num_threads=lambda: cores))
+        monkeypatch.setattr(threads, "torch", Mock(get_num_threads=lambda: cores))
         path, weights = tmp_path / f"{cores}.zarr", SHIPPED / "proposals/seed0/weights.safetensors"
         write_components(weights, short.folder, path, flow=flow_of_short)
         config = merge_config(affinity="proposals", proposals=path, steady=2, outlines="learned")

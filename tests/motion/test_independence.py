@@ -1,10 +1,11 @@
 """Independent motion, on tracks of a projected scene and on exact flow."""
 
 import numpy as np
+import pytest
 import torch
 
-from lrtl.motion.independence import MOVING_RATIO, motion_evidence, residual_ratios
-from tests.postprocess.test_probe import BODY, GROUND, LEGS, refined
+from lrtl.motion.independence import MOVING_RATIO, compare_with_background, motion_evidence
+from tests.postprocess.test_probe import BODY, GROUND, LEGS, SMOKE, refined
 
 
 def test_parallax_is_background_with_one_direction_for_it_and_a_slow_object_is_not():
@@ -14,7 +15,9 @@ def test_parallax_is_background_with_one_direction_for_it_and_a_slow_object_is_n
     camera = np.cumsum(rng.normal(0.02, 0.02, (11, 2, 1)), 0)
     tracks = pixels + 200 * (camera - camera[0]) / depths + rng.normal(0, 0.03, (11, 2, 600))
     tracks[:, 0, 40:80] += 0.15 * np.arange(11)[:, None]
-    planar, deep = (residual_ratios(tracks, np.arange(600) >= 80, 200, most) for most in (0, 2))
+    planar, deep = (
+        compare_with_background(tracks, np.arange(600) >= 80, 200, most).ratios for most in (0, 2)
+    )
     assert np.median(planar[:40]) > MOVING_RATIO > np.median(deep[:40])
     assert np.median(deep[40:80]) > MOVING_RATIO > np.median(planar[40:80])
 
@@ -43,3 +46,32 @@ def test_the_probe_finds_a_slow_object_that_no_mask_has():
     kinds[:, 4:12, 4:12], kinds[:, 14:34, 40:60] = BODY, LEGS
     assert not refined(kinds, kinds == BODY)[kinds == LEGS].any()
     assert refined(kinds, kinds == BODY, two_speeds(12))[kinds == LEGS].float().mean() > 0.9
+
+
+def test_the_probe_ignores_what_moves_without_attention():
+    kinds = torch.full((13, 40, 72), GROUND)
+    kinds[:, 4:12, 4:12], kinds[:, 14:34, 40:60] = BODY, SMOKE
+    assert not refined(kinds, kinds == BODY, two_speeds(12))[kinds == SMOKE].any()
+
+
+def beside_a_walker(speed):
+    """Make a scene that pans, with a walker and a second region at a multiple of its speed."""
+    flows = np.random.default_rng(0).normal(0, 0.002, (12, 2, 40, 72)).astype(np.float32)
+    flows[:, 0] += 0.05
+    flows[:, 1, 4:16, 4:24] += 0.1
+    flows[:, 0, 22:34, 40:56] *= speed
+    kinds = torch.full((13, 40, 72), GROUND)
+    kinds[:, 4:16, 4:24], kinds[:, 22:34, 40:56] = BODY, LEGS
+    return kinds, ([*flows], [*-flows])
+
+
+@pytest.mark.parametrize(
+    ("speed", "probability", "is_kept"),
+    [(2.5, 0.6, False), (2.5, 1.0, True), (0.0, 0.6, True)],
+    ids=["a near plant", "an oncoming car", "an object that the camera follows"],
+)
+def test_the_probe_drops_only_a_doubtful_region_that_outruns_the_scene(speed, probability, is_kept):
+    kinds, flows = beside_a_walker(speed)
+    masks = refined(kinds, (kinds == BODY) + probability * (kinds == LEGS), flows)
+    assert masks[kinds == BODY].all()
+    assert masks[kinds == LEGS].float().mean().item() == pytest.approx(float(is_kept), abs=0.05)
