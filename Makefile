@@ -13,7 +13,7 @@ demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.c
 	@set -o pipefail; snakemake --cores 2 demo --config preset=cpu 2>&1 | tee logs/demo.log | while read -r line; do \
 		case $$line in *" steps ("*") done") printf '\r%s' "$$line";; esac; done || \
 		{ echo; tail -n 30 logs/demo.log; exit 1; }
-	@python -c "import pandas; print('\n' + pandas.read_csv('results/demo_table.csv')[['experiment', 'J', 'F']].to_string(index=False))"
+	@echo; echo; cat results/demo_table.md; echo
 	@echo "The rows score three synthetic clips. proposals is the bundled network; lrtl was trained on the clips without labels."
 	@echo "The table is results/demo_table.csv. Overlays and contact sheets are in results/pictures/demo/."
 

@@ -8,6 +8,7 @@ import pandas as pd
 
 from lrtl.compat.scores import migrate_scores
 from lrtl.evaluate.metrics import difference_interval, statistics
+from lrtl.evaluate.summary import write_summary
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
 
@@ -56,7 +57,8 @@ def write_tables(
     foreground, and the checkpoint; `J` stays empty, `J_recall` and `J_decay` are of the published
     figure.
     `J_headroom` is how far a sequence's ten best frames lie above its mean: what they could teach
-    the others. Beside each CSV file is a page of the same name.
+    the others. Beside each CSV file is a page of the same name, and beside `table` a short Markdown
+    version of it.
 
     Args:
         dataset: the name of the dataset, such as davis.
@@ -75,13 +77,15 @@ def write_tables(
         for csv, columns in ((table, TABLE), (sequences, SEQUENCES), (differences, DIFFERENCES)):
             write_csv(pd.DataFrame(columns=columns), csv)
             write_page(csv)
+        write_summary(pd.DataFrame(columns=TABLE), table)
         return
     measured = read_runs(scores)
     by_experiment = over_seeds(over_sequences(measured), ["experiment"])
     stated = dict(one.partition("=")[::2] for one in origins or [])
     by_experiment["origin"] = by_experiment["experiment"].map(stated)
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
-    write_csv(_with_published(by_experiment, "tables.csv", dataset, TABLE), table)
+    write_csv(rows := _with_published(by_experiment, "tables.csv", dataset, TABLE), table)
+    write_summary(rows, table)
     published = _with_published(by_sequence, "sequences.csv", dataset, SEQUENCES)
     write_csv(published, sequences)
     write_csv(compared(measured), differences)

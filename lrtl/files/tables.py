@@ -44,11 +44,17 @@ def read_csv(path: Path, **options: Any) -> pd.DataFrame:
 
 def write_text(text: pd.DataFrame, csv: Path) -> None:
     """Write a table of text as Markdown and LaTeX beside `NAME.csv`: `NAME.md` and `NAME.tex`."""
-    markdown = _map_text(text, _as_markdown).to_markdown(index=False, disable_numparse=True)
+    write_markdown(text, csv)
     latex = _map_text(text, _as_latex).to_latex(index=False, escape=False)
-    for suffix, content in ((".md", f"{markdown}\n"), (".tex", latex)):
-        with whole_file(csv.with_suffix(suffix)) as temporary:
-            temporary.write_text(content, encoding="utf-8")
+    with whole_file(csv.with_suffix(".tex")) as temporary:
+        temporary.write_text(latex, encoding="utf-8")
+
+
+def write_markdown(text: pd.DataFrame, csv: Path) -> None:
+    """Write a table of text as `NAME.md` beside `NAME.csv`."""
+    markdown = _map_text(text, _as_markdown).to_markdown(index=False, disable_numparse=True)
+    with whole_file(csv.with_suffix(".md")) as temporary:
+        temporary.write_text(f"{markdown}\n", encoding="utf-8")
 
 
 def _map_text(table: pd.DataFrame, change: Callable[[str], str]) -> pd.DataFrame:

@@ -122,3 +122,12 @@ def _listed(paths: Iterable[Path]) -> Iterator[str]:
     yield from (f"    {path}" for path in (*runs, *others[:MAX_LISTED]))
     if len(others) > MAX_LISTED:
         yield f"    and {len(others) - MAX_LISTED} more"
+
+
+def print_new_tables(since: float) -> None:
+    """Print the short version of each dataset's table that was written after a Unix time."""
+    for path in sorted(Path("results").glob("*_table.md")):
+        if path.stat().st_mtime >= since:
+            print(
+                f"\n{path.with_suffix('.csv')} in short:\n\n{path.read_text('utf-8')}", flush=True
+            )

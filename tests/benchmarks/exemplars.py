@@ -1,7 +1,7 @@
 """Measure the stages of `refined_dinov2` at preset=laptop, in the workflow's working folder.
 
-python -m tests.benchmarks.exemplars stages           # on DAVIS's training sequences
-python -m tests.benchmarks.exemplars objects FOLDER   # J per object; see `footage annotated`
+python -m tests.benchmarks.exemplars stages               # on DAVIS's training sequences
+python -m tests.benchmarks.exemplars objects FOLDER OUT   # see `footage annotated`
 
 Both need `RUN`. `stages` also needs the features of each sequence and its masks of `proposals`. It
 reads ground-truth exemplars, as a diagnosis.
@@ -15,7 +15,6 @@ import pandas as pd
 import torch
 from cyclopts import App
 
-import lrtl
 from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
 from lrtl.evaluate.metrics import jaccard
@@ -26,7 +25,7 @@ from lrtl.postprocess.window import SERIAL, Window
 from lrtl.refinement.cue_inference import correct_clip, read_clips, refine_clip, select_exemplars
 from lrtl.refinement.exemplar_cues import Appearance
 from lrtl.refinement.label_propagation import Exemplars, propagate_labels
-from tests.benchmarks.footage import UNSCORED, object_score, read_annotated
+from tests.benchmarks.footage import UNSCORED, clip_score, object_score, read_annotated, read_output
 from tests.conftest import merge_config
 
 RUN = Path("results/runs/synthetic/refined_dinov2/seed0/weights.safetensors")
@@ -90,15 +89,14 @@ def stages():
 
 
 @app.command
-def objects(folder: Path):
-    """Refine the objects of `lrtl segment` in the annotated clips that have several."""
+def objects(folder: Path, out: Path, *groups: str):
+    """Refine the objects in an output folder of `lrtl segment`, for some groups of clips."""
     (model, network), rows = load_run(RUN, BACKBONE), {}
     for path in sorted(folder.glob("*/*.mp4")):
-        frames, indices, ids = read_annotated(path)
-        scored = ids != UNSCORED
-        if np.count_nonzero(np.bincount(ids[scored])[1:]) < 2:
+        if groups and path.parent.name not in groups:
             continue
-        found = np.asarray(lrtl.segment(frames, cores=1).objects)
+        frames, indices, ids = read_annotated(path)
+        scored, found = ids != UNSCORED, read_output(out, path.stem, "_objects", range(len(frames)))
         ranks = np.argsort(np.argsort(-np.bincount(found.ravel())[1:]))
         places = np.r_[0, 1 + ranks.clip(max=model.objects - 1)].astype(np.uint8)[found]
         masks = [shrunk(places == k + 1, network.output_size) for k in range(model.objects)]
@@ -112,10 +110,11 @@ def objects(folder: Path):
             each = soft[indices].permute(0, 2, 3, 1).numpy()
             numbers = np.stack([1 + cv2.resize(one, ids.shape[:0:-1]).argmax(2) for one in each])
             results[way] = numbers * outlined(frames, soft.sum(1))[indices]
-        rows[path.stem] = {
-            way: object_score(results[way] * scored, ids * scored) for way in results
-        }
-    table = pd.DataFrame(rows).T
+        rows[path.stem] = {}
+        for way, result in results.items():
+            rows[path.stem]["J", way] = clip_score(result * scored > 0, ids * scored > 0)
+            rows[path.stem]["J per object", way] = object_score(result * scored, ids * scored)
+    table = pd.DataFrame(rows).T.sort_index(axis=1)
     print(table.round(1).to_string(), table.mean().round(1).to_string(), sep="\n")
 
 

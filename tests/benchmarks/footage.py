@@ -3,11 +3,12 @@
 python -m tests.benchmarks.footage fixed highway.zip      # a sequence of CDnet 2014
 python -m tests.benchmarks.footage crossing instant sam2  # id switches, by quality
 python -m tests.benchmarks.footage doubts DAVIS-data.zip  # the warning against real scores
-python -m tests.benchmarks.footage annotated FOLDER       # J, J per object and warnings
+python -m tests.benchmarks.footage annotated FOLDER OUT   # J, J per object and warnings
 python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
 """
 
 import logging
+import re
 import time
 from collections import defaultdict
 from itertools import islice
@@ -22,9 +23,12 @@ from cyclopts import App
 from scipy.optimize import linear_sum_assignment
 
 import lrtl
+from lrtl.clips.folder import OutputFolder
+from lrtl.clips.summary import summarise
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.overlays import draw_segmentation, object_areas
 from lrtl.figures.sheets import spaced
+from lrtl.files.images import read_ids
 from lrtl.masks.pixels import shrink
 from lrtl.media.decoding import decode
 from tests import scenes
@@ -137,22 +141,44 @@ def read_annotated(clip):
         return np.stack([*decode(clip)]), stored["frames"], stored["ids"]
 
 
+def read_output(out, name, kind, indices):
+    """Read some masks ("") or ids ("_objects") of a clip. Each shot gets ids of its own."""
+    found = {}
+    for number, shot in enumerate(shots_of(out, name)):
+        for path in (out / f"{shot}{kind}").glob("*.png"):
+            if int(path.stem) in indices:
+                ids = read_ids(path).astype(int)
+                found[int(path.stem)] = np.where(ids, ids + 1000 * number * bool(kind), 0)
+    return np.stack([found[index] for index in indices])
+
+
+def shots_of(out, name):
+    return sorted(one.name for one in out.iterdir() if re.fullmatch(rf"{name}(_\d+)?", one.name))
+
+
 @app.command
-def annotated(folder: Path, quality: str = "instant", refine: bool = False):
-    """Score videos GROUP/NAME.mp4 by the arrays `frames` (indices) and `ids` of GROUP/NAME.npz."""
-    logging.getLogger("lrtl").addHandler(heard := Mock(level=logging.WARNING))
+def annotated(folder: Path, out: Path):
+    """Score the output folder of `lrtl segment FOLDER -o OUT`.
+
+    Beside each video GROUP/NAME.mp4, NAME.npz has the arrays `frames` (indices) and `ids`.
+    """
     rows = {}
     for clip in sorted(folder.glob("*/*.mp4")):
-        heard.reset_mock()
-        frames, indices, ids = read_annotated(clip)
-        result, scored = lrtl.segment(frames, quality, refine=refine, cores=1), ids != UNSCORED
-        masks, objects = (np.asarray(of)[indices] * scored for of in (result.masks, result.objects))
+        if not (shots := shots_of(out, clip.stem)):
+            continue
+        with np.load(clip.with_suffix(".npz")) as stored:
+            indices, ids = stored["frames"], stored["ids"]
+        scored = ids != UNSCORED
+        masks, objects = (
+            read_output(out, clip.stem, k, indices) * scored for k in ("", "_objects")
+        )
         rows[clip.parent.name, clip.stem] = {
-            "J": clip_score(masks, ids * scored > 0),
+            "J": clip_score(masks > 0, ids * scored > 0),
             "J per object": object_score(objects, ids * scored),
-            "warned": heard.handle.called,
+            "warned": any(summarise(OutputFolder(out), shot)["status"] for shot in shots),
         }
     table = pd.DataFrame(rows.values(), rows)
+    table.round(1).rename_axis(["group", "clip"]).to_csv(out / "scores.csv")
     groups = table["J"].groupby(level=0).mean()
     print(table.round(1).to_string(), groups.round(1).to_string(), sep="\n")
     print(f"J {groups.mean():.1f}, per object {table['J per object'].mean():.1f}")

@@ -2,6 +2,7 @@
 import gc
 import os
 import re
+import time
 from functools import cache, partial
 from itertools import chain
 
@@ -13,6 +14,7 @@ from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
 from lrtl.workflow import adapter
 from lrtl.workflow.costs import time_limit
+from lrtl.workflow.notices import print_new_tables
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()
@@ -27,6 +29,7 @@ os.environ.update(own_paths())
 shell.prefix("set -euo pipefail; export TQDM_MININTERVAL=30; trap '' TERM; ")
 
 ON_GPU = config["presets"][config["preset"]].get("gpu", False)
+STARTED = time.time()
 MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
 paths = Paths(config)
@@ -74,3 +77,4 @@ onstart:
 
 onsuccess:
     adapter.on_success(workflow)
+    print_new_tables(STARTED)

@@ -15,6 +15,7 @@ rule table:
         ),
     output:
         table="results/{dataset}_table.csv",
+        summary="results/{dataset}_table.md",
         sequences="results/{dataset}_sequences.csv",
         differences="results/{dataset}_differences.csv",
         table_page=report(

@@ -1,0 +1,41 @@
+"""The short table beside a dataset's table."""
+
+import os
+
+import numpy as np
+import pandas as pd
+
+from lrtl.evaluate.summary import write_summary
+from lrtl.workflow.notices import print_new_tables
+
+
+def test_each_measured_row_stands_beside_the_paper_s_result_for_its_network(tmp_path):
+    rows = [
+        ("lrtl", "unet", 70.04, 1.26, 60.0, 71.0, "measured"),
+        ("flow_only", "decoder", 50.0, np.nan, 40.0, 51.0, "measured"),
+        ("a|b", "unet", 10.0, np.nan, 20.0, 11.0, "measured"),
+        ("flow_only", "maskformer", np.nan, np.nan, np.nan, 78.5, "Table 4"),
+        ("lrtl", "maskformer", np.nan, np.nan, np.nan, 82.2, "Table 4"),
+        ("lrtl", "unet", np.nan, np.nan, np.nan, 80.6, "Table 9"),
+    ]
+    columns = ["experiment", "network", "J", "J_std", "F", "J_gt_choice", "source"]
+    write_summary(pd.DataFrame(rows, columns=columns), tmp_path / "t.csv")
+    header, _, *lines = (tmp_path / "t.md").read_text().splitlines()
+    cells = [[cell.strip() for cell in line[1:].split(" |")[:-1]] for line in (header, *lines)]
+    assert cells == [
+        ["Row", "J", "Deviation", "F", "J in the paper"],
+        ["lrtl", "70.0", "1.3", "60.0", "80.6"],
+        ["flow_only", "50.0", "", "40.0", "78.5"],
+        [r"a\|b", "10.0", "", "20.0", ""],
+    ]
+
+
+def test_only_the_tables_of_this_run_are_printed(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "results").mkdir()
+    for name, time in (("old", 100), ("new", 300)):
+        (path := tmp_path / f"results/{name}_table.md").write_text(f"| {name} |")
+        os.utime(path, (time, time))
+    print_new_tables(200)
+    printed = capsys.readouterr().out
+    assert "| new |" in printed and "old" not in printed
