@@ -11,7 +11,7 @@ from lrtl.masks.pixels import boxes_around
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.boundaries import BilinearBoundaries
-from lrtl.postprocess.fixed_camera.background import _quantile
+from lrtl.postprocess.fixed_camera.background import _quantile, fit_background
 from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
@@ -77,6 +77,18 @@ def test_a_motion_mask_on_the_floor_of_a_tank_is_overruled():
     tank[8:172, 20:300] = 215
     frames, truth = scenes.animals(16, tank)
     assert jaccard(subtracted(frames, (tank[..., 0] > 100) & (truth == 0)), truth > 0) > 0.8
+
+
+def test_a_smooth_scene_of_varied_brightness_is_no_floor():
+    haze = np.broadcast_to(np.linspace(30, 220, 320, dtype=np.uint8)[:, None], (8, 180, 320, 3))
+    moving = np.zeros(haze.shape[:3], bool)
+    moving[:, 60:120, 100:200] = True
+    plain = np.full_like(haze, 120)
+    misleading = [
+        fit_background(some, moving, moving[0, :1, :1], None, moving & False, [1] * 8).misleading
+        for some in (plain, haze)
+    ]
+    assert misleading[0][moving[0]].all() and not misleading[1].any()
 
 
 @pytest.mark.parametrize("effect", ["flicker", "exposure", "cloud", "shadow", "shake"])

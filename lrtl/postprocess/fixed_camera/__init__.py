@@ -7,7 +7,8 @@
    objects.
 3. A changed pixel is foreground if a motion mask covers it, or if its colour is not in the
    background nearby.
-4. A change is lighting if it keeps the hue, and either keeps the texture or has a soft outline.
+4. A change is lighting if it keeps the hue, and either keeps the texture or ends at an edge of
+   the scene.
 5. The motion mask fills gaps, and decides alone where the background was never seen. It is ignored
    where the flow only sways, and where it lingers on a plain floor.
 6. A large blob takes the shape of its motion mask if their IoU exceeds 0.7, or 0.25 with

@@ -30,6 +30,7 @@ MIN_TRUE = 0.4  # fraction of the motion masks in an unchanged region that must 
 MARGIN = 0.012  # around motion masks, as a fraction of the longer side
 FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
 MIN_FLOOR = 0.1  # area of a plain floor, as a fraction of the frame
+MAX_SHADING = 0.1  # its mean relative deviation in brightness; a hazy or dim scene has more
 MAX_CROSSED = 0.5  # fraction of its outline that may ever change
 MIN_BLOB = 10  # pixels
 GHOST_FACTOR = 1.3  # by which a ghost's outline is stronger in the background than in the frame
@@ -156,6 +157,9 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
     crossed = cv2.dilate(changed.view(np.uint8).max(0), disc(2))
     is_floor = mean_by(rims, count, crossed) < MAX_CROSSED
     is_floor &= np.bincount(surfaces.ravel()) > MIN_FLOOR * surfaces.size
+    light = largest_channel(median) + np.float32(2 * MIN_TOLERANCE)
+    shading = np.abs(light / mean_by(surfaces, count, light).clip(1)[surfaces] - 1)
+    is_floor &= mean_by(surfaces, count, shading) < MAX_SHADING
     is_floor[0] = False
     margin = disc(round(MARGIN * max(surfaces.shape)) + 3)  # for its outline and the masks' margin
     floor = cv2.dilate(is_floor.view(np.uint8)[surfaces], margin).view(bool)

@@ -24,11 +24,9 @@ LIGHTING = (0.35, 2.5)  # factors by which a shadow or a light changes the backg
 MAX_TINT = 0.08  # change of colour by lighting, as a fraction of the brightness
 TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
-MIN_SHARPNESS = 0.3  # step across 5 pixels of an object's outline, relative to its contrast
 MIN_SURFACE_PIXELS = 400  # in a smaller patch, edges agree by chance
 MIN_SURFACE = 0.5  # fraction of a patch's outline on the scene's own edges, where light ends
 BLOOM = 8  # pixels by which a large, brightly lit surface spreads beyond its edges
-MIN_CORE = 0.2  # fraction of a blob with other colours, which makes its dim rest a shadow
 # An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
 # is half the outline of a sliver, where an object that is in the background has moved a little.
 MAX_OUTLINE_RATIO = 0.6
@@ -135,8 +133,8 @@ def _clean(
     distance: np.ndarray,
 ) -> np.ndarray:
     """Remove lighting, specks and ghosts from the changed pixels, and fill in the rest."""
-    proved, suspected = find_lighting(frame, background.image, changed, distance)
-    changed = changed & ~(proved | suspected & ~moving)
+    proved = find_lighting(frame, background.image, changed)
+    changed = changed & ~proved
     count, blobs = label(close(changed, 1))
     supported = mean_by(blobs, count, moving) > 0.5
     kept = np.bincount(blobs[seeds & changed], minlength=count) >= SEED_PIXELS
@@ -149,18 +147,11 @@ def _clean(
     return cv2.medianBlur(objects.view(np.uint8), 3).view(bool)
 
 
-def find_lighting(
-    frame: np.ndarray, image: np.ndarray, changed: np.ndarray, distance: np.ndarray
-) -> tuple[np.ndarray, np.ndarray]:
-    """Find the changed pixels that show the background image in other light.
+def find_lighting(frame: np.ndarray, image: np.ndarray, changed: np.ndarray) -> np.ndarray:
+    """Find the changed pixels (h, w) that show the background image in other light.
 
     Lighting scales the three channels alike. So does a grey object on a grey floor, and therefore
-    more evidence is needed: the floor's texture is preserved, or the outline is soft or is an edge
-    of the scene.
-
-    Returns:
-        (h, w) bool for the pixels with that evidence, and for the plain dim patches beside an
-        object, which are probably its shadow.
+    more evidence is needed: the floor's texture is preserved, or the outline is an edge of the scene.
     """
     now, before = (one[changed] + np.float32(4) for one in (frame, image))
     factor, tint = _tint(now, before)
@@ -177,21 +168,13 @@ def find_lighting(
     proved = neutral & cv2.dilate(preserved, disc(TEXTURE_SIDE // 2 + 3)).view(bool)
 
     count, patches = label(neutral)
-    outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
-    steps = largest_channel(cv2.morphologyEx(cv2.blur(frame, (3, 3)), cv2.MORPH_GRADIENT, disc(2)))
-    blunt = steps < MIN_SHARPNESS * mean_by(patches, count, distance)[patches]
-    soft = mean_by(outlines, count, blunt) > 0.5
-    soft |= mean_by(patches, count, proved) > 0.7
+    is_light = mean_by(patches, count, proved) > 0.7
     if (large := np.bincount(patches[neutral], minlength=count) >= MIN_SURFACE_PIXELS).any():
-        soft |= large & (mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE)
-        lit = ((large & soft)[patches] & brighter).view(np.uint8)
+        outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
+        is_light |= large & (mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE)
+        lit = ((large & is_light)[patches] & brighter).view(np.uint8)
         proved |= brighter & cv2.dilate(lit, np.ones((2 * BLOOM + 1,) * 2, np.uint8)).view(bool)
-
-    blob_count, blobs = label(changed)
-    has_core = (mean_by(blobs, blob_count, ~neutral) > MIN_CORE)[blobs]
-    plain = neutral & has_core & (now < before) & (error < 2 * MIN_TEXTURE)
-    suspected = cv2.dilate(plain.view(np.uint8), disc(TEXTURE_SIDE // 2 + 2)).view(bool)
-    return proved | neutral & soft[patches], neutral & (now < before) & suspected
+    return proved | neutral & is_light[patches]
 
 
 def _same_edges(now: np.ndarray, before: np.ndarray) -> np.ndarray:
