@@ -44,7 +44,8 @@ nav:
       - reference/config.md
       - reference/experiments.md
       - reference/formats.md
-      - limits.md
+      - reference/other-methods.md
+      - inputs.md
       - downloads.md
       - reference/glossary.md
   - Project: [CONTRIBUTING.md, CHANGELOG.md]

@@ -14,8 +14,10 @@ import numpy as np
 import pandas as pd
 import pytest
 import yaml
+from scipy.ndimage import binary_fill_holes
 
 from lrtl.datasets.layout import Sequence
+from lrtl.files.images import read_mask
 from lrtl.motion.store import TrackStore
 from tests.conftest import ROOT, SMALLER
 
@@ -98,6 +100,15 @@ def test_a_network(checkout):
     )
     assert settings["network"]["network"] == "dilated"
     assert len(pd.read_csv(checkout / "results/scores/demo/dilated/seed0.csv")) == 12
+
+
+def test_a_post_processing_step(checkout):
+    assert follow(checkout, "A post-processing step") == 7
+    folder = checkout / "results/masks/demo/proposals/seed0/comet"
+    assert "filled" in (folder / ".record.json").read_text()
+    masks = [read_mask(path) > 0 for path in folder.glob("*.png")]
+    assert len(masks) == 12 and np.any(masks)
+    assert all(np.array_equal(mask, binary_fill_holes(mask)) for mask in masks)
 
 
 def test_a_tracker(checkout):

@@ -352,7 +352,7 @@ presets:
           track_visibility: 0.7
           track_floor: 0.3
           neighbours: 0
-        # These and `losses` adapt Eq. 4 to such tracks; see docs/reproduce.md.
+        # These and `losses` adapt Eq. 4 to such tracks; see docs/reference/other-methods.md.
         - &fitted {window_survival: 0.7, window_sides: one, moving_share: 0.5}
     losses: &levelled {track_scale: 12000.0, polynomial_basis: true}
     network: &narrow {network: unet, width: 16, input_size: [64, 128]}

@@ -139,7 +139,7 @@ def resize_region(region: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
 def painter(region: np.ndarray) -> Callable[[np.ndarray], np.ndarray]:
     """Make a function that fills a region (H, W) bool of frames smoothly from its surroundings.
 
-    A patch of one colour would have edges, which stand still before a moving camera.
+    A patch of one colour would have edges, which stand still with a moving camera.
     """
     size, square = (FILL_SIDE, FILL_SIDE), np.ones((3, 3), np.uint8)
     weights = cv2.erode((~resize_region(region, size)).astype(np.float32), square)

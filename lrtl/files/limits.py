@@ -1,4 +1,4 @@
-"""The largest inputs that lrtl reads. docs/limits.md lists them for users."""
+"""The largest inputs that lrtl reads. docs/inputs.md lists them for users."""
 
 from pathlib import Path
 

@@ -9,7 +9,7 @@ FIT_ROUNDS, FIT_STRIDE = 8, 4  # of the planar fit
 
 
 def fit_planar_flow(flow: np.ndarray) -> np.ndarray:
-    """Fit the flow (2, h, w) of a plane before a moving camera to a flow.
+    """Fit the flow (2, h, w) of a plane with a moving camera to a flow.
 
     Iteratively reweighted least absolute residuals limit the influence of moving objects.
     """

@@ -3,7 +3,7 @@
 Long point tracks on the foreground are grouped into objects, a block of frames at a time; see
 `grouping`. A frame waits until its block is full, so objects that touch are also separated before
 they part. Blocks overlap, and a group continues the tracklet on which most of its tracks lay.
-Before a fixed camera, predicted shapes link objects too; see `standing`. Components are not used,
+With a fixed camera, predicted shapes link objects too; see `standing`. Components are not used,
 since those of a trained network split one object as often as they separate two.
 
 A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the

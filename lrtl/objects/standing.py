@@ -1,4 +1,4 @@
-"""Label the regions before a fixed camera, by predicted shapes and by the groups of their tracks.
+"""Label the regions with a fixed camera, by predicted shapes and by the groups of their tracks.
 
 Each region continues the tracklet whose predicted shape is nearest, which needs no flow. Where
 there are groups, they replace the regions and keep their tracklets. A small tracklet that stays

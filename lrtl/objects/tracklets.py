@@ -39,7 +39,7 @@ class Tracklet:
     joins: int = 0  # the tracklet that it split from or merged into, or 0
     attached: int = 0  # frames in which its own region looked like a part of another tracklet
     host: int = 0  # the latest such tracklet
-    stayed: bool = False  # whether it never moved before a fixed camera
+    stayed: bool = False  # whether it never moved with a fixed camera
     parted: int = 0  # frames with a moving camera in which it touched no other
     moving: int = 0  # frames in which its region moved independently
     still: int = 0  # and those in which it did not, beside a much larger tracklet

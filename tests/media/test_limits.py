@@ -142,7 +142,7 @@ def test_damaged_headers_name_the_file(tmp_path):
 
 
 def test_the_manual_lists_the_limits():
-    manual = (Path(__file__).parents[2] / "docs/limits.md").read_text()
+    manual = (Path(__file__).parents[2] / "docs/inputs.md").read_text()
     for name, value in vars(limits).items():
         if name.startswith("MAX_"):
             assert f"{value:,}" in manual, name

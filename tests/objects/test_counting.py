@@ -1,4 +1,4 @@
-"""Ids before a fixed camera: one for each object, and none handed on to a newcomer."""
+"""Ids with a fixed camera: one for each object, and none handed on to a newcomer."""
 
 import numpy as np
 import pytest
