@@ -176,7 +176,7 @@ def write_objects(
         out: the folder to write, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
         config: what counts as an object.
         components: the component store, if the network predicts the background and then one
-            component per object.
+            component per object. The components of `dino_decoder` only help to separate objects.
 
     Raises:
         ValueError: a mask is missing, superfluous or of another size, or the tracks belong to
@@ -191,18 +191,26 @@ def write_objects(
         )
     folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
     predicted = ComponentStore.open(components) if components else None
+    is_cue = bool(predicted and network_entry(predicted.attributes.get("network")).hints_objects)
     scene, tracked = _read_scene(folder)
     fixed = frames_of(scene, "fixed_camera")
     for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):
         foreground, identities = read_mask(folder / f"{name}.png", size) > 0, None
-        if predicted:
+        if predicted and not is_cue:
             soft = predicted.enlarged(name, size)[1:]
             labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
             identities = labels.astype(np.uint8) + 1
         points, own = read_points(store, t, config.gap, size), tracked[t] if tracked else None
-        frame = None if predicted else video.frame(t)
+        frame = video.frame(t) if identities is None else None
+        cue = predicted.read(t) if predicted and is_cue else None
         linker.add(
-            foreground, points, identities, tracked=own, fixed_camera=t in fixed, frame=frame
+            foreground,
+            points,
+            identities,
+            tracked=own,
+            fixed_camera=t in fixed,
+            frame=frame,
+            components=cue,
         )
     with whole_folder(out) as written:
         summary = linker.save(written, video.frames, scene)

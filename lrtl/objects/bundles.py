@@ -33,9 +33,15 @@ class Trajectories:
     regions: np.ndarray  # (N, F) labels within each frame
     areas: np.ndarray  # (N, F) cells for which a track stands
     colours: np.ndarray  # (N, 3)
+    components: np.ndarray  # (N, K) summed over frames; K is 0 without a segmenter
 
     @classmethod
-    def of(cls, frames: Sequence[Tracks], regions: Sequence[np.ndarray]) -> "Trajectories":
+    def of(
+        cls,
+        frames: Sequence[Tracks],
+        regions: Sequence[np.ndarray],
+        components: Sequence[np.ndarray],
+    ) -> "Trajectories":
         """Collect a sample of the tracks of frames with regions (h, w), mostly the long ones."""
         names, lives = np.unique(np.concatenate([one.names for one in frames]), return_counts=True)
         priority = lives * np.random.default_rng(0).uniform(0.1, 1, len(names))
@@ -44,14 +50,17 @@ class Trajectories:
         names, shape = names[chosen], (len(chosen), len(frames))
         positions, labels, areas = np.full(shape, UNSEEN), np.zeros(shape, int), np.zeros(shape)
         colours = np.zeros((len(names), 3))
+        totals = np.zeros((len(names), len(components[0]) if components else 0))
         for t, (tracks, cells) in enumerate(zip(frames, regions, strict=True)):
-            tracks = tracks.only(np.isin(tracks.names, names))
+            tracks = tracks.only(sampled := np.isin(tracks.names, names))
             rows, (x, y) = names.searchsorted(tracks.names), tracks.positions
             positions[rows, t] = x + 1j * y
             labels[rows, t] = at = values_at(cells, tracks.positions)
             areas[rows, t] = np.bincount(cells[cells > 0])[at] / np.bincount(at)[at]
             colours[rows] += tracks.colours.T
-        return cls(names, positions, labels, areas, colours / lives[chosen, None])
+            if components:
+                totals[rows] += components[t].T[sampled]
+        return cls(names, positions, labels, areas, colours / lives[chosen, None], totals)
 
     @property
     def velocities(self) -> np.ndarray:

@@ -1,10 +1,10 @@
 """Merge bundles of long tracks into objects. Things that move differently over time stay apart.
 
 The closest pair of groups is merged first, unless the evidence says that they are two objects. The
-evidence is the time that they spend in different regions, the shear between them, and their
-colours. Shear is measured against each group's own deformation, so a slight difference separates
-two cars, while a swinging leg stays with its walker. Groups that were ever clearly apart are never
-merged, however alike they move and look.
+evidence is the time that they spend in different regions, the shear between them, their
+colours, and the components of a trained segmenter if there is one. Shear is measured against each
+group's own deformation, so a slight difference separates two cars, while a swinging leg stays with
+its walker. Groups that were ever clearly apart are never merged, however alike they move and look.
 """
 
 from collections.abc import Callable, Sequence
@@ -18,8 +18,8 @@ from lrtl.objects.bundles import Trajectories, find_bundles
 from lrtl.settings.stages import ObjectsConfig
 
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
-# colours, and without any of these.
-APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, PRIOR_ODDS = 1.6, 3.0, 3.4, -8.5
+# colours, for disjoint components, and without any of these.
+APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, COMPONENT_ODDS, PRIOR_ODDS = 1.6, 3.0, 3.4, 10.0, -8.5
 CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
 CLEAR_FRAMES = 3  # with such a gap
 CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached part
@@ -68,6 +68,7 @@ class Groups:
         self.areas, lives = member @ tracks.areas, seen.sum(1)
         bins = np.unique(tracks.colours // COLOUR_BINS, axis=0, return_inverse=True)[1]
         self.palettes = tally(self.of_track, bins, lives)
+        self.components = member @ tracks.components
         self.known = tally(
             self.of_track, np.unique([0, *known], return_inverse=True)[1][1:], known > 0
         )
@@ -88,7 +89,7 @@ class Groups:
                 refused[kept, gone] = refused[gone, kept] = True
                 continue
             self.of_track = self.linkage.merge(np.array([kept]), np.array([gone]))[self.of_track]
-            for name in ("moments", "areas", "palettes", "known"):
+            for name in ("moments", "areas", "palettes", "components", "known"):
                 sums = getattr(self, name)
                 sums[kept] += sums[gone]
                 setattr(self, name, np.delete(sums, gone, 0))
@@ -117,6 +118,7 @@ class Groups:
             APART_ODDS * np.log1p(apart @ weights)
             + SHEAR_ODDS * np.log1p(slip / (noise * lever * MIN_SHEAR))
             + COLOUR_ODDS * (1 - self.likeness(one, other))
+            + COMPONENT_ODDS * (1 - _overlap(*self.components[[one, other]]))
             + PRIOR_ODDS
         )
 
@@ -156,8 +158,7 @@ class Groups:
 
     def likeness(self, one: int, other: int) -> float:
         """Compare the colours of two groups, from 0 for disjoint to 1 for equal histograms."""
-        first, second = self.palettes[[one, other]]
-        return float(np.sqrt(first * second / max(first.sum() * second.sum(), 1)).sum())
+        return _overlap(*self.palettes[[one, other]])
 
     def cells(self, group: int, time: int) -> np.ndarray:
         """List the cells (n,), as x + iy, of the regions in which a group lies in one frame."""
@@ -234,6 +235,12 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfi
             fits = shared >= config.overlap * min(len(moved), len(shape))
         possible[one, other] = fits
     return np.where(possible, detours, np.inf)
+
+
+def _overlap(first: np.ndarray, second: np.ndarray) -> float:
+    """Compute the Bhattacharyya coefficient of two histograms (B,); 1 if they have no bins."""
+    total = max(first.sum() * second.sum(), 1)
+    return float(np.sqrt(first * second / total).sum()) if len(first) else 1.0
 
 
 def _nearby_sum(values: np.ndarray) -> np.ndarray:

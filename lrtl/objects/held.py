@@ -24,6 +24,7 @@ class Held:
     motion: np.ndarray  # (count + 1,) see `region_motion`
     owners: np.ndarray  # (N,) the tracklet of each track, once the frame is linked
     waits: list[tuple[int, bool]] = field(default_factory=list)  # see `ObjectLinker.wait`
+    components: np.ndarray | None = None  # (K, N) of a trained segmenter, at the tracks
 
     @classmethod
     def pack(

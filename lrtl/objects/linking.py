@@ -3,8 +3,8 @@
 Long point tracks on the foreground are grouped into objects, a block of frames at a time; see
 `grouping`. A frame waits until its block is full, so objects that touch are also separated before
 they part. Blocks overlap, and a group continues the tracklet on which most of its tracks lay.
-With a fixed camera, predicted shapes link objects too; see `standing`. Components are not used,
-since those of a trained network split one object as often as they separate two.
+With a fixed camera, predicted shapes link objects too; see `standing`. The components of a
+trained segmenter are only one cue among others, since they often split one object too.
 
 A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the
 object that it split from or merged into, or else is dropped. The same goes for a small one
@@ -19,6 +19,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 
 from lrtl.files.images import write_mask
@@ -72,6 +73,7 @@ class ObjectLinker:
         tracked: np.ndarray | None = None,
         fixed_camera: bool = False,
         frame: np.ndarray | None = None,
+        components: np.ndarray | None = None,
     ) -> None:
         """Add the next mask (H, W) bool, with its frame's points. Its labels may come later.
 
@@ -81,6 +83,7 @@ class ObjectLinker:
             tracked: (H, W) numbers of the objects that a tracker follows; 0 on other foreground.
             fixed_camera: link by position and velocity, and keep the smallest regions.
             frame: (H, W, 3) uint8, whose colours help to tell objects apart.
+            components: (K, h, w) of a trained segmenter, which help too; for every frame or none.
         """
         self.stability.add(foreground, points)
         self.count += 1
@@ -104,6 +107,9 @@ class ObjectLinker:
         self.moving += count_moving(foreground, *rated)
         motion = region_motion(regions, *rated)
         held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, motion)
+        if components is not None:
+            soft = cv2.resize(components.transpose(1, 2, 0), on_grid(regions).shape[::-1])
+            held.components = values_at(soft, tracks.positions).T
         self.block.append(held)
         if not has_flow:
             self.finish()
@@ -139,7 +145,8 @@ class ObjectLinker:
         groups = [one.names for one in tracks]
         if any(map(len, groups)):
             cells = [one.cells.unpack() for one in block]
-            groups = label_tracks(tracks, cells, known, self.config)
+            components = [one.components for one in block if one.components is not None]
+            groups = label_tracks(tracks, cells, known, self.config, components)
         numbers = inherit(groups[:first], [one.owners for one in block[:first]]) if first else {}
         for t in range(first, end):
             will_stand = any(one.fixed_camera for one in block[t : t + self.config.gap])

@@ -2,9 +2,9 @@
 
 1. Points on the foreground are tracked through overlapping blocks of 128 frames, and clustered into
    48 small bundles.
-2. Bundles are merged unless their shear, their colours or their time apart say that they are two
-   objects. Shear is measured against each group's own deformation, so two cars separate while a leg
-   stays with its walker.
+2. Bundles are merged unless their shear, their colours, their time apart or the components of a
+   segmenter say that they are two objects. Shear is measured against each group's own deformation,
+   so two cars separate while a leg stays with its walker.
 3. The groups cut the regions of the whole block, so objects are also separate before they part.
 4. A group continues the object on which most of its tracks lay, or one that was hidden on its
    course.
@@ -28,6 +28,7 @@ def label_tracks(
     regions: Sequence[np.ndarray],
     known: dict[int, int],
     config: ObjectsConfig,
+    components: Sequence[np.ndarray] = (),
 ) -> list[np.ndarray]:
     """Give the tracks of each frame their groups (N,), from 1. A region has at least one above 0.
 
@@ -36,8 +37,9 @@ def label_tracks(
         regions: (h, w) of each frame, at the cells.
         known: the objects of some tracks by their names, which stay separate.
         config: what counts as an object.
+        components: (K, N) at the tracks of each frame, if a segmenter has predicted any.
     """
-    sample = Trajectories.of(frames, regions)
+    sample = Trajectories.of(frames, regions, components)
     names = np.unique(np.concatenate([one.names for one in frames]))
     groups, objects = (
         np.zeros(len(names), int),

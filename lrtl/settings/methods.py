@@ -50,6 +50,11 @@ class Network(NamedTuple):
         return resolve_name(self.code)(config)
 
     @property
+    def hints_objects(self) -> bool:
+        """Whether its components are a cue for linking, as those of a decoder on features are."""
+        return self.reads == ("features",)
+
+    @property
     def is_pretrained(self) -> bool:
         """Whether it is trained on synthetic videos. Its first component is the background then."""
         return bool(self.task or {"flow", "masks"} & {*self.reads})

@@ -314,7 +314,8 @@ class Paths:
 
     def tells_apart(self, wildcards: Any) -> bool:
         """Whether a job's network tells objects apart."""
-        return network_entry(self.architecture(wildcards)).per_object
+        entry = network_entry(self.architecture(wildcards))
+        return entry.per_object or entry.hints_objects
 
     def tracked(self, wildcards: Any) -> str:
         """Input: what a job's tracker looks at, the flow that it follows or the frames."""

@@ -153,9 +153,25 @@ def test_shared_frames_and_frames_apart_are_those_of_a_loop():
     rng = np.random.default_rng(0)
     seen, regions = rng.random((6, 9)) < 0.8, rng.integers(1, 3, (6, 9))
     positions = np.where(seen, rng.normal(size=(6, 9)) + 1j, UNSEEN)
-    tracks = Trajectories(np.arange(6), positions, regions, seen * 1.0, np.zeros((6, 3)))
+    tracks = Trajectories(
+        np.arange(6), positions, regions, seen * 1.0, np.zeros((6, 3)), np.zeros((6, 0))
+    )
     shared, _, apart = _linkage(tracks).sums
     for i, j in np.ndindex(6, 6):
         both = [t for t in range(8) if seen[[i, j], t : t + 2].all()]
         assert shared[i, j] == len(both)
         assert apart[i, j] == sum(regions[i, t] != regions[j, t] for t in both)
+
+
+@pytest.mark.parametrize(("of_squares", "count"), [(None, 1), ((1, 1), 1), ((1, 2), 2)])
+def test_a_segmenter_s_components_separate_objects_that_touch_and_move_alike(of_squares, count):
+    of, layers = points_of([[(35 + t, 30), (50 + t, 30)] for t in range(16)])
+    linker = ObjectLinker(CONFIG)
+    for t, layer in enumerate(layers):
+        soft = of_squares and np.eye(3, dtype=np.float32)[:, np.take((0, *of_squares), layer)]
+        frame = np.uint8([[0, 0, 0], [200, 40, 40], [40, 40, 200]])[layer]
+        linker.add(layer > 0, of(t), frame=frame, components=soft)
+    objects = np.asarray(linker.objects())
+    assert objects.max() == count
+    if count == 2:
+        assert_match(objects, np.stack(layers))

@@ -151,7 +151,7 @@ def find_lighting(frame: np.ndarray, image: np.ndarray, changed: np.ndarray) -> 
     """Find the changed pixels (h, w) that show the background image in other light.
 
     Lighting scales the three channels alike. So does a grey object on a grey floor, and therefore
-    more evidence is needed: the floor's texture is preserved, or the outline is an edge of the scene.
+    more evidence is needed: the floor's texture is preserved, or the patch ends at a scene's edge.
     """
     now, before = (one[changed] + np.float32(4) for one in (frame, image))
     factor, tint = _tint(now, before)
