@@ -314,7 +314,7 @@ tables:
   demo: [proposals, lrtl]
   segtrackv2: [proposals, probed, flow_only, lrtl]
   fbms59: [proposals, probed, flow_only, lrtl]
-  davis17m: [proposals, layered, refined, segment, segment_refined, segment_ar, lrtl]
+  davis17m: [proposals, layered, refined, lrtl, segment, segment_refined, segment_ar]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]
   clips: [taught]
