@@ -51,7 +51,7 @@ def test_speed_does_not_matter_and_noise_is_not_enlarged():
 
 
 def test_flow_is_seen_at_the_aspect_of_the_frames():
-    network = NETWORK.__class__(**vars(NETWORK) | {"input_size": SIZE})
+    network = NETWORK.__class__(**vars(NETWORK) | {"network": "flow_unet", "input_size": SIZE})
     assert input_size(network, (480, 854)) == SIZE
     assert input_size(network, (854, 480)) == SIZE[::-1]
     assert input_size(network, (480, 480)) == (80, 80)
