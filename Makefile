@@ -62,8 +62,8 @@ gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 	for clip in $(GALLERY); do python -c "import cv2, sys; cv2.imwrite(sys.argv[2], cv2.imread(sys.argv[1]), [1, 75])" \
 		results/pictures/$${clip%/*}/gap_proposals/seed0/$${clip#*/}.png docs/gallery/$${clip#*/}.jpg; done
 	python -m tests.benchmarks.footage gallery docs/gallery
-	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme
-	python -c "import cv2; cv2.imwrite('docs/gallery/readme.jpg', cv2.imread('results/readme/box.png'), [1, 80])"
+	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
+	python -m tests.benchmarks.readme results/readme docs/gallery/readme.jpg
 
 # The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
 .venv/installed: pyproject.toml envs/constraints.txt | python-version

@@ -68,7 +68,8 @@ experiments:
 
   # `lrtl segment --quality lrtl` trains LRTL on excerpts. Only these need RAFT and long tracks.
   lrtl_excerpts: {}
-  lrtl_clips: {of: lrtl_excerpts, flow: instant, tracks: instant, merge: {proposed: 0.0}}
+  # The proposer tells whether anything moves. `still` would empty clips with a noisy background.
+  lrtl_clips: {of: lrtl_excerpts, flow: instant, tracks: instant, merge: {proposed: 0.0, still: 0.0}}
 
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}

@@ -12,7 +12,7 @@ from tqdm import tqdm
 from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
-from lrtl.masks.static_regions import drop_static_regions
+from lrtl.masks.static_regions import drop_static_regions, is_still_scene
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
@@ -84,6 +84,10 @@ def decide(
             "%s: %d frames are too few for flow at the stored gaps", sequence.name, count
         )
         return np.zeros((1, said[0].shape[1]), bool)
+    if config.affinity == "gap_proposals" and _uses_salient_motion(components, config):
+        frames, size = blocks(range(len(sequence.frames))), tuple(components.attributes["size"])
+        if is_still_scene(read_proposals(config, some, size).numpy() for some in frames):
+            return np.zeros((1, said[0].shape[1]), bool)
     if config.affinity in PROPOSERS:
         return like_proposals(*said, config.decision)
     if config.affinity == "attention":

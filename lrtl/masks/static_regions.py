@@ -4,11 +4,20 @@ A quadratic flow model can fit an object and a distant static region at once. So
 teach a segmenter to leave out a parked car.
 """
 
+from collections.abc import Iterable
+
 import cv2
 import numpy as np
 
 STATIC_FRACTION = 0.2  # of the mean motion of the foreground, below which a region is static
 MOTION_MARGIN = 0.02  # so that no region is static in a frame where all of them rest
+MIN_MOVING_AREA, MIN_MOVING_FRAMES = 2e-4, 4  # fraction of a frame, and frames of a clip
+
+
+def is_still_scene(proposals: Iterable[np.ndarray]) -> bool:
+    """Tell from a clip's proposals, in blocks (n, h, w), whether nothing in it moves."""
+    areas = np.concatenate([(block > 0.5).mean((1, 2)) for block in proposals])
+    return bool(np.count_nonzero(areas > MIN_MOVING_AREA) < min(MIN_MOVING_FRAMES, len(areas) / 2))
 
 
 def drop_static_regions(soft: np.ndarray, motion: np.ndarray) -> np.ndarray:

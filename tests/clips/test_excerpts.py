@@ -70,6 +70,7 @@ def test_only_the_sample_gets_raft_and_long_tracks(tmp_path):
     for job in jobs:  # the clip is upright
         if job.rule in ("flow", "features"):
             assert int(job.command.flags["size"][0]) > int(job.command.flags["size"][1])
+    assert [float(job.command.value("still")) for job in jobs if job.rule == "merge"] == [0]
     assert {job.wildcards["sequence"] for job in jobs if job.rule == "objects"} == {"a"}
 
 

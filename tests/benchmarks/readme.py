@@ -1,0 +1,59 @@
+"""Draw the README's picture from the output folder of `lrtl segment box.mp4 --quality lrtl`.
+
+python -m tests.benchmarks.readme OUT docs/gallery/readme.jpg
+"""
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+from cyclopts import run
+
+from lrtl.datasets.layout import Sequence
+from lrtl.figures.overlays import draw_segmentation, object_areas
+from lrtl.figures.segments import draw_components
+from lrtl.figures.text import render_text
+from lrtl.figures.trails import draw_tracks
+from lrtl.files.images import read_ids
+from lrtl.models.components import ComponentStore
+from lrtl.motion.store import TrackStore
+
+WIDTH, REACH = 400, 12  # of a panel in pixels, and of a trail in frames
+
+
+def captioned(picture, caption):
+    height = round(WIDTH * picture.shape[0] / picture.shape[1])
+    text = np.asarray(render_text(caption, 19, (30, 30, 30)))
+    panel = np.full((height + 36, WIDTH + 6, 3), 255, np.uint8)
+    panel[:height, 3:-3] = cv2.resize(picture, (WIDTH, height), interpolation=cv2.INTER_AREA)
+    panel[height + 5 :][: len(text), 3:][:, : text.shape[1]] = text
+    return panel
+
+
+def draw(out: Path, picture: Path, frame: int = 24):
+    """Draw one frame with its tracks, its components and its objects."""
+    results = out / "pipeline/together/results"
+    video = Sequence.open(results / "datasets/clips/box")
+    store = TrackStore.open(next(results.glob("tracks/clips/*/long_flow.zarr")))
+    positions, visible, window, _ = store.read(frame)
+    times, rows = np.unique(window, return_index=True)
+    rows = rows[np.abs(times - frame) <= REACH]
+    tracks = positions[rows], visible[rows], window[rows] - frame
+    size = store.attributes["height"], store.attributes["width"]
+    image, name = video.frame(frame), video.frames[frame]
+    components = ComponentStore.open(results / "components/clips/lrtl_clips/seed0/box.zarr")
+    ids = read_ids(out / f"box_objects/{name}.png")
+    panels = {
+        "1. A video without labels": image,
+        "2. Point tracks": draw_tracks(image, tracks, size, REACH),
+        "3. Segments learned from the tracks": draw_components(
+            image, components.labels(name, video.size)
+        ),
+        "4. The moving object": draw_segmentation(image, ids > 0, ids, [*object_areas(ids)]),
+    }
+    whole = np.hstack([captioned(panel, caption) for caption, panel in panels.items()])
+    cv2.imwrite(str(picture), whole[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 85])
+
+
+if __name__ == "__main__":
+    run(draw)
