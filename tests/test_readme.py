@@ -60,8 +60,14 @@ def test_the_pages_show_every_figure():
     places = results.PLACE.findall((ROOT / "docs/results.md").read_text())
     assert {place[1] for place in places} == {figure["table"] for figure in figures}
     readme = (ROOT / "README.md").read_text()
-    headline = [figure for figure in figures if figure["table"] == "segment"]
-    assert headline and all(f"| {figure['value']} |" in readme for figure in headline)
+    (line,) = [line for line in readme.splitlines() if line.startswith("Mean IoU")]
+    cells = {(one["table"], one["row"], one["column"]): one["value"].split()[0] for one in figures}
+    assert re.findall(r"\d\d\.\d", line) == [
+        cells["laptop", "`lrtl`", "J"],
+        cells["laptop", "`lrtl`", "J in the paper"],
+        cells["segment", "`lrtl segment`", "J"],
+        cells["segment", "`lrtl segment --refine`", "J"],
+    ]
 
 
 def test_a_changed_figure_replaces_the_old_one(tmp_path):

@@ -21,8 +21,7 @@ from lrtl.motion.store import TrackStore
 WIDTH, REACH = 400, 12  # of a panel in pixels, and of a trail in frames
 
 
-def captioned(picture, caption):
-    height = round(WIDTH * picture.shape[0] / picture.shape[1])
+def captioned(picture, caption, height):
     text = np.asarray(render_text(caption, 19, (30, 30, 30)))
     panel = np.full((height + 36, WIDTH + 6, 3), 255, np.uint8)
     panel[:height, 3:-3] = cv2.resize(picture, (WIDTH, height), interpolation=cv2.INTER_AREA)
@@ -33,8 +32,8 @@ def captioned(picture, caption):
 def draw(out: Path, picture: Path, frame: int = 24):
     """Draw one frame with its tracks, its components and its objects."""
     results = out / "pipeline/together/results"
-    video = Sequence.open(results / "datasets/clips/box")
     store = TrackStore.open(next(results.glob("tracks/clips/*/long_flow.zarr")))
+    video = Sequence.open(results / "datasets/clips" / store.path.parent.name)  # the excerpt
     positions, visible, window, _ = store.read(frame)
     times, rows = np.unique(window, return_index=True)
     rows = rows[np.abs(times - frame) <= REACH]
@@ -51,7 +50,8 @@ def draw(out: Path, picture: Path, frame: int = 24):
         ),
         "4. The moving object": draw_segmentation(image, ids > 0, ids, [*object_areas(ids)]),
     }
-    whole = np.hstack([captioned(panel, caption) for caption, panel in panels.items()])
+    height = round(WIDTH * video.height / video.width)
+    whole = np.hstack([captioned(panel, caption, height) for caption, panel in panels.items()])
     cv2.imwrite(str(picture), whole[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 85])
 
 
