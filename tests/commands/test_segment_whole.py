@@ -122,7 +122,7 @@ def test_what_masks_are_made_from_stays(delivered):
     assert (results / WEIGHTS).exists()
     assert (results / "foreground/clips/taught/seed0.csv").exists()
     about = json.loads((delivered / f"{SHOT}_objects/objects.json").read_text())
-    assert set(about) == {"objects", "stability", "found"}
+    assert set(about) == {"objects", "stability", "found", "scene"}
 
 
 def test_what_is_delivered_is_scored(delivered, tmp_path):
