@@ -9,7 +9,7 @@ ROOT = Path(lrtl.__file__).parent
 
 
 def test_nothing_that_makes_masks_reads_true_ones():
-    """`Sequence.mask` is their one door. Data sets write them, scores and pictures read them."""
+    """Only datasets, scores and figures call `Sequence.mask`, which loads the ground truth."""
     readers = set()
     for path in ROOT.rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):

@@ -25,7 +25,7 @@ class Task(NamedTuple):
 
 
 class Inputs(NamedTuple):
-    """What a network may read of a sequence. It gets the flow and the masks that it `reads`."""
+    """The inputs of a network for one sequence. `Network.reads` says which ones it needs."""
 
     sequence: layout.Sequence
     flow: Path | None = None  # a flow store

@@ -313,7 +313,7 @@ class Paths:
         return of
 
     def tells_apart(self, wildcards: Any) -> bool:
-        """Whether a job's network tells objects apart."""
+        """Whether a job's components are objects, or a cue for separating objects."""
         entry = network_entry(self.architecture(wildcards))
         return entry.per_object or entry.hints_objects
 
