@@ -29,7 +29,6 @@ FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
 STIFFNESS = 50  # square cells, which keep the rotation and scaling of a tiny group small
 MIN_SHOWN = 0.3  # of a group's most tracks; a frame with fewer counts less
 COLOUR_BINS = (16, 8, 8)  # widths, in the units of `Tracks.colours`
-MAX_PART = 0.05  # area of a group, relative to one that it mostly touches, below which it is a part
 END_FRAMES = 6  # over which the velocity is averaged where a group appears or disappears
 MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
 MAX_DETOUR = 1.0  # of a hidden object from its course, in square roots of its area
@@ -188,17 +187,13 @@ def group_tracks(
         return np.zeros(0, int)
     groups = Groups(tracks, known, regions)
 
-    def is_part(one: int, other: int) -> bool:
-        areas = groups.areas[[one, other]]
-        if min(np.count_nonzero(areas, 1)) < min(config.shortest, len(regions)):
-            return True
-        small, large = np.sort(areas[:, areas.all(0)].sum(1))
-        shared, _, apart = groups.linkage.sums[:, one, other]
-        return bool(small < MAX_PART * large and apart < shared / 2)
+    def either_is_brief(one: int, other: int) -> bool:
+        frames = np.count_nonzero(groups.areas[[one, other]], 1)
+        return bool(frames.min() < min(config.shortest, len(regions)))
 
     groups.merge_while(groups.linkage.costs, lambda *pair: groups.odds(*pair) < 0)
     groups.merge_while(lambda: _detours(groups, regions, config), lambda *_: True)
-    groups.merge_while(groups.linkage.costs, is_part)
+    groups.merge_while(groups.linkage.costs, either_is_brief)
     return groups.of_track
 
 

@@ -8,10 +8,8 @@ as a caption or a lamp does, is no object.
 
 from dataclasses import replace
 
-import cv2
 import numpy as np
 
-from lrtl.masks.pixels import label
 from lrtl.motion.points import values_at
 from lrtl.objects.labels import look_up
 from lrtl.objects.prediction import Predictor
@@ -20,7 +18,6 @@ from lrtl.settings.stages import ObjectsConfig
 
 FIXED_CAMERA_SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
 MIN_TRACKED = 0.005  # of the frame; in a smaller region, flow is less reliable than prediction
-MAX_GAP = 0.06  # between the parts of one object, as a fraction of the frame's longer side
 
 
 def worth_tracking(regions: np.ndarray, areas: np.ndarray) -> np.ndarray:
@@ -67,13 +64,8 @@ def _leaving(predictor: Predictor) -> set[int]:
 
 
 def _with_groups(regions: np.ndarray, groups: np.ndarray) -> np.ndarray:
-    """Number the groups (H, W) of a frame from 1, and its regions (H, W) without any.
-
-    Distant parts of a group get a number each, because tracks merge objects where flow fails.
-    """
+    """Number the groups (H, W) of a frame from 1, and its regions (H, W) without any."""
     if not groups.any():
         return regions
-    side = 1 + round(MAX_GAP * max(regions.shape))
-    count, near = label(cv2.dilate((groups > 0).view(np.uint8), np.ones((side, side), np.uint8)))
-    codes = np.where(groups > 0, groups * count + near + regions.max(), regions)
+    codes = np.where(groups > 0, groups + regions.max(), regions)
     return look_up((np.bincount(codes[regions > 0]) > 0).cumsum(dtype=np.int32), codes)
