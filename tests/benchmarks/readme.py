@@ -30,7 +30,10 @@ def captioned(picture, caption, height):
 
 
 def draw(out: Path, picture: Path, frame: int = 24):
-    """Draw one frame with its tracks, its components and its objects."""
+    """Draw one frame with its tracks, its components and its objects.
+
+    The clip's last frame, which training did not use, is saved beside the picture as photo.jpg.
+    """
     results = out / "pipeline/together/results"
     store = TrackStore.open(next(results.glob("tracks/clips/*/long_flow.zarr")))
     video = Sequence.open(results / "datasets/clips" / store.path.parent.name)  # the excerpt
@@ -53,6 +56,8 @@ def draw(out: Path, picture: Path, frame: int = 24):
     height = round(WIDTH * video.height / video.width)
     whole = np.hstack([captioned(panel, caption, height) for caption, panel in panels.items()])
     cv2.imwrite(str(picture), whole[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 85])
+    clip = Sequence.open(results / "datasets/clips/box")
+    cv2.imwrite(str(picture.with_name("photo.jpg")), clip.frame(len(clip.frames) - 1)[..., ::-1])
 
 
 if __name__ == "__main__":
