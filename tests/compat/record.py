@@ -39,7 +39,7 @@ DEMO = {
     "flow": {"size": [48, 80]},
     "tracks": {"size": [48, 80], "stride": 8},
     "samples": {"track_least": 16},
-    "network": {"width": 2, "input_size": [32, 48]},
+    "network": {"width": 2, "input_size": [32, 32]},
     "training": {
         "steps": 60,
         "checkpoint_every": 58,
