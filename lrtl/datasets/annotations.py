@@ -30,6 +30,7 @@ from lrtl.datasets.mask_files import (
 )
 
 MAX_GREY_ID = 31  # higher grey levels are shades, unless they number the objects
+DEEP_VOID = 2**16 - 1  # `VOID` in a file of 16 bits
 MAX_SHADES = 32  # more greys or colours are a soft mask, unless each of them fills a region
 NOISE = 8  # levels by which a colour may miss black, or a blend of two others
 EDGE_WIDTH = 9  # px; the blends of a soft mask lie in a band around its boundary
@@ -268,6 +269,10 @@ def _stated_ids(survey: Survey, shades: list[int], background: set[int]) -> dict
         return {code: code for code in shades}
     if is_indexed:
         return indices
+    for scale in (1, DEEP_VOID // VOID):  # ids of 16 bits, or ids that were converted to 16 bits
+        ids = {code: VOID if code == DEEP_VOID else code / scale for code in shades}
+        if VOID not in shades and {*ids.values()} <= {*range(1, MAX_GREY_ID + 1), VOID}:
+            return {code: int(number) for code, number in ids.items()}
     if not survey.ids - {0} and {*shades}.isdisjoint(VOID_COLOURS):
         return {}
     # These files, or some of them, were converted from the palette of DAVIS or PASCAL VOC.

@@ -43,7 +43,7 @@ JPEG_START = b"\xff\xd8"
 UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $")
 # The version of the rules by which files are read. It is a setting of each job of `prepare`, so a
 # new version makes the workflow compare prepared sequences with their source.
-READER = {"reader": "2"}
+READER = {"reader": "3"}
 
 logger = logging.getLogger(__name__)
 

@@ -13,7 +13,7 @@ from PIL import Image, ImageOps
 
 from lrtl.datasets.layout import VOID
 from lrtl.files.images import DIGITS, PALETTE, UNREADABLE, open_image
-from lrtl.media.pictures import ORIENTATION, pages_of
+from lrtl.media.pictures import ORIENTATION, deep_colours, pages_of
 
 COLOUR = 1 << 24
 BLACK_PAINT = COLOUR  # the code of opaque black in a file that also has transparent pixels
@@ -42,7 +42,6 @@ def decode(path: Path) -> Decoded:
         raise ValueError(f"{path} has several pages or layers; flatten it, and save it as a PNG")
     try:
         with open_image(path) as stored:
-            is_deep = bool(stored.tile) and ";16" in str(stored.tile[0].args)
             image = ImageOps.exif_transpose(stored)
     except UNREADABLE as error:
         raise ValueError(f"{path} cannot be read ({error}); save it again, or remove it") from error
@@ -57,11 +56,26 @@ def decode(path: Path) -> Decoded:
             )
         return Decoded(values.astype(np.int32))
     pixels = np.array(image.convert("RGBA"))
-    if is_deep and not pixels[..., :3].any():  # Pillow keeps only the upper 8 bits of colours
-        deep = cv2.imdecode(np.fromfile(path, np.uint8), cv2.IMREAD_COLOR_RGB | cv2.IMREAD_ANYDEPTH)
-        if deep is not None and deep.shape[:2] == pixels.shape[:2]:
-            pixels[..., :3] = deep
-    return _of_colours(pixels)
+    if (deep := deep_colours(path)) is None:
+        return _of_colours(pixels)
+    if not np.ptp(deep, axis=2).any():
+        return _with_alpha(deep[..., 0].astype(np.int32), pixels[..., 3])
+    return _with_alpha(_of_deep_colours(path, deep), pixels[..., 3])
+
+
+def _of_deep_colours(path: Path, colours: np.ndarray) -> np.ndarray:
+    """Convert colours (H, W, 3) of 16 bits to codes, or refuse them if two objects would merge."""
+    codes = to_codes(colours if colours.max() < 256 else colours >> 8)
+    exact = colours @ DIGITS.astype(np.int64) ** 2
+    values, first = np.unique(exact, return_index=True)
+    if len(values) > MAX_PAINTS:  # the shades of soft edges may merge
+        first = first[np.isin(values, [*flat_values(exact, FLAT_WIDTH)])]
+    if len(np.unique(codes.ravel()[first])) < len(first):
+        raise ValueError(
+            f"{path} has 16-bit colours that differ only in their lower 8 bits; save the object "
+            "ids as a grey or indexed PNG"
+        )
+    return codes
 
 
 def orientation(path: Path) -> int:
@@ -121,7 +135,10 @@ def _of_palette(image: Image.Image) -> Decoded:
 
 
 def _of_colours(rgba: np.ndarray) -> Decoded:
-    codes, alpha = to_codes(rgba[..., :3]), rgba[..., 3]
+    return _with_alpha(to_codes(rgba[..., :3]), rgba[..., 3])
+
+
+def _with_alpha(codes: np.ndarray, alpha: np.ndarray) -> Decoded:
     if alpha.min() == alpha.max():
         return Decoded(codes * bool(alpha.max()))
     # An overlay may be translucent throughout, so edges are cut at half of the highest opacity.

@@ -202,6 +202,16 @@ def _deep_grey(image: Image.Image, page: int) -> np.ndarray:
     return values.view(np.uint32) if values.dtype == np.int32 and unsigned else values
 
 
+def deep_colours(path: Path) -> np.ndarray | None:
+    """Read upright RGB (H, W, 3) uint16, if Pillow would keep only 8 bits of a file's values."""
+    if _grey_mode(path) or not _is_deep(path):
+        return None
+    values = cv2.imdecode(np.fromfile(path, np.uint8), cv2.IMREAD_COLOR | cv2.IMREAD_ANYDEPTH)
+    if values is None or values.dtype != np.uint16:
+        raise ValueError(f"the 16-bit values of {path} cannot be read; save it as a PNG")
+    return values[..., ::-1]
+
+
 def _deep_colours(path: Path, page: int) -> np.ndarray:
     """Colours by OpenCV, which keeps their bits."""
     with suppress(UnidentifiedImageError), open_image(path) as image:

@@ -29,6 +29,11 @@ def painted(back, disc, box=None, ring=None, dtype=np.uint8, scale=1):
     return lambda t: Image.fromarray(values.astype(dtype)[scene(t, scale)])
 
 
+def deep(*values):
+    """Paint 16-bit colours, in OpenCV's order, or greys as RGB."""
+    return lambda t: np.uint16([v if np.ndim(v) else [v] * 3 for v in values])[scene(t)]
+
+
 def then(draw, change):
     return lambda t: change(draw(t))
 
@@ -110,6 +115,10 @@ CERTAIN = {
     "grey ids": (painted(0, 3, 7, 255), (0, 3, 7, 255)),
     "16 bits": (painted(0, 65535, dtype=np.uint16), ONE),
     "16-bit ids": (painted(0, 1, 2, dtype=np.uint16), TWO),
+    "16-bit void": (painted(0, 1, 2, 65535, dtype=np.uint16), WITH_VOID),
+    "16-bit void in RGB": (deep(0, 1, 2, 65535), WITH_VOID),
+    "ids converted to 16-bit RGB": (deep(0, 257, 514, 65535), WITH_VOID),
+    "16-bit colours": (deep((0, 0, 0), (65535, 0, 0), (0, 40000, 0), (0, 0, 0)), TWO),
     "16-bit ids in RGB": (lambda t: np.dstack([scene(t) % 3] * 3).astype(np.uint16), TWO),
     "colours": (painted(BLACK, RED, GREEN), SWAPPED),
     "DAVIS": (indexed(painted(0, 1, 2, 255), PALETTE), WITH_VOID),
@@ -136,6 +145,8 @@ CERTAIN = {
 }
 GUESSED = {
     "grey levels": (painted(0, 128, 255), TWO),
+    "large ids in RGB": (deep(0, 1, 300, 0), TWO),
+    "large ids in RGBA": (deep(*[(n, n, n, 65535) for n in (0, 300, 301, 0)]), TWO),
     "16-bit levels": (painted(0, 1000, 65535, dtype=np.uint16), TWO),
     "viridis": (painted((68, 1, 84, 255), (253, 231, 36, 255)), ONE),
     "red on white": (painted(WHITE, RED), ONE),
@@ -157,6 +168,7 @@ GUESSED = {
     "empty": (painted(0, 0), (0, 0, 0, 0)),
 }
 REFUSED = {
+    "large ids in one channel": deep(*[(0, 0, n) for n in (0, 1, 300, 0)]),
     "stray pixel": except_first(painted(0, 255), with_pixel(painted(0, 255), 1)),
     "stray pixels": with_pixel(painted(0, 255), 1),
     "half thresholded": then(

@@ -26,6 +26,7 @@ from lrtl.files.images import (
     read_pixels,
 )
 from lrtl.files.whole import SUMS, check_record
+from lrtl.media.pictures import deep_colours
 
 COLOURS = np.reshape(PALETTE, (-1, 3))
 ID_OF_COLOUR = {tuple(colour): number for number, colour in enumerate(COLOURS.tolist())}
@@ -140,8 +141,8 @@ class ShotMasks:
         if name not in folder.names:
             ids = np.zeros(self.size(name), np.uint8)
             return ids, ids > 0
-        if folder is self.objects and self._has_wide_ids and has_wide_ids(path):
-            covered = (ids := read_ids(path)) > 0
+        if folder is self.objects and (ids := self._wide_ids(path, is_edited)) is not None:
+            covered = ids > 0
             if is_edited and ids.dtype == np.uint16:
                 ids[ids == WHITE_16] = 0
         elif is_edited or (len(self.folders) > 1 and not _holds_ids(path)):
@@ -152,6 +153,15 @@ class ShotMasks:
             other = self.objects.file(name)
             raise ValueError(f"{path} and {other} differ in size; save both at the frame's size")
         return ids, covered
+
+    def _wide_ids(self, path: Path, is_edited: bool) -> np.ndarray | None:
+        """Read ids of more than 8 bits, also if an editor has saved them as RGB or with alpha."""
+        if not self._has_wide_ids:
+            return None
+        if is_edited and (deep := deep_colours(path)) is not None:
+            alpha = read_pixels(path, "RGBA", None, str(path), "save it again")[..., 3]
+            return np.where(np.ptp(deep, axis=2), np.uint16(WHITE_16), deep[..., 0]) * (alpha > 127)
+        return read_ids(path) if has_wide_ids(path) else None
 
     def _label(
         self, ids: np.ndarray, covered: np.ndarray, neighbours: list[np.ndarray]
