@@ -21,7 +21,7 @@ class Task(NamedTuple):
 
     draw: Callable[[int, int, NetworkConfig], Batch]  # generates the batch of a seed and step
     objective: Objective
-    components: int  # that the data has, with the background
+    components: int = 4  # that the data has, with the background
 
 
 class Inputs(NamedTuple):

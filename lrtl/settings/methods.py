@@ -174,11 +174,18 @@ NETWORKS: dict[str, Network | Method] = {
     "kmeans_colour": Method(_CLUSTERS),
     "spectral_colour": Method(_CLUSTERS),
 }
+# In version 0.3.0, a plain `Method` that takes flow or masks was listed here. That still works.
+SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
+REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))
 
 
 def network_entry(name: str | None) -> Network:
     """Look up a network. Components that another program wrote count as predicted from frames."""
-    return Network(*NETWORKS.get(name or "", Method("")))
+    entry = NETWORKS.get(name or "", Method(""))
+    if isinstance(entry, Method) and name in (*SEE_FLOW, *REFINE):
+        kind = _proposer if name in SEE_FLOW else _refiner
+        return kind(*entry, predict="lrtl.compat.networks:predict")
+    return Network(*entry)
 
 
 SYNTHETIC = "synthetic"  # the dataset of runs on synthetic videos

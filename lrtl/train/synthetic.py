@@ -6,6 +6,7 @@ from pkgutil import resolve_name
 import torch
 
 import lrtl
+from lrtl.compat.networks import task_part
 from lrtl.files.formats import FORMAT
 from lrtl.models.interface import Batch, Task
 from lrtl.settings.methods import NETWORKS, network_entry
@@ -51,6 +52,17 @@ def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: Trai
 
 def task_of(network: str) -> Task:
     """Return a network's task on synthetic videos, or raise ValueError if it has none."""
-    task = network_entry(network).task
-    require(task is not None, "network", network, "one that is pretrained on synthetic videos")
-    return resolve_name(str(task))
+    return TASKS[network]
+
+
+class _Tasks(dict[str, Task]):
+    """The tasks that were added by a network's name, and otherwise those of `Network.task`."""
+
+    def __missing__(self, network: str) -> Task:
+        task = network_entry(network).task
+        require(task is not None, "network", network, "one that is pretrained on synthetic videos")
+        return resolve_name(str(task))
+
+
+TASKS = _Tasks()
+__getattr__ = task_part
