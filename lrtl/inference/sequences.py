@@ -28,6 +28,7 @@ from lrtl.motion.windows import rows_of
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.crf import dense_crf
+from lrtl.postprocess.fixed_camera.stretches import index_stretches
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.threads import job_runner
@@ -38,7 +39,7 @@ from lrtl.settings.stages import MergeConfig, ObjectsConfig
 
 logger = logging.getLogger(__name__)
 
-WINDOW_FRAMES = 300  # that a window finishes; each takes about 0.5 MB
+WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
 
 
 def write_foreground(
@@ -131,10 +132,12 @@ def read_window(
 def split_window(whole: Window, config: MergeConfig) -> Iterator[Window]:
     """Read a sequence in overlapping windows, so that memory does not grow with its length.
 
-    The checks for a static scene and for a fixed camera need all of a sequence in one window.
+    The check for a static scene needs all of a sequence in one window.
     """
     count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
-    length = count if config.still or config.fixed_camera == "detect" else WINDOW_FRAMES
+    length = count if config.still else WINDOW_FRAMES
+    if config.fixed_camera == "detect" and count > length + lookahead:
+        whole = replace(whole, numbers=range(count), stretches=index_stretches(whole.frames))
     for start in range(0, max(count - lookahead, 1), length):
         first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
         ahead = lookahead if end < count else 0

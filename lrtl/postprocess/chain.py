@@ -1,7 +1,7 @@
 """The post-processing chain, from small foreground probabilities to masks at the frames' size.
 
-`Chain` lists the steps. It has two drivers: `lrtl.inference.sequences` passes a whole sequence for
-the workflow, and `lrtl.inference.streaming` passes successive windows of a clip.
+`Chain` lists the steps. It has two drivers, which pass successive windows of a video:
+`lrtl.inference.sequences` for the workflow, and `lrtl.inference.streaming` for a clip.
 """
 
 from collections.abc import Iterator

@@ -10,9 +10,10 @@ import torch
 
 from lrtl.commands.components import write_components
 from lrtl.datasets import demo
+from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
-from lrtl.files.images import read_mask
+from lrtl.files.images import encode_jpeg, read_mask
 from lrtl.inference import sequences
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
@@ -24,12 +25,15 @@ from lrtl.masks.merge import extents, merge_components
 from lrtl.models.components import ComponentStore
 from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
+from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import boundaries, static_scene, temporal, threads
 from lrtl.settings.methods import SHIPPED
+from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
 from tests.masks.test_merge import parts_of_duet
+from tests.recordings import DARK, WALKER, record
 from tests.small import NETWORK
 
 
@@ -340,3 +344,22 @@ def test_masks_do_not_depend_on_the_cores(short, flow_of_short, tmp_path, monkey
     alone = masks(1)
     assert alone.any()
     np.testing.assert_array_equal(masks(3), alone)
+
+
+@pytest.mark.long
+def test_a_fixed_camera_is_merged_in_windows(tmp_path, monkeypatch):
+    """The walker rests for longer than a window, so only a survey of all frames finds him there."""
+    places = 40 + 6 * np.r_[:20, [20] * 30, 20:40]
+    frames, truth = record(len(places), lambda t: [(int(places[t]), 130, WALKER, DARK)])
+    named = [(f"{t:05d}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(tmp_path / "video", "own", "video", named, [], {})
+    video, flow = Sequence.open(tmp_path / "video"), tmp_path / "flow.zarr"
+    estimate_flow(video.folder, flow, FlowConfig("dis_fast", (48, 80), (-1, 1), 1, "float32"))
+    moving = truth[:, ::4, ::4] * (places != 160)[:, None, None]
+    store = write_labels(tmp_path / "labels.zarr", video.frames, moving)
+    config = merge_config(affinity="proposals", proposals=store.path, fixed_camera="detect")
+    monkeypatch.setattr(sequences, "WINDOW_FRAMES", 10)
+    unread = sequences.read_window(store, video, FlowStore.open(flow), 1, config)
+    assert max(map(len, sequences.split_window(unread, config))) == 10 + sequences.NEARBY_FRAMES
+    masks = merged(store, video, flow, config, tmp_path / "masks") > 0
+    assert min(map(jaccard, masks, truth > 0)) > 0.8

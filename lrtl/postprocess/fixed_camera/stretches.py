@@ -5,7 +5,8 @@ a change to infrared ends the stretch. Objects, exposure and flashes do not.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from itertools import takewhile
 from typing import NamedTuple
 
@@ -24,7 +25,7 @@ from lrtl.postprocess.fixed_camera.camera import (
     match_exposure,
     to_reference,
 )
-from lrtl.postprocess.window import Stretch, spread_over
+from lrtl.postprocess.window import Pair, Stretch, spread_over
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
 SAMPLES = 24  # frames that a background is estimated from
@@ -211,14 +212,26 @@ class StretchFinder:
             self._compare(frame)
 
 
-def find_stretches(frames: Iterable[np.ndarray]) -> list[Stretch]:
-    """List the stretches of the frames (H, W, 3) uint8 of a shot."""
+def find_stretches(
+    frames: Iterable[np.ndarray], keep: Callable[[Stretch], Stretch] = lambda stretch: stretch
+) -> list[Stretch]:
+    """List the stretches of the frames (H, W, 3) uint8 of a shot, each passed through `keep`."""
     stretches: list[Stretch] = []
-    finder = StretchFinder(stretches.append)
+    finder = StretchFinder(lambda stretch: stretches.append(keep(stretch)))
     for number, frame in enumerate(frames):
         finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
     finder.close()
     return stretches
+
+
+def index_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
+    """List the stretches of a shot. They hold no samples, but read them from the frames."""
+
+    def read(first: int, end: int) -> list[Pair]:
+        starts = (first + t for t in spread_over(end - first - 1, SAMPLES - 2))
+        return [[reduce(frame, WORKING_AREA) for frame in frames[t : t + 2]] for t in starts]
+
+    return find_stretches(frames, lambda one: one._replace(samples=partial(read, *one[:2])))
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:
