@@ -29,7 +29,10 @@ def find_doubts(
         area: the median fraction of the frame that is foreground.
     """
     doubts, agreement = [], scene.get("agreement", 1)
-    is_fixed = 2 * len(frames_of(scene, "fixed_camera")) > frames >= ENOUGH_FRAMES
+    # A few frames show all of the background too, if no object covers a place twice.
+    leaps = scene.get("continuity", 1) < MIN_CONTINUITY
+    has_model = 2 * len(frames_of(scene, "fixed_camera")) > frames
+    is_fixed = has_model and (frames >= ENOUGH_FRAMES or leaps)
     if stability is not None and stability < MIN_STABILITY and not is_fixed:
         doubts.append(
             f"the foreground comes and goes (stability {stability:.2f}, below {MIN_STABILITY})"
@@ -41,7 +44,7 @@ def find_doubts(
             f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
         )
     untracked = stability is None and "continuity" in scene  # masks, but no points on them
-    jumps = scene.get("continuity", 1) < MIN_CONTINUITY or scene.get("matched", 1) < MIN_MATCHED
+    jumps = leaps or scene.get("matched", 1) < MIN_MATCHED
     if (untracked or jumps) and not is_fixed:
         doubts.append("the objects move too far between frames for optical flow")
     if scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene):

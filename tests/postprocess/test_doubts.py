@@ -36,11 +36,11 @@ def test_each_reason_is_named(stability, scene, area, named):
 
 
 @pytest.mark.parametrize(("pan", "step"), [(0, 3), (3, 3), (0, 70), (25, 70)])
-def test_a_burst_is_called_doubtful_if_its_steps_are_large(pan, step, caplog):
+def test_a_burst_is_called_doubtful_exactly_if_its_masks_are_wrong(pan, step, caplog):
     path = np.column_stack([80 + step * np.arange(3), np.full(3, 100)])
     skin = scenes.texture(5, 40, 255) * np.float32([1, 0.35, 0.2])
     frames, truth = scenes.film(scenes.panning(speed=pan), [path], [skin], (26, 18))
     masks = np.asarray(lrtl.segment(frames, cores=1).masks)
-    assert ("doubtful" in caplog.text) == (step == 70)
-    # A fixed camera's background model finds the object all the same.
-    assert (jaccard(masks, truth > 0) < 0.8) == (step == 70 and pan > 0)
+    is_wrong = jaccard(masks, truth > 0) < 0.8
+    # A fixed camera's background model finds the object at any step.
+    assert ("doubtful" in caplog.text) == is_wrong == (step == 70 and pan > 0)
