@@ -27,7 +27,7 @@ from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
 from lrtl.machine.system import require_unix
-from lrtl.machine.timings import timed_job
+from lrtl.machine.timings import TIMINGS, timed_job
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.subcommands import PEOPLE, RULES
 from lrtl.settings.types import explain
@@ -72,7 +72,7 @@ def main() -> int:
     gc.disable()
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # ends as by Ctrl-C
     stated = re.search(r"\s--threads[=\s](\d+)", " ".join(sys.argv))
-    cores = int(stated[1]) if stated else usable_cores()
+    cores = int(stated[1]) if stated else _granted_cores()
     os.environ.update(dict.fromkeys(THREADS, str(cores)))  # before what reads them is imported
     if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
         sys.stdout.reconfigure(errors="backslashreplace")
@@ -80,6 +80,12 @@ def main() -> int:
     status = app.meta(_choose_help(sys.argv[1:]), result_action="return_value") or 0
     gc.freeze()
     return status
+
+
+def _granted_cores() -> int:
+    """Count the threads that Snakemake has given this job; outside a workflow, all usable cores."""
+    granted = os.environ.get("OMP_NUM_THREADS", "") if TIMINGS in os.environ else ""
+    return max(int(granted), 1) if granted.isdecimal() else usable_cores()
 
 
 def _choose_help(words: list[str]) -> list[str]:
@@ -104,6 +110,8 @@ def _run(
     """
     if device:
         os.environ[CHOSEN_DEVICE] = device
+    if device == "cpu":  # so that no library opens a GPU either
+        os.environ["CUDA_VISIBLE_DEVICES"] = ""
     for call in upgrade_command(words):
         if status := _call(call, threads):
             return status
@@ -127,7 +135,7 @@ def _call(words: Sequence[str], threads: int | None) -> int:
     gc.enable()
     if "threads" in signature(function).parameters:
         # After the subcommand, the flag is parsed as the subcommand's own.
-        given.arguments["threads"] = given.arguments.get("threads") or threads or usable_cores()
+        given.arguments["threads"] = given.arguments.get("threads") or threads or _granted_cores()
     try:
         with timed_job(words, given.arguments.get("out")):
             if os.environ.get(GPU_REQUIRED):

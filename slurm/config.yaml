@@ -10,7 +10,7 @@ default-resources:
   # - slurm_partition=PARTITION
 
 set-resources:
-  # These are all rules that use a GPU. Remove the # of what your site needs, in all three blocks.
+  # These are all rules that use a GPU. Remove the # of what your site needs, in all four blocks.
   components: &gpu {
     # gpu_model: a100,
     # slurm_partition: gpu,
@@ -34,7 +34,8 @@ set-resources:
   # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
   # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.
   tracks: &tracks {
-    <<: *pretrained,
+    # gpu_model: "'a100' if 'resources/weights/' in str(input) or 'results/features/' in str(input) else None",
+    # slurm_partition: "'gpu' if 'resources/weights/' in str(input) or 'results/features/' in str(input) else None",
     # runtime: 240,
   }
   tracks_part: *tracks

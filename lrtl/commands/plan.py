@@ -16,6 +16,8 @@ from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.workflow.costs import estimate_job, measured, read_costs
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
+from lrtl.workflow.lengths import describe_guesses
+from lrtl.workflow.preflight import HEADING
 
 SUMMED = ["jobs", "hours", "disk_gb"]
 LARGEST = ["memory_gb", "gpu_memory_gb"]
@@ -37,8 +39,8 @@ def plan(targets: list[str], *, config: tuple[str, ...] = (), profile: str | Non
         *(["--config", *config] if config else []),
     ]
     jobs, notices = read_dry_run([*targets, *options], Path())
-    print(as_text(tabulate(jobs, Path())))
-    if not any(notice.startswith("The preflight") for notice in notices):
+    print(as_text(tabulate(jobs, Path())), *describe_guesses(jobs, Path()), sep="\n")
+    if not any(notice.startswith(HEADING) for notice in notices):
         notices.append("The preflight check found nothing missing.")
     print("", *notices, sep="\n")
 
@@ -113,15 +115,18 @@ def as_text(table: pd.DataFrame) -> str:
         text += (
             f"\nCPU times from elsewhere are scaled by a short measurement of this {processor()}."
         )
-    sums = table.groupby("device")["hours"].sum()
-    total = [
-        f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"
-        for device, hours in sums.items()
-    ]
-    total.append(f"{table['disk_gb'].sum():.1f} GB on disk")
     unknown = table.loc[table["hours"].isna(), "rule"].unique()
     without = f", without the time of {', '.join(unknown)}" if len(unknown) else ""
-    return f"In total: {', '.join(total)}{without}\n\n{text}"
+    return f"In total: {describe_total(table)}{without}\n\n{text}"
+
+
+def describe_total(table: pd.DataFrame) -> str:
+    """Give the time on each kind of device, and the disk space, of a plan."""
+    times = [
+        f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"
+        for device, hours in table.groupby("device")["hours"].sum().items()
+    ]
+    return ", ".join([*times, f"{table['disk_gb'].sum():.1f} GB on disk"])
 
 
 def dry_run(arguments: list[str], folder: Path) -> list[Job]:
@@ -149,7 +154,7 @@ def read_dry_run(arguments: list[str], folder: Path) -> tuple[list[Job], list[st
             raise ValueError(f"snakemake cannot plan {' '.join(arguments)}:\n{text}")
         planned = json.loads(path.read_text())
     jobs = [
-        Job(rule, wildcards, resources, Command(*command), tuple(inputs), tuple(outputs))
-        for rule, wildcards, resources, command, inputs, outputs in planned["jobs"]
+        Job(rule, wildcards, resources, Command(*command), tuple(inputs), tuple(outputs), lengths)
+        for rule, wildcards, resources, command, inputs, outputs, lengths in planned["jobs"]
     ]
     return jobs, planned["notices"]

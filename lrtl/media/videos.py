@@ -168,6 +168,18 @@ def video_times(path: Path) -> Iterator[float]:
             yield from (one.time or 0.0 for one in read_video(path, quiet))
 
 
+def video_length(path: Path) -> int:
+    """Count a video's frames without decoding: by its header if plausible, else by its packets."""
+    try:
+        with open_video(path) as container:
+            stream = shown_stream(container, path)
+            expected = (container.duration or 0) / av.time_base * float(stream.average_rate or 0)
+            is_plausible = abs(stream.frames - expected) < expected / 10
+            return stream.frames if is_plausible else len(index_of(path).starts)
+    except UNDECODABLE as error:
+        raise unreadable(path, reason_of(error)) from error
+
+
 def video_time_source(path: Path) -> TimeSource:
     """Tell from the header of a video where the times of its frames come from."""
     try:

@@ -4,6 +4,7 @@ Each thread works on a frame of its own, which is faster than splitting small op
 Libraries are therefore limited to one thread each while a pool is open.
 """
 
+import os
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -17,6 +18,7 @@ from threadpoolctl import threadpool_limits
 from tqdm import tqdm
 
 from lrtl.machine.clock import Clock
+from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.postprocess.window import SERIAL, Runner
 
@@ -26,12 +28,14 @@ GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in me
 class PoolRunner(Runner):
     """Execute the work of steps on a thread pool, and count its CPU time."""
 
-    def __init__(
-        self, pool: ThreadPoolExecutor, cores: int, clock: Clock, gpu: ThreadPoolExecutor | None
-    ) -> None:
-        self.pool, self.cores, self.clock, self.gpu = pool, cores, clock, gpu
+    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
+        self.pool, self.cores, self.clock = pool, cores, clock
         # Concurrent operations on Apple's GPUs can abort the process.
-        self.turn = Lock() if device().type == "mps" else nullcontext()
+        self.turn = Lock() if _is_apple() else nullcontext()
+        # These threads start at their first use. `device` makes the GPU the current one of each.
+        self.gpu = ThreadPoolExecutor(
+            1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (threadpool_limits(1), device())
+        )
 
     def timed(self, stage: str, function: Callable) -> Callable:
         """Wrap a function so that its CPU time counts towards a stage."""
@@ -43,12 +47,12 @@ class PoolRunner(Runner):
 
     def on_device(self, function: Callable) -> Callable:
         """Wrap a function that runs a network, so that at most `GPU_THREADS` threads use a GPU."""
-        if (gpu := self.gpu) is None:
+        if device().type == "cpu":
             return function
 
         def on_gpu(*arguments: object) -> object:
             with self.turn:
-                return gpu.submit(function, *arguments).result()
+                return self.gpu.submit(function, *arguments).result()
 
         return on_gpu
 
@@ -63,22 +67,23 @@ class PoolRunner(Runner):
             torch.set_num_threads(1)
 
 
+def _is_apple() -> bool:
+    """Tell whether Apple's GPU is the device, without opening any. It is never the default."""
+    return os.environ.get(CHOSEN_DEVICE, "").startswith("mps")
+
+
 @contextmanager
 def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
     # OpenMP's limit applies only to the thread that sets it.
     pool = ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1))
-    gpu = None
-    if device().type != "cpu":  # `device` also makes the GPU the current one of a thread
-        threads = 1 if device().type == "mps" else GPU_THREADS
-        gpu = ThreadPoolExecutor(threads, "lrtl-gpu", lambda: (threadpool_limits(1), device()))
+    runner = PoolRunner(pool, cores, clock)
     with ONE_THREAD:
         try:
-            yield PoolRunner(pool, cores, clock, gpu)
+            yield runner
         finally:
             pool.shutdown(cancel_futures=True)
-            if gpu:
-                gpu.shutdown()
+            runner.gpu.shutdown()
 
 
 def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:

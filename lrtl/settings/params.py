@@ -18,6 +18,11 @@ def given(*names: str) -> PerJob:
     return of
 
 
+def device_flag(_wildcards: Any, resources: Any) -> str:
+    """Keep a job on the CPU unless it has asked for a GPU, which another job may be using."""
+    return "" if resources.get("gpu") or resources.get("gres") else flag("device", "cpu")
+
+
 def each_of(name: str, values: Iterable[str]) -> str:
     """Repeat a flag for each value, as `--name=value`, so that values may begin with a dash."""
     return " ".join(flag(name, value) for value in values)

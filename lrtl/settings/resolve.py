@@ -26,6 +26,8 @@ WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
 AS_PAPER = "_as_paper"
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored")  # keys that change them
 
+Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
+
 
 def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[str, dict]:
     """Settings of a data set's stages, and of an experiment's from training on.
@@ -41,28 +43,40 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
     Raises:
         ValueError: an unknown preset, data set, experiment or store; the known ones are listed.
     """
-    preset = config["preset"]
-    lacks_features = preset in ("laptop", "lrtl") and dataset in WITHOUT_FEATURES
-    if lacks_features:
-        preset = "cpu"
-    layers = [config, _look_up(config, "presets", preset), _of_dataset(config, dataset)]
-    layers += _layers_of(config, experiment) if experiment else []
+    layers = [layer for _, layer in named_layers(config, dataset, experiment)]
     settings = {
         name: {key: value for layer in layers for key, value in (layer.get(name) or {}).items()}
         for name in SECTIONS
     }
-    if lacks_features and settings["merge"]["affinity"] == "attention":
+    if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"
     return settings
 
 
-def _layers_of(config: dict, experiment: str) -> list[dict]:
-    """The layers of an experiment, with the settings of the stores that it names."""
-    layers = []
-    for stated in _stated(config, experiment):
-        stores = {k: store_overlay(config, k, stated[k]) for k in METHODS if stated.get(k)}
-        layers += [stated | stores, at_preset(config, stated)]
+def _lacks_features(config: dict, dataset: str) -> bool:
+    return config["preset"] in ("laptop", "lrtl") and dataset in WITHOUT_FEATURES
+
+
+def named_layers(config: dict, dataset: str, experiment: str | None = None) -> list[Layer]:
+    """List the layers that `resolve` puts together, from the lowest to the one that wins."""
+    preset = "cpu" if _lacks_features(config, dataset) else config["preset"]
+    layers: list[Layer] = [
+        ((), config),
+        (("presets", preset), _look_up(config, "presets", preset)),
+        (("datasets", dataset), _of_dataset(config, dataset)),
+    ]
+    for name, stated in _stated(config, experiment) if experiment else []:
+        layers.append((("experiments", name), {k: stated[k] for k in stated if k not in METHODS}))
+        layers += [store_layer(config, kind, stated[kind]) for kind in METHODS if stated.get(kind)]
+        for key, own in stated.get("presets", {}).items():
+            if own is at_preset(config, stated):
+                layers.append((("experiments", name, "presets", key), own))
     return layers
+
+
+def store_layer(config: dict, kind: str, name: str) -> Layer:
+    """Return the layer of a named store of flow or tracks."""
+    return ("stores", kind, name), {kind: store_overlay(config, kind, name)}
 
 
 def at_preset(config: dict, experiment: dict) -> dict:
@@ -104,7 +118,7 @@ def as_paper(config: dict, experiment: str) -> str:
 
 def _merge_of(config: dict, experiment: str) -> dict:
     """What an experiment says of merging at any preset."""
-    layers = (layer.get("merge", {}) for layer in _stated(config, experiment))
+    layers = (layer.get("merge", {}) for _, layer in _stated(config, experiment))
     return {key: value for layer in layers for key, value in layer.items()}
 
 
@@ -123,12 +137,12 @@ def merged_as_papers(config: dict) -> dict[str, dict]:
 def stores_of(config: dict, dataset: str, experiment: str | None = None) -> dict[str, str]:
     """Names of the stores of flow and of tracks: the data set's methods, unless named."""
     usual, named = resolve(config, dataset), {}
-    for layer in _stated(config, experiment) if experiment else []:
+    for _, layer in _stated(config, experiment) if experiment else []:
         named |= {kind: layer[kind] for kind in METHODS if layer.get(kind)}
     return {kind: usual[kind][method] for kind, (method, _) in METHODS.items()} | named
 
 
-def _stated(config: dict, experiment: str) -> list[dict]:
+def _stated(config: dict, experiment: str) -> list[tuple[str, dict]]:
     """What an experiment states, behind what those state whose networks it merges.
 
     A training that begins with another one's weights has its network, too.
@@ -136,8 +150,8 @@ def _stated(config: dict, experiment: str) -> list[dict]:
     stated = _look_up(config, "experiments", experiment)
     before = _stated(config, stated["of"]) if stated.get("of") else []
     if stated.get("start"):
-        before = [_network_of(layer) for layer in _stated(config, stated["start"])]
-    return [*before, stated]
+        before = [(name, _network_of(layer)) for name, layer in _stated(config, stated["start"])]
+    return [*before, (experiment, stated)]
 
 
 def _network_of(stated: dict) -> dict:

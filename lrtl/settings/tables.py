@@ -136,6 +136,16 @@ class Tables:
         methods, videos = self.config["movi_methods"], range(self.config["movi_videos"])
         return lambda job: expand(pattern, dataset=job.dataset, method=methods, video=videos)
 
+    def shares(self, job: Any) -> list[str]:
+        """Input: the files that complete the runs on a user's folder for `lrtl predict`."""
+        dataset = job.dataset
+        rows = self.config["tables"].get(dataset, []) if self.paths.is_folder(job) else []
+        trained = [name for name in rows if run_of(self.config, dataset, name) == (dataset, name)]
+        seeds = run_seeds(self.config, dataset)
+        return [
+            f"results/foreground/{dataset}/{n}/seed{seed}.csv" for n in trained for seed in seeds
+        ]
+
     def products(self, dataset: str, _job: Any = None) -> list[str]:
         """List all outputs of a dataset: each run's masks, objects and pictures, and the tables."""
         if dataset in RIGID:

@@ -78,7 +78,8 @@ class Links:
         return motion.astype(np.float32), cv2.invertAffineTransform(motion).astype(np.float32)
 
     def _surfaces(self, key: int) -> Surfaces:
-        tokens = torch.tensor(self.features.read(key, "tokens")[0], device=device())
+        where = "cpu" if device().type == "mps" else device()  # MPS may lack border padding
+        tokens = torch.tensor(self.features.read(key, "tokens")[0], device=where)
         grid = CELLS * tokens.shape[1], CELLS * tokens.shape[2]
         adjacent = [t for t in (key - 1, key + 1) if 0 <= t <= self.keys[-1]]
         steps = [of_cells(self.step(key, t), grid, tokens.device)[:2] for t in adjacent]

@@ -31,10 +31,11 @@ from lrtl.compat.commands import upgrade_rule_names
 from lrtl.datasets.listing import LayoutError
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
+from lrtl.settings.overridden import Keys, warn_of_overridden
 from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
-from lrtl.workflow.call import Call, before_jobs
+from lrtl.workflow.call import Call, before_jobs, settings_used
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted
@@ -104,6 +105,7 @@ class Adapter:
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
         self.running: set[Any] = set()
+        self.stated: dict[Keys, Any] = {}  # the user's own settings
         self.has_judged = self.has_begun = self.is_draining = False
 
     @property
@@ -187,6 +189,9 @@ class Adapter:
             jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
             with as_workflow_error():
+                if self.stated and not self.has_begun:
+                    uses = settings_used(workflow.config, self.described.values(), jobs)
+                    warn_of_overridden(self.stated, uses)
                 before_jobs(self._call(), jobs, self.cache, [*planned.values()])
                 if self.writes and workflow.non_local_exec:
                     quoting.check_executor(workflow)

@@ -3,15 +3,27 @@
 import json
 import logging
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from lrtl.machine.cores import GPU_FOUND
+from lrtl.settings.overridden import Use
+from lrtl.settings.resolve import METHODS, named_layers, resolve, store_layer
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.jobs import PLAN_FILE, Job
+from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
 from lrtl.workflow.preflight import preflight, report
+
+SECTIONS_READ = {  # by subcommand
+    **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
+    "train": ("samples", "network", "losses", "training"),
+    "train-synthetic": ("network", "training"),
+    "adapt": ("training",),
+    "exact-segment": ("movi",),
+    "feasibility": ("feasibility",),
+}
 
 logger = logging.getLogger(__name__)
 
@@ -46,6 +58,24 @@ def collect_warnings() -> None:
         logging.getLogger("lrtl").addHandler(WARNINGS)
 
 
+def settings_used(
+    config: dict[str, Any], jobs: Iterable[Job], planned: Iterable[Job]
+) -> Iterator[Use]:
+    """List the sections of the settings that jobs read, once for all sequences and seeds."""
+
+    def kind(job: Job) -> tuple[str, ...]:
+        names = "dataset", "experiment", job.command.verb  # a store's wildcard is its subcommand
+        return job.command.verb, *(job.wildcards.get(name, "") for name in names)
+
+    kinds = dict.fromkeys(map(kind, jobs), False) | dict.fromkeys(map(kind, planned), True)
+    for (subcommand, dataset, experiment, store), is_planned in sorted(kinds.items()):
+        for section in SECTIONS_READ.get(subcommand, ()):
+            layers = named_layers(config, dataset, experiment)
+            if store and store != resolve(config, dataset)[section][METHODS[section][0]]:
+                layers.append(store_layer(config, section, store))
+            yield Use(section, layers, is_planned)
+
+
 def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence[Job]) -> None:
     """Check the machine and give notice.
 
@@ -58,6 +88,7 @@ def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence
     Raises:
         ValueError: the jobs cannot run here.
     """
+    jobs = with_lengths(jobs)
     findings = preflight(jobs, call.on_cluster, call.conda)
     if any(finding.fatal for finding in findings) and call.preflight and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."

@@ -7,7 +7,6 @@ FLOPs and GPU memory are traced on meta tensors by `python -m tests.device.costs
 """
 
 import csv
-import json
 import math
 import re
 import shlex
@@ -19,12 +18,10 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.datasets import clips
-from lrtl.datasets.folder import Folder
-from lrtl.datasets.registry import DATASETS
 from lrtl.machine.timings import Timing
 from lrtl.settings.params import PerJob
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.lengths import count_frames
 
 METHOD_FLAGS = {
     "fetch": "name",
@@ -36,6 +33,7 @@ METHOD_FLAGS = {
     "merge": "affinity",
 }
 PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare")
+PER_FRAME += ("score", "score-selection")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
@@ -178,22 +176,20 @@ def amount(job: Job, folder: Path = Path()) -> float:
     share = 1 / int(command.value("part", "1/1").partition("/")[2])
     match command.verb:
         case "flow":
-            return share * _frames(job, folder) * len(command.flags["gaps"]) * load(command)
+            return share * count_frames(job, folder) * len(command.flags["gaps"]) * load(command)
         case "features":
-            return _frames(job, folder) * load(command)
+            return count_frames(job, folder) * load(command)
         case "tracks":
             window = 2 * command.number("radius") + 1
-            return share * _frames(job, folder) * _points(command) * window / 1e6
+            return share * count_frames(job, folder) * _points(command) * window / 1e6
         case "train":
             is_unet = command.value("network").startswith("unet") and not job.uses_gpu
             wider = max(command.number("width") / 16, 1) ** 2 if is_unet else 1
             return command.number("steps") * load(command) * wider
         case "train-synthetic" | "adapt":
             return command.number("steps")
-        case "score" | "score-selection":
-            return sum(_frames(job, folder, name) for name in command.value("names").split(","))
         case verb:
-            return _frames(job, folder) if verb in PER_FRAME else 1
+            return count_frames(job, folder) if verb in PER_FRAME else 1
 
 
 def load(command: Command) -> float:
@@ -217,17 +213,6 @@ def _points(command: Command) -> float:
     return _pixels(command, "size") / command.number("stride") ** 2
 
 
-def _frames(job: Job, folder: Path, sequence: str | None = None) -> int:
-    """Count the frames of a sequence if it is prepared or a user's clip, else take the average."""
-    dataset, name = job.wildcards.get("dataset", ""), sequence or job.wildcards.get("sequence", "")
-    about = folder / "results/datasets" / dataset / name / "sequence.json"
-    if about.exists():
-        return len(json.loads(about.read_text())["frames"])
-    if dataset == clips.NAME:
-        return clips.Shot.open(folder / clips.archive_of(name)).length
-    return DATASETS.get(dataset, Folder).LENGTH
-
-
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
     """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
 
@@ -241,7 +226,7 @@ def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict
             if _kind(command) == kind:
                 path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
                 wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
-                earlier = job._replace(wildcards=wildcards, command=command)
+                earlier = job._replace(wildcards=wildcards, command=command, lengths={})
                 then, now = (_size(one, folder) for one in (earlier, job))
                 taken = timing.seconds if job.uses_gpu else timing.cpu_seconds or timing.seconds
                 seconds.append(taken * (now / then if then else 1))

@@ -11,7 +11,7 @@ from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
-WITHOUT_EFFECT = ("threads", "mirror", "part", *PACE)  # flags that leave the output the same
+WITHOUT_EFFECT = ("threads", "device", "mirror", "part", *PACE)  # an output stays current
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
@@ -90,6 +90,7 @@ class Job(NamedTuple):
     command: Command
     inputs: tuple[str, ...] = ()
     outputs: tuple[str, ...] = ()
+    lengths: Mapping[str, int] = {}  # frames of its sequences that are not prepared yet
 
     @property
     def name(self) -> str:

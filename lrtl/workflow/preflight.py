@@ -19,6 +19,7 @@ from lrtl.settings.methods import TRACKERS
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
 from lrtl.workflow.jobs import TRAINING, Command, Job
 
+HEADING = "The preflight check found:"
 MAX_CPU_HOURS = 48
 BFLOAT16_CAPABILITY = 8.0  # Ampere
 NETWORK_EFFICIENCY = 0.5  # the speed of a network relative to a large matrix product
@@ -55,7 +56,7 @@ def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False
 
 def report(findings: Sequence[Finding]) -> str:
     """Put all findings into one message."""
-    lines = ["The preflight check found:"]
+    lines = [HEADING]
     for finding in sorted(findings, key=lambda one: not one.fatal):
         lines += [f"- {'' if finding.fatal else 'Warning: '}{finding.problem}"]
         lines += [f"    {line}" for line in f"Fix: {finding.fix}".splitlines()]
@@ -102,6 +103,8 @@ def _check_cluster_build(conda: bool) -> Iterator[Finding]:
 
 def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     chosen = os.environ.get(CHOSEN_DEVICE, "")
+    if chosen.startswith("mps") and any(job.command.verb == "train" for job in jobs):
+        yield Finding(f"Training needs float64, which {chosen} lacks.", f"set {CHOSEN_DEVICE}=cpu")
     if chosen and not chosen.startswith("cuda"):
         return
     try:
@@ -198,7 +201,7 @@ def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:
         free = shutil.disk_usage(folder).free / 1e9
         if size > free:
             problem = f"The jobs write about {size:.1f} GB, and {folder} has {free:.1f} GB free."
-            yield Finding(problem, "free some space, or work elsewhere with `--directory FOLDER`")
+            yield Finding(problem, "free some space,\nor work elsewhere with `--directory FOLDER`")
 
 
 def _new_gigabytes(job: Job) -> float:

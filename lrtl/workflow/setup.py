@@ -13,6 +13,7 @@ from lrtl.machine.timings import FOLDER, TIMINGS
 from lrtl.settings.config import check
 from lrtl.settings.layers import layered
 from lrtl.settings.loading import user_config
+from lrtl.settings.overridden import read_stated
 from lrtl.settings.resolve import merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
@@ -37,20 +38,26 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     _hide_password(workflow, stated)
     config |= stated
     attach(workflow, stated)
+    if workflow.is_main_process:
+        given = workflow.config_settings
+        files = [*_own_file(workflow), *given.configfiles]
+        workflow.lrtl_adapter.stated = read_stated(files, given.config)
+
+
+def _own_file(workflow: Any) -> list[Path]:
+    own = user_config(Path()) or user_config(Path(str(workflow.basedir)))
+    return [own] if own else []
 
 
 def _read_config(workflow: Any) -> dict[str, Any]:
-    given = workflow.config_settings
-    own = user_config(Path()) or user_config(Path(str(workflow.basedir)))
-    files = [*([own] if own else []), *given.configfiles]
+    given, own = workflow.config_settings, _own_file(workflow)
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
-    stated = layered(root, files, given.config)
+    stated = layered(root, [*own, *given.configfiles], given.config)
     check(stated)
     if is_macos():
         _refuse_names_that_differ_in_case([*stated["datasets"], *DATASETS])
     stated["experiments"] |= merged_as_papers(stated)
-    if own:
-        workflow.configfiles.append(own)  # reports show it, and remote jobs receive it
+    workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
     return stated
 
 

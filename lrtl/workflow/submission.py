@@ -40,6 +40,9 @@ class Submission:
     def share(self, jobs: Iterable[Job]) -> None:
         """Store the config and the commands of jobs, and have Snakemake pass them on."""
         workflow, given = self.workflow, self.workflow.config_settings
+        # A node is started with all of its cores, so it needs the limit of this call's jobs.
+        granted = workflow.resource_settings
+        granted.max_threads = min(filter(None, (granted.cores, granted.max_threads)), default=None)
         # Without a shared folder, jobs get an archive of the files as they are now.
         if SHARED_FOLDER.issubset(workflow.storage_settings.shared_fs_usage):
             settings, overrides = self._folder / "settings.json", self._folder / "overrides.json"

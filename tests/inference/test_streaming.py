@@ -169,6 +169,7 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
 def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
     users, propose = set(), proposals.propose_by_gaps
     monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.postprocess.threads._is_apple", lambda: kind == "mps")
     monkeypatch.setattr(
         proposals, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
     )
@@ -179,6 +180,7 @@ def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
 @pytest.mark.parametrize(("kind", "waits"), [("meta", False), ("mps", True)])
 def test_apple_s_gpu_runs_no_network_beside_a_large_one(monkeypatch, kind, waits):
     monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.postprocess.threads._is_apple", lambda: kind == "mps")
     with open_pool(2, Clock()) as runner:
         with runner.all_cores():
             small = runner.pool.submit(runner.on_device(int), "7")

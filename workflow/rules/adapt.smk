@@ -38,6 +38,7 @@ rule adapt:
         mem_mb=memory(4000 if not ON_GPU else 16000),
         runtime=time_limit("adapt", paths.flags("training"), ON_GPU),
     params:
+        device=device_flag,
         settings=paths.flags("training"),
         pace=paths.pace,
         gap=paths.other_gap,
@@ -58,5 +59,6 @@ rule adapt:
             {params.gap} \
             {params.composes} \
             {params.read} \
+            {params.device} \
             2>&1 | tee {log:q}
         """

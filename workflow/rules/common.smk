@@ -8,8 +8,9 @@ from itertools import chain
 
 from lrtl.commands.jobs import own_paths
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
+from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
-from lrtl.settings.params import each_of, folder_of, given, memory
+from lrtl.settings.params import device_flag, each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
 from lrtl.workflow import adapter
@@ -28,7 +29,9 @@ os.environ.update(own_paths())
 # work in order.
 shell.prefix("set -euo pipefail; export TQDM_MININTERVAL=30; trap '' TERM; ")
 
+# Whether jobs that run a large network ask for a GPU. `device_flag` keeps all others off it.
 ON_GPU = config["presets"][config["preset"]].get("gpu", False)
+ON_GPU |= os.environ.get(CHOSEN_DEVICE, "") not in ("", "cpu")
 STARTED = time.time()
 MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
@@ -40,7 +43,7 @@ SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 def cores_per_sequence(job):
     """Share the cores of a local call among a dataset's sequences. A cluster's job has one."""
     granted = workflow.resource_settings
-    cores = 1 if granted.nodes else granted.cores or 1
+    cores = 1 if granted.nodes or workflow.remote_exec else granted.cores or 1
     parts = config["split"] if job.get("part") else 1
     share = cores // (parts * count_sequences(job.dataset))
     return min(max(share, 1), MAX_THREADS)

@@ -69,6 +69,7 @@ rule speed:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime="20m",
     params:
+        device=device_flag,
         read=given("backbone_weights", "masks"),
         adapt=paths.adapt,
     shell:
@@ -81,6 +82,7 @@ rule speed:
             --threads {threads} \
             {params.read} \
             {params.adapt} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

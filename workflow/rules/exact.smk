@@ -50,6 +50,7 @@ rule exact_segment:
         mem_mb=memory(lambda wildcards: 16000 if wildcards.dataset == "movi" else 2000),
         runtime=lambda wildcards: "2d" if wildcards.dataset == "movi" else "2h",
     params:
+        device=device_flag,
         settings=paths.flags("movi"),
     shell:
         r"""
@@ -59,6 +60,7 @@ rule exact_segment:
             --out {output:q} \
             --threads {threads} \
             {params.settings} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

@@ -26,6 +26,7 @@ rule features:
         mem_mb=memory(4000 if ON_GPU else 2000),
         runtime="2h",
     params:
+        device=device_flag,
         encoded=lambda job: job.fraction.replace("-", "--encoded-fraction="),
     shell:
         r"""
@@ -36,5 +37,6 @@ rule features:
             --size {wildcards.height} {wildcards.width} \
             --threads {threads} \
             {params.encoded} \
+            {params.device} \
             2>&1 | tee {log:q}
         """

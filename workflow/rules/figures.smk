@@ -41,6 +41,7 @@ rule refinement_sheet:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime="20m",
     params:
+        device=device_flag,
         read=given("backbone_weights", "masks"),
         adapt=paths.adapt,
     shell:
@@ -52,5 +53,6 @@ rule refinement_sheet:
             --threads {threads} \
             {params.read} \
             {params.adapt} \
+            {params.device} \
             2>&1 | tee {log:q}
         """

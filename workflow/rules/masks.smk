@@ -30,6 +30,7 @@ rule components:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime=time_limit("components", paths.adapt, ON_GPU),
     params:
+        device=device_flag,
         read=given("backbone_weights", "features", "flow", "masks"),
         gap=paths.gap,
         adapt=paths.adapt,
@@ -45,6 +46,7 @@ rule components:
             {params.gap} \
             {params.adapt} \
             {params.mirrored} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 
@@ -79,6 +81,7 @@ rule merge:
         mem_mb=memory(4000 if ON_GPU else 2000),
         runtime=time_limit("merge", paths.flags("merge"), merge_gpu),
     params:
+        device=device_flag,
         settings=paths.flags("merge"),
         gap=paths.gap,
         read=given(
@@ -100,6 +103,7 @@ rule merge:
             {params.settings} \
             {params.gap} \
             {params.read} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

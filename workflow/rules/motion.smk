@@ -3,7 +3,9 @@
 
 tracker_of = partial(paths.method, "tracks")
 flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
-tracks_gpu = lambda wildcards: int(ON_GPU and bool(tracker_of(wildcards).weights))
+tracks_gpu = lambda job: int(
+    ON_GPU and bool(tracker_of(job).weights or paths.matched(job))
+)
 tracks_memory = lambda job: (
     16000 if tracker_of(job).weights else 4000 if paths.matched(job) else 2000
 )
@@ -28,6 +30,7 @@ rule flow:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime=time_limit("flow", paths.flags("flow"), flow_gpu, config["split"]),
     params:
+        device=device_flag,
         settings=paths.flags("flow"),
         weights=given("weights"),
         store=lambda wildcards, output: output[0],
@@ -40,6 +43,7 @@ rule flow:
             --threads {threads} \
             {params.settings} \
             {params.weights} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 
@@ -56,6 +60,7 @@ use rule flow as flow_part with:
     benchmark:
         "benchmarks/flow/{dataset}/{sequence}/{flow}.part{part}.tsv"
     params:
+        device=device_flag,
         settings=paths.flags("flow"),
         weights=given("weights"),
         store="results/flow/{dataset}/{sequence}/{flow}.zarr",
@@ -81,6 +86,7 @@ rule tracks:
         mem_mb=memory(tracks_memory),
         runtime=time_limit("tracks", paths.flags("tracks"), tracks_gpu, config["split"]),
     params:
+        device=device_flag,
         settings=paths.flags("tracks"),
         read=given("weights", "sequence", "features"),
         store=lambda wildcards, output: output[0],
@@ -93,6 +99,7 @@ rule tracks:
             --threads {threads} \
             {params.settings} \
             {params.read} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 
@@ -110,6 +117,7 @@ use rule tracks as tracks_part with:
     benchmark:
         "benchmarks/tracks/{dataset}/{sequence}/{tracks}.part{part}.tsv"
     params:
+        device=device_flag,
         settings=paths.flags("tracks"),
         read=given("weights", "sequence", "features"),
         store="results/tracks/{dataset}/{sequence}/{tracks}.zarr",

@@ -59,6 +59,7 @@ rule score_selection:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime="1h",
     params:
+        device=device_flag,
         data=lambda wildcards, input: folder_of(input.sequences),
         objects=lambda wildcards, input: folder_of(input.objects),
         names=lambda wildcards: ",".join(paths.sequences(wildcards.dataset, True)),
@@ -76,6 +77,7 @@ rule score_selection:
             --out {output:q} \
             --threads {threads} \
             {params.published} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

@@ -35,6 +35,7 @@ rule stills:
         mem_mb=memory(8000 if ON_GPU else 2000),
         runtime="4h",
     params:
+        device=device_flag,
         published=given("backbone_weights"),
     shell:
         r"""
@@ -50,6 +51,7 @@ rule stills:
             --seed {wildcards.seed} \
             --threads {threads} \
             {params.published} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

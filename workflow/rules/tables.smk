@@ -13,6 +13,7 @@ rule table:
             "results/masks/{dataset}/{experiment}/seed{seed}/{sequence}",
             needed=paths.is_folder,
         ),
+        shares=tables.shares,
     output:
         table="results/{dataset}_table.csv",
         summary="results/{dataset}_table.md",

@@ -54,6 +54,7 @@ rule train:
             "train", paths.flags("samples", "network", "training"), ON_GPU
         ),
     params:
+        device=device_flag,
         settings=paths.flags("samples", "network", "losses", "training"),
         pace=paths.pace,
         gaps=paths.gaps,
@@ -71,6 +72,7 @@ rule train:
             {params.pace} \
             {params.gaps} \
             {params.read} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 
@@ -106,6 +108,7 @@ rule train_synthetic:
             "train-synthetic", paths.flags("network", "training"), ON_GPU
         ),
     params:
+        device=device_flag,
         settings=paths.flags("network", "training"),
         pace=paths.pace,
         read=given("backbone_weights"),
@@ -119,6 +122,7 @@ rule train_synthetic:
             {params.settings} \
             {params.pace} \
             {params.read} \
+            {params.device} \
             2>&1 | tee {log:q}
         """
 

@@ -1,0 +1,92 @@
+"""Warn of a user's settings that have no effect, because a higher layer overrides them."""
+
+import logging
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from lrtl.compat.config import migrate
+from lrtl.settings.layers import ROOT, layered, overlay, read_yaml
+from lrtl.settings.resolve import AS_PAPER, Layer
+
+Keys = tuple[str, ...]  # the place of a value in the config
+FLAGS = ("flags",)  # stands for the place of the layer that flags make
+
+logger = logging.getLogger(__name__)
+
+
+class Use(NamedTuple):
+    """A section of the settings, as one kind of job reads it."""
+
+    section: str
+    layers: Sequence[Layer]
+    is_planned: bool = True  # else its outputs are finished
+
+
+def read_stated(files: Iterable[Path], overrides: Mapping[str, Any]) -> dict[Keys, Any]:
+    """Read the values that a user has written, including those that repeat a default."""
+    stated: dict[Keys, Any] = {}
+    for layer in (*map(read_yaml, files), overlay({}, overrides)):
+        stated |= _leaves(migrate(layer, layer.get("preset"))[0])
+    return stated
+
+
+def warn_of_overridden(stated: Mapping[Keys, Any], uses: Iterable[Use]) -> None:
+    """Log a warning for each stated setting that a layer overrides, and name that layer.
+
+    A setting that applies to some uses is mentioned only while one of the others is planned.
+    """
+    winners: dict[Keys, dict[Keys, Any]] = defaultdict(dict)
+    applied, planned = set[Keys](), set[Keys]()
+    for use in uses:
+        values = [*_values(use)]
+        final = {keys[-1]: (keys, value) for keys, value in values}
+        for keys, value in (one for one in values if one[0] in stated):
+            winner, used = final[keys[-1]]
+            if used == value:
+                applied.add(keys)
+            elif not _is_deliberate(stated, keys, winner):
+                winners[keys][winner] = used
+                planned |= {keys} if use.is_planned else set()
+    for keys in sorted(winners.keys() - (applied - planned)):
+        others = ", and by ".join(_describe(*winner) for winner in winners[keys].items())
+        logger.warning(
+            f"Your setting {_describe(keys, stated[keys])} is overridden "
+            f"{'for some outputs ' * (keys in applied)}by {others}. To apply it, set it there."
+        )
+
+
+def _describe(keys: Keys, value: Any) -> str:
+    if keys[:1] == FLAGS:
+        return f"a flag of this command, which sets {value}"
+    return f"{'.'.join(keys)}: {value}"
+
+
+def _values(use: Use) -> Iterator[tuple[Keys, Any]]:
+    for place, layer in use.layers:
+        section = place if place[:1] == ("stores",) else (*place, use.section)
+        if place and place[-1].endswith(AS_PAPER):
+            section = ("paper_merge",)
+        yield from (((*section, k), value) for k, value in (layer.get(use.section) or {}).items())
+
+
+def _is_deliberate(stated: Mapping[Keys, Any], loser: Keys, winner: Keys) -> bool:
+    """Tell whether a user wrote both values, other than by editing a copy of the defaults."""
+    if winner not in stated:
+        return False
+    return stated[winner] != _shipped().get(winner) or stated[loser] == _shipped().get(loser)
+
+
+@cache
+def _shipped() -> dict[Keys, Any]:
+    return dict(_leaves(layered(ROOT)))
+
+
+def _leaves(config: Mapping[str, Any], above: Keys = ()) -> Iterator[tuple[Keys, Any]]:
+    for key, value in config.items():
+        if isinstance(value, Mapping):
+            yield from _leaves(value, (*above, key))
+        else:
+            yield (*above, key), value

@@ -1,0 +1,73 @@
+"""The number of frames that a planned job will work on."""
+
+import json
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from lrtl.datasets import clips
+from lrtl.datasets.folder import Folder
+from lrtl.datasets.listing import frames_in
+from lrtl.datasets.registry import DATASETS
+from lrtl.media.videos import video_length
+from lrtl.workflow.jobs import Job
+
+MAX_NAMED = 3  # sequences in a message
+
+
+def with_lengths(jobs: Sequence[Job]) -> list[Job]:
+    """Give jobs the lengths of the user's videos and folders that some of them will prepare."""
+    lengths: dict[str, dict[str, int]] = defaultdict(dict)
+    for job in jobs:
+        dataset, source = job.command.value("dataset"), Path(job.command.value("archive"))
+        if job.command.verb == "prepare" and dataset not in DATASETS:
+            with suppress(OSError, ValueError):  # the job itself reports this
+                count = len(frames_in(source)) if source.is_dir() else video_length(source)
+                lengths[dataset][job.command.value("sequence")] = count
+
+    def of(job: Job) -> dict[str, int]:
+        known = lengths[job.wildcards.get("dataset", "")]
+        return {name: known[name] for name in _sequences(job) if name in known}
+
+    return [job._replace(lengths=of(job)) for job in jobs]
+
+
+def count_frames(job: Job, folder: Path) -> int:
+    """Count the frames of a job's sequences. An unknown length is its dataset's average."""
+    average = DATASETS.get(job.wildcards.get("dataset", ""), Folder).LENGTH
+    return sum(_length(job, folder, name) or average for name in _sequences(job))
+
+
+def describe_guesses(jobs: Iterable[Job], folder: Path) -> list[str]:
+    """Say what the estimates of jobs assume about their sequences."""
+    named = {(j.wildcards.get("dataset", ""), j.wildcards.get("sequence", "")): j for j in jobs}
+    unknown: dict[str, list[str]] = defaultdict(list)
+    for (dataset, name), job in sorted(named.items()):
+        if name and not _length(job, folder, name):
+            unknown[dataset].append(name)
+    lines = []
+    for dataset, names in unknown.items():
+        more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
+        lines.append(
+            f"The plan assumes {DATASETS.get(dataset, Folder).LENGTH} frames for each sequence of "
+            f"{dataset} whose length is not known yet: {', '.join(names[:MAX_NAMED])}{more}."
+        )
+    if any(name and dataset not in DATASETS for dataset, name in named):
+        lines.append("The costs of frames and masks are for 854 x 480 pixels, and grow with size.")
+    return lines
+
+
+def _sequences(job: Job) -> list[str]:
+    names = job.command.value("names")
+    return names.split(",") if names else [job.wildcards.get("sequence", "")]
+
+
+def _length(job: Job, folder: Path, name: str) -> int | None:
+    dataset = job.wildcards.get("dataset", "")
+    if name in job.lengths:
+        return job.lengths[name]
+    if dataset == clips.NAME and (folder / clips.archive_of(name)).exists():
+        return clips.Shot.open(folder / clips.archive_of(name)).length
+    about = folder / "results/datasets" / dataset / name / "sequence.json"
+    return len(json.loads(about.read_text())["frames"]) if about.exists() else None
