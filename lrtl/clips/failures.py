@@ -1,8 +1,10 @@
 """Collect the errors of single clips, so that one bad clip does not stop the others."""
 
 import errno
+import os
 from collections.abc import Generator
 from contextlib import contextmanager
+from pathlib import Path
 
 DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EROFS)  # would hit every further clip too
 
@@ -10,14 +12,19 @@ DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EROFS)  # would hit every furth
 class Failures(list[Exception]):
     """The errors of a call so far."""
 
+    def __init__(self) -> None:
+        self.by_clip: dict[str, str] = {}  # the messages of some errors, by absolute path
+
     @contextmanager
-    def caught(self, name: str | None = None) -> Generator[None]:
+    def caught(self, name: str | None = None, clip: Path | None = None) -> Generator[None]:
         """Keep the error of a `with` block and continue; `name` is put before its message."""
         try:
             yield
         except (ValueError, OSError) as error:
             if getattr(error, "errno", None) in DISK_ERRORS:
                 raise
+            if clip:
+                self.by_clip[os.path.abspath(clip)] = str(error)
             # The traceback would keep the clip's frames in memory.
             self.append(ValueError(f"{name}: {error}") if name else error.with_traceback(None))
 

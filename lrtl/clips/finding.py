@@ -3,6 +3,7 @@
 import logging
 import os
 from collections import defaultdict
+from contextlib import suppress
 from pathlib import Path
 
 from tqdm import tqdm
@@ -24,7 +25,9 @@ MAX_LISTED = 20  # files that are listed by name for each reason
 logger = logging.getLogger(__name__)
 
 
-def find_clips(path: Path, failures: Failures | None = None, min_frames: int = 1) -> list[Path]:
+def find_clips(
+    path: Path, failures: Failures | None = None, min_frames: int = 1, photos: bool = False
+) -> list[Path]:
     """Find the videos, images and folders of frames at a path or at any depth below it.
 
     Images beside videos are left out, and so are images below a folder of frames, which are usually
@@ -34,6 +37,8 @@ def find_clips(path: Path, failures: Failures | None = None, min_frames: int = 1
         path: a file or a folder.
         failures: receives the errors of single clips in a folder; without it they are raised.
         min_frames: images that make a folder a clip.
+        photos: whether an image that is no frame counts as a clip. Only the images that are named
+            like those in the folder above are then left out.
 
     Raises:
         ValueError: there is no clip, or it is not clear which files are the frames.
@@ -42,7 +47,7 @@ def find_clips(path: Path, failures: Failures | None = None, min_frames: int = 1
     check_there(path)
     if not path.is_dir():
         return [path]
-    search = _Search(min_frames)
+    search = _Search(min_frames, photos)
     clips = search.clips_in(path, frozenset())
     left_out = [_listing(path, reason, paths) for reason, paths in search.left_out.items() if paths]
     if not clips and not search.failures:
@@ -57,7 +62,7 @@ def find_clips(path: Path, failures: Failures | None = None, min_frames: int = 1
 
 
 def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames: int) -> list[Path]:
-    """Find the clips at several paths, each clip once.
+    """Find the clips at several paths, each clip once. With `min_frames` 1, photos count too.
 
     Raises:
         ValueError: the output folder holds an input.
@@ -66,7 +71,8 @@ def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames:
     clips: dict[str, Path] = {}
     for path in paths:
         with failures.caught():
-            clips |= {os.path.abspath(c): c for c in find_clips(path, failures, min_frames)}
+            found = find_clips(path, failures, min_frames, photos=min_frames == 1)
+            clips |= {os.path.abspath(clip): clip for clip in found}
     _check_apart([*clips.values()], out)  # links may lead anywhere
     return [*clips.values()]
 
@@ -77,7 +83,7 @@ def find_all_shots(
     """Cut clips into shots, and give these their places in the output folder."""
     found, shots, sources = {}, [], folder.sources()
     for clip in tqdm(clips, "finding shots", unit=" clips", leave=False, delay=2):
-        with failures.caught():
+        with failures.caught(clip=clip):
             found[clip] = options.timing.find_shots(clip, surveys)
     for own in folder.name_shots(found).values():
         with failures.caught():
@@ -86,13 +92,15 @@ def find_all_shots(
     return shots
 
 
-def photos_or_clip(clip: Path) -> list[Path]:
-    """List the images of a folder whose images have several sizes; else the clip itself."""
-    images = frames_of(clip) if clip.is_dir() else []
-    sizes = set(map(_size_of, images)) - {None}
-    if len(sizes) < 2:
-        return [clip]
-    logger.info(f"{clip}: {len(images)} images of {len(sizes)} sizes, each is segmented on its own")
+def _photos_or_clip(folder: Path, images: list[Path]) -> list[Path]:
+    """List a folder itself if its images can be the frames of one clip, and else the images."""
+    sizes = {*map(_size_of, images)}
+    with suppress(ValueError, OSError):
+        if len(sizes) == 1 and frames_of(folder):
+            return [folder]
+    count = len(sizes - {None})
+    kind = f"of {count} sizes" if count > 1 else "that are not one series of frames"
+    logger.info(f"{folder}: {len(images)} images {kind}, each is segmented on its own")
     return images
 
 
@@ -115,13 +123,15 @@ def _check_apart(inputs: list[Path], out: Path) -> None:
 class _Search:
     """A walk through a folder tree, with the files that it left out and its errors."""
 
-    def __init__(self, min_frames: int) -> None:
-        self.min_frames, self.failures = min_frames, Failures()
+    def __init__(self, min_frames: int, photos: bool) -> None:
+        self.min_frames, self.photos, self.failures = min_frames, photos, Failures()
         self.left_out: dict[str, list[Path]] = defaultdict(list)
 
     def clips_in(self, folder: Path, above: frozenset[Path], in_frames: bool = False) -> list[Path]:
         """List the clips of a folder that lies below the folders `above`, or in one of frames."""
         held, clips = held_in(folder), []
+        if in_frames and self.photos:
+            in_frames = {p.stem for p in held.images} <= {p.stem for p in folder.parent.iterdir()}
         has_frames = len(held.images) >= self.min_frames and not held.movies and not in_frames
         if len(held.images) == 1 and any(map(_has_videos, held.folders)):  # a cover picture
             has_frames = False
@@ -138,7 +148,9 @@ class _Search:
                     self.left_out["outputs of lrtl"].append(inner)
                 else:
                     clips += self.clips_in(inner, above, in_frames or has_frames)
-        if has_frames:
+        if self.photos and held.images and not in_frames:
+            clips[:0] = _photos_or_clip(folder, held.images) if has_frames else held.images
+        elif has_frames:
             with self.failures.caught():
                 frames_of(folder)
                 clips.insert(0, folder)

@@ -3,7 +3,7 @@
 import json
 import logging
 import os
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 
 from PIL import Image
@@ -13,11 +13,12 @@ from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.prediction import Predictor, segment_frames
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated
 from lrtl.clips.set_aside import free_place, move_outputs
+from lrtl.clips.survey import WHOLE, Selection
 from lrtl.compat.outputs import is_first_release_prediction
 from lrtl.figures.videos import PREVIEW, write_video
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_file, whole_folder
-from lrtl.media.decoding import aspect_of, frame_rate, frame_times, is_image
+from lrtl.media.decoding import aspect_of, frame_rate, is_image, times_of
 from lrtl.media.paths import check_length
 
 logger = logging.getLogger(__name__)
@@ -36,7 +37,13 @@ def name_outputs(contents: dict[Path, str], out: Path) -> dict[Path, str]:
 
 
 def write_prediction(
-    predictor: Predictor, clip: Path, content: str, masks: Path, adapt: int
+    predictor: Predictor,
+    clip: Path,
+    content: str,
+    masks: Path,
+    adapt: int,
+    selection: Selection,
+    fps: float | None,
 ) -> bool:
     """Write a clip's masks and its overlay beside them; return False if they were there already.
 
@@ -46,17 +53,25 @@ def write_prediction(
     check_length(masks.name, clip)
     overlay = masks.with_suffix(".png" if is_image(clip) else ".mp4")
     run = predictor.checksum + (f", adapt {adapt}" if adapt else "")
+    run += f", frames {selection[:3]}" * (selection != WHOLE) + f", fps {fps}" * bool(fps)
     about = {"format": FORMAT, "input": content, "run": run, "clip": os.path.abspath(clip)}
     if not _needs(masks, overlay, about):
         return False
-    model = predictor.model_for(clip, adapt)
+    model = predictor.model_for(clip, adapt, selection)
     with whole_file(overlay, record=False) as file, whole_folder(masks) as folder:
-        pictures = segment_frames(model, clip, predictor.network, predictor.shares, folder)
-        first = next(pictures)  # gives a better error for a bad file than asking for its rate does
+        pictures = segment_frames(
+            model, clip, predictor.network, predictor.shares, folder, selection
+        )
+        # This gives a better error for a bad file than asking for its rate does.
+        if (first := next(pictures, None)) is None:
+            raise ValueError(f"{clip} has no frame in the selected range; choose an earlier one")
         if is_image(clip):
             Image.fromarray(first).save(file)
         else:
-            timing = frame_rate(clip), aspect_of(clip), PREVIEW, frame_times(clip) or ()
+            rate = fps or frame_rate(clip)
+            times = [] if fps else [*islice(times_of(clip), *selection[:3])]
+            times = [time - times[0] for time in times]
+            timing = rate and rate / selection.every, aspect_of(clip), PREVIEW, times
             write_video(chain([first], pictures), file, *timing)
         (folder / PREDICTED).write_text(
             json.dumps(about | {"overlay": sha256_of(file)}) + "\n", "utf-8"

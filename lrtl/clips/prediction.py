@@ -8,8 +8,9 @@ foreground where its soft masks, weighted by these shares, add up to more than a
 import hashlib
 import logging
 from collections.abc import Iterator
+from dataclasses import replace
 from functools import cached_property
-from itertools import islice
+from itertools import groupby, islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -21,17 +22,24 @@ from torch import nn
 from tqdm import tqdm
 
 from lrtl.clips.qualities import Options
+from lrtl.clips.summary import describe_bars
+from lrtl.clips.survey import WHOLE, Selection
 from lrtl.datasets.clips import NAME
 from lrtl.datasets.layout import write_sequence
 from lrtl.figures.overlays import draw_foreground, overlay_line
+from lrtl.files.cache import cached_weights
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.whole import sha256_of
 from lrtl.inference.components import BATCH, soft_masks
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import find_shares, read_shares
-from lrtl.media.decoding import decode, frame_names
+from lrtl.media.bars import NO_BARS, Bars, bars_of
+from lrtl.media.decoding import frame_names, read_frames
 from lrtl.media.paths import mask_file, name_of
+from lrtl.media.streams import Say, quiet
 from lrtl.motion.flow import estimate_flow
+from lrtl.settings.methods import WEIGHTS as SOURCES
+from lrtl.settings.methods import network_entry
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 
 logger = logging.getLogger(__name__)
@@ -58,15 +66,18 @@ class Predictor:
         lines = "".join(f"{sha256_of(path)}  {path.name}\n" for path in files)
         return hashlib.sha256(lines.encode(errors="surrogateescape")).hexdigest()
 
-    def model_for(self, clip: Path, steps: int) -> nn.Module:
+    def model_for(self, clip: Path, steps: int, selection: Selection = WHOLE) -> nn.Module:
         """Return the network after `steps` of test-time adaptation to the flow of a clip."""
-        if not steps or len([*islice(decode(clip, logger.debug), 2)]) < 2:
+        if not steps or len([*islice(read_pictures(clip, selection), 2)]) < 2:
             return self.model
         from lrtl.train.segmenter import adapted  # only adaptation needs training code
 
         with TemporaryDirectory() as folder:
             sequence, flow = Path(folder) / "sequence", Path(folder) / "flow.zarr"
-            frames = enumerate(map(encode_jpeg, decode(clip, logger.debug)))
+            bars = Bars(*np.min([*map(bars_of, read_pictures(clip, selection))], 0).tolist())
+            frames = enumerate(
+                encode_jpeg(bars.cut_off(one)) for one in read_pictures(clip, selection)
+            )
             write_sequence(
                 sequence, NAME, name_of(clip), ((f"{t:05d}", f) for t, f in frames), [], {}
             )
@@ -77,32 +88,70 @@ class Predictor:
 def foreground(
     model: nn.Module, frames: list[np.ndarray], network: NetworkConfig, shares: np.ndarray
 ) -> np.ndarray:
-    """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8, given the shares (K,)."""
-    soft = soft_masks(model, frames, network) * torch.from_numpy(shares)[:, None, None]
-    large = F.interpolate(soft.sum(1, keepdim=True), frames[0].shape[:2], mode="bilinear")
-    return (large[:, 0] > 0.5).numpy()
+    """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8, given the shares (K,).
+
+    Black bars are cropped from each frame, and are background.
+    """
+    masks = []
+    for bars, group in groupby(frames, bars_of):
+        pictures = [bars.cut_off(frame) for frame in group]
+        size = pictures[0].shape[:2]
+        soft = soft_masks(model, pictures, _turned(network, size))
+        soft = (soft * torch.from_numpy(shares)[:, None, None]).sum(1, keepdim=True)
+        large = F.interpolate(soft, size, mode="bilinear")[:, 0] > 0.5
+        masks += map(bars.put_back, large.numpy())
+    return np.stack(masks)
+
+
+def _turned(network: NetworkConfig, size: tuple[int, ...]) -> NetworkConfig:
+    """Give a network on frozen features the orientation of frames, which then stay undistorted."""
+    height, width = network.input_size
+    if "features" in network.reads and (height - width) * (size[0] - size[1]) < 0:
+        return replace(network, input_size=(width, height))
+    return network
+
+
+def read_pictures(clip: Path, selection: Selection, say: Say = quiet) -> Iterator[np.ndarray]:
+    """Yield the selected frames (H, W, 3) uint8 of a clip."""
+    return (frame.picture for frame in read_frames(clip, *selection[:3], say=say))
 
 
 def segment_frames(
-    model: nn.Module, clip: Path, network: NetworkConfig, shares: np.ndarray, masks: Path
+    model: nn.Module,
+    clip: Path,
+    network: NetworkConfig,
+    shares: np.ndarray,
+    masks: Path,
+    selection: Selection = WHOLE,
 ) -> Iterator[np.ndarray]:
-    """Write the mask of every frame of a clip to a folder, and yield its overlay (H, W, 3)."""
-    frames, names = (
-        iter(tqdm(decode(clip, logger.info), clip.name, unit=" frames")),
-        frame_names(clip),
-    )
+    """Write the mask of each selected frame to a folder, and yield its overlay (H, W, 3)."""
+    frames = iter(tqdm(read_pictures(clip, selection, logger.info), clip.name, unit=" frames"))
+    names, bars = islice(frame_names(clip), *selection[:3]), NO_BARS
     while batch := list(islice(frames, BATCH)):
+        if not any(bars) and any(bars := max(map(bars_of, batch))):
+            logger.info(f"{clip}: {describe_bars(bars)}")
         for frame, mask in zip(batch, foreground(model, batch, network, shares), strict=True):
             write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
 
 
 def _backbone_of(run: Path) -> Path | None:
-    """Find a run's pretrained backbone among the weights of the workflow folder around it."""
+    """Find a run's pretrained backbone: in the workflow folder around it, or else by its name."""
     try:
-        wanted = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]["backbone_weights"]
-        folder = run.resolve().parents[4] / "resources/weights"
+        network = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]
+        wanted, name = network["backbone_weights"], network_entry(network["network"]).weights
     except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
         return None  # `load_run` says what is wrong
-    candidates = sorted(folder.glob("*.*")) if wanted else []
-    return next((path for path in candidates if path.is_file() and sha256_of(path) == wanted), None)
+    if not wanted:
+        return None
+    for folder in run.resolve().parents[4:5]:
+        for path in sorted(folder.glob("resources/weights/*.*")):
+            if path.is_file() and sha256_of(path) == wanted:
+                return path
+    if name not in SOURCES or SOURCES[name].sha256 not in (None, wanted):
+        return None  # the run has a backbone of the user's own
+    try:
+        return cached_weights(name, SOURCES[name])
+    except OSError as error:
+        remedy = f"lrtl predict also takes the file {name} as --backbone-weights"
+        raise ValueError(f"{run} needs its pretrained backbone. {error}\n{remedy}") from error

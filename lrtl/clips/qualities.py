@@ -14,7 +14,8 @@ from lrtl.datasets.registry import folders_of
 from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.methods import PROPOSERS, network_entry
-from lrtl.settings.resolve import resolve
+from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
+from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
 
@@ -62,7 +63,8 @@ QUALITIES = {
     ),
 }
 RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
-STREAMING_SECTIONS = ("flow", "merge", "objects")
+APPLIED_SECTIONS = ("merge", "objects")  # those of `Quality.applied_by`
+STREAMING_SECTIONS = ("flow", *APPLIED_SECTIONS)
 TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
 
 
@@ -118,12 +120,24 @@ class Options:
         region = {"ignore": self.ignored.digest} if self.ignored else {}
         return {"quality": str(self.quality)} | flatten(self.settings) | region
 
+    def report_overridden(self, path: Path) -> None:
+        """Warn of the settings in the user's config file that this call does not follow."""
+        config = overlay(shipped_config(), self.user_config) | {"preset": self.quality}
+        uses = []
+        for section in self.settings:
+            is_applied = self.applied_by and section in APPLIED_SECTIONS
+            layers = named_layers(
+                config, "clips", self.applied_by if is_applied else self.experiment
+            )
+            uses.append(Use(section, [*layers, (FLAGS, self.overrides)]))
+        warn_of_overridden(read_stated([path], {}), uses)
+
     def _resolve(self, config: Config) -> dict[str, Config]:
         config = config | {"preset": self.quality}
         sections = resolve(config, "clips", self.experiment)
         if self.applied_by:
             applied = resolve(config, "clips", self.applied_by)
-            sections |= {name: applied[name] for name in ("merge", "objects")}
+            sections |= {name: applied[name] for name in APPLIED_SECTIONS}
         sections["training"] = {k: v for k, v in sections["training"].items() if k not in PACE}
         used = TRAINED_SECTIONS if self.experiment else STREAMING_SECTIONS
         return {name: sections[name] for name in used}

@@ -12,7 +12,7 @@ REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
     "training clips": "the network is trained on other clips",
     "ignore": "the region of --ignore differs",
-    "run": "the network or --adapt differs",
+    "run": "the network, the selected frames or --adapt differ",
 }
 
 

@@ -58,6 +58,9 @@ class Selection(NamedTuple):
             raise ValueError(f"{clip}: frames in {asked}: {count}, at least two are needed")
 
 
+WHOLE = Selection()
+
+
 def parse_range(
     frames: str | slice | range | tuple, name: str = "--frames"
 ) -> tuple[int, int | None]:

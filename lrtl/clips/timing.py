@@ -4,7 +4,9 @@ import logging
 import math
 import re
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from dataclasses import replace
+from fractions import Fraction
 from numbers import Real
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -32,13 +34,15 @@ class Timing(NamedTuple):
     fps: float | None = None
 
     @classmethod
-    def parse(cls, times: Times | None, fps: float | None, prefix: str = "--") -> Self:
+    def parse(cls, times: Times | None, fps: float | str | None, prefix: str = "--") -> Self:
         """Read the two arguments, whose names have a prefix in errors.
 
         >>> Timing.parse("1:30-1:02:03.5", None)[:2], Timing.parse((4, None), 10)
         ((90.0, 3723.5), Timing(start=4.0, end=inf, fps=10.0))
         """
-        if fps is not None and not (isinstance(fps, Real) and 0 < fps < math.inf):
+        with suppress(ValueError, ZeroDivisionError):
+            fps = float(Fraction(fps.replace(",", "."))) if isinstance(fps, str) else fps
+        if fps is not None and not (isinstance(fps, Real) and 0 < float(fps) < math.inf):
             raise ValueError(f"{prefix}fps is {fps!r}, expected frames per second above 0")
         ends = (None, None) if times is None else times
         if isinstance(times, str) and (found := re.fullmatch(f"({TIME})? *- *({TIME})?", times)):
@@ -47,7 +51,7 @@ class Timing(NamedTuple):
         if is_pair and all(one is None or isinstance(one, Real) for one in ends):
             start, end = float(ends[0] or 0), math.inf if ends[1] is None else float(ends[1])
             if 0 <= start < end:
-                return cls(start, end, fps and float(fps))
+                return cls(start, end, float(fps) if fps else None)
         expected = (
             "START-END with the end after the start, for example 10-25.5, 1:30-2:00 or 1:00:00-"
         )
@@ -65,10 +69,7 @@ class Timing(NamedTuple):
 
     def find_shots(self, clip: Path, surveys: Surveys) -> list[Shot]:
         """Cut the selected part of a clip into shots, and say how its frames are timed."""
-        if self.selects:
-            times = None if self.rate_of(clip) else times_of(clip)
-            surveys = Surveys(self.select(surveys.selection, clip, times), surveys.folder)
-        shots = surveys.find_shots(clip)
+        shots = Surveys(self.select_in(clip, surveys.selection), surveys.folder).find_shots(clip)
         if self.fps and not self.rate_of(clip):
             logger.warning(f"{clip} has timestamps, so --fps does not apply to it")
         elif (
@@ -76,6 +77,11 @@ class Timing(NamedTuple):
         ):
             logger.warning(f"{clip} states no frame rate, so it has no times; give it with --fps")
         return shots
+
+    def select_in(self, clip: Path, selection: Selection) -> Selection:
+        """Narrow a selection to the frames of a file or folder that lie in the range."""
+        has_times = self.selects and not self.rate_of(clip)
+        return self.select(selection, clip, times_of(clip) if has_times else None)
 
     def select(
         self, selection: Selection, clip: object, times: Iterable[float] | None

@@ -1,7 +1,7 @@
 """The clips that a call was given and has not finished, so that an export can name them."""
 
 import os
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
 from lrtl.clips.clip_masks import read_sources
@@ -12,12 +12,20 @@ WAITING = ".waiting.json"  # in an output folder, while any clip is waiting
 
 def expect(out: Path, clips: Iterable[Path]) -> None:
     """Note that an output folder is to get the results of some clips."""
-    _write(out, {*_read(out), *(os.path.abspath(clip) for clip in clips)} - _begun(out))
+    given = {os.path.abspath(clip) for clip in clips}
+    errors = {clip: error for clip, error in refusals(out).items() if clip not in given}
+    _write(out, {*_read(out), *given} - _begun(out), errors)
 
 
-def settle(out: Path, finished: Iterable[Path | str]) -> None:
-    """Stop expecting the clips that are finished, and those that no longer exist."""
-    _write(out, {*filter(os.path.exists, _read(out))} - {*map(os.path.abspath, finished)})
+def settle(out: Path, finished: Iterable[Path | str], errors: Mapping[str, str] = {}) -> None:
+    """Stop expecting clips that are finished or gone, and note why others were refused."""
+    left = {*filter(os.path.exists, _read(out))} - {*map(os.path.abspath, finished)}
+    _write(out, left, refusals(out) | {**errors})
+
+
+def refusals(out: Path) -> dict[str, str]:
+    """Map the path of each waiting clip that a call refused to the reason."""
+    return read_json(out / WAITING).get("errors", {})
 
 
 def unfinished(out: Path, shots: Collection[str], clips: Iterable[Path]) -> list[str]:
@@ -35,8 +43,9 @@ def _read(out: Path) -> list[str]:
     return read_json(out / WAITING).get("clips", [])
 
 
-def _write(out: Path, clips: set[str]) -> None:
+def _write(out: Path, clips: set[str], errors: Mapping[str, str]) -> None:
     if clips:
-        write_json(out / WAITING, {"clips": sorted(clips)})
+        errors = {clip: error for clip, error in errors.items() if clip in clips}
+        write_json(out / WAITING, {"clips": sorted(clips), "errors": errors})
     else:
         (out / WAITING).unlink(missing_ok=True)

@@ -22,6 +22,22 @@ SPARE = ".snakemake/lrtl"  # in it: for what other folders do not take
 ROOM = 2**20  # bytes that a folder of caches or temporary files must take
 TOLD = "snakemake.txt"  # in a folder of the workflow: what Snakemake and its jobs say
 SHOWN = 5  # last lines of a log
+ACTIVITIES = {  # of rules, for users who did not call Snakemake themselves
+    "fetch": "downloading",
+    "prepare": "reading frames",
+    "flow": "estimating motion",
+    "tracks": "tracking points",
+    "features": "encoding frames",
+    "train": "training",
+    "components": "segmenting",
+    "merge": "drawing masks",
+    "objects": "linking objects",
+}
+
+
+def activity_of(rule: str) -> str:
+    """Say in plain words what a rule's jobs do."""
+    return ACTIVITIES.get(rule.removesuffix("_part"), "writing results")
 
 
 class Stopped(ValueError):
@@ -106,7 +122,7 @@ def run(arguments: list[str], work: Path, lock: IO, follow: Callable[[str], None
 
     Raises:
         Stopped: by Ctrl-C or SIGTERM.
-        Failed: a job did; its rule, its log and that one's end are named.
+        Failed: a job did; its activity, its log and that one's end are named.
     """
     command, descriptors = [*SNAKEMAKE, *arguments, "--rerun-incomplete"], [lock.fileno()]
     told, status = work / TOLD, None
@@ -126,10 +142,11 @@ def run(arguments: list[str], work: Path, lock: IO, follow: Callable[[str], None
             except KeyboardInterrupt:
                 stopped.set()  # Snakemake has it, too; to end its jobs takes a moment
     follow(told.read_text(errors="replace"))
+    if status and stopped.is_set():
+        raise Stopped("interrupted")
     if status:
         failures = dict.fromkeys(_failures(told, work))  # some are told twice
-        about = "\n".join(failures) or f"stopped, the end of {_end(told)}"
-        raise Stopped(about) if stopped.is_set() else Failed(about)
+        raise Failed("\n".join(failures) or f"stopped, the end of {_end(told)}")
 
 
 @contextmanager
@@ -167,7 +184,7 @@ def _failures(told: Path, work: Path) -> Iterator[str]:
     for rule, about in re.findall(failed, told.read_text(errors="replace"), re.MULTILINE):
         named = re.search(r"^    log: (.*) \(check log file", about, re.MULTILINE)
         log = work / named[1] if named else told
-        yield f"rule {rule} failed, the end of {_end(log if log.exists() else told)}"
+        yield f"{activity_of(rule)} failed, the end of {_end(log if log.exists() else told)}"
 
 
 def _end(log: Path) -> str:

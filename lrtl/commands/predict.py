@@ -2,27 +2,29 @@
 
 import logging
 import os
-from itertools import chain
 from pathlib import Path
 from typing import Annotated
 
 from cyclopts import Parameter
-from pydantic import NonNegativeInt
+from pydantic import NonNegativeInt, PositiveInt
 
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
-from lrtl.clips.finding import find_all_clips, photos_or_clip
+from lrtl.clips.finding import find_all_clips
 from lrtl.clips.folder import PREDICTED, OutputFolder, is_output_folder
+from lrtl.clips.networks import find_networks
 from lrtl.clips.predicted import name_outputs, write_prediction
 from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
+from lrtl.clips.survey import WHOLE, Selection
+from lrtl.clips.timing import Timing, parse_frames
 from lrtl.clips.waiting import expect, settle
 from lrtl.commands.shot_loop import segment_shots, work_groups
 from lrtl.compat.outputs import FIRST_RUN
 from lrtl.inference.runs import WEIGHTS, folder_of
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device
-from lrtl.media.decoding import content_of
+from lrtl.media.decoding import content_of, is_image
 
 logger = logging.getLogger(__name__)
 
@@ -33,25 +35,37 @@ def predict_paths(
     out: Annotated[Path, Parameter(name=["--out", "-o"])],
     backbone_weights: Path | None = None,
     adapt: NonNegativeInt = 0,
+    *,
+    frames: str = ":",
+    times: str | None = None,
+    every: PositiveInt = 1,
+    fps: float | str | None = None,
 ) -> None:
     """Apply a trained network to images and videos. It needs no motion.
 
-    Each input gets a folder with one mask per frame, and an overlay. Images of one size in a folder
-    are the frames of a clip; images of several sizes are single photos.
+    Each input gets a folder with one mask per frame, and an overlay. A folder's images are the
+    frames of a clip if they are one series of one size, and otherwise single photos. Black bars are
+    cropped.
 
     Args:
         run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
             its weights file.
         paths: images, videos, folders of frames, or folders that hold them at any depth.
         out: the output folder. It must not contain an input.
-        backbone_weights: the pretrained weights of the backbone, if the network has one.
+        backbone_weights: the pretrained weights of the backbone, in place of a download.
         adapt: steps of test-time adaptation to the motion of each clip; GWM uses 20.
+        frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
+        times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
+        every: use only every Nth frame.
+        fps: the frames per second of clips without timestamps.
 
     Raises:
         ValueError: the run is not finished; or some inputs failed, after the others are done.
     """
+    timing = Timing.parse(times, fps)
+    selection = Selection(*parse_frames(frames, timing), every)
     failures, out, contents = Failures(), Path(out), {}
-    for clip in chain(*map(photos_or_clip, find_all_clips(paths, out, failures, min_frames=1))):
+    for clip in find_all_clips(paths, out, failures, min_frames=1):
         with failures.caught():
             contents[clip] = content_of(clip)
     with using_device():
@@ -59,9 +73,14 @@ def predict_paths(
         written = {}
         expect(out, contents if len(contents) > 1 else ())  # a single input fails as a whole
         for clip, content in contents.items():
-            with failures.caught():
-                written[clip] = write_prediction(predictor, clip, content, out / names[clip], adapt)
-    settle(out, (clip for clip in contents if (out / names[clip] / PREDICTED).exists()))
+            with failures.caught(clip=clip):
+                part, rate = WHOLE, None
+                if not is_image(clip):
+                    part, rate = timing.select_in(clip, selection), timing.rate_of(clip)
+                masks = out / names[clip]
+                written[clip] = write_prediction(predictor, clip, content, masks, adapt, part, rate)
+    finished = (clip for clip in contents if (out / names[clip] / PREDICTED).exists())
+    settle(out, finished, failures.by_clip)
     if kept := [*written.values()].count(False):
         logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
     failures.raise_any(len(written))
@@ -78,9 +97,10 @@ def find_run(path: Path) -> Path:
     """
     path, runs = folder_of(path), f"results/runs/clips/*/seed0/{WEIGHTS}"
     if (path / WORK).is_dir() and is_output_folder(path):
-        found = sorted(weights.parent for weights in (path / WORK).glob(f"*/{runs}"))
+        found = find_networks(path / WORK)
         if len(found) != 1:
-            remedy = f"name one of {', '.join(map(str, found))}" if found else "use --quality lrtl"
+            again = "run it with --quality lrtl, and without --keep-nothing"
+            remedy = f"name one of {', '.join(map(str, found))}" if found else again
             raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
         return found[0]
     if path.exists() or not path.match(f"{WORK}/*/results/runs/{FIRST_RUN}"):

@@ -6,6 +6,8 @@ from time import monotonic
 import pandas as pd
 from tqdm import tqdm
 
+from lrtl.commands.jobs import activity_of
+
 BEGUN = re.compile(r"^(?:local)?rule (\w+):\n(?:    .*\n)*?    jobid: (\d+)$", re.MULTILINE)
 ENDED = re.compile(r"^Finished jobid: (\d+) ", re.MULTILINE)
 STEPS = re.compile(r"\btrain: +(\d+)%")  # a training job logs its progress twice a minute
@@ -35,5 +37,7 @@ class Progress(tqdm):
                 spent = whole * int(trained[-1]) / 100
             done += whole if job in ended else min(MOST * whole, spent)
         self.n = min(done, self.whole)
-        at_work = dict.fromkeys(rule for job, rule in rules.items() if job not in ended)
+        at_work = dict.fromkeys(
+            activity_of(rule) for job, rule in rules.items() if job not in ended
+        )
         self.set_postfix_str(", ".join(at_work))

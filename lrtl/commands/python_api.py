@@ -82,7 +82,7 @@ def segment(
     *,
     span: str | slice | range | tuple[int, int | None] = ":",
     times: str | tuple[float | None, float | None] | None = None,
-    fps: float | None = None,
+    fps: float | str | None = None,
     every: int = 1,
     device: str | torch.device | None = None,
 ) -> Segmented:

@@ -37,6 +37,7 @@ from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.system import require_unix
+from lrtl.settings.loading import user_config
 
 TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
@@ -61,7 +62,7 @@ def segment_clips(
     every: PositiveInt = 1,
     quality: Annotated[str, QUALITY] = DEFAULT_QUALITY,
     ignore: Path | None = None,
-    fps: Annotated[float | None, OTHER] = None,
+    fps: Annotated[float | str | None, OTHER] = None,
     skip_damaged: Annotated[bool, OTHER] = False,
     drop_parallax: Annotated[bool, OTHER] = False,
     each: Annotated[bool, TRAINING] = False,
@@ -87,8 +88,8 @@ def segment_clips(
         every: use only every Nth frame. This helps when objects move less than a pixel per frame.
         ignore: an image that marks a region to ignore, such as a road or a clock, in white on black
             or on a transparent layer. It must have the aspect ratio of the frames.
-        fps: the frames per second of clips without timestamps: raw streams such as .h264 and
-            .mjpeg, and folders of frames.
+        fps: the frames per second, such as 25 or 30000/1001, of clips without timestamps: raw
+            streams such as .h264 and .mjpeg, and folders of frames.
         skip_damaged: continue past damaged frames. They are reported, and get no masks.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
@@ -109,6 +110,8 @@ def segment_clips(
     options = Options(
         quality, overrides, config, cores, mirror, each, keep, ignored, unread, timing
     )
+    if not unread and (path := user_config(Path.cwd())):
+        options.report_overridden(path)
     segment_paths(clips, out, options, first, end, every, skip_damaged)
 
 
@@ -146,6 +149,7 @@ def segment_paths(
         shots = find_all_shots(clips, folder, surveys, options, failures)
         surveys.discard({os.path.abspath(clip) for clip in clips} - {shot.clip for shot in shots})
     if not shots:
+        settle(out, (), failures.by_clip)
         if not folder.sources() and not (folder.work / UNFINISHED).exists():
             remove(out if is_new else folder.work)
         failures.raise_any()
@@ -153,7 +157,7 @@ def segment_paths(
     for error in failures if options.experiment else ():  # a training takes long
         logger.warning(f"Training without this clip: {error}")
     done = _segment(shots, folder, surveys, options, failures)
-    settle(out, {shot.clip for shot in done})
+    settle(out, {shot.clip for shot in done}, failures.by_clip)
     folder.remove_former([shot for shot in shots if shot not in done])
     report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
@@ -164,7 +168,8 @@ def _segment(
     shots: list[Shot], folder: OutputFolder, surveys: Surveys, options: Options, failures: Failures
 ) -> set[Shot]:
     """Segment and write the shots that are not done yet, and return all that are done then."""
-    from lrtl.clips.writer import write_shot  # these import torch, which --help need not wait for
+    from lrtl.clips.networks import Networks  # these import torch, which --help need not wait for
+    from lrtl.clips.writer import write_shot
     from lrtl.commands.shot_loop import Source, segment_shots, work_groups
     from lrtl.machine.device import using_device
 
@@ -188,8 +193,11 @@ def _segment(
         for place in folder.filled:
             report([], OutputFolder(place))
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
-        with using_device() if pending else nullcontext():
-            segment_shots(groups, pending, source, deliver, folder.work, options, failures)
+        accepted = {n: group for n, group in groups.items() if {*group} & (done | {*pending})}
+        trains, work = options.experiment, folder.work
+        networks = Networks(work, trains, accepted, wanted) if trains and accepted else None
+        with using_device() if pending and not trains else nullcontext():  # jobs open their own
+            segment_shots(groups, pending, source, deliver, work, options, failures, None, networks)
     finally:
         unfinished = {shot.clip for shot in pending if shot not in done}
         surveys.discard({shot.clip for shot in shots} - unfinished)

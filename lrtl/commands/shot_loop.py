@@ -1,6 +1,5 @@
 """The loop over shots that `lrtl segment` and `lrtl.segment` share."""
 
-import logging
 from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path
@@ -9,15 +8,15 @@ from typing import NamedTuple
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import STREAMING, UNFINISHED, remove
 from lrtl.clips.naming import clip_name
+from lrtl.clips.networks import Networks, run_in
 from lrtl.clips.qualities import Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.training_free import Pictures, TrainingFree
 from lrtl.commands.jobs import LOCK, Failed, alone
 from lrtl.datasets.clips import Shot
+from lrtl.files.locks import locked
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
-
-logger = logging.getLogger(__name__)
 
 
 class Source(NamedTuple):
@@ -54,6 +53,7 @@ def segment_shots(
     options: Options,
     failures: Failures,
     clock: Clock | None = None,
+    networks: Networks | None = None,
 ) -> None:
     """Segment shots and hand each result on. A shot or a training that fails stops no other.
 
@@ -66,33 +66,75 @@ def segment_shots(
         options: of the call.
         failures: receives the errors.
         clock: counts the CPU time of the stages. With a clock, results also have probabilities.
+        networks: those that must be there afterwards, even if no shot is pending.
 
     Raises:
         ValueError: another call works in the same folder, or weights are not available.
         Stopped: a ValueError too; a training was interrupted.
     """
-    for number, (name, group) in enumerate(groups.items(), 1):
-        shots, folder = [shot for shot in group if shot in pending], work.resolve() / name
-        with alone(folder) as lock:
-            failed_before = len(failures)
-            if shots and options.experiment:
-                from lrtl.commands import workflow_run  # pandas, which the default does not need
 
-                logger.info(f"Training network {number} of {len(groups)} in {folder}")
+    def finish(name: str, segment: Callable[[Shot], Segmentation] | None) -> None:
+        failed_before = len(failures)
+        for shot in groups[name]:
+            if segment and shot in pending:
+                with failures.caught(shot.name):
+                    _hand_over(shot, segment(shot), deliver)
+        if not options.keep_work and len(failures) == failed_before:
+            _clear(work / name, groups[name])
+
+    if options.experiment:
+        due = {name for name, group in groups.items() if any(shot in pending for shot in group)}
+        return _train(groups, due, networks, finish, work.resolve(), options, failures, clock)
+    assert source is not None
+    with alone(work.resolve() / STREAMING):
+        if not pending:
+            return finish(STREAMING, None)
+        method = TrainingFree(options, work, clock or Clock(), clock is not None)
+        finish(STREAMING, partial(_stream, method, source))
+
+
+def _train(
+    groups: dict[str, list[Shot]],
+    due: set[str],
+    networks: Networks | None,
+    finish: Callable[[str, Callable[[Shot], Segmentation] | None], None],
+    work: Path,
+    options: Options,
+    failures: Failures,
+    clock: Clock | None,
+) -> None:
+    """Train the networks whose masks are `due`, and those that the output folder lacks."""
+    from lrtl.commands import workflow_run  # pandas, which the default does not need
+
+    if networks and options.keep_work:
+        due = due | (networks.runs.keys() - networks.current)
+    gpus, trainings = workflow_run.choose_gpus(options.quality) if due else 0, {}
+    work.mkdir(parents=True, exist_ok=True)
+    with locked(work / LOCK, wait=False):  # no other call may change a planned folder
+        for name in filter(due.__contains__, groups):
+            with alone(work / name):
+                trainings[name] = workflow_run.plan_training(
+                    groups[name], work / name, options, gpus
+                )
+        workflow_run.announce(trainings.values())
+        if networks:
+            networks.save(networks.current - due)
+        for name in groups:
+            with alone(work / name) as lock:
+                workflow_run.complete_run(run_in(work / name, options.experiment))
+                if name not in due:
+                    finish(name, None)
+                    continue
                 try:
-                    segment = workflow_run.train_on(group, folder, options, lock, clock)
+                    segment = workflow_run.train_on(
+                        trainings[name], work / name, options, lock, clock
+                    )
                 except Failed as error:
                     failures.append(error)
                     continue
-            elif shots:
-                assert source is not None
-                method = TrainingFree(options, work, clock or Clock(), clock is not None)
-                segment = partial(_stream, method, source)
-            for shot in shots:
-                with failures.caught(shot.name):
-                    _hand_over(shot, segment(shot), deliver)
-            if not options.keep_work and len(failures) == failed_before:
-                _clear(folder, group)
+                if networks:
+                    networks.save(networks.current | {name})
+                finish(name, segment)
 
 
 def _stream(method: TrainingFree, source: Source, shot: Shot) -> Segmentation:

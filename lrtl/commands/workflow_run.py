@@ -4,11 +4,11 @@ import json
 import logging
 import os
 import shutil
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Generator
+from contextlib import contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import IO
+from typing import IO, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -17,10 +17,11 @@ import yaml
 
 from lrtl.clips.excerpts import choose_excerpts
 from lrtl.clips.ignored import Ignored
+from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
-from lrtl.commands.jobs import ROOT, Stopped, run
-from lrtl.commands.plan import as_text, estimate
+from lrtl.commands.jobs import ROOT, Failed, Stopped, run
+from lrtl.commands.plan import describe_total, read_dry_run, tabulate
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import Shot, archive_of
 from lrtl.files.images import read_ids
@@ -28,23 +29,83 @@ from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
 from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
-from lrtl.machine.cores import FETCH_MIRROR
+from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
+from lrtl.machine.gpu import probe
+from lrtl.masks.shares import copy_shares, find_shares
 from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
 from lrtl.settings.layers import CONFIG, overlay
-from lrtl.workflow.replacing import REPLACED, RESULTS
+from lrtl.workflow.preflight import HEADING
+from lrtl.workflow.replacing import RESULTS
 
-SETTINGS = "clips.yaml"  # in a work folder: the settings of the call
 SIZES = (("flow", "size"), ("tracks", "size"), ("samples", "flow_size"), ("network", "input_size"))
 
 logger = logging.getLogger(__name__)
 
 
+class Training(NamedTuple):
+    """A planned call of the workflow."""
+
+    arguments: list[str]  # of Snakemake
+    plan: pd.DataFrame  # see `tabulate`
+
+
+def choose_gpus(quality: str) -> int:
+    """Count the GPUs that jobs may use, without opening one in this process.
+
+    Raises:
+        ValueError: the chosen device cannot train, or the quality needs a GPU.
+    """
+    chosen, count = os.environ.get(CHOSEN_DEVICE, ""), torch.cuda.device_count()
+    if chosen.startswith("mps"):
+        raise ValueError(f"training needs float64, which {chosen} lacks; use --device cpu")
+    if chosen:
+        count = int(chosen != "cpu")
+    if count and (error := probe(chosen or "cuda")[0]):
+        if chosen:
+            raise ValueError(f"device {chosen} cannot be used ({error}); use --device cpu")
+        logger.warning(f"Using the CPU, because the GPU cannot be used ({error})")
+        count = 0
+    if quality == "paper" and not count:
+        raise ValueError("--quality paper would take days without a GPU; use --quality lrtl")
+    return count
+
+
+def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) -> Training:
+    """Prepare a locked work folder for training on shots, and estimate the work that is left.
+
+    Raises:
+        Failed: this machine lacks something that the jobs need.
+    """
+    arguments = snakemake_arguments(shots, work, options, gpus)
+    jobs, notices = read_dry_run(arguments, work)
+    for notice in (one for one in notices if one.startswith(HEADING)):
+        lines = [line.rstrip(",") for line in notice.splitlines()[1:] if "`--" not in line]
+        if any(line.startswith("- ") and not line.startswith("- Warning") for line in lines):
+            raise Failed("\n".join(["training cannot start:", *lines]))
+        logger.warning("\n".join(lines))
+    machine = ["--cores", str(options.cores), "--resources", f"gpu={gpus}"]
+    return Training([*arguments, *machine], tabulate(jobs, work))
+
+
+def announce(trainings: Collection[Training]) -> None:
+    """Log one line with the estimate for all networks of a call."""
+    if plans := [one.plan for one in trainings if not one.plan.empty]:
+        networks = f"{len(trainings)} networks" if len(trainings) > 1 else "one network"
+        logger.info(f"In total: about {describe_total(pd.concat(plans))}, with {networks}")
+
+
+def complete_run(run: Path) -> None:
+    """Give a run of an earlier release the file that it needs to predict elsewhere."""
+    with suppress(ValueError):
+        copy_shares(find_shares(run), run)
+
+
 def train_on(
-    shots: list[Shot], work: Path, options: Options, lock: IO, clock: Clock | None = None
+    training: Training, work: Path, options: Options, lock: IO, clock: Clock | None = None
 ) -> Callable[[Shot], Segmentation]:
-    """Train a network on shots in a locked work folder, continuing the work of earlier calls.
+    """Train or restore a network in a locked work folder, continuing the work of earlier calls.
 
     Returns:
         A function that reads the result of a shot.
@@ -53,36 +114,29 @@ def train_on(
         Failed: a job failed.
         Stopped: the training was interrupted.
     """
-    if options.quality == "paper" and not torch.cuda.is_available():
-        raise ValueError("--quality paper would take days without a GPU; use fast or cpu")
-    arguments, name = snakemake_arguments(shots, work, options), f"clips/{options.experiment}/seed0"
-    plan = estimate(arguments, work)
-    logger.info(as_text(plan))
-    shares, weights = f"foreground/{name}.csv", work / RESULTS / "runs" / name / WEIGHTS
-    if (
-        "train" in plan["rule"].to_numpy()
-        and weights.exists()
-        and (work / RESULTS / shares).exists()
-    ):
-        # The workflow keeps the network that it replaces, and `lrtl predict` needs this with it.
-        _copy(work / RESULTS / shares, work / REPLACED / shares)
-    machine = ["--cores", str(options.cores), "--resources", f"gpu={torch.cuda.device_count()}"]
+    network = run_in(work, options.experiment)
+    if "train" in training.plan["rule"].to_numpy() and (network / WEIGHTS).exists():
+        logger.warning(
+            "This call replaces the network of an earlier one. That network is kept, and "
+            "repeating its command restores it."
+        )
     try:
-        with _mirror_in_environment(options.mirror), Progress(plan) as progress:
-            run([*arguments, *machine], work, lock, progress.follow)
+        with _mirror_in_environment(options.mirror), Progress(training.plan) as progress:
+            run(training.arguments, work, lock, progress.follow)
     except Stopped as error:
-        raise type(error)(f"{error}\nThe same command continues from {work}") from error
+        raise type(error)(f"{error}\nRun the same command again to continue.") from error
     if clock:
         for path in sorted(work.glob("benchmarks/*/**/*.tsv")):
             seconds = pd.read_csv(path, sep="\t")["cpu_time"].sum()  # short jobs have none
             clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
-    if options.applied_by:  # `lrtl predict` looks for the shares under the name of the run
-        name = f"clips/{options.applied_by}/seed0"
-        _copy(work / RESULTS / f"foreground/{name}.csv", work / RESULTS / shares)
+    name = f"clips/{options.applied_by or options.experiment}/seed0"
+    copy_shares(work / RESULTS / f"foreground/{name}.csv", network)
     return lambda shot: read_result(shot, work / RESULTS, name, options.ignored)
 
 
-def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list[str]:
+def snakemake_arguments(
+    shots: list[Shot], work: Path, options: Options, gpus: int = 0
+) -> list[str]:
     """Write the shots and the settings into a work folder, and return Snakemake's arguments."""
     excerpts, overrides = choose_excerpts(shots) if options.applied_by else [], options.overrides
     if excerpts:
@@ -97,6 +151,7 @@ def snakemake_arguments(shots: list[Shot], work: Path, options: Options) -> list
         stores = {"flow": {"instant": {"size": QUICK_FLOW.size[::-1]}}} if excerpts else {}
     call = {
         "preset": str(options.quality),
+        "presets": {str(options.quality): {"gpu": gpus > 0}},
         "clips": [shot.name for shot in (*shots, *excerpts)],
         "stores": stores,
         "datasets": {"clips": overrides},

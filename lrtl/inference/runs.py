@@ -59,7 +59,8 @@ def load_run(
         raise ValueError(f"{run} only refines boundaries; {remedy}")
     found = checked_sha256(network.backbone_weights)
     if found != expected:
-        made = f"{run} was trained on backbone weights with sha256 {expected}"
+        name = network_entry(network.network).weights
+        made = f"{run} was trained on backbone weights with sha256 {expected} (as {name})"
         if backbone_weights is None:
             remedy = "pass that file as backbone_weights"
             raise ValueError(f"{made}; {remedy}")

@@ -1,5 +1,6 @@
 """How much of each component is foreground: what `lrtl predict` knows where there is no motion."""
 
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -7,7 +8,7 @@ import pandas as pd
 
 from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.whole import checked, sha256_of
+from lrtl.files.whole import checked, sha256_of, sum_of, whole_file
 from lrtl.models.components import ComponentStore
 
 SHARES = "foreground.csv"  # in the folder of a run that others take along
@@ -26,6 +27,7 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
         masks: one folder of foreground masks per sequence.
         components: one component store per sequence, in the same order.
         out: the CSV file to write, `results/foreground/{dataset}/{experiment}/seed{seed}.csv`.
+            The run of that name gets a copy.
     """
     shares, weights = [], None  # (256,) of each sequence, nan where a component is not present
     for folder, store in zip(
@@ -44,6 +46,24 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
     table = pd.DataFrame(shares).melt(var_name="component", value_name="share").dropna()
     table = table.groupby("component")["share"].agg(sequences="count", share="mean")
     write_csv(table.reset_index().round(6).assign(weights=weights), out)
+    for results in out.parents[3:4]:
+        copy_shares(out, results.joinpath("runs", *out.with_suffix("").parts[-3:]))
+
+
+def copy_shares(path: Path, run: Path) -> None:
+    """Copy shares into the run that they belong to, so that its folder is enough to predict."""
+    if path != run / SHARES and _belong_to(path, run):
+        with whole_file(run / SHARES, record=False) as temporary:
+            shutil.copyfile(path, temporary)
+            sum_of(run / SHARES).unlink(missing_ok=True)
+
+
+def _belong_to(path: Path, run: Path) -> bool:
+    try:
+        named = read_csv(path).get("weights", pd.Series(dtype=str)).dropna()
+        return bool(named.isin([sha256_of(run / "weights.safetensors")]).all())
+    except (OSError, ValueError):
+        return False
 
 
 def find_shares(run: Path) -> Path:
@@ -52,7 +72,7 @@ def find_shares(run: Path) -> Path:
     Raises:
         ValueError: there are none.
     """
-    places, run = [run / SHARES], run.resolve()
+    places, run, name = [run / SHARES], run.resolve(), Path("DATASET/EXPERIMENT/seed0")
     for results in run.parents[3:4]:  # results/runs/{dataset}/{experiment}/seed{seed}
         if run.is_relative_to(results / "runs"):
             name = run.relative_to(results / "runs")
@@ -60,13 +80,14 @@ def find_shares(run: Path) -> Path:
     found = [path for path in places if path.exists()]
     if not found:
         remedy = (
-            f"make {places[-1]} where the run was trained, with snakemake or `lrtl segment` again; "
+            "where the run was trained, repeat `lrtl segment` or ask snakemake for "
+            f"results/runs/{name}/{SHARES}, before you copy the run; or make that file "
             "beside a converted run with `lrtl components`, `lrtl merge` and `lrtl foreground`"
         )
         raise ValueError(
             f"{places[0]} is missing, so the foreground components are unknown; {remedy}"
         )
-    return found[0]
+    return next((path for path in found[::-1] if _belong_to(path, run)), found[0])
 
 
 def read_shares(path: Path, components: int, weights: Path) -> np.ndarray:

@@ -105,6 +105,14 @@ class Lit:
         return 0
 
 
+def bars_of(image: np.ndarray) -> Bars:
+    """Find the bars of one image (H, W, 3) uint8. A bar on one side only must be quite black."""
+    lit, lines = Lit(), lit_lines(image)
+    lit.add(lines)
+    lit.add([*map(np.zeros_like, lines)])
+    return lit.bars()
+
+
 def _clear_of(change: np.ndarray) -> np.ndarray:
     """Find the widest bar on each side (4,) that has none of the `CHANGES` in an image (H, W)."""
     rows, columns = change.max(1), change.max(0)

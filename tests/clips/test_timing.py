@@ -141,7 +141,7 @@ def test_a_range_that_is_unclear_is_refused(text):
         Timing.parse(text, None)
 
 
-@pytest.mark.parametrize("fps", [0, -1, float("nan"), float("inf"), "10"])
+@pytest.mark.parametrize("fps", [0, -1, float("nan"), float("inf"), "ten", "-1/2"])
 def test_a_rate_that_is_no_positive_number_is_refused(fps):
     with pytest.raises(ValueError, match="--fps"):
         Timing.parse(None, fps)

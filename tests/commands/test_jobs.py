@@ -123,7 +123,7 @@ def test_ctrl_c_is_no_job_that_failed(monkeypatch, tmp_path):
 
     with alone(tmp_path) as lock, pytest.raises(Stopped) as stopped:
         run([], tmp_path, lock, follow)
-    assert stopped.type is Stopped
+    assert stopped.type is Stopped and "failed" not in str(stopped.value)
 
 
 def test_a_failed_job_is_named_with_the_end_of_its_log(monkeypatch, tmp_path):
@@ -134,7 +134,7 @@ def test_a_failed_job_is_named_with_the_end_of_its_log(monkeypatch, tmp_path):
     heard: list[str] = []
     with alone(tmp_path) as lock:
         for told, expected in (
-            (TOLD * 2, f"rule train failed, the end of {tmp_path}/logs/a.log:"),
+            (TOLD * 2, f"training failed, the end of {tmp_path}/logs/a.log:"),
             ("no such target", f"stopped, the end of {tmp_path}/{jobs.TOLD}:"),
         ):
             monkeypatch.setattr(jobs, "SNAKEMAKE", [sys.executable, "-c", SAYS.format(told=told)])
@@ -148,7 +148,7 @@ def test_a_failed_job_is_named_with_the_end_of_its_log(monkeypatch, tmp_path):
             else:
                 shown = [*lines, "last"][-SHOWN:]
                 assert end[:SHOWN] == [f"    {line}" for line in shown]
-                assert end[SHOWN].startswith("rule clips failed, the end of")
+                assert end[SHOWN].startswith("writing results failed, the end of")
                 assert len(end) == 2 * SHOWN + 1
 
 
@@ -157,9 +157,12 @@ def test_a_bar_goes_on_by_the_time_of_jobs():
     begun = "rule {}:\n    input: a\n    jobid: {}\n    wildcards: b\n"
     with Progress(plan) as progress:
         progress.follow(told := begun.format("flow", 3) + begun.format("train", 1))
-        assert progress.n == pytest.approx(0, abs=1) and progress.postfix == "flow, train"
+        assert (
+            progress.n == pytest.approx(0, abs=1)
+            and progress.postfix == "estimating motion, training"
+        )
         progress.follow(told + "Finished jobid: 3 (Rule: flow)\n")
-        assert progress.n == pytest.approx(36, abs=1) and progress.postfix == "train"
+        assert progress.n == pytest.approx(36, abs=1) and progress.postfix == "training"
         progress.follow(told + "Finished jobid: 3 (Rule: flow)\ntrain:  20%|##   | 2/10\r")
         assert progress.n == pytest.approx(36 + 0.2 * 288)
         assert progress.total == pytest.approx(360)

@@ -26,6 +26,7 @@ from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.masks.shares import SHARES, read_shares
 from lrtl.media.decoding import decode
 from lrtl.train.segmenter import adapted, train
+from tests.clips.export.outputs import SIZE, exported
 from tests.compat.test_outputs import unpack_outputs
 from tests.datasets.test_clips import scene, write_video
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
@@ -155,7 +156,7 @@ def test_what_cannot_be_read_is_named_by_the_command(trained, tmp_path):
         predict_paths(trained, [tmp_path / "photo.png"], tmp_path / "out")
     (trained / SHARES).unlink()
     with pytest.raises(
-        ValueError, match=r"run/foreground.csv is missing.*; make .*run/foreground.csv where"
+        ValueError, match=r"run/foreground.csv is missing.*; where .*/foreground.csv"
     ):
         predict_paths(trained, [tmp_path / "photo.png"], tmp_path / "out")
 
@@ -356,3 +357,53 @@ def test_results_of_the_first_release_are_replaced_after_a_warning(trained, tmp_
     (out / "ball" / ABOUT).write_text('{"format": 99}')
     with pytest.raises(ValueError, match=rf"{ABOUT} has format version 99"):
         predict_paths(trained, [old_outputs / "ball.mp4"], out)
+
+
+@pytest.mark.parametrize(
+    "names",
+    [
+        ["a.jpg", "b.png", "c.webp"],
+        ["IMG_0001.jpg", "IMG_0002.jpg", "DSC_0001.jpg", "DSC_0002.jpg"],
+        ["a.jpg", "a.png"],
+        ["a.jpg", "b.jpg", "film.mp4"],
+        ["a.jpg", "b.jpg", "trip/c.jpg", "trip/d.png"],
+    ],
+)
+def test_every_photo_of_a_folder_gets_a_mask(trained, tmp_path, names):
+    for index, path in enumerate(tmp_path / "photos" / name for name in names):
+        path.parent.mkdir(exist_ok=True)
+        if path.suffix == ".mp4":
+            write_video(path, [scene(0, index)])
+        else:
+            Image.fromarray(scene(0, index)).save(path)
+    predict_paths(trained, [tmp_path / "photos"], tmp_path / "out")
+    assert len([*tmp_path.glob("out/*/*.png")]) == len(names)
+
+
+@pytest.mark.parametrize("bars", [((50, 50), (0, 0)), ((0, 0), (20, 20)), ((0, 16), (0, 0))])
+def test_black_bars_change_no_mask(trained, bars):
+    picture = scene(1, 3).clip(40)
+    (plain,), (boxed,) = (
+        lrtl.predict(trained, [f]) for f in (picture, np.pad(picture, (*bars, (0, 0))))
+    )
+    assert plain.any() and np.array_equal(boxed, np.pad(plain, bars))
+
+
+@pytest.mark.parametrize(
+    ("flags", "numbers"),
+    [
+        ({"frames": "3:6"}, [3, 4, 5]),
+        ({"frames": "7:8"}, [7]),
+        ({"times": "0.16-0.36", "every": 2}, [4, 6, 8]),
+    ],
+)
+def test_a_range_has_the_masks_and_names_of_the_whole_clip(trained, tmp_path, flags, numbers):
+    write_video(clip := tmp_path / "a.mp4", [scene(0, t, *SIZE) for t in range(11)])
+    predict_paths(trained, [clip], out := tmp_path / "out")
+    whole = masks_in(out / "a")
+    predict_paths(trained, [clip], out, **flags)
+    assert sorted(int(path.stem) for path in out.glob("a/*.png")) == numbers
+    assert (masks_in(out / "a") == whole[numbers]).mean() > 0.9999
+    assert len([*decode(out / "a.mp4")]) == len(exported(out, "coco")) == len(numbers)
+    with pytest.raises(ValueError, match=r"a\.mp4 .*range"):
+        predict_paths(trained, [clip], out, frames="20:")

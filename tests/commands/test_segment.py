@@ -17,6 +17,7 @@ import lrtl
 from lrtl.__main__ import app, parse
 from lrtl.clips.qualities import DEFAULT_QUALITY, QUALITIES, Options, choose_quality
 from lrtl.clips.shots import find_shots
+from lrtl.clips.timing import Timing
 from lrtl.commands import workflow_run
 from lrtl.commands.jobs import LOCK, Failed, Stopped
 from lrtl.commands.plan import COLUMNS, dry_run
@@ -26,7 +27,6 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.whole import checked, whole_file, whole_folder
 from lrtl.machine.cores import FETCH_MIRROR
-from lrtl.masks.shares import find_shares
 from lrtl.media.arrays import as_frames
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.media.decoding import decode
@@ -71,14 +71,16 @@ def mock_workflow(_arguments, work, *_):
                     write_mask(folder / f"{frame}.png", mask)
     for file in (f"runs/{run}/weights.safetensors", f"foreground/{run}.csv"):
         with whole_file(results / file) as path:
-            path.write_text(" ".join(told(work)["clips"]))
+            path.write_text(" ".join(sorted(told(work)["clips"])) + "\n")
 
 
 @pytest.fixture
 def trainings(monkeypatch):
     """Replace the workflow, and list the work folders in which it ran."""
     plan, names = pd.DataFrame([["train", "CPU", 1, 1.0, 0.0, 1.0, 0.0, ""]], columns=COLUMNS), []
-    monkeypatch.setattr(workflow_run, "estimate", lambda *_: plan)
+    notices = ["This call would replace a@0. `snakemake --rerun-triggers mtime` keeps it."]
+    monkeypatch.setattr(workflow_run, "read_dry_run", lambda *_: ([], notices))
+    monkeypatch.setattr(workflow_run, "tabulate", lambda *_: plan)
     monkeypatch.setattr(
         workflow_run, "run", lambda *a: names.append(a[1].name) or mock_workflow(*a)
     )
@@ -106,15 +108,15 @@ def test_a_bad_clip_is_named_before_the_others_are_trained_on(trainings, caplog)
     Path("bad.mp4").write_bytes(b"no video")
     with pytest.raises(ValueError, match=r"bad\.mp4"):
         train("bad.mp4", clip_at(Path("a.mp4")))
-    assert told()["clips"] == ["a"] and caplog.text.index("bad.mp4") < caplog.text.index("together")
+    assert told()["clips"] == ["a"] and caplog.text.index("bad.mp4") < caplog.text.index("In total")
 
 
 @pytest.mark.parametrize(
     ("failing", "kind", "error", "done"),
     [
-        ("a", Failed, r"^1 of 3 .*\ntrain a\n.*/a$", "bc"),
-        ("abc", Failed, r"^3 of 3 .*\ntrain a\n(.|\n)*/c$", ""),
-        ("b", Stopped, r"^train b\n.*/b$", "a"),
+        ("a", Failed, r"^1 of 3 .*\ntrain a\n.*again.*$", "bc"),
+        ("abc", Failed, r"^3 of 3 .*\ntrain a\n(.|\n)*train c\n.*again.*$", ""),
+        ("b", Stopped, r"^train b\n.*again.*$", "a"),
     ],
 )
 def test_a_failed_training_stops_no_other(failing, kind, error, done, trainings, monkeypatch):
@@ -146,21 +148,99 @@ def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings):
     a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
     for clips, flags, count in (
         ([a], {"components": 6, "keep_nothing": True}, 1),
-        ([a], {"components": 6}, 1),
-        ([a], {}, 2),
-        ([a], {"components": 4}, 2),  # the default
-        ([a, b], {}, 3),
-        ([b, a], {}, 3),
+        ([a], {"components": 6, "keep_nothing": True}, 1),
+        ([a], {"components": 6}, 2),  # its masks are there, and its network is not
+        ([a], {"components": 6}, 2),
+        ([a], {}, 3),
+        ([a], {"components": 4}, 3),  # the default
+        ([b], {}, 4),
+        ([a], {}, 5),
+        ([a, b], {}, 6),
+        ([b, a], {}, 6),
     ):
         train(*clips, **flags)
         assert len(trainings) == count and (TOGETHER / "clips.yaml").exists() == (count > 1)
-    assert find_shares(TOGETHER / "results/replaced/runs/clips/taught/seed0").read_text() == "a"
+        for name in ("weights.safetensors", "foreground.csv") * (count > 1):
+            assert (find_run(OUT) / name).read_text().split() == sorted(c.stem for c in clips)
     write_mask(OUT / "a/00000.png", np.zeros((32, 48)))
     train(a, b, keep_nothing=True)
     assert [path.name for path in TOGETHER.iterdir()] == [LOCK]
     with pytest.raises(ValueError, match=r"a/00000\.png"):
         train(a, components=6)
-    assert len(trainings) == 3
+    assert len(trainings) == 6
+
+
+def test_the_folder_stands_for_the_network_of_the_last_command(trainings, monkeypatch):
+    a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
+    for clip, each in ((a, True), (b, False), (a, True), (b, False)):
+        train(clip, each=each)
+        assert (find_run(OUT) / "weights.safetensors").read_text().split() == [clip.stem]
+    with monkeypatch.context() as patch, pytest.raises(Failed):  # after training, before the masks
+        patch.setattr(workflow_run, "run", lambda *given: mock_workflow(*given) or fail())
+        train(a, b)
+    train(b)
+    assert (find_run(OUT) / "weights.safetensors").read_text().split() == ["b"]
+
+
+def test_a_network_of_an_earlier_release_is_kept_and_completed(trainings):
+    a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
+    train(a)
+    train(b)
+    for clip, count in ((b, 2), (a, 3)):
+        (OUT / "pipeline/networks.json").unlink()
+        (find_run(OUT) / "foreground.csv").unlink()
+        train(clip)
+        assert len(trainings) == count and (find_run(OUT) / "foreground.csv").exists()
+
+
+def test_one_line_estimates_all_networks_without_the_words_of_the_workflow(trainings, caplog):
+    train(clip_at(Path("a.mp4"), 2))
+    write_video(Path("tall.mp4"), [scene(0, t, 48, 32) for t in range(2)])
+    caplog.clear()
+    train(clip_at(Path("b.mp4"), 2, 1), "tall.mp4")
+    (estimate,) = [line for line in caplog.messages if "CPU" in line]
+    assert "2.0 CPU hours" in estimate and "\n" not in estimate
+    said = "\n".join(caplog.messages)
+    assert "replaces the network" in said
+    assert not [word for word in ("snakemake", "rule", "@", "together") if word in said]
+
+
+@pytest.mark.parametrize(
+    ("chosen", "error", "gpus"),
+    [("", None, 2), ("", "busy", 0), ("cpu", None, 0), ("cuda:1", None, 1)],
+)
+def test_jobs_ask_for_the_gpus_that_work(trainings, monkeypatch, chosen, error, gpus):
+    seen = []
+    monkeypatch.setenv("LRTL_DEVICE", chosen)
+    monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
+    monkeypatch.setattr(workflow_run, "probe", lambda _: (error, []))
+    monkeypatch.setattr(workflow_run, "run", lambda *a: seen.extend(a[0]) or mock_workflow(*a))
+    train(clip_at(Path("a.mp4"), 2))
+    assert f"gpu={gpus}" in seen and told()["presets"]["fast"]["gpu"] == (gpus > 0)
+
+
+def test_a_device_that_cannot_train_is_refused_before_any_job(trainings, monkeypatch):
+    monkeypatch.setenv("LRTL_DEVICE", "mps")
+    with pytest.raises(ValueError, match=r"float64.*--device cpu"):
+        train(clip_at(Path("a.mp4"), 2))
+    assert not trainings
+
+
+def test_an_export_gives_the_reason_why_a_clip_was_refused(caplog):
+    clips = [clip_at(Path("long.mp4"), 8), clip_at(Path("short.mp4"), 2)]
+    with pytest.raises(ValueError, match=r"short\.mp4"):
+        segment_clips(clips, out=OUT, times="0.2-")
+    caplog.clear()
+    assert app.meta(["export", "out", "--to=csv", "-o", "a.csv"], result_action="return_value") == 0
+    assert "choose an earlier range" in caplog.text and "repeat" not in caplog.text
+
+
+@pytest.mark.parametrize(("text", "fps"), [("30000/1001", 30000 / 1001), ("12,5", 12.5), ("8", 8)])
+def test_a_frame_rate_may_be_a_fraction(text, fps):
+    given = parse(["segment", "a", "-o", "out", "--fps", text])[1].arguments["fps"]
+    assert Timing.parse(None, given).fps == fps
+    with pytest.raises(ValueError, match="--fps"):
+        Timing.parse(None, f"{text}/0")
 
 
 def test_qualities_replace_each_other(trainings):

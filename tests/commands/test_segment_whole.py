@@ -12,14 +12,12 @@ from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
-import pandas as pd
 import pytest
 
 import lrtl
 from lrtl.clips.qualities import Options
 from lrtl.commands import workflow_run
 from lrtl.commands.jobs import ROOT, Stopped
-from lrtl.commands.plan import COLUMNS
 from lrtl.commands.segment import segment_paths
 from lrtl.commands.show import show
 from lrtl.datasets.layout import write_sequence
@@ -142,7 +140,7 @@ def test_an_array_becomes_masks(delivered, monkeypatch, tmp_path):
             shutil.copytree(trained / kind / SHOT, work / kind / "clip")
         shutil.copytree(trained / "benchmarks", work / "benchmarks")
 
-    monkeypatch.setattr(workflow_run, "estimate", lambda *_: pd.DataFrame(columns=COLUMNS))
+    monkeypatch.setattr(workflow_run, "read_dry_run", lambda *_: ([], []))
     monkeypatch.setattr(workflow_run, "run", made)
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     found = lrtl.segment(pan(0, 10), "fast", cores=2)  # a list
@@ -168,6 +166,6 @@ def test_weights_come_from_a_mirror(tmp_path):
     with pytest.raises(Stopped) as stopped:
         segment_paths(clips, out, Options("cpu", SHORT, mirror=mirror))
     first, end, again = str(stopped.value).splitlines()
-    assert first == f"rule fetch failed, the end of {log}:"
+    assert first == f"downloading failed, the end of {log}:"
     assert f"{tmp_path / 'my & mirror' / 'raft-small.pth'}" in end and "--mirror" in end
     assert again.endswith(f"{out}/pipeline/together")

@@ -8,6 +8,7 @@ import json
 import pickle
 import shutil
 import tarfile
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
@@ -15,6 +16,7 @@ import pytest
 from PIL import Image
 
 from lrtl.__main__ import app
+from lrtl.clips.networks import run_in
 from lrtl.clips.qualities import Options
 from lrtl.commands import workflow_run
 from lrtl.commands.python_api import Segmented
@@ -49,7 +51,14 @@ def unpack_outputs(folder):
 @pytest.fixture(autouse=True)
 def _old_folders(tmp_path, monkeypatch):
     unpack_outputs(tmp_path)
-    monkeypatch.setattr(workflow_run, "train_on", lambda *_: pytest.fail("it trains again"))
+    monkeypatch.setattr(workflow_run, "plan_training", lambda *_: pytest.fail("it trains again"))
+    for name in ("v1", "v2_trained"):  # the archive leaves their networks out
+        (
+            run := run_in(
+                tmp_path / name / "pipeline/together", "lrtl" if name == "v1" else "taught"
+            )
+        ).mkdir(parents=True)
+        (run / "weights.safetensors").touch()
 
 
 def outputs(out):
@@ -60,8 +69,8 @@ def outputs(out):
 def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     out = Path(name)
     before = outputs(out)
-    for _ in range(2):
-        segment_paths(CLIP, out, SAME_CALL[name])
+    for keep_work in (True, False):  # otherwise the deleted network would be trained again
+        segment_paths(CLIP, out, replace(SAME_CALL[name], keep_work=keep_work))
         shutil.rmtree(out / "pipeline/together", ignore_errors=True)
     assert outputs(out) == before and "Replacing" not in caplog.text
     assert (

@@ -69,7 +69,9 @@ def test_shares_are_found_in_the_folder_of_a_run_and_where_the_workflow_has_them
     made = tmp_path / "results/foreground/demo/lrtl/seed0.csv"
     for path in (run, made.parent):
         path.mkdir(parents=True)
-    with pytest.raises(ValueError, match=rf"seed0/foreground.csv is missing.* make {made}"):
+    with pytest.raises(
+        ValueError, match=r"is missing.* results/runs/demo/lrtl/seed0/foreground.csv"
+    ):
         find_shares(run)
     made.touch()
     assert find_shares(run) == made

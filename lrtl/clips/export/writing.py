@@ -14,7 +14,7 @@ from lrtl.clips.export.table import write_csv
 from lrtl.clips.export.videos import Video
 from lrtl.clips.set_aside import places_in
 from lrtl.clips.timeline import BRIEF_HINT
-from lrtl.clips.waiting import unfinished
+from lrtl.clips.waiting import refusals, unfinished
 from lrtl.files.whole import PARTIAL
 
 WRITERS: dict[str, Callable[[Request, Path], str]] = {
@@ -58,10 +58,10 @@ def report_missing(masks: Path, videos: list[Video]) -> None:
     """Warn of the clips of an output folder that an export lacks, given those that it has."""
     shots = {shot.masks.name for video in videos for shot in video.shots}
     if names := unfinished(masks, shots, (v.source.path for v in videos if v.source)):
-        logger.warning(
-            f"The export is incomplete: {masks} has no finished masks of {', '.join(names)}. "
-            "To finish them, repeat the command that wrote that folder, and export again."
-        )
+        errors = refusals(masks)
+        again = "To finish interrupted clips, repeat the command that wrote them, and export again."
+        lines = [f"The export is incomplete: {masks} has no finished masks of {', '.join(names)}."]
+        logger.warning("\n".join([*lines, *dict.fromkeys(errors.get(n, again) for n in names)]))
     if places := ", ".join(map(str, places_in(masks))):
         print(f"Results of files that have changed since need an export of their own: {places}")
 

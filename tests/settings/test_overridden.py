@@ -1,0 +1,54 @@
+"""A setting that a higher layer overrides gets a warning that names the layer."""
+
+from pathlib import Path
+
+import pytest
+
+from lrtl.clips.qualities import Options, read_user_config
+from lrtl.commands.segment import segment_clips
+from tests.clips.fakes import clip_at, segmented  # noqa: F401
+from tests.conftest import ROOT
+from tests.dry_runs import dry_run
+
+DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
+
+
+@pytest.mark.parametrize(
+    ("text", "quality", "winner"),
+    [
+        ("merge: {fixed_camera: ignore}", "instant", "presets.instant.merge.fixed_camera: detect"),
+        ("training: {steps: 9}", "lrtl", "presets.lrtl.training.steps"),
+        ("presets: {fast: {merge: {still: 0.1}}}", "fast", "datasets.clips.merge.still"),
+        ("datasets: {clips: {merge: {still: 0.3}}}", "lrtl", "experiments.lrtl_clips.merge.still"),
+        ("datasets: {clips: {merge: {fixed_camera: ignore}}}", "instant", None),
+        ("experiments: {lrtl_clips: {merge: {still: 0.3}}}", "lrtl", None),
+        ("merge: {steady: 1}\ndatasets: {clips: {merge: {steady: 2}}}", "instant", None),
+        ("training: {steps: 9}\nobjects: {gap: 4}", "instant", None),
+        (DEFAULTS, "instant", None),
+        (DEFAULTS.replace("  steady: 0", "  steady: 1"), "instant", "presets.instant.merge.steady"),
+    ],
+    ids=lambda value: str(value)[:40],
+)
+def test_a_quality_names_the_layer_that_wins(tmp_path, caplog, text, quality, winner):
+    (path := tmp_path / "config.yaml").write_text(text)
+    Options(quality, user_config=read_user_config(tmp_path)[0]).report_overridden(path)
+    warnings = [line for line in caplog.messages if "is overridden" in line]
+    assert [f"by {winner}" in line for line in warnings] == [True] * bool(winner)
+
+
+@pytest.mark.usefixtures("segmented")
+def test_the_command_warns_and_names_a_flag_too(caplog):
+    Path("config.yaml").write_text("merge: {refinement: none, steady: 1}")
+    segment_clips([clip_at(Path("a.mp4"))], out=Path("out"), refine=True)
+    assert "by a flag" in caplog.text and "by presets.instant.merge.steady" in caplog.text
+
+
+@pytest.mark.long
+def test_the_workflow_warns_of_files_and_of_the_command_line(tmp_path):
+    text = "training: {steps: 9}\nlosses: {flow_weight: 0.05, rank: 4}\n"
+    (tmp_path / "config.yaml").write_text(f"preset: laptop\nsequences: [dog]\n{text}")
+    run = dry_run(tmp_path, "results/davis_table.csv", "--config", "tracks={stride: 2}")
+    losses, tracks, steps = (line for line in run.text.splitlines() if "is overridden" in line)
+    assert "for some outputs by experiments.tracks_only.losses.flow_weight" in losses
+    assert "overridden by presets.laptop.tracks.stride: 8" in tracks
+    assert "overridden by presets.laptop.training.steps" in steps
