@@ -1,10 +1,12 @@
 """J on the first frames of some DAVIS training sequences, by the commands that users run.
 
 Each expected J was measured in float32, and is the lower one of two copies of the frames: the
-official archive, and one encoded again at JPEG quality 78. A higher J passes.
+official archive, and one encoded again at JPEG quality 78. `lrtl` was measured on the latter alone.
+A higher J passes.
 """
 
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +17,7 @@ import pytest
 import yaml
 from PIL import Image
 
+from lrtl.commands.predict import find_run
 from lrtl.datasets import davis
 from tests.conftest import ROOT, environment
 
@@ -22,9 +25,10 @@ EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
     "laptop": {"bus": 93.5, "horsejump-low": 80.5},
+    "lrtl": {"stroller": 83.3},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
-FRAMES = {"segment": 16, "refine": 16, "laptop": 12}
+FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12}
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
 
 
@@ -116,6 +120,21 @@ def test_lrtl_segment_with_refinement(archive, tmp_path):
 def test_the_preset_laptop(archive, mirror, tmp_path):
     unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path)
     assert_j_is_held("laptop", by_workflow(tmp_path, "lrtl", mirror), tmp_path)
+
+
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
+    (clip,) = EXPECTED["lrtl"]
+    unpack(archive, [clip], FRAMES["lrtl"], tmp_path)
+    training = {"steps": LAPTOP_STEPS, "decay_steps": LAPTOP_STEPS}
+    config = {"mirror": str(mirror.resolve()), "datasets": {"clips": {"training": training}}}
+    (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
+    assert_j_is_held("lrtl", out := by_command(tmp_path, "--quality=lrtl"), tmp_path)
+    shutil.copytree(find_run(out), tmp_path / "copy")
+    shutil.rmtree(out)
+    unpack(archive, [clip], 1, one := tmp_path / "one")
+    run(one, "lrtl", "predict", "../copy", f"JPEGImages/{clip}", "-o", "new", "--threads=1")
+    assert mean_j(one / "new" / clip, one / "truth" / clip) > 60
 
 
 def test_the_experiment_segment_has_the_masks_of_the_command(archive, mirror, tmp_path):

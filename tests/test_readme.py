@@ -60,11 +60,14 @@ def test_the_pages_show_every_figure():
     places = results.PLACE.findall((ROOT / "docs/results.md").read_text())
     assert {place[1] for place in places} == {figure["table"] for figure in figures}
     readme = (ROOT / "README.md").read_text()
-    (line,) = [line for line in readme.splitlines() if line.startswith("Mean IoU")]
+    as_paper, ours = [line for line in readme.splitlines() if line.startswith("Mean IoU")]
     cells = {(one["table"], one["row"], one["column"]): one["value"].split()[0] for one in figures}
-    assert re.findall(r"\d\d\.\d", line) == [
-        cells["laptop", "`lrtl`", "J"],
+    assert re.findall(r"\d\d\.\d", as_paper) == [
+        cells["laptop", "`lrtl`", "J, paper's protocol"],
         cells["laptop", "`lrtl`", "J in the paper"],
+    ]
+    assert re.findall(r"\d\d\.\d", ours) == [
+        cells["laptop", "`lrtl`", "J"],
         cells["segment", "`lrtl segment`", "J"],
         cells["segment", "`lrtl segment --refine`", "J"],
     ]

@@ -4,14 +4,17 @@ import os
 import re
 import shutil
 import subprocess
+from itertools import product
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 import pytest
 
 from lrtl.commands.plan import dry_run
 from lrtl.datasets import fbms59
 from lrtl.datasets.layout import Sequence
+from lrtl.models.components import ComponentStore
 from tests.conftest import command_line, edit, snakemake
 from tests.datasets.images import box, write_archive
 from tests.datasets.test_fbms59 import colour, grey
@@ -250,13 +253,31 @@ def test_sequences_of_one_dataset_come_from_two_archives(checkout):
     assert archives == ["FBMS_Testset.zip", "FBMS_Trainingset.zip"]
 
 
+def best_union(project, experiment):
+    """Try every union of components in each frame of the demo that counts."""
+    video = Sequence.open(project / "results/datasets/demo/comet")
+    store = ComponentStore.open(project / f"results/components/demo/{experiment}/seed0/comet.zarr")
+    best = []
+    for t in range(1, len(video.frames) - 1):
+        soft, truth = store.enlarged(video.frames[t], video.size), video.mask(t) > 0
+        unions = np.array([*product((False, True), repeat=len(soft))])[:, soft.argmax(0)]
+        best.append(np.max((unions & truth).sum((1, 2)) / (unions | truth).sum((1, 2))))
+    return 100 * np.mean(best)
+
+
 @pytest.mark.long
 def test_demo_from_frames_to_table(demo_run):
     table = pd.read_csv(demo_run / "results/demo_table.csv")
     assert table["experiment"].tolist() == ["proposals", "lrtl"]
     assert table["J"][0] > 90  # nothing was trained for it
     assert table["J"].between(0, 100).all()
-    assert table["J_oracle"][0] > 80 and table["J_oracle"].between(0, 100).all()
+    assert table["J_oracle"][0] > 80
+    for row in table.itertuples():
+        assert row.J_oracle == pytest.approx(best_union(demo_run, row.experiment), abs=0.1)
+        frames = pd.read_csv(demo_run / f"results/scores/demo/{row.experiment}/seed0.csv")
+        assert (frames["J_oracle"] >= frames["J_gt_choice"]).all()
+    shares = (demo_run / "results/foreground/demo/lrtl/seed0.csv").read_text()
+    assert (demo_run / "results/runs/demo/lrtl/seed0/foreground.csv").read_text() == shares
     own = pd.read_csv(demo_run / "results/tables/own.csv")
     assert own["as_paper"].fillna("").tolist() == ["", "lrtl_as_paper"]
     assert own["J_as_paper"].isna().tolist() == [True, False]

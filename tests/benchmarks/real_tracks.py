@@ -48,7 +48,7 @@ def laptop():
     return resolve(layered(ROOT, overrides={"preset": "laptop"}), "davis")
 
 
-def read_queries(path):
+def read_queries(path, frames=None):
     """Yield each video's name, query frames, points from 0 to 1, and visibility."""
     if path.suffix == ".npz":
         arrays = np.load(path)
@@ -56,12 +56,13 @@ def read_queries(path):
             frame, points, visible, size = (
                 arrays[f"{name}/{key}"] for key in ("frame", "points", "visible", "size")
             )
-            yield name, frame, points / size[::-1], visible
+            kept = frame < (frames or points.shape[1])
+            yield name, frame[kept], points[kept, :frames] / size[::-1], visible[kept, :frames]
         return
     for name, video in sorted(pickle.loads(path.read_bytes()).items()):
-        visible = ~video["occluded"]
+        visible = ~video["occluded"][:, :frames]
         rows, steps = np.nonzero(visible[:, ::QUERY_STRIDE])
-        yield name, QUERY_STRIDE * steps, video["points"][rows], visible[rows]
+        yield name, QUERY_STRIDE * steps, video["points"][rows, :frames], visible[rows]
 
 
 def metrics(frame, points, visible, found, seen):
@@ -133,15 +134,23 @@ def score(
     *,
     trackers: list[str],
     only: str = "",
+    frames: int | None = None,
 ):
-    """Print the scores of each video and their means. `only` has names, separated by commas."""
+    """Print the scores of each video that the archive has, and their means.
+
+    Args:
+        only: names of videos, separated by commas.
+        frames: use only this many first frames of each video, and the queries in them.
+    """
+    with zipfile.ZipFile(archive) as files:
+        names = only.split(",") if only else {Path(path).parent.name for path in files.namelist()}
     rows = {}
-    for name, frame, points, visible in read_queries(tracks):
-        if only and name not in only.split(","):
+    for name, frame, points, visible in read_queries(tracks, frames):
+        if name not in names:
             continue
-        prepare(archive, work / name, points.shape[1])
+        prepare(archive, folder := work / str(points.shape[1]) / name, points.shape[1])
         for tracker in trackers:
-            found = follow(TRACKERS[tracker](*inputs(tracker, weights, work / name)), frame, points)
+            found = follow(TRACKERS[tracker](*inputs(tracker, weights, folder)), frame, points)
             rows[tracker, name] = metrics(frame, points, visible, *found)
     table = 100 * pd.DataFrame(rows).T.sort_index()
     print(table.round(1).to_string(), table.groupby(level=0).mean().round(1), sep="\n\n")

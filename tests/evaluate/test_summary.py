@@ -9,7 +9,7 @@ from lrtl.evaluate.summary import write_summary
 from lrtl.workflow.notices import print_new_tables
 
 
-def test_each_measured_row_stands_beside_the_paper_s_result_for_its_network(tmp_path):
+def test_no_measured_row_stands_beside_a_result_of_another_protocol(tmp_path):
     rows = [
         ("lrtl", "unet", 70.04, 1.26, 60.0, 71.0, "measured"),
         ("flow_only", "decoder", 50.0, np.nan, 40.0, 51.0, "measured"),
@@ -23,10 +23,10 @@ def test_each_measured_row_stands_beside_the_paper_s_result_for_its_network(tmp_
     header, _, *lines = (tmp_path / "t.md").read_text().splitlines()
     cells = [[cell.strip() for cell in line[1:].split(" |")[:-1]] for line in (header, *lines)]
     assert cells == [
-        ["Row", "J", "Deviation", "F", "J in the paper"],
-        ["lrtl", "70.0", "1.3", "60.0", "80.6"],
-        ["flow_only", "50.0", "", "40.0", "78.5"],
-        [r"a\|b", "10.0", "", "20.0", ""],
+        ["Row", "J", "Deviation", "F"],
+        ["lrtl", "70.0", "1.3", "60.0"],
+        ["flow_only", "50.0", "", "40.0"],
+        [r"a\|b", "10.0", "", "20.0"],
     ]
 
 
