@@ -6,18 +6,21 @@ from typing import TYPE_CHECKING
 from lrtl.compat import modules as _moved_modules
 
 __version__ = "0.5.0"
-__all__ = ["Segmented", "predict", "segment"]
+__all__ = ["Segmented", "Tracks", "predict", "segment", "track"]
 
 _moved_modules.install()
 
 if TYPE_CHECKING:
+    from lrtl.clips.tracking.shots import Tracks
     from lrtl.commands.python_api import Segmented, predict, segment
+    from lrtl.commands.track import track
 else:
 
     def __getattr__(name: str) -> object:
         """Import the Python API on first use, because importing torch takes seconds."""
         if name in __all__:
-            return getattr(import_module("lrtl.commands.python_api"), name)
+            module = "track" if name in ("Tracks", "track") else "python_api"
+            return getattr(import_module(f"lrtl.commands.{module}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
     def __dir__() -> list[str]:

@@ -18,6 +18,7 @@ from lrtl.files.whole import PARTIAL
 from lrtl.media import videos
 from lrtl.media.contents import check_there
 from lrtl.media.paths import frames_of, held_in, is_hidden
+from lrtl.settings.types import require
 
 ORIENTATION = 0x0112  # the EXIF tag; above 4 an image lies on its side
 MAX_LISTED = 20  # files that are listed by name for each reason
@@ -59,6 +60,13 @@ def find_clips(
     else:
         failures += search.failures
     return clips
+
+
+def find_one_clip(path: Path) -> Path:
+    """Find the clip at a path, or raise ValueError if there are several."""
+    clips = find_clips(path)
+    require(len(clips) == 1 or clips[0] == path, f"number of clips in {path}", len(clips), "one")
+    return clips[0]
 
 
 def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames: int) -> list[Path]:

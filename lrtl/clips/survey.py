@@ -131,8 +131,11 @@ class Surveys:
         """Cut frames (F, H, W, 3) uint8 into shots that belong to no file."""
         numbers = range(len(frames))[slice(*self.selection[:3])]
         self.selection.check_count("frames", len(numbers))
+        selected = (Frame.of(t, frames[t]) for t in numbers)
+        if self.folder is None:
+            return self._cut(selected, "clip", None, [])
         with closing(Journal(self.file(""))) as journal:
-            shots = self._cut((Frame.of(t, frames[t]) for t in numbers), "clip", journal, [])
+            shots = self._cut(selected, "clip", journal, [])
             journal.commit()
         return shots
 

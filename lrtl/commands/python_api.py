@@ -16,7 +16,7 @@ from PIL import Image
 
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
-from lrtl.clips.finding import find_clips
+from lrtl.clips.finding import find_one_clip
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
@@ -178,10 +178,7 @@ def _shots_of(
 ) -> tuple[list[Shot], Pictures]:
     """Find the shots of a clip and a reader for them. Arrays for training are saved to `folder`."""
     if isinstance(frames, str | Path):
-        clips = find_clips(Path(frames))
-        is_one = len(clips) == 1 or clips[0] == Path(frames)
-        require(is_one, f"number of clips in {frames}", len(clips), "one")
-        return timing.find_shots(clips[0], surveys), ShotReader().pictures
+        return timing.find_shots(find_one_clip(Path(frames)), surveys), ShotReader().pictures
     array = as_frames(frames)
     require(len(array) > 1, "number of frames", len(array), "2 or more")
     if surveys.folder:

@@ -25,6 +25,7 @@ from lrtl.media.videos import (
     read_video,
     unreadable,
     video_facts,
+    video_length,
     video_time_source,
     video_times,
 )
@@ -113,6 +114,13 @@ def read_frames(
 def decode(clip: Path, say: Say = print, cropped: bool = True) -> Iterator[np.ndarray]:
     """Yield all frames of a clip as RGB (H, W, 3) uint8; see `read_frames`."""
     return (frame.picture for frame in read_frames(clip, say=say, cropped=cropped))
+
+
+def length_of(clip: Path) -> int:
+    """Count the frames of a clip without decoding it. For a damaged video this is an estimate."""
+    if clip.is_dir():
+        return len(frames_of(clip))
+    return len(pages_of(clip)) if is_picture(clip) else video_length(clip)
 
 
 def frame_times(clip: Path) -> list[float] | None:

@@ -38,7 +38,7 @@ def read_yaml(path: Path) -> dict[str, Any]:
     Raises:
         ValueError: the file is no YAML mapping, or has a key twice. The message names the line.
     """
-    text = _decode(path.read_bytes())
+    text = decode_text(path.read_bytes())
     for number, line in enumerate(text.splitlines(), 1):
         if ODD_SPACE.match(line):
             raise ValueError(f"{path}, line {number}: replace the special space by a plain one")
@@ -64,13 +64,14 @@ def read_yaml(path: Path) -> dict[str, Any]:
 def is_template(path: Path) -> bool:
     """Tell whether `read_yaml` would run code of a file, as Snakemake does for a YTE template."""
     try:
-        content = _parse(_decode(path.read_bytes()))
+        content = _parse(decode_text(path.read_bytes()))
     except (ValueError, OSError, yaml.YAMLError):
         return False
     return isinstance(content, dict) and "__use_yte__" in content
 
 
-def _decode(data: bytes) -> str:
+def decode_text(data: bytes) -> str:
+    """Decode UTF-8, UTF-16 or Windows-1252."""
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return data.decode("utf-16", errors="replace")
     try:

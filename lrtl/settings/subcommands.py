@@ -9,6 +9,7 @@ PEOPLE = {
         "Segment the moving objects in your videos.",
     ),
     "predict": ("lrtl.commands.predict:predict_paths", "Apply a trained network to new images."),
+    "track": ("lrtl.commands.track:track_clip", "Track points through a video."),
     "show": ("lrtl.commands.show:show", "Render any output file as a picture."),
     "export": ("lrtl.commands.export:export", "Export masks to COCO, YOLO and more."),
     "plan": ("lrtl.commands.plan:plan", "Estimate the time and memory of a target."),

@@ -5,6 +5,7 @@ Lengths are in pixels. Variances are estimates in squared pixels, and add up alo
 """
 
 from functools import cache
+from threading import local
 from typing import Any
 
 import cv2
@@ -25,11 +26,12 @@ FOUND_COLOUR_ERROR = 0.03  # added to `COLOUR_ERROR` for such a match
 ROW = 4096  # points that are sampled in a row; OpenCV takes fewer than 2^15
 
 
-class Matcher:
+class Matcher(local):
     """OpenCV's dense inverse search (Kroeger et al. 2016) from a given start, at two scales.
 
     RAFT-small finds large motion, but only at an eighth of the frame's size. This search makes its
     flow accurate to a fraction of a pixel, and moves motion boundaries to the edges of objects.
+    Each thread gets a search of its own.
     """
 
     def __init__(self, descents: int, refinements: int) -> None:
@@ -87,11 +89,16 @@ def compose(first: np.ndarray, second: np.ndarray) -> np.ndarray:
 
 def follow_field(points: np.ndarray, field: np.ndarray) -> np.ndarray:
     """Move points (3, N), as x, y and variance, along a field."""
+    return points + sample(field, points[:2]).T
+
+
+def sample(image: np.ndarray, points: np.ndarray) -> np.ndarray:
+    """Sample an image (H, W, ...) bilinearly at N > 0 points (2, N): (N, ...)."""
     count = points.shape[1]
     width = min(count, ROW)
-    x, y = np.pad(points[:2], ((0, 0), (0, -count % width))).reshape(2, -1, width)
-    found = cv2.remap(field, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return points + found.reshape(-1, 3)[:count].T
+    x, y = np.pad(points.astype(np.float32), ((0, 0), (0, -count % width))).reshape(2, -1, width)
+    found = cv2.remap(image, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
+    return found.reshape(-1, *image.shape[2:])[:count]
 
 
 def is_inside(x: np.ndarray, y: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

@@ -3,19 +3,18 @@
 Every field depends only on the video, so the tracks do not depend on the order of the queries.
 """
 
-from typing import Any
+from collections.abc import Collection
+from typing import IO
 
 import cv2
 import numpy as np
 import torch
 
-from lrtl.datasets.layout import Sequence
-from lrtl.files.images import resize_frame
 from lrtl.machine.device import device
-from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.chaining import pixel_grid
-from lrtl.motion.store import FlowStore
 from lrtl.tracker.fields import Matcher, compose, fuse, step_field
+from lrtl.tracker.memo import Memo
+from lrtl.tracker.sources import Source
 from lrtl.tracker.surfaces import CELLS, Surfaces, fill_lost, of_cells
 
 KEY_STRIDE = 4  # frames between key frames; the last frame is one too
@@ -26,47 +25,44 @@ Pair = tuple[np.ndarray, np.ndarray]  # the fields from an earlier frame to a la
 
 
 class Links:
-    """The correspondences of one video. `forget` bounds the memory that they take."""
+    """The correspondences of one video. `memo.forget` bounds the memory that they take."""
 
-    def __init__(self, video: Sequence, flow: FlowStore, features: FeatureStore) -> None:
-        self.video, self.flow, self.features = video, flow, features
-        self.size = flow.attributes["height"], flow.attributes["width"]
-        self.keys = sorted({*range(0, len(video.frames), KEY_STRIDE), len(video.frames) - 1})
+    def __init__(
+        self,
+        source: Source,
+        distances: Collection[int] = range(1, REACH + 1),
+        spill: IO[bytes] | None = None,
+    ) -> None:
+        """Link the key frames that are one of some `distances` apart, counted in key frames."""
+        self.source, self.size, self.distances = source, source.size, distances
+        self.keys = sorted({*range(0, source.frames, KEY_STRIDE), source.frames - 1})
         self.match_step, self.match_keys = Matcher(25, 2), Matcher(12, 1)
-        self.kept: dict[tuple[Any, ...], Any] = {}  # by a method's name and its frames
+        self.memo = Memo(spill)
 
-    def forget(self, first: int, last: int) -> None:
-        """Free everything that involves a frame outside a range."""
-        self.kept = {
-            key: value for key, value in self.kept.items() if first <= key[1] and key[-1] <= last
-        }
+    def picture(self, frame: int) -> np.ndarray:
+        """Return a frame as RGB (H, W, 3) uint8."""
+        return self.memo(self.source.picture, frame)
+
+    def tokens(self, key: int) -> np.ndarray:
+        """Return the features (C, h, w) of a key frame."""
+        return self.memo(self.source.tokens, key)
 
     def step(self, frame: int, other: int) -> np.ndarray:
         """Return the field from a frame to an adjacent one."""
-        return self._once(self._steps, *sorted((frame, other)))[other < frame]
+        return self.memo(self._steps, *sorted((frame, other)))[other < frame]
 
     def link(self, key: int, other: int) -> np.ndarray:
-        """Return the field between two key frames that are at most `REACH` key frames apart."""
-        return self._once(self._links, *sorted((key, other)))[other < key]
+        """Return the field between two key frames that are one of the `distances` apart."""
+        return self.memo(self._links, *sorted((key, other)))[other < key]
 
     def camera(self, frame: int, other: int) -> np.ndarray:
         """Return the dominant affine motion (2, 3) from a frame to an adjacent one."""
-        return self._once(self._cameras, *sorted((frame, other)))[other < frame]
-
-    def _once(self, compute: Any, *frames: int) -> Any:
-        """Call a method with some frames, unless its result is kept."""
-        key = compute.__name__, *frames
-        if key not in self.kept:
-            self.kept[key] = compute(*frames)
-        return self.kept[key]
-
-    def _frame(self, frame: int) -> np.ndarray:
-        return resize_frame(self.video.frame(frame), self.size)
+        return self.memo(self._cameras, *sorted((frame, other)))[other < frame]
 
     def _steps(self, frame: int, later: int) -> Pair:
-        one, other = (self._once(self._frame, t) for t in (frame, later))
-        there = self.match_step(one, other, self.flow.read(frame, 1).transpose(1, 2, 0))
-        back = self.match_step(other, one, self.flow.read(later, -1).transpose(1, 2, 0))
+        one, other = (self.picture(t) for t in (frame, later))
+        forward, backward = self.source.flows(frame)
+        there, back = self.match_step(one, other, forward), self.match_step(other, one, backward)
         return step_field(there, back), step_field(back, there)
 
     def _cameras(self, frame: int, later: int) -> Pair:
@@ -79,7 +75,7 @@ class Links:
 
     def _surfaces(self, key: int) -> Surfaces:
         where = "cpu" if device().type == "mps" else device()  # MPS may lack border padding
-        tokens = torch.tensor(self.features.read(key, "tokens")[0], device=where)
+        tokens = torch.tensor(self.tokens(key), device=where)
         grid = CELLS * tokens.shape[1], CELLS * tokens.shape[2]
         adjacent = [t for t in (key - 1, key + 1) if 0 <= t <= self.keys[-1]]
         steps = [of_cells(self.step(key, t), grid, tokens.device)[:2] for t in adjacent]
@@ -87,8 +83,8 @@ class Links:
 
     def _links(self, key: int, later: int) -> Pair:
         """Chain shorter fields, guess where they are lost, and match the two frames from there."""
-        one, other = (self._once(self._frame, t) for t in (key, later))
-        own, others = (self._once(self._surfaces, t) for t in (key, later))
+        one, other = (self.picture(t) for t in (key, later))
+        own, others = (self.memo(self._surfaces, t) for t in (key, later))
         ahead = fill_lost(self._chain(key, later), own, others)
         behind = fill_lost(self._chain(later, key), others, own)
         there = self.match_keys(one, other, ahead[..., :2])
@@ -104,6 +100,8 @@ class Links:
             for frame in range(key + way, other, way):
                 field = compose(field, self.step(frame, frame + way))
             return field
+        count = len(between) + 1
+        between = [t for n, t in enumerate(between, 1) if {n, count - n} <= {*self.distances}]
         stops = sorted({between[0], between[len(between) // 2], between[-1]})
         best, *fields = (compose(self.link(key, t), self.link(t, other)) for t in stops)
         for field in fields:

@@ -12,13 +12,10 @@ from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.store import FlowStore
 from lrtl.motion.trackers.chained import about_flow
 from lrtl.settings.stages import TracksConfig
+from lrtl.tracker.chains import between, most_certain, walk
 from lrtl.tracker.fields import LOST, follow_field, is_inside
 from lrtl.tracker.links import REACH, Links
-
-TOGETHER = 16.0  # squared pixels within which other ways are averaged with the most certain one
-KEY_SHARE = 0.2  # of a key frame's variance, which counts against the chain that starts there
-START_SHARE = 0.1  # of the variance at which a way starts, which ranks ways that are all lost
-GUESS_WEIGHT = 0.01  # of the interpolation between key frames, in inverse squared pixels
+from lrtl.tracker.sources import StoredSource
 
 
 class LongFlow:
@@ -44,7 +41,7 @@ class LongFlow:
             remedy = "pass that sequence's own flow store"
             raise ValueError(f"{flow.path} was made from other frames than {video.name}; {remedy}")
         features.check(video)
-        self.links = Links(video, flow, features)
+        self.links = Links(StoredSource(video, flow, features))
         self.frames, self.size = len(video.frames), self.links.size
         about = ("weights_sha256", "height", "width")
         self.made_by = about_flow(flow) | {"features": {k: features.attributes[k] for k in about}}
@@ -67,11 +64,11 @@ class LongFlow:
             return np.empty((shape[0], 2, 0), np.float32), np.empty(shape, bool)
         keys = self.links.keys
         keys = keys[bisect_right(keys, first) - 1 : bisect_left(keys, last) + 1]
-        self.links.forget(keys[0] - 1, keys[-1] + 1)
+        self.links.memo.forget(keys[0] - 1, keys[-1] + 1)
         start = np.vstack([points, np.zeros_like(points[:1])]).astype(np.float32)
         found = self._at_keys(start, frame, keys) | {frame: start}
         for earlier, later in pairwise(sorted(found)):
-            found |= self._between(earlier, found[earlier], later, found[later])
+            found |= between(self.links, earlier, found[earlier], later, found[later])
         x, y, variance = np.stack([found[t] for t in range(first, last + 1)], 1)
         visible = (variance < LOST) & is_inside(x, y, self.size)
         visible[frame - first] = True
@@ -80,7 +77,7 @@ class LongFlow:
     def _at_keys(self, start: np.ndarray, frame: int, keys: list[int]) -> dict[int, np.ndarray]:
         """Reach every key frame through the two that surround the query frame."""
         before, after = bisect_right(keys, frame) - 1, bisect_left(keys, frame)
-        entries = {i: self._walk(start, frame, keys[i])[-1] for i in {before, after}}
+        entries = {i: walk(self.links, start, frame, keys[i])[-1] for i in {before, after}}
         found: dict[int, np.ndarray] = {}
         for index in sorted(range(len(keys)), key=lambda i: abs(keys[i] - frame)):
             sources = {i: points for i, points in entries.items() if abs(i - index) <= REACH}
@@ -93,55 +90,5 @@ class LongFlow:
                 else follow_field(points, self.links.link(keys[i], keys[index]))
                 for i, points in sources.items()
             ]
-            found[index] = _most_certain(np.stack([*sources.values()]), np.stack(ends))
+            found[index] = most_certain(np.stack([*sources.values()]), np.stack(ends))
         return {keys[index]: points for index, points in found.items()}
-
-    def _between(
-        self, earlier: int, start: np.ndarray, later: int, end: np.ndarray
-    ) -> dict[int, np.ndarray]:
-        """Fill in the frames between two frames in which the points are known.
-
-        Chains from both ends are averaged. Where both are lost, the point's motion relative to the
-        camera is interpolated.
-        """
-        if later - earlier < 2:
-            return {}
-        ahead = self._walk(start, earlier, later - 1)[1:]
-        behind = self._walk(end, later, earlier + 1)[:0:-1]
-        share = np.linspace(0, 1, later - earlier + 1, dtype=np.float32)[1:-1, None, None]
-        guess = (1 - share) * self._with_camera(start, earlier, later - 1)
-        guess += share * self._with_camera(end, later, earlier + 1)[::-1]
-        total, weights = GUESS_WEIGHT * guess, GUESS_WEIGHT
-        for chain, origin in ((ahead, start), (behind, end)):
-            own = chain[:, 2:] - origin[2]
-            weight = ((own < LOST) & (origin[2] < LOST)) / (own + KEY_SHARE * origin[2] + 1e-3)
-            total, weights = total + weight * chain[:, :2], weights + weight
-        points = np.concatenate([total / weights, np.minimum(ahead[:, 2:], behind[:, 2:])], 1)
-        return dict(enumerate(points, earlier + 1))
-
-    def _walk(self, points: np.ndarray, frame: int, goal: int) -> np.ndarray:
-        """Follow the flow from frame to frame: (n, 3, N), both ends included."""
-        way, chain = 1 if goal > frame else -1, [points]
-        for t in range(frame, goal, way):
-            chain.append(follow_field(chain[-1], self.links.step(t, t + way)))
-        return np.stack(chain)
-
-    def _with_camera(self, points: np.ndarray, frame: int, goal: int) -> np.ndarray:
-        """Move points with the camera alone: (n, 2, N), without the first frame."""
-        way, chain = 1 if goal > frame else -1, [points[:2]]
-        for t in range(frame, goal, way):
-            motion = self.links.camera(t, t + way)
-            chain.append(motion[:, :2] @ chain[-1] + motion[:, 2:])
-        return np.stack(chain[1:])
-
-
-def _most_certain(starts: np.ndarray, ends: np.ndarray) -> np.ndarray:
-    """Average the ways (W, 3, N) that end near the most certain one.
-
-    Of ways that are all lost, the one that started best has the best guess.
-    """
-    cost = np.minimum(ends[:, 2], LOST) + START_SHARE * np.minimum(starts[:, 2], 100 * LOST) + 1e-3
-    cost += LOST * (starts[:, 2] > LOST)
-    best = np.take_along_axis(ends, cost.argmin(0)[None, None], 0)[0]
-    weights = (np.square(ends - best)[:, :2].sum(1) < TOGETHER) / cost**2
-    return np.vstack([(weights[:, None] * ends[:, :2]).sum(0) / weights.sum(0), best[2:]])

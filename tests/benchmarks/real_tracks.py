@@ -12,12 +12,15 @@ For each NAME that has NAME/frame (N,), NAME/points (N, T, 2) as x and y in pixe
 (N, T) and NAME/size, the height and width of those frames.
 """
 
+import os
 import pickle
 import time
 import zipfile
 from dataclasses import replace
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from unittest import mock
 
 import cv2
 import numpy as np
@@ -25,6 +28,7 @@ import pandas as pd
 import torch
 from cyclopts import App
 
+import lrtl
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import resize_frame
 from lrtl.models.feature_store import write_features
@@ -35,6 +39,7 @@ from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, MATCH_FEATURES, TRACKERS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig, TracksConfig
+from tests.benchmarks.lucas_kanade import lucas_kanade
 
 SIDE, THRESHOLDS = 256, (1, 2, 4, 8, 16)  # TAP-Vid measures errors in pixels of a square frame
 QUERY_STRIDE = 5  # frames between the queries of its strided mode
@@ -66,7 +71,10 @@ def read_queries(path, frames=None):
 
 
 def metrics(frame, points, visible, found, seen):
-    """TAP-Vid's delta, average Jaccard and occlusion accuracy, and three measures of far steps."""
+    """TAP-Vid's delta, average Jaccard and occlusion accuracy, and four more measures.
+
+    `kept` is the fraction of visible points that are called visible. The others are of far steps.
+    """
     error = SIDE * np.linalg.norm(found - points, axis=2)
     steps = np.abs(np.arange(points.shape[1]) - frame[:, None])
     visible, seen, far = visible & (steps > 0), seen & (steps > 0), visible & (steps >= FAR)
@@ -76,19 +84,20 @@ def metrics(frame, points, visible, found, seen):
         "delta": within[:, visible].mean(),
         "AJ": np.mean(hits / (visible.sum() + seen.sum() - hits)),
         "OA": (seen == visible)[steps > 0].mean(),
+        "kept": seen[visible].mean(),
         "delta_far": within[:, far].mean(),
         "kept_far": seen[far].mean(),
         "right_far": (seen & (error < 8))[far].mean(),
     }
 
 
-def prepare(archive, folder, frames=None):
+def prepare(archive, folder, frames=None, every=1):
     """Unpack the first frames of the video that the folder is named after."""
     if not (folder / "frames").exists():
         with zipfile.ZipFile(archive) as files:
             inside = f"JPEGImages/480p/{folder.name}/"
             paths = sorted(p for p in files.namelist() if inside in p and p.endswith(".jpg"))
-            images = [(Path(path).stem, files.read(path)) for path in paths[:frames]]
+            images = [(Path(path).stem, files.read(path)) for path in paths[:frames:every]]
         write_sequence(folder / "frames", "tapvid", folder.name, images, [], {})
     return folder / "frames"
 
@@ -125,6 +134,28 @@ def follow(tracker, frame, points):
     return found, seen
 
 
+def from_frames(tracker, weights, folder, frame, points):
+    """Do what `follow` does for a tracker's name, including any flow and features."""
+    if tracker in TRACKERS:
+        return follow(TRACKERS[tracker](*inputs(tracker, weights, folder)), frame, points)
+    video = Sequence.open(folder / "frames")
+    frames, scale = [*map(video.frame, range(len(video.frames)))], video.size[::-1]
+    queries = points[np.arange(len(frame)), frame] * scale - 0.5
+    if tracker == "command":
+        with mock.patch.dict(os.environ, LRTL_FETCH_MIRROR=str(weights)):
+            (found,), (seen,) = lrtl.track(frames, np.c_[frame, queries])
+    else:
+        assert tracker == "lucas_kanade", f"unknown tracker {tracker}"
+        found, seen = (
+            np.empty((len(frames), len(frame), 2)),
+            np.empty((len(frames), len(frame)), bool),
+        )
+        for start, way in product(np.unique(frame), (1, -1)):
+            at = np.s_[start::way], frame == start
+            found[at], seen[at] = lucas_kanade(frames[at[0]], queries[at[1]])
+    return (found.swapaxes(0, 1) + 0.5) / scale, seen.T
+
+
 @app.command
 def score(
     tracks: Path,
@@ -135,12 +166,15 @@ def score(
     trackers: list[str],
     only: str = "",
     frames: int | None = None,
+    every: int = 1,
 ):
     """Print the scores of each video that the archive has, and their means.
 
     Args:
+        trackers: those of the workflow, `command` for `lrtl track`, or `lucas_kanade`.
         only: names of videos, separated by commas.
         frames: use only this many first frames of each video, and the queries in them.
+        every: use one in this many of those frames, which makes all motion faster.
     """
     with zipfile.ZipFile(archive) as files:
         names = only.split(",") if only else {Path(path).parent.name for path in files.namelist()}
@@ -148,12 +182,19 @@ def score(
     for name, frame, points, visible in read_queries(tracks, frames):
         if name not in names:
             continue
-        prepare(archive, folder := work / str(points.shape[1]) / name, points.shape[1])
+        folder = work / f"{points.shape[1]}-{every}" / name
+        prepare(archive, folder, points.shape[1], every)
+        used = frame % every == 0
+        queries = frame[used] // every, points[used, ::every], visible[used, ::every]
         for tracker in trackers:
-            found = follow(TRACKERS[tracker](*inputs(tracker, weights, folder)), frame, points)
-            rows[tracker, name] = metrics(frame, points, visible, *found)
-    table = 100 * pd.DataFrame(rows).T.sort_index()
-    print(table.round(1).to_string(), table.groupby(level=0).mean().round(1), sep="\n\n")
+            start = time.process_time()
+            found = from_frames(tracker, weights, folder, *queries[:2])
+            seconds = (time.process_time() - start) / found[1].shape[1]  # with any missing stores
+            scores = {key: 100 * value for key, value in metrics(*queries, *found).items()}
+            rows[tracker, name] = scores | {"cpu_seconds": seconds}
+    table = pd.DataFrame(rows).T.sort_index()
+    for part in (table, table.groupby(level=0).mean()):
+        print(part.round(2).to_string(), end="\n\n")
 
 
 @app.command

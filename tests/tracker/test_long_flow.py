@@ -130,7 +130,7 @@ def test_only_the_window_is_kept_in_memory(scene):
     tracker, points = LongFlow.open(*scene), query_grid(SIZE, 16, 0)
     for frame in (2, 10, 18):
         tracker.track(points, frame, frame - 2, frame + 2)
-        frames = [t for key in tracker.links.kept for t in key[1:]]
+        frames = [t for key in tracker.links.memo.kept for t in key[1:]]
         assert (min(frames), max(frames)) == (max(frame - 3, 0), frame + 3)
 
 

@@ -1,0 +1,99 @@
+"""Track query points through the shots of a clip, from where an earlier call has stopped."""
+
+import logging
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryFile
+from typing import Any, NamedTuple
+
+import numpy as np
+from tqdm import tqdm
+
+from lrtl.clips.summary import describe_bars
+from lrtl.datasets.clips import Shot
+from lrtl.files.journal import Journal
+from lrtl.media.bars import NO_BARS
+from lrtl.motion.grids import resized_points
+from lrtl.postprocess.threads import PoolRunner
+from lrtl.tracker.fields import is_inside
+from lrtl.tracker.links import Links
+from lrtl.tracker.sources import LiveSource
+from lrtl.tracker.sweep import DISTANCES, Sweep
+
+logger = logging.getLogger(__name__)
+
+
+class Tracks(NamedTuple):
+    """N points in T frames, in the layout of CoTracker's predictor."""
+
+    tracks: Any
+    """(1, T, N, 2) float32 x and y in pixels, or NaN beyond the cuts around a point's frame."""
+    visibility: Any
+    """(1, T, N) bool. The place of a hidden point is an estimate."""
+
+
+class ShotTracker(NamedTuple):
+    """The means of tracking that all shots of a clip share."""
+
+    pictures: Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
+    weights: list[Path]  # see `LiveSource`
+    journal: Journal  # of finished work; it must be empty, or of the same clip and points
+    runner: PoolRunner
+    shows_progress: bool
+
+    def track(self, shots: list[Shot], queries: np.ndarray) -> Tracks:
+        """Track queries (N, 3) of t, x and y, where t counts through the frames of all shots."""
+        indices, points = queries[:, 0].astype(int), queries[:, 1:]
+        shape = sum(shot.length for shot in shots), len(points)
+        places, visible, start = np.full((*shape, 2), np.nan, np.float32), np.zeros(shape, bool), 0
+        own = indices, np.arange(len(points))
+        places[own], visible[own] = points, True
+        for shot in shots:
+            rows = np.flatnonzero((start <= indices) & (indices < start + shot.length))
+            pieces = self._shot(shot, indices[rows] - start, points[rows]) if len(rows) else ()
+            for frame, some, found, seen in pieces:
+                places[start + frame, rows[some]], visible[start + frame, rows[some]] = found, seen
+            start += shot.length
+        return Tracks(places[None], visible[None])
+
+    def _shot(self, shot: Shot, frames: np.ndarray, points: np.ndarray) -> Iterator[tuple]:
+        """Yield the fields of each `Piece` of a shot, with places (n, 2) in the clip's pixels."""
+        bars, size, numbers = shot.bars, shot.picture_size, shot.numbers
+        if not is_inside(points[:, 0] - bars.left, points[:, 1] - bars.top, size).all():
+            bars, size = NO_BARS, (shot.height, shot.width)
+        if any(bars):
+            logger.info(f"{shot.name}: {describe_bars(bars)}")
+
+        def read(indices: range) -> Iterator[np.ndarray]:
+            return map(bars.cut_off, self.pictures(shot, (numbers[t] for t in indices)))
+
+        corner, runner = np.array([bars.left, bars.top]), self.runner
+        source = LiveSource(
+            read, (shot.length, *size), self.weights, runner.cores, runner.on_device
+        )
+        small = resized_points((points - corner).T, size, source.size)
+        with TemporaryFile(buffering=0, dir=self.journal.path.parent) as spill:
+            links = Links(source, DISTANCES, spill)
+            for way, direction in ((-1, "backward"), (1, "forward")):
+                sweep = Sweep(links, frames, small, way)
+                for frame, rows, found, seen in self._resumed(sweep, shot, direction):
+                    yield frame, rows, resized_points(found, source.size, size).T + corner, seen
+
+    def _resumed(self, sweep: Sweep, shot: Shot, direction: str) -> Iterator[tuple]:
+        """Yield the pieces that the journal has, and then commit and yield the others."""
+        journal, kind, keys = self.journal, f"{direction} from {shot.first}", sweep.keys
+        sweep.state = journal.get(kind) or sweep.state
+        for index in range(sweep.state["done"]):
+            yield from journal.get(kind, index + 1)
+        done, total = (abs(keys[index] - keys[0]) for index in (sweep.state["done"], -1))
+        if done:
+            logger.info(f"{shot.name}: continuing {direction} after {done} of {total} frames")
+        title, is_silent = f"tracking {shot.name} {direction}", not (self.shows_progress and total)
+        with tqdm(None, title, total, disable=is_silent, unit=" frames", initial=done) as bar:
+            for pieces in sweep.run(partial(self.runner.map, "tracks")):
+                journal.put(kind, index := sweep.state["done"], pieces)
+                journal.put(kind, 0, sweep.state)
+                journal.commit()
+                bar.update(abs(keys[index] - keys[index - 1]))
+                yield from pieces

@@ -1,0 +1,135 @@
+"""The frames, flow and features that the tracker reads: from stores, or computed on demand."""
+
+from collections.abc import Callable, Iterable
+from functools import lru_cache
+from pathlib import Path
+from threading import Lock
+from typing import Protocol
+
+import cv2
+import numpy as np
+
+from lrtl.datasets.layout import Sequence
+from lrtl.files.images import resize_frame, with_aspect
+from lrtl.machine.device import device
+from lrtl.models.feature_encoder import FeatureEncoder
+from lrtl.models.feature_store import FeatureStore
+from lrtl.models.inputs import network_input
+from lrtl.motion.estimators.raft import Encoding, RaftFlow
+from lrtl.motion.store import FlowStore
+from lrtl.settings.stages import PATCH, FlowConfig
+from lrtl.tracker.fields import LOST, step_field
+
+# Sizes are areas, which take the aspect ratio of the frames.
+SIZE = (320, 568)
+# RAFT's sizes and updates. The first suffices for most frames, because the tracker sharpens flow.
+FLOW_LEVELS = (((160, 288), 4), ((320, 568), 5))
+MAX_INCONSISTENT = 0.03  # fraction of a frame's flow, above which the next level is used
+MIN_SIDE = 64  # px, which RAFT's pyramid needs
+BLOCK = 32  # frames that are decoded together
+WEIGHT_FILES = ("raft-small.pth", "dinov2_small.safetensors")
+
+
+class Source(Protocol):
+    """A video as the tracker sees it."""
+
+    frames: int
+    size: tuple[int, int]  # (H, W) of its pictures and flow
+
+    def picture(self, frame: int) -> np.ndarray:
+        """Return a frame as RGB (H, W, 3) uint8."""
+
+    def flows(self, frame: int) -> list[np.ndarray]:
+        """Return the flows (H, W, 2) in pixels from a frame to the next one, and back."""
+
+    def tokens(self, frame: int) -> np.ndarray:
+        """Return DINOv2's features (C, h, w) of a frame."""
+
+
+class StoredSource:
+    """A prepared sequence with its stores."""
+
+    def __init__(self, video: Sequence, flow: FlowStore, features: FeatureStore) -> None:
+        self.video, self.flow, self.features = video, flow, features
+        self.frames = len(video.frames)
+        self.size = flow.attributes["height"], flow.attributes["width"]
+
+    def picture(self, frame: int) -> np.ndarray:
+        """Read and resize a frame."""
+        return resize_frame(self.video.frame(frame), self.size)
+
+    def flows(self, frame: int) -> list[np.ndarray]:
+        """Read the flows to the next frame and back."""
+        return [self.flow.read(*at).transpose(1, 2, 0) for at in ((frame, 1), (frame + 1, -1))]
+
+    def tokens(self, frame: int) -> np.ndarray:
+        """Read the features of a frame."""
+        return self.features.read(frame, "tokens")[0]
+
+
+class LiveSource:
+    """Frames whose flow and features are computed when they are asked for, in any thread.
+
+    Args:
+        read: yields the RGB frames uint8 of a range of indices. Only one call runs at a time.
+        shape: the number of frames, and their height and width.
+        weights: the pretrained weights of RAFT-small and of DINOv2.
+        threads: the number of threads that work on different frames.
+        on_device: wraps a function that runs a network.
+    """
+
+    def __init__(
+        self,
+        read: Callable[[range], Iterable[np.ndarray]],
+        shape: tuple[int, int, int],
+        weights: Iterable[Path],
+        threads: int,
+        on_device: Callable[[Callable], Callable],
+    ) -> None:
+        self.read, self.frames, self.on_device = read, shape[0], on_device
+        self.size, self.reading = _fitted(SIZE, shape[1:]), Lock()
+        raft, dino = weights
+        self.rafts = [
+            RaftFlow(
+                FlowConfig("raft_small", _fitted(size, shape[1:]), (1,), updates, "auto", raft)
+            )
+            for size, updates in FLOW_LEVELS
+        ]
+        self.encoder = FeatureEncoder(dino)
+        self.encoder.dino.to(device())  # once, before the threads need it
+        self.block = lru_cache(3 + threads // 8)(self._read_block)
+        self.encoding = lru_cache(8 * threads)(self._encode)
+
+    def picture(self, frame: int) -> np.ndarray:
+        """Read a frame together with its block, because a video is slow to read backward."""
+        with self.reading:
+            return self.block(frame // BLOCK)[frame % BLOCK]
+
+    def flows(self, frame: int) -> list[np.ndarray]:
+        """Estimate the flows to the next frame and back; for fast motion, at a larger size."""
+        for raft in self.rafts:
+            pair = [self.encoding(raft, frame)], [self.encoding(raft, frame + 1)]
+            scale = np.divide(self.size, raft.size, dtype=np.float32)[::-1, None, None]
+            small = (scale * self.on_device(raft.flow)(*both)[0] for both in (pair, pair[::-1]))
+            flows = [cv2.resize(flow.transpose(1, 2, 0), self.size[::-1]) for flow in small]
+            if np.mean(step_field(*flows)[..., 2] > LOST / 2) <= MAX_INCONSISTENT:
+                break
+        return flows
+
+    def tokens(self, frame: int) -> np.ndarray:
+        """Encode a frame, with a patch for every 16 pixels."""
+        height, width = (PATCH * -(-side // 16) for side in self.size)
+        image = network_input([self.picture(frame)], (height, width), "area")
+        return self.on_device(lambda: self.encoder(image.to(device())).tokens[0].cpu().numpy())()
+
+    def _read_block(self, index: int) -> list[np.ndarray]:
+        frames = self.read(range(self.frames)[index * BLOCK :][:BLOCK])
+        return [resize_frame(frame, self.size).copy() for frame in frames]
+
+    def _encode(self, raft: RaftFlow, frame: int) -> Encoding:
+        return self.on_device(raft.encode)(resize_frame(self.picture(frame), raft.size))
+
+
+def _fitted(size: tuple[int, int], frame: tuple[int, int]) -> tuple[int, int]:
+    height, width = with_aspect(size, frame, 8)
+    return max(height, MIN_SIDE), max(width, MIN_SIDE)

@@ -1,0 +1,187 @@
+"""Track points through a whole video, one key frame after another, in bounded memory.
+
+`LongFlow` holds the links of a window of frames, and answers any query in it. A `Sweep` follows the
+same links in one direction of time, and holds only those of the latest key frames.
+"""
+
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from lrtl.tracker.appearance import Picture, describe, dissimilarity
+from lrtl.tracker.chains import between, most_certain, walk
+from lrtl.tracker.fields import LOST, follow_field, is_inside
+from lrtl.tracker.links import KEY_STRIDE, Links
+from lrtl.tracker.support import OFFSETS, consensus, with_support
+
+DISTANCES = (1, 2, 4, 8)  # between linked key frames, in key frames
+DECAY = 0.9  # of a followed point's variance per link; else a long video would lose every point
+UNKNOWN = 1e4  # variance of a place that no chain should start from
+MATCHED_VARIANCE = 1.0  # of a point that its template has found
+MIN_JUMP = 4.0  # px; a nearer match leaves a followed point where it is
+MAX_DISSIMILARITY = 0.2  # of a match
+VISIBLE_VARIANCE = 80.0  # up to which a point is visible, if it looks as it did
+HALVING_DISSIMILARITY = 0.07  # halves that limit
+LOST_VARIANCE = 50.0  # counts for any larger one, so features alone can show a point as visible
+
+
+class Piece(NamedTuple):
+    """The tracks of some points in one frame."""
+
+    frame: int
+    rows: np.ndarray  # (n,) indices of the points
+    places: np.ndarray  # (2, n) in px of the links
+    visible: np.ndarray  # (n,) bool
+
+
+class Sweep:
+    """The tracks of N points after their own frames, or before them.
+
+    Args:
+        links: of the video, with `DISTANCES`.
+        frames: (N,) the frame of each point.
+        points: (2, N) in px of the links.
+        way: 1 for forward, and -1 for backward.
+    """
+
+    def __init__(self, links: Links, frames: np.ndarray, points: np.ndarray, way: int) -> None:
+        self.links, self.way = links, way
+        self.order = np.argsort(way * frames, kind="stable")  # so that begun points come first
+        self.frames, self.points = frames[self.order], points[:, self.order].astype(np.float32)
+        keys = links.keys[::way]
+        self.keys = keys[sum(way * key <= way * self.frames[0] for key in keys) - 1 :]
+        self.state: dict[str, Any] = {
+            "done": 0,  # the index of the last key frame that was reached
+            "history": [],  # the begun points (3, n, K) in the latest key frames, the last first
+            "looks": [],  # their features, templates, thresholds of a match, and dissimilarities
+        }
+
+    def run(self, spread: Callable[..., Iterator] = map) -> Iterator[list[Piece]]:
+        """Yield the pieces up to each further key frame. After each, `state` allows resuming.
+
+        Args:
+            spread: a lazy `map`, which may work ahead in other threads.
+        """
+        links, todo = self.links, range(self.state["done"] + 1, len(self.keys))
+        for index in spread(self._prepare, todo):
+            yield self._advance(index)
+            oldest = self.keys[max(index + 1 - max(DISTANCES), 0)]
+            if self.way > 0:
+                links.memo.forget(oldest, links.keys[-1])
+            else:  # a forward sweep may follow
+                links.memo.forget(
+                    0, oldest, range(self.frames[-1] - KEY_STRIDE, links.keys[-1] + 1)
+                )
+
+    def _prepare(self, index: int) -> int:
+        """Compute the fields that lead to a key frame, which is most of the work."""
+        key, links = self.keys[index], self.links
+        for frame in range(self.keys[index - 1], key, self.way):
+            links.camera(frame, frame + self.way)
+        links.tokens(key)
+        for distance in (one for one in DISTANCES if one <= index):
+            links.link(self.keys[index - distance], key)
+        return index
+
+    def _advance(self, index: int) -> list[Piece]:
+        """Follow all begun points to a key frame, and fill in the frames since the previous one."""
+        links, state, (previous, key) = self.links, self.state, self.keys[index - 1 : index + 1]
+        passed = range(previous, key, self.way)
+        new = {t: rows for t in passed if len(rows := np.flatnonzero(self.frames == t))}
+        for frame, rows in new.items():
+            self._begin(frame, self.points[:, rows], previous, key)
+        history = state["history"]
+        usable = [distance for distance in DISTANCES if distance <= len(history)]
+        starts = [history[distance - 1] for distance in usable]
+        fields = (links.link(self.keys[index - distance], key) for distance in usable)
+        ends = [
+            follow_field(_flat(s), f).reshape(s.shape) for s, f in zip(starts, fields, strict=True)
+        ]
+        own, direct = starts[0].copy(), ends[0].copy()
+        own[2] = direct[2] = UNKNOWN
+        later = {frame: rows for frame, rows in new.items() if frame != previous}
+        for frame, rows in later.items():  # these also reach the key frame without a link
+            own[:, rows] = with_support(self.points[:, rows])
+            direct[:, rows] = self._walk(own[:, rows], frame, key)
+        chains = (np.stack([*map(_flat, side)]) for side in ([*starts, own], [*ends, direct]))
+        reached = most_certain(*chains).reshape(own.shape).astype(np.float32)
+        reached[2][reached[2] < LOST] *= DECAY
+        self._recognise(reached, key)
+        before = state["looks"][3]
+        state["looks"][3] = after = self._dissimilarity(consensus(reached), key)
+        pieces, older = [], np.flatnonzero(self.way * self.frames <= self.way * previous)
+        for frame, rows in (({previous: older} if len(older) else {}) | later).items():
+            start = history[0] if frame == previous else own
+            known = {frame: _flat(start[:, rows]), key: _flat(reached[:, rows])}
+            first, last = sorted(known)
+            filled = between(links, first, known[first], last, known[last]) | {key: known[key]}
+            for t, supported in filled.items():
+                unlike = before[rows] + (after - before)[rows] * (t - frame) / (key - frame)
+                pieces.append(self._piece(t, rows, supported, unlike))
+        state |= {"done": index, "history": [reached, *history][: max(DISTANCES)]}
+        return pieces
+
+    def _begin(self, frame: int, points: np.ndarray, previous: int, key: int) -> None:
+        """Add points (2, n) of a frame that lies before `key`, and not before `previous`."""
+        links, state, supported = self.links, self.state, with_support(points)
+        nearest = min(sorted((previous, key)), key=lambda one: abs(one - frame))
+        there, picture = (
+            consensus(self._walk(supported, frame, nearest)),
+            Picture(links.picture(frame)),
+        )
+        features = describe(links.tokens(nearest), there[:2], links.size)
+        looks = [features, picture.templates(points), picture.thresholds(points), 0 * points[0]]
+        entry = self._walk(supported, frame, previous)
+        if not state["history"]:
+            state |= {"history": [entry], "looks": looks}
+            return
+        supported[2] = UNKNOWN
+        state["history"] = [
+            np.concatenate([one, supported if age else entry], 1)
+            for age, one in enumerate(state["history"])
+        ]
+        state["looks"] = [*map(np.concatenate, zip(state["looks"], looks, strict=True))]
+
+    def _recognise(self, reached: np.ndarray, key: int) -> None:
+        """Move lost and strayed points (3, n, K), in place, to where their templates match."""
+        _, templates, thresholds, _ = self.state["looks"]
+        picture, centres = Picture(self.links.picture(key)), consensus(reached)
+        is_lost = centres[2] > LOST
+        is_there = (picture.templates(centres[:2]) * templates).sum(1) > thresholds
+        can_match = np.square(templates).sum(1) > thresholds
+        if not len(rows := np.flatnonzero(can_match & (is_lost | ~is_there))):
+            return
+        places, correlations = centres[:2].copy(), np.zeros(len(templates))
+        places[:, rows], correlations[rows] = picture.search(templates[rows])
+        moves = is_lost | (np.linalg.norm(places - centres[:2], axis=0) > MIN_JUMP)
+        moves &= (correlations > thresholds) & (
+            self._dissimilarity(places, key) < MAX_DISSIMILARITY
+        )
+        reached[:, moves] = with_support(places[:, moves])
+        reached[2, moves] = MATCHED_VARIANCE
+        for earlier in self.state["history"]:
+            earlier[2, moves] = UNKNOWN
+
+    def _dissimilarity(self, points: np.ndarray, key: int) -> np.ndarray:
+        features, links = self.state["looks"][0], self.links
+        return dissimilarity(features, links.tokens(key), points[:2], links.size)
+
+    def _piece(self, frame: int, rows: np.ndarray, flat: np.ndarray, unlike: np.ndarray) -> Piece:
+        x, y, variance = consensus(flat.reshape(3, -1, len(OFFSETS)))
+        visible = is_visible(variance, unlike) & is_inside(x, y, self.links.size)
+        return Piece(frame, self.order[rows], np.stack([x, y]), visible)
+
+    def _walk(self, supported: np.ndarray, frame: int, goal: int) -> np.ndarray:
+        return walk(self.links, _flat(supported), frame, goal)[-1].reshape(supported.shape)
+
+
+def is_visible(variance: np.ndarray, unlike: np.ndarray) -> np.ndarray:
+    """Weigh the uncertainty of points' chains against the dissimilarity of their features."""
+    return np.minimum(variance, LOST_VARIANCE) < VISIBLE_VARIANCE / 2 ** (
+        unlike / HALVING_DISSIMILARITY
+    )
+
+
+def _flat(supported: np.ndarray) -> np.ndarray:
+    return supported.reshape(3, -1)

@@ -1,0 +1,121 @@
+"""Time and peak memory on short and long videos, each measured in a process of its own.
+
+python -m tests.benchmarks.lengths track TRACKS ARCHIVE pigs 100 1000
+python -m tests.benchmarks.lengths merge WORK 100 1000
+
+Both play a short real clip forward and backward until it has the length.
+"""
+
+import subprocess
+import sys
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import numpy as np
+from cyclopts import App
+
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.figures.videos import write_video
+from lrtl.media.decoding import decode
+from tests.benchmarks.lucas_kanade import lucas_kanade
+
+app = App()
+# A child inherits the peak memory of its parent, so a small process starts the measured one.
+MEASURE = """
+import resource, subprocess, sys
+subprocess.run([sys.executable, "-m", *sys.argv[1:]], check=True, stdout=sys.stderr)
+used = resource.getrusage(resource.RUSAGE_CHILDREN)
+print(f"{used.ru_utime + used.ru_stime:.0f} CPU seconds, {used.ru_maxrss / 1024:.0f} MB", end="")
+"""
+
+
+def measure(*words):
+    return subprocess.check_output([sys.executable, "-c", MEASURE, *map(str, words)], text=True)
+
+
+def back_and_forth(count, length):
+    return np.resize(np.r_[: count - 1, count - 1 : 0 : -1], length).tolist()
+
+
+@app.command
+def track(tracks: Path, archive: Path, name: str, *lengths: int):
+    """Compare `lrtl track` with Lucas-Kanade on the TAP-Vid points of a video's first frame."""
+    from tests.benchmarks import real_tracks  # imports torch, which Lucas-Kanade does without
+
+    frame, points, visible = {n: rest for n, *rest in real_tracks.read_queries(tracks, 32)}[name]
+    frame, points, visible = (part[frame == 0] for part in (frame, points, visible))
+    for length in lengths:
+        with TemporaryDirectory() as temporary:
+            out, order = Path(temporary), back_and_forth(32, length)
+            video = Sequence.open(real_tracks.prepare(archive, out / name, 32))
+            write_video(map(video.frame, order), clip := out / "a.mp4", 25)
+            np.savetxt(queries := out / "points.txt", points[:, 0] * video.size[::-1] - 0.5)
+            for words in (
+                ["lrtl", "track", clip, "--points", queries, "-o", out, "--threads=1"],
+                [__spec__.name, "opencv", clip, queries, out / "a_tracks.npz"],
+            ):
+                cost, arrays = measure(*words), np.load(out / "a_tracks.npz")
+                found = (arrays["tracks"][0].swapaxes(0, 1) + 0.5) / video.size[::-1]
+                truth = frame, points[:, order], visible[:, order]
+                scores = real_tracks.metrics(*truth, found, arrays["visibility"][0].T)
+                print(words[1], length, cost, *(f"{k} {scores[k]:.1%}" for k in ("delta", "AJ")))
+
+
+@app.command(show=False)
+def opencv(clip: Path, queries: Path, out: Path):
+    tracks, visibility = lucas_kanade(decode(clip), np.loadtxt(queries))
+    np.savez(out, tracks=tracks[None], visibility=visibility[None])
+
+
+@app.command
+def merge(work: Path, *lengths: int):
+    """Repeat the merging of `lrtl segment --quality lrtl`, whose OUT/pipeline/together is WORK."""
+    from lrtl.machine.timings import read_timings
+    from lrtl.models.components import ComponentStore
+    from lrtl.models.feature_encoder import Features
+    from lrtl.models.feature_store import FeatureStore
+    from lrtl.motion.store import FlowStore
+    from lrtl.workflow.jobs import Command
+
+    words = next(one.arguments for one in read_timings(work) if one.arguments[0] == "merge")
+    names = "sequence", "flow", "features", "components", "proposals", "out"
+    paths = {name: Command.from_words(words).value(name) for name in names}
+    video, flow = Sequence.open(work / paths["sequence"]), FlowStore.open(work / paths["flow"])
+    features = FeatureStore.open(work / paths["features"])
+    for length in lengths:
+        with TemporaryDirectory() as temporary:
+            new = {name: Path(temporary, name) for name in names}
+            order, stems = (
+                back_and_forth(len(video.frames), length),
+                [f"{t:05d}" for t in range(length)],
+            )
+            jpegs = ((video.folder / f"frames/{video.frames[t]}.jpg").read_bytes() for t in order)
+            write_sequence(new["sequence"], "clips", "long", zip(stems, jpegs, strict=True), [], {})
+            about = {"content": Sequence.open(new["sequence"]).content, "gaps": [-1, 1]}
+            channels, *grid = features.read(0, "keys")[0].shape
+            stores = [
+                FlowStore.build(new["flow"], length, flow.read(0, 1).shape[1:], about),
+                FeatureStore.build(new["features"], (length, *grid, channels), about),
+            ]
+            for t, own in enumerate(order):
+                stores[1].write(t, *features.read(own, *Features._fields))
+                for index, other in enumerate((t - 1, t + 1)):
+                    if 0 <= other < length:
+                        stores[0].write(index, t, flow.read(own, order[other] - own))
+            for name in ("components", "proposals"):
+                old = ComponentStore.open(work / paths[name])
+                count, *size = old.read(0).shape
+                about = {key: old.attributes[key] for key in ("network", "resize")}
+                stores.append(ComponentStore.build(new[name], stems, count, size, about))
+                for t, own in enumerate(order):
+                    stores[-1].write(t, old.read(own))
+            for store in stores:
+                store.finish()
+            line = "\n".join(words)
+            for name in names:
+                line = line.replace(paths[name], str(new[name]))
+            print(length, measure("lrtl", *line.split("\n"), "--threads=1"))
+
+
+if __name__ == "__main__":
+    app()

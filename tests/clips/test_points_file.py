@@ -1,0 +1,98 @@
+"""Points as people and programs save them."""
+
+import numpy as np
+import pytest
+
+from lrtl.clips.tracking import points_file
+from lrtl.clips.tracking.points_file import read_points
+
+POINTS = [[12.5, 30], [1040, 7.25]]
+IN_FRAMES = {  # 0 and 4
+    "plain": "frame,x,y\n0,12.5,30\n4,1040,7.25\n",
+    "no header": "0, 12.5, 30\n4, 1040, 7.25",
+    "spaces and decimal commas": "  0  12,5   30\n  4 1040 7,25\n",
+    "spreadsheet": "sep=;\r\nMy points;;\r\n\r\nY (px);X (px);FRAME;\r\n"
+    "30;12,5;0;\r\n7,25;1.040,0;4;\r\n;;;\r\n",
+    "quoted decimal commas": '"t","x","y"\n0,"12,5",30\n4,1040,"7,25"\n',
+    "tabs": "Frame No\tpos_x\tpos_y\tnote\n0\t12.5\t30\ta, b\n4\t1040\t7.25\n",
+    "bars": "| t | x | y |\n|---|---|---|\n| 0 | 12.5 | 30 |\n| 4 | 1040 | 7.25 |\n",
+    "NumPy": "# y x t\n3.0e+01 1.25e+01 0.0e+00\n7.25e+00 1.04e+03 4.0e+00\n",
+    "comment": "# x and y are pixels\nt,x,y\n0,12.5,30\n# the tail\n4,1040,7.25\n",
+    "pandas": ",Frame,X,Y\n0,0,12.5,30\n1,4,1040,7.25\n",
+    "ImageJ": " ,Area,Mean,X,Y,Slice\n1,0,9,12.500,30.000,1\n2,0,9,1040.000,7.250,5\n",
+    "ImageJ hyperstack": " \tX\tY\tCh\tFrame\n1\t12.500\t30.000\t1\t1\n2\t1040.000\t7.250\t1\t5\n",
+    "Manual Tracking": " ,Track n°,Slice n°,X,Y\n1,1,1,12.5,30\n2,2,5,1040,7.25\n",
+    "napari": "index,axis-0,axis-1,axis-2\n0.0,0.0,30.0,12.5\n1.0,4.0,7.25,1040.0\n",
+    "lrtl track": "point,frame,time,x,y,visibility\n0,0,,12.5,30,1\n1,4,,1040,7.25,1\n",
+}
+WITHOUT_FRAMES = [
+    "12,5;30\n1040;7,25",
+    "X,Y\n12.5,30\n1040,7.25",
+    "index,axis-0,axis-1\n0,30,12.5\n1,7.25,1040",
+]
+
+
+def read(folder, text, encoding="utf-8"):
+    (folder / "p.csv").write_bytes(text.encode(encoding))
+    return read_points(folder / "p.csv")
+
+
+@pytest.mark.parametrize("kind", IN_FRAMES)
+def test_each_form_gives_the_same_points(tmp_path, kind):
+    for encoding in ("utf-8", "utf-8-sig", "utf-16", "cp1252"):
+        queries = read(tmp_path, IN_FRAMES[kind], encoding)
+        assert queries.frames.tolist() == [0, 4] and queries.points.tolist() == POINTS
+
+
+@pytest.mark.parametrize("text", WITHOUT_FRAMES)
+def test_points_without_a_frame_start_in_the_first_selected_one(tmp_path, text):
+    queries = read(tmp_path, text)
+    assert queries.indices(range(5, 9)).tolist() == [0, 0] and queries.points.tolist() == POINTS
+
+
+@pytest.mark.parametrize("header", ["", "Name,x,y\n"])
+def test_names_stay_text(tmp_path, header):
+    assert read(tmp_path, f"{header}left paw,1,2\n#2,3,4\n#a,3,4\nNA,5,6").names == [
+        "left paw",
+        "#2",
+        "#a",
+        "NA",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("text", "named"),
+    [
+        ("", "p.csv"),
+        ("x,y\n", "no points"),
+        ("PK\3\4\0\0", "as CSV"),
+        ("x,y\n1,2\n\n3,\n", "row 4: y"),
+        ("x,y\n1,nan\n", "row 2: y"),
+        ("x,y\n12,5,30,5\n", "row 2 .*semicolons"),
+        ("12,5,30,5\n", "row 1 has 4 numbers"),
+        ("x;y\n1,040;7.5\n", "row 2: 1,040"),
+        ("time,x,y\n0.5,1,2\n", "row 1 .*times"),
+        ("x,y,x\n1,2,3\n", "row 1: .*each be x"),
+        ("x (mm),y (mm)\n1,2\n", "pixels"),
+        ("X,Y,Slice,Frame\n1,2,3,4\n", "each be frame"),
+    ],
+)
+def test_what_is_ambiguous_is_refused_with_its_row(tmp_path, text, named):
+    with pytest.raises(ValueError, match=named):
+        read(tmp_path, text)
+
+
+def test_a_point_outside_the_frame_or_the_clip_is_refused_with_its_row(tmp_path):
+    queries = read(tmp_path, IN_FRAMES["spreadsheet"])
+    queries.check_inside((480, 1041))
+    with pytest.raises(ValueError, match=r"p\.csv, row 6: .*854 x 480"):
+        queries.check_inside((480, 854))
+    np.testing.assert_array_equal(queries.indices(range(0, 9, 2)), [0, 2])
+    for frames in (range(4), range(0, 9, 3)):
+        with pytest.raises(ValueError, match=r"p\.csv, row 6: .*frame 4"):
+            queries.indices(frames)
+
+
+def test_too_many_points_are_refused_before_they_are_parsed(tmp_path):
+    with pytest.raises(ValueError, match="limit"):
+        read(tmp_path, "1,2\n" * 2 * points_file.MAX_POINTS)

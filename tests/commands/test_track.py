@@ -1,0 +1,196 @@
+"""`lrtl track` and `lrtl.track` on synthetic clips, mostly with cheap flow and features."""
+
+import logging
+from pathlib import Path
+
+import cv2
+import numpy as np
+import pandas as pd
+import pytest
+import torch
+
+import lrtl
+from lrtl.clips.tracking import shots
+from lrtl.commands import track
+from lrtl.commands.track import track_clip
+from lrtl.files.images import resize_frame
+from lrtl.media.decoding import decode
+from lrtl.tracker import memo, sources, sweep
+from tests import scenes
+from tests.clips.fakes import contents
+from tests.recordings import write_h264
+
+STEP, OUT = np.array([-3, -1]), Path("out")  # px a frame
+
+
+def pan(count, seed=0):
+    low = 20 + 100 * seed
+    world = scenes.texture(seed, low, low + 130, (96 + count, 160 + 3 * count), 4).astype(np.uint8)
+    return np.stack([world[t : t + 96, 3 * t : 3 * t + 160] for t in range(count)])
+
+
+def moved(queries, frames):
+    queries = np.array(queries)
+    return queries[:, 1:] + (np.array(frames)[:, None] - queries[:, 0])[..., None] * STEP
+
+
+@pytest.fixture
+def flows(monkeypatch, tmp_path, caplog):
+    """Track at half the size without networks, in a new folder, and list the flows asked for."""
+    asked = []
+
+    class Source:
+        def __init__(self, read, shape, *_):
+            self.frames, self.size = shape[0], (shape[1] // 2, shape[2] // 2)
+            self.pictures = [resize_frame(one, self.size) for one in read(range(self.frames))]
+
+        def picture(self, frame):
+            return self.pictures[frame]
+
+        def flows(self, frame):
+            asked.append(frame)
+            return np.zeros((2, *self.size, 2), np.float32)
+
+        def tokens(self, _frame):
+            return np.ones((2, 3, 5), np.int8)
+
+    monkeypatch.setattr(shots, "LiveSource", Source)
+    monkeypatch.setattr(track, "_weights", lambda _: [])
+    monkeypatch.chdir(tmp_path)
+    caplog.set_level(logging.INFO, "lrtl")
+    return asked
+
+
+@pytest.fixture
+def clip(flows):
+    write_h264(path := Path("a.mp4"), pan(14))
+    Path("p.csv").write_text("name;frame;x;y\n=nose;6;80,5;50\ntail;12;30;40\n")
+    return path
+
+
+def test_points_are_tracked_both_ways_from_their_own_frames(flows):
+    queries = [(13, 60, 40), (0, 100, 50), (6, 80.5, 30), (5, 12, 60), (8, 90, 70)]
+    (tracks,), (visible,) = lrtl.track(pan(14), queries)
+    exact = moved(queries, range(14))
+    assert tracks.dtype == np.float32 and tracks[6, 2].tolist() == [80.5, 30]
+    assert visible[exact[..., 0] > 2].all() and not visible[exact[..., 0] < -3].any()
+    np.testing.assert_allclose(tracks[exact[..., 0] > 8], exact[exact[..., 0] > 8], atol=0.5)
+    alone = lrtl.track(pan(14), queries[2:3]).tracks[0, :, 0]
+    np.testing.assert_allclose(alone, tracks[:, 2], atol=0.02)
+
+
+def test_it_takes_and_returns_the_tensors_of_cotracker(flows):
+    video, queries = torch.from_numpy(pan(3)).permute(0, 3, 1, 2)[None].float(), [[1.0, 50, 40]]
+    tracks, visible = lrtl.track(video, queries=torch.tensor([queries]))
+    assert tracks.shape == (1, 3, 1, 2) and (visible.shape, visible.dtype) == (
+        (1, 3, 1),
+        torch.bool,
+    )
+    np.testing.assert_array_equal(tracks, lrtl.track(pan(3), queries).tracks)
+    for wrong, given, named in (
+        (video / 255, queries, "255"),
+        (video.repeat(2, 1, 1, 1, 1), queries, "shape"),
+        (video, [[50, 40]], "shape of queries"),
+        (video, [*queries, [3, 50, 40]], "row 1"),
+        (video, [[0.5, 50, 40]], "row 0"),
+        (video, [[0, 50, np.nan]], "row 0"),
+    ):
+        with pytest.raises(ValueError, match=named):
+            lrtl.track(wrong, given)
+
+
+def test_a_cut_ends_a_track_and_starts_a_grid(flows):
+    (tracks,), (visible,) = lrtl.track(np.concatenate([pan(9), pan(9, 1)]), spacing=48)
+    in_shot = np.kron(np.eye(2), np.ones((9, 6))) > 0
+    assert np.array_equal(np.isfinite(tracks[..., 0]), in_shot) and np.array_equal(visible, in_shot)
+
+
+def test_places_are_those_of_the_frame_with_its_black_bars(flows):
+    boxed = np.pad(pan(5), ((0, 0), (30, 30), (0, 0), (0, 0)))
+    plain, found = (lrtl.track(frames, spacing=40).tracks for frames in (pan(5), boxed))
+    np.testing.assert_allclose(found - (0, 30), plain, atol=1e-3)
+
+
+def test_the_files_of_a_range_have_the_clip_s_frames_and_times(clip):
+    track_clip(clip, out=OUT, points=Path("p.csv"), times="0.16-", every=2)
+    table, arrays = pd.read_csv(OUT / "a_tracks.csv"), np.load(OUT / "a_tracks.npz")
+    assert [*table] == ["point", "frame", "time", "x", "y", "visibility", "name"]
+    assert table["frame"].tolist() == 2 * arrays["frames"].tolist() == 2 * [4, 6, 8, 10, 12]
+    assert np.allclose(table["time"], table["frame"] / 25) and table["name"][0] == "'=nose"
+    places = table[["x", "y"]].to_numpy().reshape(2, 5, 2).swapaxes(0, 1)
+    np.testing.assert_allclose(places, arrays["tracks"][0], atol=0.006)
+    np.testing.assert_allclose(
+        places, moved([(6, 80.5, 50), (12, 30, 40)], range(4, 14, 2)), atol=1
+    )
+    overlay = [*decode(OUT / "a_tracks.mp4")]
+    change = cv2.absdiff(overlay[-1], pan(14)[12]).max(2)
+    assert len(overlay) == 5 and change[40, 30] > 40 > change[70:].max()
+
+
+@pytest.mark.parametrize("commits", [1, 4])
+def test_an_interrupted_call_continues_to_the_same_files(clip, monkeypatch, commits):
+    advance, calls = sweep.Sweep._advance, []
+
+    def interrupted(*given):
+        calls.append(given)
+        if len(calls) == commits + 1:
+            raise KeyboardInterrupt
+        return advance(*given)
+
+    track_clip(clip, out=Path("whole"), points=Path("p.csv"), threads=3)
+    monkeypatch.setattr(sweep.Sweep, "_advance", interrupted)
+    with pytest.raises(KeyboardInterrupt):
+        track_clip(clip, out=OUT, points=Path("p.csv"))
+    track_clip(clip, out=OUT, points=Path("p.csv"), threads=1)
+    assert len(calls) == 3 + 3 + 1  # key frames backward and forward, and the interrupted one
+    assert sorted(contents(OUT).values()) == sorted(contents(Path("whole")).values())
+
+
+def test_finished_and_edited_files_and_those_of_another_clip_are_kept(clip, flows):
+    track_clip(clip, out=OUT, frames="0:3")
+    flows.clear()
+    track_clip(clip, out=OUT, frames="0:3")
+    write_h264(other := Path("a.mkv"), pan(3, 1))
+    with pytest.raises(ValueError, match=r"a_tracks\.csv .*another clip"):
+        track_clip(other, out=OUT)
+    assert not flows
+    track_clip(clip, out=OUT, frames="0:2")
+    assert pd.read_csv(OUT / "a_tracks.csv")["frame"].max() == 1
+    (OUT / "a_tracks.csv").write_text("mine")
+    with pytest.raises(ValueError, match=r"a_tracks\.csv .*kept"):
+        track_clip(clip, out=OUT)
+
+
+def test_too_many_points_are_refused_before_the_clip_is_read(clip, monkeypatch):
+    monkeypatch.setattr("lrtl.clips.tracking.queries.MAX_POSITIONS", 96 * 160 * 14 - 1)
+    monkeypatch.setattr(track, "Surveys", None)
+    with pytest.raises(ValueError, match=r"a\.mp4: 15,360 points in 14 frames .*--spacing"):
+        track_clip(clip, out=OUT, spacing=1)
+    assert not OUT.exists()
+
+
+@pytest.mark.long
+def test_memory_holds_few_frames_and_no_flow_is_computed_twice(flows, monkeypatch):
+    forget, sizes = memo.Memo.forget, []
+    monkeypatch.setattr(memo.Memo, "forget", lambda *a: forget(*a) or sizes.append(len(a[0].kept)))
+    monkeypatch.setattr(track, "usable_cores", lambda: 1)
+    queries = [(0, 150, 80), (89, 10, 10)]
+    spilled = lrtl.track(pan(90), queries)
+    assert len(flows) == 89 and max(sizes) < 200  # all frames would have about 400
+    monkeypatch.setattr(memo, "MAX_SPILLED_BYTES", 0)
+    np.testing.assert_array_equal(lrtl.track(pan(90), queries).tracks, spilled.tracks)
+
+
+def test_a_point_is_found_again_after_sixty_frames(mirror, dinov2_weights, monkeypatch):
+    """With the real networks. The object comes back from behind a wall in another place."""
+    monkeypatch.setattr(track, "_weights", lambda _: [mirror / "raft-small.pth", dinov2_weights])
+    monkeypatch.setattr(sources, "SIZE", scenes.SIZE)
+    monkeypatch.setattr(sources, "FLOW_LEVELS", [((96, 168), 4)])
+    path = np.c_[np.r_[76:160:12, [160] * 60, 172:270:12], np.r_[[60] * 37, [120] * 39]]
+    skin = scenes.texture(5, 40, 255, grain=2.5) * np.float32([1, 0.7, 0.3])
+    frames, _ = scenes.film(scenes.panning(speed=0), [path], [skin], (30, 24))
+    frames[:, :, 120:200] = scenes.texture(9, 20, 90)[:, 120:200]
+    offsets = np.array([[0, 0], [-10, 6], [11, -5], [4, 9]])
+    (tracks,), (visible,) = lrtl.track(frames, np.c_[[0] * 4, path[0] + offsets])
+    assert visible[-1].all() and not visible[9:65].any()
+    np.testing.assert_allclose(tracks[-1], path[-1] + offsets, atol=1)
