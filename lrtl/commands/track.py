@@ -61,7 +61,7 @@ def track_clip(
     """Track points forward and backward through a video, up to its cuts.
 
     Example: `lrtl track clip.mp4 -o tracks/`. It writes a CSV file, arrays in CoTracker's layout
-    and an overlay. A frame takes about one CPU second, and the first call downloads 92 MB. After an
+    and an overlay. A frame takes 1 to 2 CPU seconds, and the first call downloads 92 MB. After an
     interruption, the same command continues. Points times frames may be at most 20 million.
 
     Args:

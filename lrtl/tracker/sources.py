@@ -26,7 +26,7 @@ SIZE = (320, 568)
 FLOW_LEVELS = (((160, 288), 4), ((320, 568), 5))
 MAX_INCONSISTENT = 0.03  # fraction of a frame's flow, above which the next level is used
 MIN_SIDE = 64  # px, which RAFT's pyramid needs
-BLOCK = 32  # frames that are decoded together
+BLOCK = 32  # frames that are decoded together, because a video is slow to read backward
 WEIGHT_FILES = ("raft-small.pth", "dinov2_small.safetensors")
 
 
@@ -86,24 +86,37 @@ class LiveSource:
         threads: int,
         on_device: Callable[[Callable], Callable],
     ) -> None:
-        self.read, self.frames, self.on_device = read, shape[0], on_device
-        self.size, self.reading = _fitted(SIZE, shape[1:]), Lock()
+        size, reading = _fitted(SIZE, shape[1:]), Lock()
+        self.frames, self.size, self.on_device = shape[0], size, on_device
         raft, dino = weights
         self.rafts = [
             RaftFlow(
-                FlowConfig("raft_small", _fitted(size, shape[1:]), (1,), updates, "auto", raft)
+                FlowConfig("raft_small", _fitted(area, shape[1:]), (1,), updates, "auto", raft)
             )
-            for size, updates in FLOW_LEVELS
+            for area, updates in FLOW_LEVELS
         ]
         self.encoder = FeatureEncoder(dino)
         self.encoder.dino.to(device())  # once, before the threads need it
-        self.block = lru_cache(3 + threads // 8)(self._read_block)
-        self.encoding = lru_cache(8 * threads)(self._encode)
+
+        # These do not refer to `self`, so that the caches are freed together with it.
+        @lru_cache(3 + threads // 8)
+        def block(index: int) -> list[np.ndarray]:
+            frames = read(range(shape[0])[index * BLOCK :][:BLOCK])
+            return [resize_frame(frame, size).copy() for frame in frames]
+
+        def picture(frame: int) -> np.ndarray:
+            with reading:
+                return block(frame // BLOCK)[frame % BLOCK]
+
+        @lru_cache(8 * threads)
+        def encoding(raft: RaftFlow, frame: int) -> Encoding:
+            return on_device(raft.encode)(resize_frame(picture(frame), raft.size))
+
+        self._picture, self.encoding = picture, encoding
 
     def picture(self, frame: int) -> np.ndarray:
-        """Read a frame together with its block, because a video is slow to read backward."""
-        with self.reading:
-            return self.block(frame // BLOCK)[frame % BLOCK]
+        """Read and resize a frame, together with its block."""
+        return self._picture(frame)
 
     def flows(self, frame: int) -> list[np.ndarray]:
         """Estimate the flows to the next frame and back; for fast motion, at a larger size."""
@@ -121,13 +134,6 @@ class LiveSource:
         height, width = (PATCH * -(-side // 16) for side in self.size)
         image = network_input([self.picture(frame)], (height, width), "area")
         return self.on_device(lambda: self.encoder(image.to(device())).tokens[0].cpu().numpy())()
-
-    def _read_block(self, index: int) -> list[np.ndarray]:
-        frames = self.read(range(self.frames)[index * BLOCK :][:BLOCK])
-        return [resize_frame(frame, self.size).copy() for frame in frames]
-
-    def _encode(self, raft: RaftFlow, frame: int) -> Encoding:
-        return self.on_device(raft.encode)(resize_frame(self.picture(frame), raft.size))
 
 
 def _fitted(size: tuple[int, int], frame: tuple[int, int]) -> tuple[int, int]:

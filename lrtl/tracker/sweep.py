@@ -54,7 +54,10 @@ class Sweep:
         self.state: dict[str, Any] = {
             "done": 0,  # the index of the last key frame that was reached
             "history": [],  # the begun points (3, n, K) in the latest key frames, the last first
-            "looks": [],  # their features, templates, thresholds of a match, and dissimilarities
+            "features": [],  # (n, C) of those points in their own frames
+            "templates": [],  # (n, S) likewise
+            "thresholds": [],  # (n,) of a match with those
+            "unlike": [],  # (n,) the dissimilarity of their features in the last key frame
         }
 
     def run(self, spread: Callable[..., Iterator] = map) -> Iterator[list[Piece]]:
@@ -86,66 +89,72 @@ class Sweep:
 
     def _advance(self, index: int) -> list[Piece]:
         """Follow all begun points to a key frame, and fill in the frames since the previous one."""
-        links, state, (previous, key) = self.links, self.state, self.keys[index - 1 : index + 1]
+        state, (previous, key) = self.state, self.keys[index - 1 : index + 1]
         passed = range(previous, key, self.way)
         new = {t: rows for t in passed if len(rows := np.flatnonzero(self.frames == t))}
         for frame, rows in new.items():
             self._begin(frame, self.points[:, rows], previous, key)
-        history = state["history"]
-        usable = [distance for distance in DISTANCES if distance <= len(history)]
-        starts = [history[distance - 1] for distance in usable]
-        fields = (links.link(self.keys[index - distance], key) for distance in usable)
-        ends = [
-            follow_field(_flat(s), f).reshape(s.shape) for s, f in zip(starts, fields, strict=True)
-        ]
-        own, direct = starts[0].copy(), ends[0].copy()
-        own[2] = direct[2] = UNKNOWN
-        later = {frame: rows for frame, rows in new.items() if frame != previous}
-        for frame, rows in later.items():  # these also reach the key frame without a link
-            own[:, rows] = with_support(self.points[:, rows])
-            direct[:, rows] = self._walk(own[:, rows], frame, key)
-        chains = (np.stack([*map(_flat, side)]) for side in ([*starts, own], [*ends, direct]))
-        reached = most_certain(*chains).reshape(own.shape).astype(np.float32)
-        reached[2][reached[2] < LOST] *= DECAY
+        new.pop(previous, None)  # these are followed like the older points
+        reached = self._follow(index, new)
         self._recognise(reached, key)
-        before = state["looks"][3]
-        state["looks"][3] = after = self._dissimilarity(consensus(reached), key)
-        pieces, older = [], np.flatnonzero(self.way * self.frames <= self.way * previous)
-        for frame, rows in (({previous: older} if len(older) else {}) | later).items():
-            start = history[0] if frame == previous else own
-            known = {frame: _flat(start[:, rows]), key: _flat(reached[:, rows])}
+        before, after = state["unlike"], self._dissimilarity(consensus(reached), key)
+        starts = [(t, rows, with_support(self.points[:, rows])) for t, rows in new.items()]
+        if len(older := np.flatnonzero(self.way * self.frames <= self.way * previous)):
+            starts.append((previous, older, state["history"][0][:, older]))
+        pieces = []
+        for frame, rows, start in starts:
+            known = {frame: _flat(start), key: _flat(reached[:, rows])}
             first, last = sorted(known)
-            filled = between(links, first, known[first], last, known[last]) | {key: known[key]}
-            for t, supported in filled.items():
+            filled = between(self.links, first, known[first], last, known[last])
+            for t, supported in (filled | {key: known[key]}).items():
                 unlike = before[rows] + (after - before)[rows] * (t - frame) / (key - frame)
                 pieces.append(self._piece(t, rows, supported, unlike))
-        state |= {"done": index, "history": [reached, *history][: max(DISTANCES)]}
+        history = [reached, *state["history"]][: max(DISTANCES)]
+        state |= {"done": index, "history": history, "unlike": after}
         return pieces
 
     def _begin(self, frame: int, points: np.ndarray, previous: int, key: int) -> None:
         """Add points (2, n) of a frame that lies before `key`, and not before `previous`."""
         links, state, supported = self.links, self.state, with_support(points)
         nearest = min(sorted((previous, key)), key=lambda one: abs(one - frame))
-        there, picture = (
-            consensus(self._walk(supported, frame, nearest)),
-            Picture(links.picture(frame)),
-        )
-        features = describe(links.tokens(nearest), there[:2], links.size)
-        looks = [features, picture.templates(points), picture.thresholds(points), 0 * points[0]]
+        in_nearest = consensus(self._walk(supported, frame, nearest))
+        picture = Picture(links.picture(frame))
+        for name, values in {
+            "features": describe(links.tokens(nearest), in_nearest[:2], links.size),
+            "templates": picture.templates(points),
+            "thresholds": picture.thresholds(points),
+            "unlike": np.zeros_like(points[0]),
+        }.items():
+            state[name] = np.concatenate([state[name], values]) if len(state[name]) else values
         entry = self._walk(supported, frame, previous)
-        if not state["history"]:
-            state |= {"history": [entry], "looks": looks}
-            return
         supported[2] = UNKNOWN
         state["history"] = [
             np.concatenate([one, supported if age else entry], 1)
             for age, one in enumerate(state["history"])
-        ]
-        state["looks"] = [*map(np.concatenate, zip(state["looks"], looks, strict=True))]
+        ] or [entry]
+
+    def _follow(self, index: int, new: dict[int, np.ndarray]) -> np.ndarray:
+        """Reach a key frame (3, n, K) by each link, and take the most certain chains.
+
+        The `new` rows, by their frame since the previous key frame, also follow the flow directly.
+        """
+        history, key = self.state["history"], self.keys[index]
+        starts, ends = [], []
+        for distance in (one for one in DISTANCES if one <= len(history)):
+            starts.append(_flat(history[distance - 1]))
+            ends.append(follow_field(starts[-1], self.links.link(self.keys[index - distance], key)))
+        own, direct = history[0].copy(), ends[0].reshape(history[0].shape).copy()
+        own[2] = direct[2] = UNKNOWN
+        for frame, rows in new.items():
+            own[:, rows] = with_support(self.points[:, rows])
+            direct[:, rows] = self._walk(own[:, rows], frame, key)
+        best = most_certain(np.stack([*starts, _flat(own)]), np.stack([*ends, _flat(direct)]))
+        best[2, best[2] < LOST] *= DECAY
+        return best.reshape(own.shape).astype(np.float32)
 
     def _recognise(self, reached: np.ndarray, key: int) -> None:
         """Move lost and strayed points (3, n, K), in place, to where their templates match."""
-        _, templates, thresholds, _ = self.state["looks"]
+        templates, thresholds = self.state["templates"], self.state["thresholds"]
         picture, centres = Picture(self.links.picture(key)), consensus(reached)
         is_lost = centres[2] > LOST
         is_there = (picture.templates(centres[:2]) * templates).sum(1) > thresholds
@@ -164,7 +173,7 @@ class Sweep:
             earlier[2, moves] = UNKNOWN
 
     def _dissimilarity(self, points: np.ndarray, key: int) -> np.ndarray:
-        features, links = self.state["looks"][0], self.links
+        features, links = self.state["features"], self.links
         return dissimilarity(features, links.tokens(key), points[:2], links.size)
 
     def _piece(self, frame: int, rows: np.ndarray, flat: np.ndarray, unlike: np.ndarray) -> Piece:

@@ -67,6 +67,7 @@ def test_names_stay_text(tmp_path, header):
         ("x,y\n", "no points"),
         ("PK\3\4\0\0", "as CSV"),
         ("x,y\n1,2\n\n3,\n", "row 4: y"),
+        (" ,Label,X,Y\n1,,2,3\n2,Mean,2,3\n", "row 3 .*summary"),
         ("x,y\n1,nan\n", "row 2: y"),
         ("x,y\n12,5,30,5\n", "row 2 .*semicolons"),
         ("12,5,30,5\n", "row 1 has 4 numbers"),

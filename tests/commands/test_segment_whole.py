@@ -168,4 +168,4 @@ def test_weights_come_from_a_mirror(tmp_path):
     first, end, again = str(stopped.value).splitlines()
     assert first == f"downloading failed, the end of {log}:"
     assert f"{tmp_path / 'my & mirror' / 'raft-small.pth'}" in end and "--mirror" in end
-    assert again.endswith(f"{out}/pipeline/together")
+    assert "same command" in again

@@ -2,6 +2,7 @@
 
 import logging
 from pathlib import Path
+from unittest.mock import Mock
 
 import cv2
 import numpy as np
@@ -194,3 +195,23 @@ def test_a_point_is_found_again_after_sixty_frames(mirror, dinov2_weights, monke
     (tracks,), (visible,) = lrtl.track(frames, np.c_[[0] * 4, path[0] + offsets])
     assert visible[-1].all() and not visible[9:65].any()
     np.testing.assert_allclose(tracks[-1], path[-1] + offsets, atol=1)
+
+
+def test_only_fast_motion_gets_the_larger_flow(monkeypatch):
+    class Raft:
+        """Its flow is 2 px along both axes, which contradicts itself from frame 1 to 2."""
+
+        def __init__(self, config):
+            self.size, self.encode = config.size, lambda frame: int(frame[0, 0, 0])
+
+        def flow(self, first, second):
+            sign = 1 if 2 in first + second else second[0] - first[0]
+            return np.full((1, 2, *self.size), 2 * sign, np.float32)
+
+    monkeypatch.setattr(sources, "RaftFlow", Raft)
+    monkeypatch.setattr(sources, "FeatureEncoder", Mock())
+    frames = [np.full((854, 480, 3), t, np.uint8) for t in range(3)]
+    source = sources.LiveSource(lambda _: frames, (3, 854, 480), [None] * 2, 1, lambda f: f)
+    assert source.size == (568, 320)
+    np.testing.assert_allclose(source.flows(0)[0][0, 0], [4, 2 * 568 / 288], rtol=1e-5)
+    np.testing.assert_allclose(source.flows(1)[0][0, 0], [2, 2])

@@ -1,4 +1,4 @@
-"""`long_flow` against TAP-Vid's annotated tracks (Doersch et al. 2022) on a real clip."""
+"""`long_flow` and `lrtl.track` against TAP-Vid's tracks (Doersch et al. 2022) on a real clip."""
 
 import os
 import pickle
@@ -8,11 +8,11 @@ import numpy as np
 import pytest
 
 from lrtl.datasets.davis import ARCHIVE
-from lrtl.tracker.long_flow import LongFlow
 from tests.benchmarks import real_tracks
 
 CLIP, FRAMES = "dance-twirl", 17
-EXPECTED, MARGIN = {"delta": 87.1, "AJ": 75.4}, 2.0
+EXPECTED = {"long_flow": {"delta": 87.1, "AJ": 75.4}, "command": {"delta": 89.2, "AJ": 76.7}}
+MARGIN = 2.0
 
 
 @pytest.fixture
@@ -22,14 +22,17 @@ def queries():
     return {name: rest for name, *rest in real_tracks.read_queries(Path(path), FRAMES)}[CLIP]
 
 
-def test_long_flow_keeps_its_accuracy(queries, mirror, dinov2_weights, tmp_path):
+@pytest.mark.parametrize("tracker", EXPECTED)
+def test_the_tracker_keeps_its_accuracy(tracker, queries, mirror, dinov2_weights, tmp_path):
     (tmp_path / "raft-small.pth").symlink_to(mirror.resolve() / "raft-small.pth")
     (tmp_path / "dinov2_small.safetensors").symlink_to(dinov2_weights)
     real_tracks.prepare(mirror / ARCHIVE, tmp_path / CLIP, FRAMES)
-    tracker = LongFlow.open(*real_tracks.inputs("long_flow", tmp_path, tmp_path / CLIP))
-    scores = real_tracks.metrics(*queries, *real_tracks.follow(tracker, *queries[:2]))
+    found = real_tracks.from_frames(tracker, tmp_path, tmp_path / CLIP, *queries[:2])
+    scores = real_tracks.metrics(*queries, *found)
     print(scores)
-    assert all(100 * scores[name] > value - MARGIN for name, value in EXPECTED.items()), scores
+    assert all(100 * scores[name] > value - MARGIN for name, value in EXPECTED[tracker].items()), (
+        scores
+    )
 
 
 def test_the_official_file_is_cut_to_its_first_frames(tmp_path):

@@ -25,6 +25,7 @@ HEADINGS = {  # in lower case, without spaces and punctuation
     "name": r"name|label|bodypart|(point|track)(id|n|name)?|id",
     "time": r"(time(stamp)?|t)(m?s|sec|seconds)|time(stamp)?|seconds",
 }
+SUMMARIES = ("total", "sum", "mean", "average")  # as spreadsheets and ImageJ label such rows
 EXPECTED = "write the header frame,x,y and then one point per row, in pixels"
 
 logger = logging.getLogger(__name__)
@@ -52,6 +53,8 @@ def read_points(path: Path) -> Queries:
         columns, first_frame = _by_position(rows[0]), 0
     width = len((header or rows[0]).cells)
     for row in rows:
+        if any(cell.lower() in SUMMARIES for cell in row.cells[:2]):
+            raise ValueError(f"{row.origin} looks like a summary of the points; remove that row")
         if any(row.cells[width:]):
             remedy = "with decimal commas, separate the columns by semicolons"
             raise ValueError(f"{row.origin} has more than {width} columns; {remedy}")
