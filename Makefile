@@ -64,6 +64,9 @@ gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 	python -m tests.benchmarks.footage gallery docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
 	python -m tests.benchmarks.readme results/readme docs/gallery/readme.jpg
+	lrtl track lrtl/datasets/data/box.mp4 -o results/readme_tracks
+	python -c "import av, numpy, PIL.Image; shown = [f.to_ndarray(format='rgb24') for f in av.open('results/readme_tracks/box_tracks.mp4').decode()]; \
+		PIL.Image.fromarray(numpy.hstack([shown[0], shown[len(shown) // 2], shown[-1]])).save('docs/gallery/tracks.jpg')"
 
 # The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
 .venv/installed: pyproject.toml envs/constraints.txt | python-version

@@ -29,6 +29,7 @@ nav:
       - install.md
       - clips.md
       - export.md
+      - tracks.md
       - reproduce.md
       - cluster.md
       - caching.md

@@ -14,7 +14,10 @@ from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
-GUIDES = ("README.md", *(f"docs/{name}.md" for name in ("install", "clips", "export", "reproduce")))
+GUIDES = (
+    "README.md",
+    *(f"docs/{name}.md" for name in ("install", "clips", "export", "tracks", "reproduce")),
+)
 TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "")
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
 LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
