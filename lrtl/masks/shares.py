@@ -8,7 +8,7 @@ import pandas as pd
 
 from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.whole import checked, sha256_of, sum_of, whole_file
+from lrtl.files.whole import checked, sha256_of, whole_file
 from lrtl.models.components import ComponentStore
 
 SHARES = "foreground.csv"  # in the folder of a run that others take along
@@ -53,9 +53,8 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
 def copy_shares(path: Path, run: Path) -> None:
     """Copy shares into the run that they belong to, so that its folder is enough to predict."""
     if path != run / SHARES and _belong_to(path, run):
-        with whole_file(run / SHARES, record=False) as temporary:
+        with whole_file(run / SHARES) as temporary:
             shutil.copyfile(path, temporary)
-            sum_of(run / SHARES).unlink(missing_ok=True)
 
 
 def _belong_to(path: Path, run: Path) -> bool:
