@@ -60,7 +60,7 @@ def load_run(
     found = checked_sha256(network.backbone_weights)
     if found != expected:
         name = network_entry(network.network).weights
-        made = f"{run} was trained on backbone weights with sha256 {expected} (as {name})"
+        made = f"{run} was trained on the backbone weights {name} with sha256 {expected}"
         if backbone_weights is None:
             remedy = "pass that file as backbone_weights"
             raise ValueError(f"{made}; {remedy}")
