@@ -4,6 +4,7 @@ import atexit
 import math
 import os
 import random
+import shlex
 import shutil
 import socket
 import subprocess
@@ -49,6 +50,8 @@ SMALLER = {  # settings of the demo that cost time
 # start.
 os.environ["OMP_NUM_THREADS"] = "1"
 torch.set_num_threads(1)
+os.environ["OMP_WAIT_POLICY"] = "PASSIVE"  # idle threads of a job would spin on a busy core
+os.environ["OPENBLAS_THREAD_TIMEOUT"] = "4"
 # No test reads or fills the user's cache of weights.
 os.environ["LRTL_CACHE"] = tempfile.mkdtemp(prefix="lrtl-cache-")
 atexit.register(shutil.rmtree, os.environ["LRTL_CACHE"], ignore_errors=True)
@@ -125,6 +128,32 @@ def make_demo(folder: Path) -> Path:
     run = snakemake(folder, *tables, "demo")
     assert run.returncode == 0, run.stdout + run.stderr
     return folder
+
+
+@pytest.fixture(scope="session")
+def job_server():
+    """A shell script that sends calls of `lrtl` to a running server; see warm_jobs.py."""
+    program = str(ROOT / "tests/warm_jobs.py")
+    with (
+        tempfile.TemporaryDirectory() as folder,  # the path of a socket must be short
+        socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener,
+    ):
+        listener.bind(f"{folder}/socket")
+        listener.listen()
+        client = shlex.join([sys.executable, "-IS", program, "call", f"{folder}/socket"])
+        (script := Path(folder, "lrtl.sh")).write_text(f'lrtl() {{ {client} "$@"; }}\n')
+        command = [sys.executable, "-P", program, "serve", str(listener.fileno())]
+        with subprocess.Popen(command, pass_fds=[listener.fileno()]) as server:
+            listener.close()  # so that clients fail if the server has
+            yield script
+            server.kill()
+
+
+@pytest.fixture
+def warm_jobs(request, monkeypatch):
+    """Spare the workflow's jobs their imports, on Linux."""
+    if sys.platform == "linux":
+        monkeypatch.setenv("BASH_ENV", str(request.getfixturevalue("job_server")))
 
 
 @pytest.fixture(scope="module")

@@ -30,6 +30,7 @@ EXPECTED = {
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
 FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12}
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
+pytestmark = pytest.mark.usefixtures("warm_jobs")
 
 
 @pytest.fixture(scope="module")

@@ -15,7 +15,8 @@ from lrtl.__main__ import RULES
 from tests.faults.stages import Stage
 
 FORKS = multiprocessing.get_context("forkserver")
-FORKS.set_forkserver_preload([verb.partition(":")[0] for verb in RULES.values()])
+# Optimisers import torch._dynamo.
+FORKS.set_forkserver_preload(["torch._dynamo", *(v.partition(":")[0] for v in RULES.values())])
 LONGEST = 120  # s
 
 
