@@ -87,6 +87,7 @@ samples:
   # 1 also uses the tracks queried in the two adjacent frames, as the paper does.
   neighbours: 1
   # Images are cropped, pasted and recoloured. This is only for pseudo-labels without motion.
+  # A network on stored features keeps its frames and their motion, and gets extra views instead.
   augment: false
   # With true, the moving average stops at the window's ends, so that shorter tracks suffice.
   filter_in_window: false

@@ -40,10 +40,10 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         "more than losses.rank",
     )
     require(
-        not (samples.augment and "features" in network.reads),
+        not (samples.augment and "features" in network.reads) or bool(losses.target_weight),
         f"config.samples.augment of {where}",
         samples.augment,
-        f"false, because {network.network} is trained on stored features",
+        f"false, because {network.network} is trained on stored features without pseudo-labels",
     )
     merge = stages["merge"]
     require(

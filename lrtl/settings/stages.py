@@ -128,7 +128,10 @@ class SamplesConfig:
     neighbours: Annotated[int, Field(ge=0, le=1)]
     """With 1, tracks queried in the two adjacent frames are used too."""
     augment: bool = False
-    """Whether to crop, paste and recolour images; only for pseudo-labels without motion."""
+    """Whether to crop, paste and recolour images; only for pseudo-labels without motion.
+
+    A network on stored features keeps its frames and their motion, and gets extra views instead.
+    """
     filter_in_window: bool = False
     """Whether the moving average stops at the window's ends, so that shorter tracks suffice."""
     flows_per_image: Annotated[int, Field(ge=1, le=2)] = 1

@@ -3,7 +3,7 @@
 import hashlib
 import json
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict, fields
+from dataclasses import asdict, fields, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
@@ -19,8 +19,9 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
+from lrtl.losses import target_loss
 from lrtl.models.feature_store import FeatureStore, write_features
-from lrtl.models.interface import Forward
+from lrtl.models.interface import Batch, Forward
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
@@ -29,6 +30,7 @@ from lrtl.train.objective import loss_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
 from lrtl.train.survey import survey
+from lrtl.train.views import Views
 
 
 def train_segmenter(
@@ -85,7 +87,13 @@ def train_segmenter(
         )
     ]
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
-    train(motions, samples, network, losses, training, seed, out, stop_at_sigterm(), start, data)
+    views = None
+    if samples.augment and features:
+        if not (targets and losses.target_weight):
+            raise ValueError("augmented views need pseudo-labels; pass --targets and their weight")
+        views = Views([*map(Sequence.open, sequences)], masks, network, seed)
+    stages = samples, network, losses, training
+    train(motions, *stages, seed, out, stop_at_sigterm(), start, data, views)
 
 
 def train(
@@ -99,10 +107,12 @@ def train(
     stop: Event | None = None,
     start: Path | None = None,
     data: str | None = None,
+    views: Views | None = None,
 ) -> None:
     """Train a segmenter on motion that is open; see `fit` for what it writes and raises.
 
     `data` is the `data_digest` of its stores and masks. No checkpoint of other data is resumed.
+    `views` join each batch, in place of an augmentation of its frames.
     """
     settings = {
         "network": network_settings(network),
@@ -126,16 +136,27 @@ def train(
     model = NETWORKS[network.network](network)
     if start:
         model.load_state_dict(load_file(checked(start)))
+    samples = replace(samples, augment=False) if views else samples
     quads = Quads(motions, samples, losses, training.workers)
     for line in survey(quads):
         print(line, flush=True)
 
     def objective(forward: Forward, batch: dict[str, torch.Tensor], step: int) -> dict:
-        keys = [batch["keys"]] if "keys" in batch else []
-        masks = forward(batch["frames"].float(), *keys).float().softmax(1)  # (B, K, h, w)
-        return loss_terms(masks, batch, losses, step)
+        inputs = {name: batch[name] for name in ("frames", "keys") if name in batch}
+        if views:  # in one pass, so that they share the batch statistics
+            inputs = {name: torch.cat([x, batch[f"view_{name}"]]) for name, x in inputs.items()}
+        (frames, *keys), count = inputs.values(), len(batch["frames"])
+        masks = forward(frames.float(), *keys).float().softmax(1)  # (B, K, h, w)
+        if not views:
+            return loss_terms(masks, batch, losses, step)
+        terms = loss_terms(masks[:count], batch, losses, step)
+        of_views = target_loss(masks[count:], batch["view_targets"] / 255)
+        return terms | {"loss": terms["loss"] + losses.target_weight * of_views, "views": of_views}
 
-    fit(model, quads.batch, objective, training, seed, settings_text(settings), out, stop)
+    def draw(seed: int, step: int) -> Batch:
+        return quads.batch(seed, step) | (views.batch(seed, step) if views else {})
+
+    fit(model, draw, objective, training, seed, settings_text(settings), out, stop)
 
 
 def adapted(
