@@ -29,8 +29,9 @@ def serve(listener):
 
     import torch._dynamo  # noqa: F401  (optimisers import it)
 
-    from lrtl.__main__ import PEOPLE, RULES
+    from lrtl.__main__ import PEOPLE, RULES, THREADS
 
+    os.environ.update(dict.fromkeys(THREADS, "1"))
     for function in (*RULES.values(), PEOPLE["show"][0]):
         pkgutil.resolve_name(function)
     gc.freeze()
