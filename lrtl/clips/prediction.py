@@ -8,7 +8,6 @@ foreground where its soft masks, weighted by these shares, add up to more than a
 import hashlib
 import logging
 from collections.abc import Iterator
-from dataclasses import replace
 from functools import cached_property
 from itertools import groupby, islice
 from pathlib import Path
@@ -37,6 +36,7 @@ from lrtl.media.bars import NO_BARS, Bars, bars_of
 from lrtl.media.decoding import frame_names, read_frames
 from lrtl.media.paths import mask_file, name_of
 from lrtl.media.streams import Say, quiet
+from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_entry
@@ -96,19 +96,11 @@ def foreground(
     for bars, group in groupby(frames, bars_of):
         pictures = [bars.cut_off(frame) for frame in group]
         size = pictures[0].shape[:2]
-        soft = soft_masks(model, pictures, _turned(network, size))
+        soft = soft_masks(model, pictures, undistorted(network, size))
         soft = (soft * torch.from_numpy(shares)[:, None, None]).sum(1, keepdim=True)
         large = F.interpolate(soft, size, mode="bilinear")[:, 0] > 0.5
         masks += map(bars.put_back, large.numpy())
     return np.stack(masks)
-
-
-def _turned(network: NetworkConfig, size: tuple[int, ...]) -> NetworkConfig:
-    """Give a network on frozen features the orientation of frames, which then stay undistorted."""
-    height, width = network.input_size
-    if "features" in network.reads and (height - width) * (size[0] - size[1]) < 0:
-        return replace(network, input_size=(width, height))
-    return network
 
 
 def read_pictures(clip: Path, selection: Selection, say: Say = quiet) -> Iterator[np.ndarray]:

@@ -24,15 +24,18 @@ from lrtl.compat.outputs import FIRST_RUN
 from lrtl.inference.runs import WEIGHTS, folder_of
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device
+from lrtl.media import pictures, videos
+from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of, is_image
+from lrtl.settings.methods import PRETRAINED
 
 logger = logging.getLogger(__name__)
 
 
 def predict_paths(
-    run: Path,
-    paths: list[Path],
-    out: Annotated[Path, Parameter(name=["--out", "-o"])],
+    run: Path | None = None,
+    paths: list[Path] | None = None,
+    out: Annotated[Path | None, Parameter(name=["--out", "-o"])] = None,
     backbone_weights: Path | None = None,
     adapt: NonNegativeInt = 0,
     *,
@@ -43,15 +46,18 @@ def predict_paths(
 ) -> None:
     """Apply a trained network to images and videos. It needs no motion.
 
+    `lrtl predict photo.jpg -o out` uses the bundled network, which marks what can move: people,
+    animals and vehicles. It was trained on DAVIS, whose README names both CC BY and CC BY-NC.
+
     Each input gets a folder with one mask per frame, and an overlay. A folder's images are the
     frames of a clip if they are one series of one size, and otherwise single photos. Black bars are
     cropped.
 
     Args:
         run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
-            its weights file.
+            its weights file. Leave it out for the bundled network.
         paths: images, videos, folders of frames, or folders that hold them at any depth.
-        out: the output folder. It must not contain an input.
+        out: the output folder, which is required. It must not contain an input.
         backbone_weights: the pretrained weights of the backbone, in place of a download.
         adapt: steps of test-time adaptation to the motion of each clip; GWM uses 20.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
@@ -62,6 +68,15 @@ def predict_paths(
     Raises:
         ValueError: the run is not finished; or some inputs failed, after the others are done.
     """
+    if run is None or _is_input(Path(run)):
+        run, paths = PRETRAINED, [*filter(None, [run]), *(paths or [])]
+    if not paths or out is None:
+        if not paths:
+            check_there(Path(run))
+        missing = "the output folder" if paths else "an image or a video"
+        raise ValueError(f"{missing} is missing; the call is lrtl predict [RUN] PATHS -o FOLDER")
+    if run == PRETRAINED:
+        logger.info("Using the bundled network, which marks what can move, even if it stands still")
     timing = Timing.parse(times, fps)
     selection = Selection(*parse_frames(frames, timing), every)
     failures, out, contents = Failures(), Path(out), {}
@@ -84,6 +99,18 @@ def predict_paths(
     if kept := [*written.values()].count(False):
         logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
     failures.raise_any(len(written))
+
+
+def _is_input(path: Path) -> bool:
+    """Tell an image, a video or a folder with any from a network, which may be unfinished."""
+    suffixes = {*pictures.SUFFIXES, *videos.SUFFIXES}
+    if not path.is_dir():
+        is_other = path.is_file() and path.suffix not in (".safetensors", ".pth", ".pt", ".yaml")
+        return path.suffix.lower() in suffixes or is_other
+    if is_output_folder(path) or any((path / name).exists() for name in (WEIGHTS, "results/runs")):
+        return False
+    files = (name for *_, names in os.walk(path, followlinks=True) for name in names)
+    return any(Path(name).suffix.lower() in suffixes for name in files)
 
 
 def find_run(path: Path) -> Path:

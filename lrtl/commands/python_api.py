@@ -4,7 +4,9 @@ import logging
 import shlex
 import shutil
 from collections.abc import Sequence
+from itertools import islice
 from numbers import Integral
+from os import PathLike
 from pathlib import Path
 from statistics import median
 from tempfile import mkdtemp
@@ -40,6 +42,7 @@ from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
+from lrtl.settings.methods import PRETRAINED
 from lrtl.settings.types import require
 
 Frames = np.ndarray | Sequence[np.ndarray]
@@ -145,13 +148,18 @@ def segment(
 
 
 def predict(
-    run: str | Path, frames: Frames, backbone_weights: str | Path | None = None
+    run: str | Path | Frames | None = None,
+    frames: str | Path | Frames | None = None,
+    backbone_weights: str | Path | None = None,
 ) -> np.ndarray:
     """Apply a trained network to frames, as `lrtl predict` does.
 
+    `predict(frames)` uses the bundled network, which marks what can move. It was trained on DAVIS,
+    whose README names both CC BY and CC BY-NC.
+
     Args:
         run: the output folder of a `lrtl segment` that trained, a run's folder, or its weights.
-        frames: an RGB array (F, H, W, 3) uint8, or a list of frames.
+        frames: an RGB array (F, H, W, 3) uint8, a list of frames, or an image's or a clip's path.
         backbone_weights: the pretrained weights that the network was built on, if it was.
 
     Returns:
@@ -160,17 +168,25 @@ def predict(
     Raises:
         ValueError: the frames have another shape or type, or the run is not finished.
     """
-    from lrtl.clips.prediction import BATCH, Predictor, foreground  # `segment` needs none of it
+    # `segment` needs none of these.
+    from lrtl.clips.prediction import BATCH, Predictor, foreground, read_pictures
     from lrtl.commands.predict import find_run
 
-    frames = as_frames(frames)
+    if frames is None:
+        run, frames = None, run
+    if frames is None or not isinstance(run, str | PathLike | None):
+        raise ValueError("expected predict(frames), or predict(run, frames) with the path of a run")
+    if isinstance(frames, str | Path):
+        pictures, masks = read_pictures(find_one_clip(Path(frames)), Selection()), []
+    else:
+        array = as_frames(frames)
+        pictures, masks = iter(array), [np.zeros((0, *array.shape[1:3]), bool)]
     with using_device():
-        one = Predictor(find_run(Path(run)), Path(backbone_weights) if backbone_weights else None)
-        masks = np.zeros(frames.shape[:3], bool)
-        for start in range(0, len(frames), BATCH):
-            batch = slice(start, start + BATCH)
-            masks[batch] = foreground(one.model, list(frames[batch]), one.network, one.shares)
-    return masks
+        folder = PRETRAINED if run is None else find_run(Path(run))
+        one = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
+        while batch := [*islice(pictures, BATCH)]:
+            masks.append(foreground(one.model, batch, one.network, one.shares))
+    return np.concatenate(masks)
 
 
 def _shots_of(

@@ -21,6 +21,7 @@ from lrtl.files.tables import read_csv, write_csv
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.masks.shares import read_shares
+from lrtl.models.inputs import undistorted
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
 BETA2 = 0.3  # the squared beta of the F-measure, which weights recall
@@ -65,7 +66,8 @@ def score_stills(
     rows, curves, count = [], [], BENCHMARKS[benchmark].count
     stills, pictures = read_stills(benchmark, archives), StillsSheet(count)
     for index, still in enumerate(tqdm(stills, benchmark, count, unit="image")):
-        soft = (soft_masks(model, [still.image], network)[0] * known).sum(0)  # (h, w)
+        fitted = undistorted(network, still.image.shape[:2])
+        soft = (soft_masks(model, [still.image], fitted)[0] * known).sum(0)  # (h, w)
         large = F.interpolate(soft[None, None], still.truth.shape, mode="bilinear")[0, 0].numpy()
         rows.append({"image": still.name} | figures(large, still.truth))
         curves.append(f_curve(large, still.truth))

@@ -1,5 +1,7 @@
 """Frames as networks take them: at the size of the input, in the scale of published weights."""
 
+from dataclasses import replace
+
 import numpy as np
 import torch
 import torch.nn.functional as F
@@ -64,3 +66,11 @@ def input_size(network: NetworkConfig, frame: tuple[int, int]) -> tuple[int, int
     if not entry.keeps_aspect:
         return network.input_size
     return with_aspect(network.input_size, frame, entry.multiple)
+
+
+def undistorted(network: NetworkConfig, frame: tuple[int, int]) -> NetworkConfig:
+    """Give a network on frozen features the aspect ratio of frames (H, W). It takes any size."""
+    if "features" not in network.reads:
+        return network
+    multiple = network_entry(network.network).multiple
+    return replace(network, input_size=with_aspect(network.input_size, frame, multiple))

@@ -8,7 +8,7 @@ PEOPLE = {
         "lrtl.commands.segment:segment_clips",
         "Segment the moving objects in your videos.",
     ),
-    "predict": ("lrtl.commands.predict:predict_paths", "Apply a trained network to new images."),
+    "predict": ("lrtl.commands.predict:predict_paths", "Mark what can move in photos or videos."),
     "track": ("lrtl.commands.track:track_clip", "Track points through a video."),
     "show": ("lrtl.commands.show:show", "Render any output file as a picture."),
     "export": ("lrtl.commands.export:export", "Export masks to COCO, YOLO and more."),

@@ -1,0 +1,97 @@
+"""The bundled LRTL network: its origin, and `lrtl predict` without a run."""
+
+from pathlib import Path
+from zipfile import ZipFile
+
+import cv2
+import numpy as np
+import pytest
+from PIL import Image
+
+import lrtl
+from lrtl.__main__ import parse
+from lrtl.commands import predict
+from lrtl.datasets import davis
+from lrtl.evaluate.metrics import jaccard
+from lrtl.files.images import read_mask
+from lrtl.settings.comparing import TRAINED_BY, changed_settings
+from lrtl.settings.layers import ROOT, layered, read_yaml
+from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.resolve import resolve
+
+
+def call(line):
+    function, given = parse(["predict", *line.split()])
+    function(*given.args, **given.kwargs)
+
+
+def test_the_recipe_is_that_of_the_weights():
+    recipe = layered(ROOT, [ROOT / "workflow/pretraining.yaml"])
+    run, wanted = read_yaml(PRETRAINED / "config.yaml"), resolve(recipe, "davis", "pretrained")
+    for section in TRAINED_BY:
+        assert not changed_settings(section, run[section], wanted[section])
+    credited_to_others = {"dog-agility", "drift-turn", "motocross-bumps"}
+    allowed = {*davis.SEQUENCES} - {*davis.SCORED} - credited_to_others
+    assert {*run["sequences"]} == {*recipe["sequences"]} == allowed
+    assert sum(path.stat().st_size for path in PRETRAINED.iterdir()) < 2e6
+
+
+@pytest.fixture
+def files(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("a.JPG", "b.png", "photos/deep/c.png", "run/curves.png"):
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Image.new("RGB", (64, 48)).save(name)
+    Path("run/weights.safetensors").touch()
+    Path("unfinished").mkdir()
+
+
+@pytest.mark.usefixtures("files")
+@pytest.mark.parametrize(
+    ("line", "run", "inputs"),
+    [
+        ("a.JPG", PRETRAINED, 1),
+        ("a.JPG b.png", PRETRAINED, 2),
+        ("photos b.png", PRETRAINED, 2),
+        ("--paths b.png", PRETRAINED, 1),
+        ("run b.png", "run", 1),
+        ("run/weights.safetensors b.png", "run", 1),
+        ("unfinished b.png", "unfinished", 1),
+        ("mistyped b.png", "mistyped", 1),
+    ],
+)
+def test_the_first_argument_is_a_network_unless_it_holds_images(monkeypatch, line, run, inputs):
+    used = []
+    monkeypatch.setattr(predict, "Predictor", lambda folder, _: folder)
+    monkeypatch.setattr(predict, "write_prediction", lambda folder, *_: used.append(folder))
+    call(f"{line} -o out")
+    assert used == [Path(run)] * inputs
+
+
+@pytest.mark.usefixtures("files")
+@pytest.mark.parametrize(
+    ("line", "error"),
+    [("b.png", "output folder"), ("run -o out", "an image"), ("typo -o out", "no typo")],
+)
+def test_a_missing_argument_is_named(line, error):
+    with pytest.raises(ValueError, match=error):
+        call(line)
+
+
+@pytest.mark.usefixtures("dinov2_weights")
+def test_it_finds_an_unseen_car_in_any_kind_of_photo(mirror, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with ZipFile(mirror / davis.ARCHIVE) as archive:
+        photo = np.array(Image.open(archive.open(f"{davis.FRAMES}/car-roundabout/00000.jpg")))
+        mask = Image.open(archive.open(f"{davis.MASKS}/car-roundabout/00000.png"))
+        truth = np.atleast_3d(mask)[..., 0] > 0
+    x, y, width, height = cv2.boundingRect(truth.astype(np.uint8))
+    dim = np.repeat(np.uint8(0.3 * photo.mean(2, keepdims=True)), 3, 2)
+    upright, close_up = np.s_[:, x : x + 270], np.s_[y : y + height, x : x + width]
+    for picture, part in ((dim, ...), (photo, upright), (photo, close_up)):
+        assert jaccard(lrtl.predict([picture[part]])[0], truth[part]) > 0.8
+    Image.fromarray(photo).save("car.png")
+    call("car.png -o out")
+    (written,) = map(read_mask, Path("out/car").glob("*.png"))
+    assert jaccard(written > 0, truth) > 0.8
+    np.testing.assert_array_equal(lrtl.predict("car.png")[0], written > 0)

@@ -1,0 +1,23 @@
+# The recipe of the bundled LRTL network, lrtl/models/shipped/pretrained. It reads no ground truth.
+#
+#   snakemake --cores 8 results/runs/davis/pretrained/seed0/weights.safetensors --configfile workflow/pretraining.yaml
+
+preset: laptop
+# DAVIS-2016's training videos, without dog-agility, drift-turn and motocross-bumps, which its
+# README credits to others.
+sequences: [
+  bear, bmx-bumps, boat, breakdance-flare, bus, car-turn, dance-jump, elephant, flamingo, hike,
+  hockey, horsejump-low, kite-walk, lucia, mallard-fly, mallard-water, motorbike, paragliding,
+  rhino, rollerblade, scooter-gray, soccerball, stroller, surf, swing, tennis, train,
+]
+
+experiments:
+  # LRTL from scratch. Its post-processed masks are the pseudo-labels of the next run.
+  pretrained_teacher: {}
+  # LRTL's losses again, with those pseudo-labels on the frames and on augmented views of them. The
+  # pseudo-labels also make the last two components the foreground in every video.
+  pretrained:
+    targets: pretrained_teacher
+    samples: {augment: true}
+    losses: {target_weight: 2.0, smoothness_ramp: 400}
+    training: {steps: 400, decay_steps: 400}
