@@ -15,6 +15,7 @@ from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
+from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
@@ -103,22 +104,30 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
-        return self._resolve(overlay(shipped_config(), own))
+        return self._with_own(overlay(shipped_config(), self.fine_tuning))
+
+    @cached_property
+    def fine_tuning(self) -> Config:
+        """The defaults that differ because training starts from the bundled network, if it does."""
+        network = self._with_own(shipped_config()).get("network", {})
+        is_tuned = fine_tunes(self.user_config, self.experiment, network)
+        return {"presets": {str(self.quality): FINE_TUNING}} if is_tuned else {}
 
     @cached_property
     def chosen(self) -> list[str]:
         """The keys of `flat_settings` that the user set to something other than their default."""
-        defaults = flatten(self._resolve(shipped_config()))
+        defaults = flatten(self._resolve(overlay(shipped_config(), self.fine_tuning)))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
-        keys += ["ignore"] * (self.ignored is not None)
+        keys += [key for key in ("ignore", KEY) if key in self.flat_settings]
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
 
     @property
     def flat_settings(self) -> Config:
         """The quality and the settings, by keys such as `flow.size`."""
         region = {"ignore": self.ignored.digest} if self.ignored else {}
-        return {"quality": str(self.quality)} | flatten(self.settings) | region
+        could_use = self.applied_by or self.settings["merge"]["refinement"] == "probe"
+        refusal = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
+        return {"quality": str(self.quality)} | flatten(self.settings) | region | refusal
 
     def report_overridden(self, path: Path) -> None:
         """Warn of the settings in the user's config file that this call does not follow."""
@@ -131,6 +140,10 @@ class Options:
             )
             uses.append(Use(section, [*layers, (FLAGS, self.overrides)]))
         warn_of_overridden(read_stated([path], {}), uses)
+
+    def _with_own(self, defaults: Config) -> dict[str, Config]:
+        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
+        return self._resolve(overlay(defaults, own))
 
     def _resolve(self, config: Config) -> dict[str, Config]:
         config = config | {"preset": self.quality}
@@ -250,7 +263,7 @@ def _is_for_lrtl(path: Path) -> bool:
         for name, section in stated.items()
         for key in (section if isinstance(section, dict) else ())
     ]
-    return stated.keys() <= shipped.keys() and sum(known) > len(known) / 2
+    return KEY in stated or (stated.keys() <= shipped.keys() and sum(known) > len(known) / 2)
 
 
 def _keys_in(data: bytes) -> dict[str, Config]:

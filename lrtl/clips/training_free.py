@@ -33,6 +33,7 @@ from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import Scene
 from lrtl.postprocess.threads import open_pool
 from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
+from lrtl.settings.pretrained import PRETRAINED_WEIGHTS, is_allowed
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
@@ -74,6 +75,8 @@ class TrainingFree:
             outline_weights=weights(OUTLINES[merge.outlines]),
             tracking_weights=weights(TRACKING[merge.tracking]),
         )
+        if is_allowed(options.user_config):
+            merge = replace(merge, prior_weights=PRETRAINED_WEIGHTS)
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
         self.may_reduce = merge.fixed_camera == "detect" and not has_networks

@@ -28,6 +28,7 @@ from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of, is_image
 from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.pretrained import bundled_run
 
 logger = logging.getLogger(__name__)
 
@@ -69,7 +70,7 @@ def predict_paths(
         ValueError: the run is not finished; or some inputs failed, after the others are done.
     """
     if run is None or _is_input(Path(run)):
-        run, paths = PRETRAINED, [*filter(None, [run]), *(paths or [])]
+        run, paths = bundled_run(Path.cwd()), [*filter(None, [run]), *(paths or [])]
     if not paths or out is None:
         if not paths:
             check_there(Path(run))

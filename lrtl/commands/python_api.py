@@ -42,7 +42,7 @@ from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
-from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.pretrained import bundled_run, read_refusal
 from lrtl.settings.types import require
 
 Frames = np.ndarray | Sequence[np.ndarray]
@@ -89,8 +89,9 @@ def segment(
     every: int = 1,
     device: str | torch.device | None = None,
 ) -> Segmented:
-    """Segment the moving objects in a clip, as `lrtl segment` does. No `config.yaml` is read.
+    """Segment the moving objects in a clip, as `lrtl segment` does.
 
+    Of a `config.yaml` in the current folder, only the key `pretrained_lrtl` is read.
     Random generators, thread counts and the TF32 setting are left as they were.
 
     Args:
@@ -118,9 +119,8 @@ def segment(
     """
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax)
     timing = Timing.parse(times, fps, prefix="")
-    options = Options(
-        quality, overrides, cores=cores or usable_cores(), mirror=mirror, timing=timing
-    )
+    config = read_refusal(Path.cwd())
+    options = Options(quality, overrides, config, cores or usable_cores(), mirror, timing=timing)
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
     if options.experiment:
         require_unix(f"quality {quality}")
@@ -182,7 +182,7 @@ def predict(
         array = as_frames(frames)
         pictures, masks = iter(array), [np.zeros((0, *array.shape[1:3]), bool)]
     with using_device():
-        folder = PRETRAINED if run is None else find_run(Path(run))
+        folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
         one = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
         while batch := [*islice(pictures, BATCH)]:
             masks.append(foreground(one.model, batch, one.network, one.shares))

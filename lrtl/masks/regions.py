@@ -31,6 +31,14 @@ def keep_supported(soft: np.ndarray, support: np.ndarray) -> np.ndarray:
     return soft
 
 
+def region_means(mask: np.ndarray, values: np.ndarray) -> np.ndarray:
+    """Fill each region of a mask (h, w) with its mean of `values` (h, w), and the rest with 0."""
+    labels = cv2.connectedComponents(mask.astype(np.uint8), connectivity=4)[1]
+    regions = np.asarray(labels, np.int32).ravel()
+    means = np.bincount(regions, values.ravel()) / np.bincount(regions).clip(1)
+    return means[regions].reshape(mask.shape).astype(np.float32) * mask
+
+
 def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, np.ndarray]:
     """Label the connected regions of a mask (H, W) that have at least `min_area` pixels.
 

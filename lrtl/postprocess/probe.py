@@ -2,10 +2,13 @@
 
 Motion misses the parts of an object that rest, and includes the reflections and wakes that move
 with it. A logistic regression on a few principal components of DINOv2's keys is too simple to copy
-most such errors. It is self-trained: the labels of a round combine the masks, the attention of
-DINOv2's class token, the previous round's probe, and long tracks, which show slow objects that the
-masks lack and static ones that they include. Frames are weighted by how well their masks agree with
-the probe, so good frames correct bad ones, as in "Appearance-based refinement".
+most such errors. It is self-trained. The labels of a round combine the previous round's probe with:
+
+- motion: the masks, and long tracks, which show slow objects and near static ones;
+- appearance: the bundled LRTL network, and the attention of DINOv2's class token.
+
+Frames are weighted by how well their masks agree with the probe, so good frames correct bad ones,
+as in "Appearance-based refinement".
 
 Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
 With a feature store, every frame is a key frame.
@@ -21,11 +24,14 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.files.images import with_aspect
+from lrtl.files.sources import checked_sha256
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
-from lrtl.masks.regions import keep_supported, nearby_motion
+from lrtl.masks.regions import keep_supported, nearby_motion, region_means
 from lrtl.models.dino import load_dino
+from lrtl.models.feature_encoder import INT8_STEP
 from lrtl.models.inputs import network_input
+from lrtl.models.object_prior import load_prior
 from lrtl.models.regression import principal_components, regress
 from lrtl.motion.independence import motion_evidence
 from lrtl.postprocess.step import Step
@@ -49,7 +55,8 @@ PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's fo
 MOVING_LOGIT = 3.0  # that long tracks add where they surely move independently
 STATIC_LOGIT = 9.0  # that they subtract where they move like a near static object
 CONFIDENCE_POWER = 4  # of a mask's probability, which is the fraction of that logit that it cancels
-MAX_MASK_LOGIT = 1.0  # that a frame's own mask adds to the probe's
+OBJECT_LOGITS = (-1.5, 2.5)  # the range of the bundled network's logits that counts
+MOVING_FRACTION = 0.2  # of a region, from which all of it counts as moving
 
 
 class Patches(NamedTuple):
@@ -57,6 +64,7 @@ class Patches(NamedTuple):
 
     keys: Tensor  # (h, w, C) float16, of unit length
     attention: Tensor  # (h, w) log attention of the class token, averaged over heads
+    objectness: Tensor = torch.zeros(())  # (h, w) logits of the bundled network, if it is used
 
 
 class Probe(Step):
@@ -65,6 +73,7 @@ class Probe(Step):
     def __init__(self, config: MergeConfig) -> None:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
         self.precision = resolve_precision("auto", device())
+        self.prior = load_prior(config.prior_weights, checked_sha256(config.refinement_weights))
         self.store = None
         self.ahead: dict[int, Patches] = {}  # of the last window's lookahead, by index in the clip
         if config.features:
@@ -76,12 +85,17 @@ class Probe(Step):
         """Compute the features of a clip's frame (H, W, 3) uint8."""
         if self.store:
             keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
-            return _patches(keys, attention[0])
+            return self._patches(INT8_STEP * keys, attention[0])
         size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
         images = network_input([frame], size, "area").to(device())
         with autocast(images.device, self.precision):
             keys, attention = self.dino.attended(images)
-        return _patches(keys[0], attention[0])
+        return self._patches(keys[0], attention[0])
+
+    def _patches(self, keys: Tensor, attention: Tensor) -> Patches:
+        unit = F.normalize(keys.float(), dim=0).permute(1, 2, 0)  # (h, w, C)
+        objectness = self.prior(keys) if self.prior else torch.zeros(attention.shape)
+        return Patches(unit.half().cpu(), attention.float().log().cpu(), objectness)
 
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Refine the window's probabilities, in parts of bounded length."""
@@ -133,27 +147,54 @@ def refine_by_probe(
     Returns:
         Probabilities (F, h, w). They are unchanged if no patch, or every patch, is foreground.
     """
-    keys, attention = map(torch.stack, zip(*patches.values(), strict=True))
+    filled = (
+        (one.keys, *torch.broadcast_tensors(one.attention, one.objectness))
+        for one in patches.values()
+    )
+    keys, attention, objectness = map(torch.stack, zip(*filled, strict=True))
     given = torch.from_numpy(soft)
     masks = _resized(given[[*patches]], attention, "bilinear")
     if not masks.min() < 0.5 < masks.max():
         return soft
     evidence = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
-    salient = attention.exp() > attention.exp().mean((1, 2), keepdim=True)
+    salient = (objectness > 0) | (attention.exp() > attention.exp().mean((1, 2), keepdim=True))
     moving = evidence.clip(0) * _resized(salient.float(), given, "bilinear").numpy()  # not water
     # An oncoming car outruns the background too, so a confident mask outweighs that verdict.
     static = (evidence < 0) * (1 - soft[[*patches]] ** CONFIDENCE_POWER)
     by_tracks = torch.tensor(MOVING_LOGIT * moving - STATIC_LOGIT * static)
     prior = masks.logit(MASK_EPS) + _resized(by_tracks, masks, "bilinear")
+    tracked = _resized(torch.tensor(evidence.clip(0)), masks, "bilinear")
+    prior += confirmed_by_motion(objectness, masks, tracked)
     logits = self_train(keys, attention, masks, prior)
     of_keys = _resized(logits, given, "bicubic").sigmoid().numpy()
     of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)
     predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
-    own = agreement(predicted, given) * given.logit(MASK_EPS).clamp(max=MAX_MASK_LOGIT)
+    own = agreement(predicted, given) * given.logit(MASK_EPS)
     motion = soft.copy()
     motion[[*patches]] = np.maximum(soft[[*patches]], moving)
     return keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
+
+
+def confirmed_by_motion(objectness: Tensor, masks: Tensor, moving: Tensor) -> Tensor:
+    """Scale the bundled network's logits (n, h, w) by how far motion lets them count.
+
+    The network completes an object of which a part moves, and does not add a parked car. It removes
+    smoke and plants from the masks, but not a ball whose tracks show that it moves.
+
+    Args:
+        objectness: (n, h, w) logits of the network.
+        masks, moving: (n, h, w) from 0 to 1, the foreground and the motion of long tracks.
+    """
+
+    def moves(regions: Tensor, motion: Tensor) -> Tensor:
+        means = np.stack([*map(region_means, regions.numpy(), motion.numpy())])
+        return (torch.from_numpy(means) / MOVING_FRACTION).clamp(max=1)
+
+    is_object = objectness > 0
+    to_add = moves(is_object, torch.maximum(masks, moving))
+    to_remove = 1 - masks * moves(masks > 0.5, moving)
+    return objectness.clamp(*OBJECT_LOGITS) * torch.where(is_object, to_add, to_remove)
 
 
 def self_train(keys: Tensor, attention: Tensor, masks: Tensor, prior: Tensor) -> Tensor:
@@ -163,7 +204,7 @@ def self_train(keys: Tensor, attention: Tensor, masks: Tensor, prior: Tensor) ->
         keys: (n, h, w, C) of n frames, see `Patches`.
         attention: (n, h, w), likewise.
         masks: (n, h, w) foreground, 0 to 1.
-        prior: (n, h, w) logits from motion.
+        prior: (n, h, w) logits from motion and from the bundled network.
     """
     features = principal_components(keys.flatten(0, 2).float())  # (nhw, D)
     labels, logits, quality = masks, torch.zeros_like(masks), torch.ones(())
@@ -226,11 +267,6 @@ def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
 
 def _is_key(index: int) -> bool:
     return index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE) == 0
-
-
-def _patches(keys: Tensor, attention: Tensor) -> Patches:
-    keys = F.normalize(keys.float(), dim=0).permute(1, 2, 0)  # (h, w, C)
-    return Patches(keys.half().cpu(), attention.float().log().cpu())
 
 
 def _resized(maps: Tensor, like: Tensor, mode: str) -> Tensor:

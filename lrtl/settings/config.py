@@ -165,6 +165,8 @@ class Config(Sections):
     """Sequences to restrict a dataset to, a list or names joined by commas; null for all."""
     preflight: bool = True
     """Whether a failed preflight check stops the run. If not, it is a warning."""
+    pretrained_lrtl: bool = True
+    """Whether the probe and `--quality lrtl` use the bundled network that was trained on DAVIS."""
     clips: list[str]
     """Names of a user's clips, which `lrtl segment` describes in resources/clips/."""
     seeds: (

@@ -19,6 +19,7 @@ from lrtl.settings.methods import (
     MATCH_FEATURES,
     MERGING,
     NETWORKS,
+    PRETRAINED,
     PROPOSERS,
     SYNTHETIC,
     Method,
@@ -27,6 +28,7 @@ from lrtl.settings.methods import (
 )
 from lrtl.settings.params import PerJob
 from lrtl.settings.planned import check_run
+from lrtl.settings.pretrained import fine_tunes, is_allowed
 from lrtl.settings.resolve import (
     METHODS,
     at_preset,
@@ -47,6 +49,13 @@ from lrtl.settings.stages import CELL, PACE, PATCH, UPDATED_PATCHES, LossConfig,
 def features_for(size: list[int]) -> str:
     """Name the features with a patch per 16 px of flow. At `laptop`, training reads them too."""
     return "dinov2-{}x{}".format(*(PATCH * -(-side // (2 * CELL)) for side in size))
+
+
+def _shipped(run: Path, *names: str) -> list[str]:
+    """Name files of a bundled run. They are local, because no storage of the workflow has them."""
+    if run.is_relative_to(Path.cwd()):  # a checkout that was moved is the same
+        run = run.relative_to(Path.cwd())
+    return [local(str(run / name)) for name in names]
 
 
 class Paths:
@@ -346,7 +355,19 @@ class Paths:
     def start(self, wildcards: Any) -> list[str]:
         """Input: the weights that a training begins with, if its experiment names some."""
         name = self.config["experiments"][wildcards.experiment].get("start")
-        return self._run(wildcards, name, "weights.safetensors") if name else []
+        if name:
+            return self._run(wildcards, name, "weights.safetensors")
+        return _shipped(PRETRAINED, "weights.safetensors") if self._fine_tunes(wildcards) else []
+
+    def prior(self, wildcards: Any) -> list[str]:
+        """Input: the bundled LRTL network, for a probe or for merging a run that began with it."""
+        has_probe = self.settings(wildcards)["merge"]["refinement"] == "probe"
+        is_used = (has_probe and is_allowed(self.config)) or self._fine_tunes(wildcards)
+        return _shipped(PRETRAINED, "weights.safetensors") if is_used else []
+
+    def _fine_tunes(self, wildcards: Any) -> bool:
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        return fine_tunes(self.config, run[1], resolve(self.config, *run)["network"])
 
     def _run(self, wildcards: Any, experiment: str, *names: str) -> list[str]:
         """Files of the run that an experiment uses, of a job's seed."""
@@ -354,10 +375,8 @@ class Paths:
         shipped = (
             shipped_run(self.config, experiment, wildcards.seed) if dataset == SYNTHETIC else None
         )
-        if shipped:  # a storage of the workflow's has none of these
-            if shipped.is_relative_to(Path.cwd()):  # a checkout that was moved is the same
-                shipped = shipped.relative_to(Path.cwd())
-            return [local(str(shipped / name)) for name in names]
+        if shipped:
+            return _shipped(shipped, *names)
         return [f"results/runs/{dataset}/{experiment}/seed{wildcards.seed}/{n}" for n in names]
 
     def archive(self, wildcards: Any) -> str | list:

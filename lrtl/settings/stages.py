@@ -404,6 +404,8 @@ class MergeConfig:
     """Side in px of the crops that SAM 2.1 takes as input; it was trained on 1024."""
     tracking_stride: PositiveInt = 3
     """SAM 2.1 segments one of this many frames, and flow propagates its masks to the others."""
+    prior_weights: Path | None = None
+    """The weights of the bundled LRTL network, which tells the probe what can move."""
 
 
 @dataclass(frozen=True, config=STRICT)

@@ -5,6 +5,7 @@ python -m tests.benchmarks.footage crossing instant sam2  # id switches, by qual
 python -m tests.benchmarks.footage doubts DAVIS-data.zip  # the warning against real scores
 python -m tests.benchmarks.footage annotated FOLDER OUT   # J, J per object and warnings
 python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
+python -m tests.benchmarks.footage photos DAVIS-data.zip docs/gallery/predicted.png
 """
 
 import logging
@@ -25,6 +26,7 @@ from scipy.optimize import linear_sum_assignment
 import lrtl
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.summary import summarise
+from lrtl.datasets import davis
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.overlays import draw_segmentation, object_areas
 from lrtl.figures.sheets import spaced
@@ -208,6 +210,20 @@ def gallery(folder: Path):
             )
         picture = shrink(np.vstack(rows), 1600 * 180 * len(rows))
         cv2.imwrite(str(folder / f"{name}.jpg"), picture[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 80])
+
+
+@app.command
+def photos(archive: Path, picture: Path):
+    """Draw the bundled network's masks for the first frame of every second validation video."""
+    tiles = []
+    with ZipFile(archive) as files:
+        for name in sorted(davis.SCORED)[::2]:
+            content = np.frombuffer(files.read(f"{davis.FRAMES}/{name}/00000.jpg"), np.uint8)
+            (mask,) = lrtl.predict([cv2.imdecode(content, cv2.IMREAD_COLOR_RGB)])
+            tile = cv2.resize(np.uint8(235 - 200 * mask), (284, 160), interpolation=cv2.INTER_AREA)
+            cv2.putText(tile, name, (5, 15), cv2.FONT_HERSHEY_SIMPLEX, 0.45, 110, 1, cv2.LINE_AA)
+            tiles.append(np.pad(tile, 2, constant_values=255))
+    cv2.imwrite(str(picture), np.block([tiles[:5], tiles[5:]]), [cv2.IMWRITE_PNG_COMPRESSION, 9])
 
 
 if __name__ == "__main__":

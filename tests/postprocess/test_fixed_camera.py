@@ -133,6 +133,14 @@ def test_a_stretch_that_ends_in_the_first_frame_of_a_window_leaves_the_others_th
     np.testing.assert_array_equal([one.soft for one in masks[1:]], truth[11:])
 
 
+@pytest.mark.parametrize("length", [12, 24])
+def test_an_object_that_stirs_only_at_the_end_stays_while_it_rests(length):
+    frames, truth = np.stack([yard()] * length), np.zeros((length, *yard().shape[:2]), bool)
+    truth[:-2, 50:130, 120:180] = truth[-2:, 53:133, 123:183] = True
+    frames[truth] = RED
+    assert min(map(jaccard, subtracted(frames, truth), truth)) > 0.9
+
+
 def test_the_motion_mask_decides_where_the_background_is_never_seen():
     frames, truth = record(8, lambda t: [(150 + 2 * (t % 3), 90, (40, 30), RED)])
     assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95

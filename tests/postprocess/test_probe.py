@@ -35,11 +35,13 @@ def scene(length: int = 24) -> torch.Tensor:
     return kinds
 
 
-def refined(kinds: torch.Tensor, masks: torch.Tensor, flows=None) -> torch.Tensor:
+def refined(kinds: torch.Tensor, masks: torch.Tensor, flows=None, objects=None) -> torch.Tensor:
     """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
     noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
     keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
     patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
+    if objects is not None:
+        patches = {t: one._replace(objectness=10.0 * objects[t] - 5) for t, one in patches.items()}
     flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
     soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow))
     assert soft.min() >= 0 and soft.max() <= 1
@@ -75,6 +77,25 @@ def test_what_has_stopped_stays_and_a_lookalike_that_never_moved_is_left_out():
     masks = truth.clone()
     masks[24:] = False
     assert torch.equal(refined(kinds, masks), truth)
+
+
+def test_the_bundled_network_completes_a_moving_object_and_adds_no_parked_one():
+    kinds = scene()
+    moving, objects = kinds == BODY, walker(kinds) | (kinds == STATUE)
+    assert torch.equal(refined(kinds, moving), moving)
+    assert torch.equal(refined(kinds, moving, objects=objects), walker(kinds))
+
+
+def test_an_object_that_the_bundled_network_does_not_know_is_kept():
+    kinds = scene()
+    assert torch.equal(refined(kinds, walker(kinds), objects=kinds == STATUE), walker(kinds))
+
+
+def test_tracks_protect_a_whole_region_from_the_bundled_network():
+    masks, moving = torch.zeros(2, 1, 8, 16)
+    masks[:, 2:6, 2:6] = masks[:, 2:6, 10:14] = moving[:, 3:5, 3:5] = 1
+    logits = probe.confirmed_by_motion(torch.full_like(masks, -9), masks, moving)
+    assert (logits[:, 2:6, 2:6] == 0).all() and (logits[:, :, 6:] < -1).all()
 
 
 def test_the_mask_of_a_frame_decides_where_the_probe_is_unsure(monkeypatch):

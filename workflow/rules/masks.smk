@@ -63,6 +63,7 @@ rule merge:
         refinement_weights=paths.weights("refinement"),
         outline_weights=paths.weights("outlines"),
         tracking_weights=paths.weights("tracking"),
+        prior_weights=paths.prior,
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
         features=paths.features(
             "results/features/{dataset}/{sequence}/{features}.zarr", merging=True
@@ -89,6 +90,7 @@ rule merge:
             "refinement_weights",
             "outline_weights",
             "tracking_weights",
+            "prior_weights",
             "proposals",
             "features",
         ),

@@ -26,6 +26,7 @@ EDGE_FACTOR = 0.5  # pixels by which an edge may be misplaced
 MIN_UNCOVERED = 0.15  # fraction of the samples without a motion mask that make a pixel known
 MIN_DISPUTED = 0.25  # fraction in which a motion mask on an unchanged pixel makes it unknown
 MIN_MOVED = 0.1  # fraction of its outline that changes if a motion mask shows an object
+ALL_MOVED = 0.8  # fraction from which one such mask proves an object, however long it then rests
 MIN_TRUE = 0.4  # fraction of the motion masks in an unchanged region that must show an object
 MARGIN = 0.012  # around motion masks, as a fraction of the longer side
 FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
@@ -101,7 +102,8 @@ def fit_background(
     if unknown.any():  # a motion mask whose outline stays in place is no evidence of an object
         limit = typical + np.float32(EDGE_FACTOR) * edge_strength(image)  # motion raises `noise`
         each = zip(masks, differences, gains, strict=True)
-        moved = [_moved(mask, one > max(gain, 1) * limit) for mask, one, gain in each]
+        outlines = np.stack([_moved(mask, one > max(gain, 1) * limit) for mask, one, gain in each])
+        moved = (outlines > MIN_MOVED) | (disputed & (outlines > ALL_MOVED)).any(0)
         count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
         true, marked = (mean_by(regions, count, one.sum(0)) for one in (disputed & moved, disputed))
         unknown &= (true >= MIN_TRUE * marked)[regions]
@@ -136,11 +138,11 @@ def find_swaying(flows: Sequence[np.ndarray]) -> np.ndarray:
 
 
 def _moved(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:
-    """Keep the blobs of a motion mask (h, w) along whose outlines pixels have changed."""
+    """Fill each blob of a motion mask (h, w) with the fraction of its outline that has changed."""
     count, blobs = label(mask)
     outlines = blobs * ~cv2.erode(mask.view(np.uint8), disc(1)).view(bool)
     near = cv2.dilate(changed.view(np.uint8), disc(3))
-    return (mean_by(outlines, count, near) > MIN_MOVED)[blobs]
+    return mean_by(outlines, count, near).astype(np.float32)[blobs]
 
 
 def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np.ndarray:

@@ -1,0 +1,46 @@
+"""Tell from a patch's appearance whether it belongs to an object that can move."""
+
+import logging
+from pathlib import Path
+
+import torch
+from safetensors.torch import load_file
+from torch import Tensor
+
+from lrtl.files.whole import checked
+from lrtl.models.dino_decoder import DinoDecoder
+from lrtl.settings.layers import read_yaml
+from lrtl.settings.stages import NetworkConfig
+
+logger = logging.getLogger(__name__)
+
+
+class ObjectPrior:
+    """The patch classifier of a `dino_decoder` whose later half of components is the foreground.
+
+    It runs on the CPU, where a frame takes about a millisecond.
+    """
+
+    def __init__(self, weights: Path) -> None:
+        network = read_yaml(weights.with_name("config.yaml"))["network"]
+        with torch.random.fork_rng(devices=[]):
+            decoder = DinoDecoder(NetworkConfig(**network | {"backbone_weights": None}))
+        decoder.load_state_dict(load_file(checked(weights)))
+        self.head, self.backbone_sha256 = decoder.key_head.eval(), network["backbone_weights"]
+
+    @torch.inference_mode()
+    def __call__(self, keys: Tensor) -> Tensor:
+        """Map DINOv2's keys (C, h, w) to the logits (h, w) of the foreground."""
+        background, foreground = self.head(keys[None].float().cpu())[0].chunk(2)
+        return foreground.logsumexp(0) - background.logsumexp(0)
+
+
+def load_prior(weights: Path | None, backbone_sha256: str | None) -> ObjectPrior | None:
+    """Load a network if one is given, and was trained on the features of this backbone."""
+    if weights is None:
+        return None
+    prior = ObjectPrior(weights)
+    if prior.backbone_sha256 != backbone_sha256:
+        logger.info(f"Not using {weights}, which was trained on other weights of DINOv2")
+        return None
+    return prior
