@@ -111,7 +111,7 @@ class Options:
         """The defaults that differ because training starts from the bundled network, if it does."""
         network = self._with_own(shipped_config()).get("network", {})
         is_tuned = fine_tunes(self.user_config, self.experiment, network)
-        return FINE_TUNING if is_tuned else {}
+        return {"presets": {str(self.quality): FINE_TUNING}} if is_tuned else {}
 
     @cached_property
     def chosen(self) -> list[str]:
@@ -131,8 +131,7 @@ class Options:
 
     def report_overridden(self, path: Path) -> None:
         """Warn of the settings in the user's config file that this call does not follow."""
-        defaults = overlay(shipped_config(), self.fine_tuning)
-        config = overlay(defaults, self.user_config) | {"preset": self.quality}
+        config = overlay(shipped_config(), self.user_config) | {"preset": self.quality}
         uses = []
         for section in self.settings:
             is_applied = self.applied_by and section in APPLIED_SECTIONS

@@ -12,12 +12,8 @@ from lrtl.settings.methods import PRETRAINED
 PRETRAINED_WEIGHTS = PRETRAINED / "weights.safetensors"
 KEY = "pretrained_lrtl"  # of the config; with false, the network is never used
 FINE_TUNED = "lrtl_excerpts"  # the only experiment that starts from it
-# Lies between the defaults and the user's config, if `lrtl segment` starts from the network.
-FINE_TUNING = {
-    "presets": {"lrtl": {"training": {"steps": 60, "learning_rate": 3.0e-3, "warmup_steps": 5}}},
-    # The proposer fills holes in unfamiliar objects. From 0.5 on, it would remove resting ones.
-    "experiments": {"lrtl_clips": {"merge": {"proposed": 0.4}}},
-}
+# Lies between the preset `lrtl` and the user's config, if training starts from the network.
+FINE_TUNING = {"training": {"steps": 60, "learning_rate": 3.0e-3, "warmup_steps": 5}}
 
 
 @cache
