@@ -171,6 +171,11 @@ def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
     assert "tracks" not in jobs(run.stdout) and "results/tracks" not in run.stdout
     assert "--tracks" not in run.stdout
     assert run.stdout.count("--refinement-weights=resources/weights/dinov2_small") == 3  # seeds
+    assert run.stdout.count("--prior-weights=") == 3  # of `probed` alone
+    run = snakemake(
+        checkout, "-np", "results/davis_table.csv", config=[*config, "pretrained_lrtl=false"]
+    )
+    assert "--refinement=probe" in run.stdout and "--prior-weights" not in run.stdout
     of_tracks = "results/objects/davis/flow_only/seed0/dog", "results/landscape/davis/dog.csv"
     run = snakemake(checkout, "-n", *of_tracks, config=config)
     assert {"tracks", "objects", "landscape"} <= jobs(run.stdout), run.stderr

@@ -16,7 +16,7 @@ sequences: null
 seeds: null
 # With false, a failed preflight check is a warning and the run goes on.
 preflight: true
-# With false, the probe and `--quality lrtl` do without the bundled network that was trained on DAVIS.
+# With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
 # `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
 clips: []

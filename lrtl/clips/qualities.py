@@ -15,7 +15,7 @@ from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
-from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
+from lrtl.settings.pretrained import KEY, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
@@ -104,19 +104,13 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        return self._with_own(overlay(shipped_config(), self.fine_tuning))
-
-    @cached_property
-    def fine_tuning(self) -> Config:
-        """The defaults that differ because training starts from the bundled network, if it does."""
-        network = self._with_own(shipped_config()).get("network", {})
-        is_tuned = fine_tunes(self.user_config, self.experiment, network)
-        return {"presets": {str(self.quality): FINE_TUNING}} if is_tuned else {}
+        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
+        return self._resolve(overlay(shipped_config(), own))
 
     @cached_property
     def chosen(self) -> list[str]:
         """The keys of `flat_settings` that the user set to something other than their default."""
-        defaults = flatten(self._resolve(overlay(shipped_config(), self.fine_tuning)))
+        defaults = flatten(self._resolve(shipped_config()))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
         keys += [key for key in ("ignore", KEY) if key in self.flat_settings]
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
@@ -125,8 +119,8 @@ class Options:
     def flat_settings(self) -> Config:
         """The quality and the settings, by keys such as `flow.size`."""
         region = {"ignore": self.ignored.digest} if self.ignored else {}
-        could_use = self.applied_by or self.settings["merge"]["refinement"] == "probe"
-        refusal = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
+        has_probe = self.settings["merge"]["refinement"] == "probe"
+        refusal = {KEY: False} if has_probe and not is_allowed(self.user_config) else {}
         return {"quality": str(self.quality)} | flatten(self.settings) | region | refusal
 
     def report_overridden(self, path: Path) -> None:
@@ -140,10 +134,6 @@ class Options:
             )
             uses.append(Use(section, [*layers, (FLAGS, self.overrides)]))
         warn_of_overridden(read_stated([path], {}), uses)
-
-    def _with_own(self, defaults: Config) -> dict[str, Config]:
-        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
-        return self._resolve(overlay(defaults, own))
 
     def _resolve(self, config: Config) -> dict[str, Config]:
         config = config | {"preset": self.quality}

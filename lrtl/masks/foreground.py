@@ -14,11 +14,9 @@ from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_aff
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
 from lrtl.masks.static_regions import drop_static_regions, is_still_scene
 from lrtl.models.components import ComponentStore
-from lrtl.models.feature_encoder import INT8_STEP
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
-from lrtl.models.object_prior import load_prior
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
 from lrtl.settings.methods import AFFINITIES, PROPOSERS, network_entry
@@ -238,19 +236,12 @@ def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) ->
 
 
 def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
-    """Mark the patches (n, h, w) that get more than the mean attention of DINOv2's class token.
-
-    With `prior_weights`, the patches that the bundled network takes for objects are marked too.
-    """
+    """Mark the patches (n, h, w) that get more than the mean attention of DINOv2's class token."""
     if config.features is None:
         raise ValueError("merging by attention needs the feature store; pass --features")
     store = FeatureStore.open(config.features)
     attention = np.stack([store.read(t, "attention")[0] for t in frames])
-    salient = torch.from_numpy(attention > 1)
-    if prior := load_prior(config.prior_weights, store.attributes.get("weights_sha256")):
-        keys = (INT8_STEP * torch.tensor(store.read(t, "keys")[0]) for t in frames)
-        salient |= torch.stack([*map(prior, keys)])[:, None] > 0
-    return F.interpolate(salient.float(), size)[:, 0]
+    return F.interpolate(torch.from_numpy(attention > 1).float(), size)[:, 0]
 
 
 def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:

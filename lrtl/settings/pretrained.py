@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -11,15 +10,6 @@ from lrtl.settings.methods import PRETRAINED
 
 PRETRAINED_WEIGHTS = PRETRAINED / "weights.safetensors"
 KEY = "pretrained_lrtl"  # of the config; with false, the network is never used
-FINE_TUNED = "lrtl_excerpts"  # the only experiment that starts from it
-# Lies between the preset `lrtl` and the user's config, if training starts from the network.
-FINE_TUNING = {"training": {"steps": 60, "learning_rate": 3.0e-3, "warmup_steps": 5}}
-
-
-@cache
-def pretrained_network() -> dict[str, Any]:
-    """Read the section `network` of the bundled run, with the sha256 of its backbone."""
-    return read_yaml(PRETRAINED / "config.yaml")["network"]
 
 
 def is_allowed(config: Mapping[str, Any]) -> bool:
@@ -47,12 +37,3 @@ def bundled_run(folder: Path) -> Path:
             "or remove that line to use the bundled one"
         )
     return PRETRAINED
-
-
-def fine_tunes(
-    config: Mapping[str, Any], experiment: str | None, network: Mapping[str, Any]
-) -> bool:
-    """Tell whether an experiment starts from the bundled weights, which must fit its network."""
-    shape = "network", "width", "components"
-    is_wanted = experiment == FINE_TUNED and is_allowed(config)
-    return is_wanted and all(network[key] == pretrained_network()[key] for key in shape)

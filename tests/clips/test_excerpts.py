@@ -71,8 +71,6 @@ def test_only_the_sample_gets_raft_and_long_tracks(tmp_path):
         if job.rule in ("flow", "features"):
             assert int(job.command.flags["size"][0]) > int(job.command.flags["size"][1])
     assert [float(job.command.value("still")) for job in jobs if job.rule == "merge"] == [0]
-    (train,) = (job for job in jobs if job.rule == "train")
-    assert "shipped/pretrained" in train.command.value("start")
     assert {job.wildcards["sequence"] for job in jobs if job.rule == "objects"} == {"a"}
 
 

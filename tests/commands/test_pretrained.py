@@ -10,7 +10,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.__main__ import parse
-from lrtl.clips.qualities import Options, read_user_config
+from lrtl.clips.qualities import read_user_config
 from lrtl.commands import predict, python_api
 from lrtl.datasets import davis
 from lrtl.evaluate.metrics import jaccard
@@ -86,17 +86,10 @@ def test_one_key_leaves_the_network_out_of_every_call(monkeypatch, value):
     for refused in (lambda: call("b.png -o out"), lambda: lrtl.predict("b.png")):
         with pytest.raises(ValueError, match="has pretrained_lrtl: false"):
             refused()
-    from_scratch = Options("lrtl", user_config=read_user_config(Path.cwd())[0])
-    assert from_scratch.settings["training"]["steps"] == 300 and not from_scratch.fine_tuning
+    assert read_user_config(Path.cwd())[0] == {"pretrained_lrtl": False}
     monkeypatch.setattr(python_api, "_collect", lambda *arguments: arguments[-1])
     options = lrtl.segment(np.zeros((3, 48, 64, 3), np.uint8), refine=True)
     assert options.flat_settings["pretrained_lrtl"] is False
-
-
-def test_only_a_network_of_its_shape_is_fine_tuned():
-    assert Options("lrtl").settings["training"]["steps"] == 60
-    assert not Options("lrtl", {"network": {"components": 3}}).fine_tuning
-    assert not Options("laptop").fine_tuning
 
 
 @pytest.mark.usefixtures("dinov2_weights")
