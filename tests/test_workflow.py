@@ -171,7 +171,7 @@ def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
     assert "tracks" not in jobs(run.stdout) and "results/tracks" not in run.stdout
     assert "--tracks" not in run.stdout
     assert run.stdout.count("--refinement-weights=resources/weights/dinov2_small") == 3  # seeds
-    assert run.stdout.count("--prior-weights=") == 3  # of `probed` alone
+    assert run.stdout.count("--prior-weights") == 3  # of `probed` alone
     run = snakemake(
         checkout, "-np", "results/davis_table.csv", config=[*config, "pretrained_lrtl=false"]
     )
