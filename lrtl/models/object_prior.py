@@ -7,6 +7,7 @@ import torch
 from safetensors.torch import load_file
 from torch import Tensor
 
+from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import checked
 from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.settings.layers import read_yaml
@@ -18,7 +19,7 @@ logger = logging.getLogger(__name__)
 class ObjectPrior:
     """The patch classifier of a `dino_decoder` whose later half of components is the foreground.
 
-    It runs on the CPU, where a frame takes about a millisecond.
+    It is small, so it always runs on the CPU.
     """
 
     def __init__(self, weights: Path) -> None:
@@ -35,12 +36,12 @@ class ObjectPrior:
         return foreground.logsumexp(0) - background.logsumexp(0)
 
 
-def load_prior(weights: Path | None, backbone_sha256: str | None) -> ObjectPrior | None:
+def load_prior(weights: Path | None, backbone: Path | None) -> ObjectPrior | None:
     """Load a network if one is given, and was trained on the features of this backbone."""
     if weights is None:
         return None
     prior = ObjectPrior(weights)
-    if prior.backbone_sha256 != backbone_sha256:
-        logger.info(f"Not using {weights}, which was trained on other weights of DINOv2")
+    if prior.backbone_sha256 != checked_sha256(backbone):
+        logger.info(f"Not using {weights}, which was trained on another backbone than {backbone}")
         return None
     return prior

@@ -24,7 +24,6 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.files.images import with_aspect
-from lrtl.files.sources import checked_sha256
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.masks.regions import keep_supported, nearby_motion, region_means
@@ -73,7 +72,7 @@ class Probe(Step):
     def __init__(self, config: MergeConfig) -> None:
         self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
         self.precision = resolve_precision("auto", device())
-        self.prior = load_prior(config.prior_weights, checked_sha256(config.refinement_weights))
+        self.prior = load_prior(config.prior_weights, config.refinement_weights)
         self.store = None
         self.ahead: dict[int, Patches] = {}  # of the last window's lookahead, by index in the clip
         if config.features:
