@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from lrtl.settings.layers import CONFIG, is_template, read_yaml
+from lrtl.settings.layers import CONFIG, decode_text, is_template, read_yaml
 from lrtl.settings.methods import PRETRAINED
 
 PRETRAINED_WEIGHTS = PRETRAINED / "weights.safetensors"
@@ -19,10 +19,10 @@ def is_allowed(config: Mapping[str, Any]) -> bool:
 
 def read_refusal(folder: Path) -> dict[str, bool]:
     """Read only `KEY` from a folder's config file, for the calls that take no settings from it."""
+    path, has_key = folder / CONFIG, False
     with suppress(ValueError, OSError):  # the file may belong to another program
-        if not is_template(path := folder / CONFIG) and not is_allowed(read_yaml(path)):
-            return {KEY: False}
-    return {}
+        has_key = KEY in decode_text(path.read_bytes()) and not is_template(path)
+    return {KEY: False} if has_key and not is_allowed(read_yaml(path)) else {}
 
 
 def bundled_run(folder: Path) -> Path:

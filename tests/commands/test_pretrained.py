@@ -92,6 +92,13 @@ def test_one_key_leaves_the_network_out_of_every_call(monkeypatch, value):
     assert options.flat_settings["pretrained_lrtl"] is False
 
 
+@pytest.mark.usefixtures("files")
+def test_a_syntax_error_does_not_bring_the_network_back():
+    Path("config.yaml").write_text("pretrained_lrtl: false\nseeds: [0")
+    with pytest.raises(ValueError, match="not valid YAML"):
+        lrtl.predict("b.png")
+
+
 @pytest.mark.usefixtures("dinov2_weights")
 def test_it_finds_an_unseen_car_in_any_kind_of_photo(mirror, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
