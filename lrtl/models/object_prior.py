@@ -2,6 +2,7 @@
 
 import logging
 from pathlib import Path
+from typing import Any
 
 import torch
 from safetensors.torch import load_file
@@ -23,11 +24,10 @@ class ObjectPrior:
     """
 
     def __init__(self, weights: Path) -> None:
-        network = read_yaml(weights.with_name("config.yaml"))["network"]
         with torch.random.fork_rng(devices=[]):
-            decoder = DinoDecoder(NetworkConfig(**network | {"backbone_weights": None}))
+            decoder = DinoDecoder(NetworkConfig(**_network(weights) | {"backbone_weights": None}))
         decoder.load_state_dict(load_file(checked(weights)))
-        self.head, self.backbone_sha256 = decoder.key_head.eval(), network["backbone_weights"]
+        self.head = decoder.key_head.eval()
 
     @torch.inference_mode()
     def __call__(self, keys: Tensor) -> Tensor:
@@ -40,8 +40,11 @@ def load_prior(weights: Path | None, backbone: Path | None) -> ObjectPrior | Non
     """Load a network if one is given, and was trained on the features of this backbone."""
     if weights is None:
         return None
-    prior = ObjectPrior(weights)
-    if prior.backbone_sha256 != checked_sha256(backbone):
+    if _network(weights)["backbone_weights"] != checked_sha256(backbone):
         logger.info(f"Not using {weights}, which was trained on another backbone than {backbone}")
         return None
-    return prior
+    return ObjectPrior(weights)
+
+
+def _network(weights: Path) -> dict[str, Any]:
+    return read_yaml(weights.with_name("config.yaml"))["network"]
