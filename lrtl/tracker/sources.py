@@ -19,6 +19,7 @@ from lrtl.motion.estimators.raft import Encoding, RaftFlow
 from lrtl.motion.store import FlowStore
 from lrtl.settings.stages import PATCH, FlowConfig
 from lrtl.tracker.fields import LOST, step_field
+from lrtl.tracker.zoom import CROP, ZOOM_UPDATES, ZOOMED, worst_box, zoom_in
 
 # Sizes are areas, which take the aspect ratio of the frames.
 SIZE = (320, 568)
@@ -95,6 +96,7 @@ class LiveSource:
             )
             for area, updates in FLOW_LEVELS
         ]
+        self.zoomed = RaftFlow(FlowConfig("raft_small", ZOOMED, (1,), ZOOM_UPDATES, "auto", raft))
         self.encoder = FeatureEncoder(dino)
         self.encoder.dino.to(device())  # once, before the threads need it
 
@@ -120,14 +122,26 @@ class LiveSource:
 
     def flows(self, frame: int) -> list[np.ndarray]:
         """Estimate the flows to the next frame and back; for fast motion, at a larger size."""
+        both = frame, frame + 1
         for raft in self.rafts:
-            pair = [self.encoding(raft, frame)], [self.encoding(raft, frame + 1)]
-            scale = np.divide(self.size, raft.size, dtype=np.float32)[::-1, None, None]
-            small = (scale * self.on_device(raft.flow)(*both)[0] for both in (pair, pair[::-1]))
-            flows = [cv2.resize(flow.transpose(1, 2, 0), self.size[::-1]) for flow in small]
-            if np.mean(step_field(*flows)[..., 2] > LOST / 2) <= MAX_INCONSISTENT:
+            flows = self._both_ways(raft, [self.encoding(raft, t) for t in both], self.size)
+            variances = np.stack([step_field(*way)[..., 2] for way in (flows, flows[::-1])])
+            if np.mean(variances[0] > LOST / 2) <= MAX_INCONSISTENT:
                 break
+        if box := worst_box(variances):
+            zoom_in(flows, [*map(self.picture, both)], box, self._of_crops)
         return flows
+
+    def _of_crops(self, crops: list[np.ndarray]) -> list[np.ndarray]:
+        return self._both_ways(self.zoomed, [*map(self.on_device(self.zoomed.encode), crops)], CROP)
+
+    def _both_ways(
+        self, raft: RaftFlow, pair: list[Encoding], size: tuple[int, int]
+    ) -> list[np.ndarray]:
+        """Estimate the flows (h, w, 2) between two frames, in pixels of a size (h, w)."""
+        scale = np.divide(size, raft.size, dtype=np.float32)[::-1, None, None]
+        flows = (scale * self.on_device(raft.flow)([a], [b])[0] for a, b in (pair, pair[::-1]))
+        return [cv2.resize(flow.transpose(1, 2, 0), size[::-1]) for flow in flows]
 
     def tokens(self, frame: int) -> np.ndarray:
         """Encode a frame, with a patch for every 16 pixels."""
