@@ -15,7 +15,7 @@ from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
-from lrtl.settings.pretrained import KEY, is_allowed
+from lrtl.settings.pretrained import BRIEF_SCHEDULE, FINE_TUNING, KEY, fine_tunes, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
@@ -104,13 +104,22 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
-        return self._resolve(overlay(shipped_config(), own))
+        return self._with_own(overlay(shipped_config(), self.fine_tuning))
+
+    @cached_property
+    def fine_tuning(self) -> Config:
+        """The defaults that differ because training starts from the bundled network, if it does."""
+        tuned = self._with_own(overlay(shipped_config(), FINE_TUNING))
+        if not fine_tunes(self.user_config, self.experiment, tuned.get("network", {})):
+            return {}
+        # A user who chooses the steps keeps the preset's learning rate, which adapts further.
+        is_brief = tuned["training"]["steps"] == BRIEF_SCHEDULE["steps"]
+        return FINE_TUNING if is_brief else FINE_TUNING | {"presets": {}}
 
     @cached_property
     def chosen(self) -> list[str]:
         """The keys of `flat_settings` that the user set to something other than their default."""
-        defaults = flatten(self._resolve(shipped_config()))
+        defaults = flatten(self._resolve(overlay(shipped_config(), self.fine_tuning)))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
         keys += [key for key in ("ignore", KEY) if key in self.flat_settings]
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
@@ -119,8 +128,8 @@ class Options:
     def flat_settings(self) -> Config:
         """The quality and the settings, by keys such as `flow.size`."""
         region = {"ignore": self.ignored.digest} if self.ignored else {}
-        has_probe = self.settings["merge"]["refinement"] == "probe"
-        refusal = {KEY: False} if has_probe and not is_allowed(self.user_config) else {}
+        could_use = self.applied_by or self.settings["merge"]["refinement"] == "probe"
+        refusal = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
         return {"quality": str(self.quality)} | flatten(self.settings) | region | refusal
 
     def report_overridden(self, path: Path) -> None:
@@ -134,6 +143,10 @@ class Options:
             )
             uses.append(Use(section, [*layers, (FLAGS, self.overrides)]))
         warn_of_overridden(read_stated([path], {}), uses)
+
+    def _with_own(self, defaults: Config) -> dict[str, Config]:
+        own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})
+        return self._resolve(overlay(defaults, own))
 
     def _resolve(self, config: Config) -> dict[str, Config]:
         config = config | {"preset": self.quality}
@@ -233,7 +246,7 @@ def read_user_config(folder: Path) -> tuple[Config, str | None]:
     logger.info(f"Read settings from {path}")
     for name, dataset in folders_of(config).items():  # training runs in another folder
         config["datasets"][name]["folder"] = str((folder / dataset).absolute())
-    return _changes(config, load_config()), None
+    return overlay(_changes(config, load_config()), _within(read_yaml(path), FINE_TUNING)), None
 
 
 def _is_for_lrtl(path: Path) -> bool:
@@ -277,6 +290,16 @@ def _setting_names() -> set[str]:
     """List the keys inside the sections of `lrtl segment` that name no section themselves."""
     shipped = shipped_config()
     return {key for name in STREAMING_SECTIONS for key in shipped.get(name, ())} - shipped.keys()
+
+
+def _within(stated: Config, layer: Config) -> Config:
+    """Select the stated values that a layer has too. They count even if they repeat a default."""
+    both = {
+        key: _within(stated[key], own) if isinstance(own, dict) else stated[key]
+        for key, own in layer.items()
+        if stated.get(key) is not None
+    }
+    return {key: value for key, value in both.items() if value != {}}
 
 
 def _changes(config: Config, defaults: Config) -> Config:

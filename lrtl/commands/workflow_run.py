@@ -15,7 +15,7 @@ import pandas as pd
 import torch
 import yaml
 
-from lrtl.clips.excerpts import choose_excerpts
+from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, choose_excerpts
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
@@ -138,7 +138,9 @@ def snakemake_arguments(
     shots: list[Shot], work: Path, options: Options, gpus: int = 0
 ) -> list[str]:
     """Write the shots and the settings into a work folder, and return Snakemake's arguments."""
-    excerpts, overrides = choose_excerpts(shots) if options.applied_by else [], options.overrides
+    overrides = options.overrides
+    length = FINE_TUNING_FRAMES if options.fine_tuning else EXCERPT_FRAMES
+    excerpts = choose_excerpts(shots, length) if options.applied_by else []
     if excerpts:
         used, total = (sum(shot.length for shot in some) for some in (excerpts, shots))
         logger.info(f"The network is trained on {used} of {total} frames, and segments all")
@@ -160,7 +162,8 @@ def snakemake_arguments(
         "sequences": None,
     }
     # The mirror may hold a password, and is passed in the environment.
-    _write_yaml(work / CONFIG, {k: v for k, v in options.user_config.items() if k != "mirror"})
+    own = {key: value for key, value in options.user_config.items() if key != "mirror"}
+    _write_yaml(work / CONFIG, overlay(options.fine_tuning, own))
     _write_yaml(work / SETTINGS, call)
     where = ["--snakefile", str(ROOT / "Snakefile"), "--directory", str(work)]
     where += ["--workflow-profile", str(ROOT / "profiles/default")]  # not the current folder's

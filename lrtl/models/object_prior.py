@@ -36,15 +36,19 @@ class ObjectPrior:
         return foreground.logsumexp(0) - background.logsumexp(0)
 
 
-def load_prior(weights: Path | None, backbone: Path | None) -> ObjectPrior | None:
-    """Load a network if one is given, and was trained on the features of this backbone."""
+def load_prior(weights: Path | None, backbone: Path | str | None) -> ObjectPrior | None:
+    """Load a network if one is given, and was trained on the features of this backbone.
+
+    The backbone is given by the file of its weights, or by their sha256.
+    """
     if weights is None:
         return None
-    if _network(weights)["backbone_weights"] != checked_sha256(backbone):
+    digest = backbone if isinstance(backbone, str) else checked_sha256(backbone)
+    if _network(weights)["backbone_weights"] != digest:
         logger.info(f"Not using {weights}, which was trained on another backbone than {backbone}")
         return None
     return ObjectPrior(weights)
 
 
-def _network(weights: Path) -> dict[str, Any]:
+def _network(weights: Path) -> Any:
     return read_yaml(weights.with_name("config.yaml"))["network"]

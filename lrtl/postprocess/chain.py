@@ -36,6 +36,10 @@ class Masks(NamedTuple):
 def motion_steps(config: MergeConfig, propose: Proposer) -> list[Step]:
     """List the steps that correct the probabilities by motion."""
     steps: list[Step] = [SmoothAndBlend(config)]
+    if config.prior_weights and config.features and config.refinement == "none":
+        from lrtl.postprocess.probe import ProbeProposals  # the default method needs no DINOv2
+
+        steps.insert(0, ProbeProposals(config))
     if config.parallax == "background":
         steps.append(RemoveParallax())
     if config.field_of_view == "detect":

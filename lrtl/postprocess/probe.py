@@ -34,7 +34,7 @@ from lrtl.models.object_prior import load_prior
 from lrtl.models.regression import principal_components, regress
 from lrtl.motion.independence import motion_evidence
 from lrtl.postprocess.step import Step
-from lrtl.postprocess.temporal import carry, mix
+from lrtl.postprocess.temporal import carry, downweight_inconsistent, mix, smooth_along_flow
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
@@ -55,6 +55,7 @@ MOVING_LOGIT = 3.0  # that long tracks add where they surely move independently
 STATIC_LOGIT = 9.0  # that they subtract where they move like a near static object
 CONFIDENCE_POWER = 4  # of a mask's probability, which is the fraction of that logit that it cancels
 OBJECT_LOGITS = (-1.5, 2.5)  # the range of the bundled network's logits that counts
+BLEND_EPS = 0.02  # keeps the logits of a segmenter and of the probe within 4
 MOVING_FRACTION = 0.2  # of a region, from which all of it counts as moving
 
 
@@ -70,15 +71,17 @@ class Probe(Step):
     """The refinement step that fits a probe to the features of DINOv2's ViT-S/14."""
 
     def __init__(self, config: MergeConfig) -> None:
-        self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(device())
-        self.precision = resolve_precision("auto", device())
-        self.prior = load_prior(config.prior_weights, config.refinement_weights)
-        self.store = None
+        self.store, backbone = None, config.refinement_weights
         self.ahead: dict[int, Patches] = {}  # of the last window's lookahead, by index in the clip
         if config.features:
             from lrtl.models.feature_store import FeatureStore  # zarr is slow to import
 
             self.store = FeatureStore.open(config.features)
+            backbone = self.store.attributes["weights_sha256"]
+        else:
+            self.dino = load_dino("dinov2_vits14", backbone, stride=14).to(device())
+        self.precision = resolve_precision("auto", device())
+        self.prior = load_prior(config.prior_weights, backbone)
 
     def encode(self, index: int, frame: np.ndarray) -> Patches:
         """Compute the features of a clip's frame (H, W, 3) uint8."""
@@ -113,11 +116,15 @@ class Probe(Step):
             index = part.start + t
             return known.get(index) or encode(index, part.frames[t])
 
-        keys = [t for t in range(len(part)) if self.store or _is_key(part.start + t)]
+        keys = [t for t in range(len(part)) if self._is_key(part.start + t)]
         patches = dict(zip(keys, runner.map("refinement", features, keys), strict=True))
         self.ahead |= {part.start + t: patches[t] for t in keys if t >= len(part) - part.lookahead}
         refine = runner.timed("refinement", refine_by_probe)
         return refine(part.foreground, patches, [*part.forward], [*part.backward])
+
+    def _is_key(self, index: int) -> bool:
+        stride = KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE
+        return bool(self.store) or index % stride == 0
 
     def state(self) -> dict[int, Any]:
         """Return what the next window needs."""
@@ -126,6 +133,33 @@ class Probe(Step):
     def restore(self, state: dict[int, Any]) -> None:
         """Continue from a result of `state`."""
         self.ahead = {index: Patches(*map(torch.from_numpy, one)) for index, one in state.items()}
+
+
+class ProbeProposals(Probe):
+    """Refine the proposals as `--refine` would, and add their logits to a segmenter's.
+
+    A mean of probabilities would leave it to colour wherever the two disagree.
+    """
+
+    def __init__(self, config: MergeConfig) -> None:
+        super().__init__(config)
+        self.weight = config.proposed
+
+    def __call__(self, window: Window, runner: Runner) -> Window:
+        """Use up the window's proposals, if it has any."""
+        if window.proposals is None:
+            return window
+        flows = [*window.forward], [*window.backward]
+        soft = downweight_inconsistent(window.proposals, *flows, runner)
+        soft = smooth_along_flow(soft, *flows, KEY_STRIDE - 1, runner)
+        refined = super().__call__(replace(window, foreground=soft), runner)
+        both = torch.tensor(np.stack([window.foreground, refined.foreground])).clamp(0, 1)
+        own, other = ((both + BLEND_EPS) / (1 - both + BLEND_EPS)).log()
+        soft = (2 * own.lerp(other, self.weight)).sigmoid().numpy()
+        return replace(window, foreground=soft, proposals=None)
+
+    def _is_key(self, index: int) -> bool:
+        return index % (KEY_STRIDE // 2) == 0
 
 
 @torch.inference_mode()
@@ -262,10 +296,6 @@ def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:
         kept.append(keep_supported(mask, np.maximum(near, moved)))
         moved = keep_supported(kept[-1], np.maximum(own, moved))
     return np.stack(kept)
-
-
-def _is_key(index: int) -> bool:
-    return index % (KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE) == 0
 
 
 def _resized(maps: Tensor, like: Tensor, mode: str) -> Tensor:

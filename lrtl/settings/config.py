@@ -166,7 +166,7 @@ class Config(Sections):
     preflight: bool = True
     """Whether a failed preflight check stops the run. If not, it is a warning."""
     pretrained_lrtl: bool = True
-    """Whether the probe and `lrtl predict` may use the bundled network, trained on DAVIS."""
+    """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
     clips: list[str]
     """Names of a user's clips, which `lrtl segment` describes in resources/clips/."""
     seeds: (

@@ -28,7 +28,7 @@ from lrtl.settings.methods import (
 )
 from lrtl.settings.params import PerJob
 from lrtl.settings.planned import check_run
-from lrtl.settings.pretrained import is_allowed
+from lrtl.settings.pretrained import fine_tunes, is_allowed
 from lrtl.settings.resolve import (
     METHODS,
     at_preset,
@@ -355,13 +355,19 @@ class Paths:
     def start(self, wildcards: Any) -> list[str]:
         """Input: the weights that a training begins with, if its experiment names some."""
         name = self.config["experiments"][wildcards.experiment].get("start")
-        return self._run(wildcards, name, "weights.safetensors") if name else []
+        if name:
+            return self._run(wildcards, name, "weights.safetensors")
+        return _shipped(PRETRAINED, "weights.safetensors") if self._fine_tunes(wildcards) else []
 
     def prior(self, wildcards: Any) -> list[str]:
-        """Input: the bundled LRTL network, if a probe may use it."""
+        """Input: the bundled LRTL network, for a probe or for merging a run that began with it."""
         has_probe = self.settings(wildcards)["merge"]["refinement"] == "probe"
-        is_used = has_probe and is_allowed(self.config)
+        is_used = (has_probe and is_allowed(self.config)) or self._fine_tunes(wildcards)
         return _shipped(PRETRAINED, "weights.safetensors") if is_used else []
+
+    def _fine_tunes(self, wildcards: Any) -> bool:
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        return fine_tunes(self.config, run[1], resolve(self.config, *run)["network"])
 
     def _run(self, wildcards: Any, experiment: str, *names: str) -> list[str]:
         """Files of the run that an experiment uses, of a job's seed."""

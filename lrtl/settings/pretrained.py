@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +11,20 @@ from lrtl.settings.methods import PRETRAINED
 
 PRETRAINED_WEIGHTS = PRETRAINED / "weights.safetensors"
 KEY = "pretrained_lrtl"  # of the config; with false, the network is never used
+FINE_TUNED = "lrtl_excerpts"  # the only experiment that starts from it
+# At a higher learning rate, the network forgets objects that look different outside the excerpts.
+BRIEF_SCHEDULE = {"steps": 60, "learning_rate": 3.0e-3, "warmup_steps": 5}
+# Lies between the shipped defaults and the user's config, if training starts from the network.
+FINE_TUNING = {
+    "presets": {"lrtl": {"training": BRIEF_SCHEDULE}},
+    "experiments": {"lrtl_clips": {"merge": {"proposed": 0.5}}},
+}
+
+
+@cache
+def pretrained_network() -> dict[str, Any]:
+    """Read the section `network` of the bundled run, with the sha256 of its backbone."""
+    return read_yaml(PRETRAINED / "config.yaml")["network"]
 
 
 def is_allowed(config: Mapping[str, Any]) -> bool:
@@ -37,3 +52,12 @@ def bundled_run(folder: Path) -> Path:
             "or remove that line to use the bundled one"
         )
     return PRETRAINED
+
+
+def fine_tunes(
+    config: Mapping[str, Any], experiment: str | None, network: Mapping[str, Any]
+) -> bool:
+    """Tell whether an experiment starts from the bundled weights, which must fit its network."""
+    shape = "network", "width", "components"
+    is_wanted = experiment == FINE_TUNED and is_allowed(config)
+    return is_wanted and all(network[key] == pretrained_network()[key] for key in shape)

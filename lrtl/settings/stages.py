@@ -405,7 +405,8 @@ class MergeConfig:
     tracking_stride: PositiveInt = 3
     """SAM 2.1 segments one of this many frames, and flow propagates its masks to the others."""
     prior_weights: Path | None = None
-    """The weights of the bundled LRTL network, which tells the probe what can move."""
+    """The weights of the bundled LRTL network, which tells the probe what can move. Without a
+    refinement, the probe is applied to the proposals that are blended in, on stored features."""
 
 
 @dataclass(frozen=True, config=STRICT)

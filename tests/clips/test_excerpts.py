@@ -71,6 +71,10 @@ def test_only_the_sample_gets_raft_and_long_tracks(tmp_path):
         if job.rule in ("flow", "features"):
             assert int(job.command.flags["size"][0]) > int(job.command.flags["size"][1])
     assert [float(job.command.value("still")) for job in jobs if job.rule == "merge"] == [0]
+    (train,) = (job for job in jobs if job.rule == "train")
+    assert "shipped/pretrained" in train.command.value("start")
+    (merge,) = (job.command for job in jobs if job.rule == "merge")
+    assert "shipped/pretrained" in merge.value("prior-weights") and merge.value("proposed") == "0.5"
     assert {job.wildcards["sequence"] for job in jobs if job.rule == "objects"} == {"a"}
 
 

@@ -10,7 +10,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.__main__ import parse
-from lrtl.clips.qualities import read_user_config
+from lrtl.clips.qualities import Options, read_user_config
 from lrtl.commands import predict, python_api
 from lrtl.datasets import davis
 from lrtl.evaluate.metrics import jaccard
@@ -86,7 +86,8 @@ def test_one_key_leaves_the_network_out_of_every_call(monkeypatch, value):
     for refused in (lambda: call("b.png -o out"), lambda: lrtl.predict("b.png")):
         with pytest.raises(ValueError, match="has pretrained_lrtl: false"):
             refused()
-    assert read_user_config(Path.cwd())[0] == {"pretrained_lrtl": False}
+    from_scratch = Options("lrtl", user_config=read_user_config(Path.cwd())[0])
+    assert from_scratch.settings["training"]["steps"] == 300 and not from_scratch.fine_tuning
     monkeypatch.setattr(python_api, "_collect", lambda *arguments: arguments[-1])
     options = lrtl.segment(np.zeros((3, 48, 64, 3), np.uint8), refine=True)
     assert options.flat_settings["pretrained_lrtl"] is False
@@ -97,6 +98,20 @@ def test_a_syntax_error_does_not_bring_the_network_back():
     Path("config.yaml").write_text("pretrained_lrtl: false\nseeds: [0")
     with pytest.raises(ValueError, match="not valid YAML"):
         lrtl.predict("b.png")
+
+
+def test_only_a_network_of_its_shape_is_fine_tuned():
+    assert Options("lrtl").settings["training"]["steps"] == 60
+    assert not Options("lrtl", {"network": {"components": 3}}).fine_tuning
+    assert not Options("laptop").fine_tuning
+
+
+@pytest.mark.parametrize("steps", [20, 300])
+def test_fine_tuning_takes_the_steps_that_a_user_states(tmp_path, steps):
+    (tmp_path / "config.yaml").write_text(f"presets:\n lrtl:\n  training: {{steps: {steps}}}")
+    options = Options("lrtl", user_config=read_user_config(tmp_path)[0])
+    assert options.fine_tuning and options.settings["training"]["steps"] == steps
+    assert options.settings["training"]["learning_rate"] == 0.01
 
 
 @pytest.mark.usefixtures("dinov2_weights")
