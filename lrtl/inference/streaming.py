@@ -3,6 +3,7 @@
 The active frames get their optical flow as they arrive. They are collected into overlapping
 windows, which go through the bundled proposer and the post-processing chain. A long stretch of a
 fixed camera gets flow only in key frames, and the frames on either side of it are separate runs.
+Where key frames do not suffice, up to `MAX_SPAN` frames of such a stretch get flow after all.
 """
 
 from collections.abc import Callable, Iterator
@@ -19,6 +20,7 @@ from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
+from lrtl.postprocess.step import NeedsFlow
 from lrtl.postprocess.threads import PoolRunner
 from lrtl.postprocess.window import Mask
 from lrtl.proposer.inference import REACH
@@ -128,9 +130,8 @@ class StreamingSegmenter:
         """Find the next stretch that needs no flow, or else all frames before that stretch."""
         end = len(survey.active)
         for stretch in survey.stretches:
-            first, after = np.searchsorted(survey.active, stretch[:2]).tolist()
-            is_long = first >= self.done and after - first >= MIN_FLOWLESS_FRAMES
-            if is_long and not self.chain.needs_flow:
+            first, after = np.searchsorted(survey.active, stretch[:2]).clip(self.done).tolist()
+            if after - first >= MIN_FLOWLESS_FRAMES and not self.chain.needs_flow:
                 if first == self.done:
                     return Run(first, after, has_flow=False)
                 end = first
@@ -155,7 +156,11 @@ class StreamingSegmenter:
                 stretches=survey.stretches,
                 propose_at=None if run.has_flow else partial(propose_at, self.proposer, runner),
             )
-            masks = self.chain.postprocess(window, runner)
+            try:
+                masks = self.chain.postprocess(window, runner)
+            except NeedsFlow:
+                self.run = Run(self.done, min(run.end, self.done + MAX_SPAN))
+                return
             unrefined = (m > 0.5 for m in masks.unrefined) if masks.unrefined else repeat(None)
             indices = numbers[start:done].tolist()
             results = zip(indices, held[before:], masks.frames, unrefined, strict=False)

@@ -3,11 +3,12 @@
 import cv2
 import numpy as np
 
-from lrtl.motion.independence import HALO, MOVING_RATIO
-from lrtl.motion.points import values_at
+from lrtl.motion.independence import HALO, MIN_SPAN, MOVING_RATIO
+from lrtl.motion.points import Points, values_at
 from lrtl.objects.long_tracks import cell_side, on_grid
 
 MISSED_RATIO = 15.0  # from which a point of the background moves; parallax reaches lower ones
+PINNED_SPEED = 0.05  # of the camera's; an object that a person's camera follows moves more
 
 
 def count_moving(foreground: np.ndarray, points: np.ndarray, ratios: np.ndarray) -> np.ndarray:
@@ -24,14 +25,23 @@ def count_moving(foreground: np.ndarray, points: np.ndarray, ratios: np.ndarray)
     return np.count_nonzero([inside, moving, missed], 1)
 
 
+def count_pinned(foreground: np.ndarray, points: Points) -> int:
+    """Count the points on a mask (H, W) that stay in place while most others move."""
+    if len(points[0]) <= MIN_SPAN or not points[1][MIN_SPAN].any():
+        return 0
+    now, then = points[0][[0, MIN_SPAN]].compress(points[1][MIN_SPAN], 2)
+    moves = np.hypot(*(now - then))
+    return int(np.sum(values_at(foreground, now) & (moves < PINNED_SPEED * (np.median(moves) - 1))))
+
+
 def confirmation(counts: np.ndarray) -> dict[str, float]:
-    """Turn a clip's sum of `count_moving` into two fractions of the foreground and missed points.
+    """Turn a clip's sums of those four counts into fractions of the foreground and missed points.
 
     `confirmed` is the fraction that is foreground and moves, and `missed` the fraction that is not
     foreground. There are none if no point was tracked on the foreground.
     """
-    inside, moving, missed = counts.tolist()
+    inside, moving, missed, pinned = counts.tolist()
     if not inside:
         return {}
-    total = inside + missed
-    return {"confirmed": round(moving / total, 3), "missed": round(missed / total, 3)}
+    parts = {"confirmed": moving, "missed": missed, "pinned": pinned}
+    return {name: round(count / (inside + missed), 3) for name, count in parts.items()}

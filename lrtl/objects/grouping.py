@@ -123,15 +123,19 @@ class Groups:
 
     def were_apart(self, one: int, other: int) -> bool:
         """Tell whether two sizeable groups lay in regions with a wide gap, in several frames."""
-        small, large = sorted(map(self._usual_area, (one, other)))
-        if small < CLEAR_RATIO * large or not self.linkage.sums[2, one, other]:
+        if not self.linkage.sums[2, one, other]:
             return False
-        first, second = self._places(one, other)
-        frames = 0
-        for t in np.flatnonzero((self._shown(one, other) == 1) & ((first * second).sum(1) < 0.1)):
-            outside = self.images[t] != first[t].argmax()
-            gaps = cv2.distanceTransform(outside.view(np.uint8), cv2.DIST_L2, 3)
-            frames += gaps[self.images[t] == second[t].argmax()].min() > CLEAR_GAP * large**0.5
+        small, large = sorted(map(self._usual_area, (one, other)))
+        is_usual = (self._shown(one, other) == 1) & (small >= CLEAR_RATIO * large)
+        # Objects that come closer grow, so their sizes at the time count too, with twice the gap.
+        areas, (first, second), frames = self.areas[[one, other]], self._places(one, other), 0
+        nearby = cv2.dilate(areas, np.ones((1, STRIDE_FRAMES), np.uint8)).max(0)
+        is_sizeable = is_usual | (areas.min(0) > CLEAR_RATIO * nearby)
+        for t in np.flatnonzero(is_sizeable & ((first * second).sum(1) < 0.1)):
+            here, there = (self.images[t] == place[t].argmax() for place in (first, second))
+            area = 4 * max(nearby[t], here.sum(), there.sum())
+            gap = cv2.distanceTransform((~here).view(np.uint8), cv2.DIST_L2, 3)[there].min()
+            frames += gap > CLEAR_GAP * (min(large, area) if is_usual[t] else area) ** 0.5
             if frames == CLEAR_FRAMES:
                 return True
         return False

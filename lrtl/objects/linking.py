@@ -27,7 +27,7 @@ from lrtl.files.on_demand import OnDemand
 from lrtl.masks.regions import find_regions
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
-from lrtl.objects.confirmation import confirmation, count_moving
+from lrtl.objects.confirmation import confirmation, count_moving, count_pinned
 from lrtl.objects.held import Held
 from lrtl.objects.labels import Labels
 from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
@@ -61,7 +61,7 @@ class ObjectLinker:
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
         self.count = self.linked = 0  # frames that were added, and those that have their labels
         self.opening, self.latest = list[int](), list[int]()  # tracklets of the outer frames
-        self.moving = np.zeros(3, int)  # the sum of `count_moving`
+        self.moving = np.zeros(4, int)  # see `confirmation`
         self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
@@ -104,7 +104,7 @@ class ObjectLinker:
             self._link_at_once(foreground, regions, frame)
             return
         rated = rate_points(foreground, points)
-        self.moving += count_moving(foreground, *rated)
+        self.moving += [*count_moving(foreground, *rated), count_pinned(foreground, points)]
         motion = region_motion(regions, *rated)
         held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, motion)
         if components is not None:

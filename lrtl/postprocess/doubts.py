@@ -9,6 +9,7 @@ from lrtl.postprocess.scene import frames_of
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
 MIN_CONFIRMED = 0.5  # from which tracks vouch for masks with a lower agreement
 MAX_MISSED = 0.5  # then more points move outside the masks than lie on them
+MIN_RETAINED, MAX_PINNED = 0.25, 0.5
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
 MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame
@@ -47,8 +48,11 @@ def find_doubts(
     jumps = leaps or scene.get("matched", 1) < MIN_MATCHED
     if (untracked or jumps) and not is_fixed:
         doubts.append("the objects move too far between frames for optical flow")
-    if scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene):
+    is_missed = scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene)
+    if is_missed or scene.get("retained", 1) < MIN_RETAINED:
         doubts.append("most independent motion lies outside them, so an object may be missing")
+    if scene.get("pinned", 0) > MAX_PINNED:
+        doubts.append("they stay in place while the camera moves, as a watermark or a caption does")
     if area > MAX_AREA:
         doubts.append(f"they cover {area:.0%} of the frame, so they may show the background")
     return doubts

@@ -12,7 +12,8 @@ from lrtl.postprocess.window import Mask, Window
 SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
-MEASURES = ("agreement", "continuity", "matched")
+MEASURES = ("agreement", "continuity", "matched", "retained")
+CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MATCH_EVERY = 8  # frames
 LIKE_COLOUR = 30  # largest difference in any channel, of 255
 
@@ -45,9 +46,11 @@ class Scene:
         small = cv2.resize(mask.soft, mask.given.shape[::-1]) > 0.5
         given = None if mask.masked_view else mask.given > 0.5  # it shows the field's rim
         matched = None if mask.matched is None else mask.matched & small
-        for name, other in zip(MEASURES, (given, self.previous, matched), strict=True):
+        for name, other in zip(MEASURES[:3], (given, self.previous, matched), strict=True):
             if other is not None:
                 self.overlaps[name] += np.count_nonzero([small & other, small | other], (1, 2))
+        if given is not None and given.mean() > CLEAR_MOTION:
+            self.overlaps["retained"] += np.count_nonzero([small & given, given], (1, 2))
         self.previous = small
 
     def summary(self) -> dict[str, Any]:
@@ -55,7 +58,8 @@ class Scene:
 
         `agreement` is the IoU of the masks with those before post-processing. `continuity` is the
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
-        `match_colours`. Each is left out if there is no foreground to compare.
+        `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
+        Each is left out if there is no foreground to compare.
         """
         found = {finding: own for finding, own in self.spans.items() if own}
         sums = self.overlaps.items()

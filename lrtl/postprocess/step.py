@@ -6,6 +6,10 @@ from typing import Any
 from lrtl.postprocess.window import Runner, Window
 
 
+class NeedsFlow(Exception):
+    """A step cannot segment a window without flow, so the driver passes it again with flow."""
+
+
 class Step:
     """A post-processing step, which is built from a `MergeConfig` and maps a window to a window.
 

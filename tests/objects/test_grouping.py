@@ -175,3 +175,12 @@ def test_a_segmenter_s_components_separate_objects_that_touch_and_move_alike(of_
     assert objects.max() == count
     if count == 2:
         assert_match(objects, np.stack(layers))
+
+
+def test_objects_that_were_far_apart_while_small_stay_two_when_they_grow():
+    masks = [square(35, radius=2) | square(50, radius=2)] * 10
+    masks += [square(25, radius=18) | square(60, radius=18)] * 10
+    linker = ObjectLinker(CONFIG)
+    for mask in masks:
+        linker.add(mask, NO_POINTS)
+    assert sorted(linker.objects()[0][30, [35, 50]]) == [1, 2]

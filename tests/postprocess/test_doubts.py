@@ -18,6 +18,8 @@ from tests import scenes
         (0.9, {"agreement": 0.3, "confirmed": 0.2}, 0.1, ["water"]),
         (0.9, {"agreement": 0.8, "missed": 0.7}, 0.1, ["missing"]),
         (0.9, {"missed": 0.7, "fixed_camera": [[0, 8]]}, 0.1, []),
+        (None, {"agreement": 0, "retained": 0, "fixed_camera": [[0, 8]]}, 0.0, ["missing"]),
+        (0.9, {"retained": 0.6, "pinned": 0.8}, 0.1, ["watermark"]),
         (0.2, {"agreement": 0.8}, 0.1, ["stability"]),
         (0.9, {"continuity": 0.05}, 0.1, ["between frames"]),
         (0.9, {"agreement": 0.3}, 0.6, ["agreement", "60%"]),

@@ -13,6 +13,7 @@
    where the flow only sways, and where it lingers on a plain floor.
 6. A large blob takes the shape of its motion mask if their IoU exceeds 0.7, or 0.25 with
    `--refine`. This removes many shadows.
+7. `trust` drops blobs among the model's errors, and keeps objects that rest in the background.
 
 In a long stretch, the proposer runs on key frames only. The changed pixels near its masks pass
 through the boundary step, and serve as the motion masks of all frames. Their IoU in step 6 is 0.5.

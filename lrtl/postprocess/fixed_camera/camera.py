@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
+from cv2 import RANSAC
 
 from lrtl.masks.pixels import local_deviation, reduce, shrink
 
@@ -12,6 +13,7 @@ ALIGN_AREA = 180 * 320  # pixels at which corners are tracked
 MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the longer side
 MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth resampling
 MIN_CORNERS = 12  # that agree on the camera's motion
+MAX_ERRORS = (0.6, 2.0)  # px within which they agree; the second allows for parallax and snow
 MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong to one object
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
 FEW_FRAMES = 8  # in fewer frames, a pan may look like shaking or like a fixed camera
@@ -29,16 +31,15 @@ class Stabiliser:
         self.corners = cv2.goodFeaturesToTrack(self.grey, 80, 0.01, 10)
 
     def motion(self, frame: np.ndarray) -> np.ndarray | None:
-        """Estimate the map (2, 3) from the reference's pixels to a frame's; None if still."""
+        """Estimate the map (2, 3) from the reference's pixels to a frame's, if it clearly moved."""
         if self.corners is None or len(self.corners) < MIN_CORNERS:
             return None
-        grey = _grey(frame)
-        grey = cv2.convertScaleAbs(grey, alpha=cv2.mean(self.grey)[0] / max(cv2.mean(grey)[0], 1))
-        moved, *_ = cv2.calcOpticalFlowPyrLK(
-            self.grey, grey, self.corners, self.corners.copy(), winSize=(13, 13), maxLevel=2
-        )
-        matrix, agree = cv2.estimateAffinePartial2D(self.corners, moved, ransacReprojThreshold=0.6)
-        if matrix is None or agree.sum() < max(MIN_CORNERS, len(agree) / 3):
+        grey, moved = self._follow(frame)
+        for error in MAX_ERRORS:
+            matrix, agree = cv2.estimateAffinePartial2D(self.corners, moved, None, RANSAC, error)
+            if matrix is not None and agree.sum() >= max(MIN_CORNERS, len(agree) / 3):
+                break
+        else:
             return None
         spread = cv2.contourArea(cv2.convexHull(self.corners[agree[:, 0] > 0])) / grey.size
         if spread < MIN_SPREAD or displacement(matrix, grey.shape) < MIN_SHAKE:
@@ -50,6 +51,18 @@ class Stabiliser:
             return None
         matrix[:, 2] *= self.size[1] / grey.shape[1]
         return matrix
+
+    def is_in_place(self, frame: np.ndarray) -> bool:
+        """Tell whether a frame shows some of the reference's corners where they were."""
+        errors = np.linalg.norm(self._follow(frame)[1] - self.corners, axis=2)
+        return bool(np.count_nonzero(errors < MAX_ERRORS[-1]) >= MIN_CORNERS / 2)
+
+    def _follow(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+        grey = _grey(frame)
+        grey = cv2.convertScaleAbs(grey, alpha=cv2.mean(self.grey)[0] / max(cv2.mean(grey)[0], 1))
+        return grey, cv2.calcOpticalFlowPyrLK(
+            self.grey, grey, self.corners, self.corners.copy(), winSize=(13, 13), maxLevel=2
+        )[0]
 
 
 class Aligned(NamedTuple):

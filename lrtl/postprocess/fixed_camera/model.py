@@ -24,10 +24,12 @@ from lrtl.postprocess.fixed_camera.camera import (
 )
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
+from lrtl.postprocess.fixed_camera.trust import at_rest, drop_untrusted, find_resting
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
 MIN_AGREEMENT = 0.9  # their mean IoU between the masks with them and those without
 MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
+MAX_MISSED = 0.005  # fraction of the frame that key frames may always mark without a change
 STRONG_FACTOR = 3  # tolerances by which a strong change differs
 
 
@@ -37,6 +39,7 @@ class View(NamedTuple):
     frame: np.ndarray  # (h, w, 3) uint8
     motion: np.ndarray | None  # see `Stabiliser.motion`
     gain: float  # by which it was brightened
+    changed: np.ndarray  # (h, w) bool, where it differs from a known background
 
 
 class Model(NamedTuple):
@@ -45,6 +48,7 @@ class Model(NamedTuple):
     background: Background
     stabiliser: Stabiliser
     shakes: bool
+    resting: np.ndarray = np.zeros((1, 1), bool)  # see `find_resting`
 
     def view(self, given: np.ndarray) -> View:
         """Give a frame (H, W, 3) uint8 the model's size, viewpoint and exposure."""
@@ -54,16 +58,22 @@ class Model(NamedTuple):
         if motion is not None:
             unseen = ~in_view(frame.shape[:2], motion)
             frame[unseen] = image[unseen]
-        return View(frame, motion, _gain(frame, given))
+        changed = (difference(frame, image) > self.background.tolerance) & ~self.background.unknown
+        return View(frame, motion, _gain(frame, given), changed)
 
     def segment(self, view: View, moving: np.ndarray, min_overlap: float) -> np.ndarray:
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
-        (frame, motion, gain), background = view, self.background
+        (frame, motion, gain, changed), background = view, self.background
         if (least := int(MIN_TOLERANCE * gain**0.5)) > MIN_TOLERANCE:
             background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
         mask = to_reference(moving, motion) > 127
         objects = subtract(frame, background, mask)
         objects = redraw(frame, background.image, objects, mask, min_overlap)
+        objects = drop_untrusted(objects, mask, changed)
+        if self.resting.any():
+            objects |= (
+                cv2.medianBlur(at_rest(frame, background, self.resting).view(np.uint8), 5) > 0
+            )
         if self.shakes:  # the background is least certain where the view comes and goes
             objects = drop_slivers(objects, mask, max(1, round(MAX_SHAKE * max(mask.shape))))
         return to_frame(objects.astype(np.float32), motion)
@@ -112,7 +122,7 @@ def fit_model(
     gains = [*map(_gain, samples, frames)]
     background = fit_background(samples, masks, swaying, before, hidden, gains)
     shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
-    return Model(background, stabiliser, shakes)
+    return Model(background, stabiliser, shakes, find_resting(samples, masks, background))
 
 
 def motion_matters(
@@ -122,12 +132,22 @@ def motion_matters(
     if model.background.unknown.mean() > MAX_UNKNOWN:
         return True
     overlaps = []
-    for (frame, motion, _), mask in zip(map(model.view, frames), moving, strict=True):
+    for (frame, motion, *_), mask in zip(map(model.view, frames), moving, strict=True):
         mask = to_reference(mask, motion) > 127
         aided, alone = (subtract(frame, model.background, one) for one in (mask, mask & False))
         if union := np.count_nonzero(aided | alone):
             overlaps.append(np.count_nonzero(aided & alone) / union)
     return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
+
+
+def shows_objects(model: Model, views: Sequence[View], moving: Sequence[np.ndarray]) -> bool:
+    """Tell whether changes show two thirds of the motion masks (h, w) uint8 of some frames."""
+    shown = missed = 0.0
+    for view, mask in zip(views, moving, strict=True):
+        mask = (to_reference(mask, view.motion) > 127) & ~model.background.misleading
+        near = cv2.dilate(view.changed.view(np.uint8), disc(round(MARGIN * max(mask.shape)))) > 0
+        shown, missed = shown + np.mean(mask & near), missed + np.mean(mask & ~near)
+    return bool(missed <= max(shown / 2, MAX_MISSED * len(views)))
 
 
 def _gain(matched: np.ndarray, given: np.ndarray) -> float:

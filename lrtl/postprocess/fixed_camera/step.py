@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from itertools import groupby, islice, repeat
+from functools import cache, partial
+from itertools import chain, groupby, islice, repeat, tee
 from typing import Any
 
 import cv2
@@ -13,9 +14,16 @@ from lrtl.postprocess.field_of_view import Proposer
 from lrtl.postprocess.fixed_camera.background import Background, find_swaying
 from lrtl.postprocess.fixed_camera.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
-from lrtl.postprocess.fixed_camera.model import Model, View, fit_model, motion_matters
+from lrtl.postprocess.fixed_camera.model import (
+    Model,
+    View,
+    fit_model,
+    motion_matters,
+    shows_objects,
+)
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.step import Step
+from lrtl.postprocess.fixed_camera.trust import is_overlooked
+from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
 
@@ -26,6 +34,7 @@ UPDATE_SAMPLES = 12  # frames of that window
 # A mask that was drawn from the changes themselves misses no more than their faint parts.
 LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
 MAX_FADING = 64  # frames after a stretch in which its background may appear in other light
+FAST_FRAMES = 3  # in which an object that outruns the key frames moves by half its length
 NO_SWAYING = np.zeros((1, 1), bool)
 
 
@@ -90,22 +99,23 @@ class BackgroundSubtraction(Step):
     def _without_flow(
         self, window: Window, propose_at: ProposeAt, runner: Runner
     ) -> Iterator[Mask]:
-        """Yield the masks of a window that has no flow, and lies within one stretch."""
+        """Segment a window that has no flow and lies within one stretch, or raise `NeedsFlow`."""
         assert window.numbers and window.stretches is not None
         frames, span = window.frames, (window.numbers[0], window.numbers[-1] + 1)
         stretch = next((one for one in window.stretches if one.first <= span[0] < one.end), None)
         if stretch is None:  # a single frame between two stretches
-            yield Mask(np.zeros(frames[0].shape[:2], np.float32))
-            return
+            return iter([Mask(np.zeros(frames[0].shape[:2], np.float32))])
         keys = self._fit_to_keys(stretch, span, window, propose_at, runner)
         small = _working_size(window)
         model = self.model
         assert model
         views = runner.map("background", model.view, frames)
         if keys is None:
-            yield from self._subtract(window, views, repeat(np.zeros(small, np.uint8)), runner)
-            return
+            return self._subtract(window, views, repeat(np.zeros(small, np.uint8)), runner)
         views = [*views]
+        in_keys = [views[t] for t in keys.indices], [keys.moving(t, small) for t in keys.indices]
+        if len(frames) >= UPDATE_SAMPLES and not shows_objects(model, *in_keys):
+            raise NeedsFlow
 
         def rough(t: int) -> np.ndarray:
             return keys.between(t, *model.changes(views[t], keys.size))
@@ -114,23 +124,27 @@ class BackgroundSubtraction(Step):
         masks = self.boundaries(replace(window, foreground=soft), runner).masks
         moving = (cv2.resize(255 * (m.soft > 0.5).view(np.uint8), small[::-1]) for m in masks)
         plain = cv2.resize(model.background.misleading.view(np.uint8), keys.size[::-1]) == 0
-        for t, mask in enumerate(self._subtract(window, views, moving, runner)):
-            yield mask._replace(given=keys.soft[t] * plain if t in keys.soft else None)
+        # Shadows and lines that the proposer has seen in a key frame need no second look.
+        seen = np.any([v.changed & (mask == 0) for v, mask in zip(*in_keys, strict=True)], 0)
+        return (
+            mask._replace(given=keys.soft[t] * plain if t in keys.soft else None)
+            for t, mask in enumerate(self._subtract(window, views, moving, runner, seen))
+        )
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
         if self.model is None:
             return {}
-        background, stabiliser, shakes = self.model
-        parts = [background, stabiliser.reference, shakes]
+        background, stabiliser, *others = self.model
+        parts = [background, stabiliser.reference, *others]
         return {"model": parts, "first": self.first, "updated": self.updated}
 
     def restore(self, state: dict[str, Any]) -> None:
         """Continue from a result of `state`."""
         self.model = None
         if state:
-            background, reference, shakes = state["model"]
-            self.model = Model(Background(*background), Stabiliser(reference), shakes)
+            background, reference, *others = state["model"]
+            self.model = Model(Background(*background), Stabiliser(reference), *others)
             self.first, self.updated = state["first"], state["updated"]
 
     def _is_due(self, stretch: Stretch, span: tuple[int, int], count: int, runner: Runner) -> bool:
@@ -195,7 +209,12 @@ class BackgroundSubtraction(Step):
         return self._subtract(window, views, map(moving, range(len(window))), runner)
 
     def _subtract(
-        self, window: Window, views: Iterable[View], moving: Iterable[np.ndarray], runner: Runner
+        self,
+        window: Window,
+        views: Iterable[View],
+        moving: Iterable[np.ndarray],
+        runner: Runner,
+        seen: Any = False,
     ) -> Iterator[Mask]:
         """Segment the frames of a window, given their views and motion masks (h, w) uint8."""
         model = self.model
@@ -203,11 +222,24 @@ class BackgroundSubtraction(Step):
         size, overlap = window.frames[0].shape[1::-1], self.min_overlap
         if overlap == LEARNED_OVERLAP and not window.has_flow:
             overlap = DRAWN_OVERLAP
+        propose = cache(partial(window.propose_at, window.frames)) if window.propose_at else None
 
-        def segment(pair: tuple[View, np.ndarray]) -> Mask:
-            return Mask(cv2.resize(model.segment(*pair, overlap), size), fixed_camera=True)
+        def segment(given: tuple[int, View, np.ndarray, np.ndarray]) -> Mask:
+            t, view, mask, earlier = given
+            soft = model.segment(view, mask, overlap)
+            # The proposer can miss an object in one frame, and find it in the next.
+            for near in (n for n in (t, t - 1, t + 1) if 0 <= n < len(window)):
+                if not (propose and is_overlooked(view.changed, earlier, soft > 0.5)):
+                    break
+                found = cv2.resize(propose(near), mask.shape[::-1]) > 0.5
+                mask = mask | 255 * (found & view.changed).view(np.uint8)
+                soft = model.segment(view, mask, overlap)
+            return Mask(cv2.resize(soft, size), fixed_camera=True)
 
-        return runner.map("background", segment, zip(views, moving, strict=False))
+        (views, later), seen = tee(views), seen | model.background.misleading
+        before = chain([seen] * FAST_FRAMES, (view.changed | seen for view in later))
+        each = zip(range(len(window)), views, moving, before, strict=False)
+        return runner.map("background", segment, each)
 
     def _survey(
         self, stretch: Stretch, runner: Runner, propose_at: ProposeAt | None = None

@@ -75,6 +75,9 @@ class Reference:
     def _measure(self, thumbnail: np.ndarray) -> Change:
         motion, size = self.stabiliser.motion(thumbnail), thumbnail.shape[:2]
         shift = 0.0 if motion is None else displacement(motion, size) / (MAX_SHAKE * max(size))
+        was_leaving = motion is None and self.latest[1].shift > 0.5
+        if was_leaving and not self.stabiliser.is_in_place(thumbnail):  # too far away to measure
+            shift = MAX_JOLT
         if shift > 1:
             return Change(shift)
         given = _in_blocks(to_reference(thumbnail, motion))

@@ -1,0 +1,60 @@
+"""How far the frames support a background model, at each place and time."""
+
+from collections.abc import Sequence
+
+import cv2
+import numpy as np
+
+from lrtl.masks.pixels import boxes_around, difference, disc, edge_strength, label, mean_by
+from lrtl.postprocess.fixed_camera.background import MARGIN, MIN_TOLERANCE, Background
+
+SURROUNDINGS = 1 / 12  # of the longer side, around a blob, in which the model's errors count
+ERROR_WEIGHT = 2.0  # of such a pixel against one of the blob
+MIN_MOVING = 0.05  # fraction of a blob under a motion mask, from which it needs no trust
+PATCH, MIN_UNCHANGED = 0.05, 0.85  # of the longer side, and the fraction of such a square at rest
+MIN_MARKED = 0.35  # of the samples in which a place is at rest, that give it a motion mask
+MIN_OVERLOOKED = 0.001  # area of a change that the proposer should see, as a fraction of the frame
+
+
+def drop_untrusted(objects: np.ndarray, moving: np.ndarray, changed: np.ndarray) -> np.ndarray:
+    """Remove the blobs (h, w) without motion that are no larger than the model's errors nearby.
+
+    An error is a change outside all masks, as from glitter, snow or a misaligned frame.
+    """
+    around, reach = (round(part * max(objects.shape)) for part in (MARGIN, SURROUNDINGS))
+    errors = changed & ~cv2.dilate((objects | moving).view(np.uint8), disc(around)).view(bool)
+    if not (errors.any() and objects.any()):
+        return objects
+    near = cv2.boxFilter(errors.view(np.uint8), cv2.CV_32F, (2 * reach + 1,) * 2, normalize=False)
+    count, blobs = label(objects)
+    kept = np.bincount(blobs[objects]) > ERROR_WEIGHT * mean_by(blobs, count, near)
+    kept |= mean_by(blobs, count, moving) > MIN_MOVING
+    return objects if kept[1:].all() else kept[blobs]
+
+
+def find_resting(
+    samples: Sequence[np.ndarray], masks: Sequence[np.ndarray], background: Background
+) -> np.ndarray:
+    """Find where (h, w) a background image shows an object, because motion often marks it."""
+    still = np.stack([at_rest(one, background, background.unknown) for one in samples])
+    return (still & np.stack(masks)).sum(0) > MIN_MARKED * (still.sum(0) + 2)
+
+
+def at_rest(frame: np.ndarray, background: Background, places: np.ndarray) -> np.ndarray:
+    """Keep those places (h, w) bool around which a frame looks like the background image."""
+    still, side = np.zeros_like(places), round(PATCH * max(places.shape)) | 1
+    for box in boxes_around(places, places, side):
+        image = background.image[box]  # motion raises the tolerance of such a place
+        limit = np.minimum(background.tolerance[box], 2 * MIN_TOLERANCE + edge_strength(image))
+        unchanged = (difference(frame[box], image) <= limit).astype(np.float32)
+        still[box] = cv2.blur(unchanged, (side, side)) > MIN_UNCHANGED
+    return still & places
+
+
+def is_overlooked(changed: np.ndarray, earlier: np.ndarray, found: np.ndarray) -> bool:
+    """Tell whether a solid blob of changed pixels (h, w) is mostly new, and mostly not found."""
+    if np.count_nonzero(changed & ~earlier & ~found) < MIN_OVERLOOKED * changed.size / 2:
+        return False
+    count, blobs = label(cv2.morphologyEx(changed.view(np.uint8), cv2.MORPH_OPEN, disc(2)))
+    is_large = np.bincount(blobs[blobs > 0], minlength=count) > MIN_OVERLOOKED * changed.size
+    return bool((is_large & (mean_by(blobs, count, earlier | found) < 0.5)).any())

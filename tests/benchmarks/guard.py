@@ -1,0 +1,86 @@
+"""Score every clip of some folders, and list those that fall below their committed scores.
+
+python -m tests.benchmarks.guard FOLDER... [--refine] [--variant trim] [--update]
+
+Beside each video GROUP/NAME.mp4, NAME.npz has the arrays `frames` (indices) and `ids`.
+"""
+
+import logging
+import sys
+from pathlib import Path
+from typing import Literal
+from unittest.mock import Mock
+
+import numpy as np
+import pandas as pd
+from cyclopts import run
+
+import lrtl
+from tests.benchmarks.footage import ROOT, UNSCORED, clip_score, object_score, read_annotated
+
+COMMITTED = ROOT / "docs/tables/footage_clips.csv"
+KEYS, SCORES = ["method", "group", "clip"], ["J", "J per object"]
+MAX_FALL = 5
+# The steps through the frames and through the columns. None of these changes what a clip shows.
+VARIANTS = {
+    "none": (slice(None), 1),
+    "trim": (slice(-3), 1),
+    "mirror": (slice(None), -1),
+    "reverse": (slice(None, None, -1), 1),
+}
+
+
+def score_clip(clip, refine=False, variant="none", **options):
+    """Segment a variant of an annotated clip, and return its row of the committed table."""
+    (frames, annotated, truth), (times, way) = read_annotated(clip), VARIANTS[variant]
+    rows, shown = np.nonzero(annotated[:, None] == np.arange(len(frames))[times])
+    logging.getLogger("lrtl").addHandler(heard := Mock(level=logging.WARNING))
+    result = lrtl.segment(frames[times, :, ::way].copy(), refine=refine, **options)
+    logging.getLogger("lrtl").removeHandler(heard)
+    truth = truth[rows, :, ::way]
+    masks, objects = (np.asarray(one)[shown] for one in (result.masks, result.objects))
+    masks, objects, truth = (one * (truth != UNSCORED) for one in (masks, objects, truth))
+    return {
+        "method": "lrtl segment" + " --refine" * refine,
+        "group": clip.parent.name,
+        "clip": clip.stem,
+        "J": round(clip_score(masks, truth > 0), 1),
+        "J per object": round(object_score(objects, truth), 1),
+        "warned": heard.handle.called,
+    }
+
+
+def falls(rows, committed=COMMITTED):
+    """Describe each score that lies more than `MAX_FALL` below its earlier one, or has none."""
+    both = pd.DataFrame(rows).merge(pd.read_csv(committed), "left", KEYS, suffixes=("", " before"))
+    return [f"{clip}: no earlier score" for clip in both["clip"][both["J before"].isna()]] + [
+        f"{clip}: {name} fell from {before} to {now}"
+        for name in SCORES
+        for clip, now, before in both[["clip", name, f"{name} before"]].to_numpy()
+        if now < before - MAX_FALL
+    ]
+
+
+def guard(
+    *folders: Path,
+    refine: bool = False,
+    variant: Literal["none", "trim", "mirror", "reverse"] = "none",
+    committed: Path = COMMITTED,
+    update: bool = False,
+):
+    """Print the scores, and fail if any has fallen. With `update`, write them to the table."""
+    rows = []
+    for clip in (one for folder in folders for one in sorted(folder.glob("*/*.mp4"))):
+        rows.append(score_clip(clip, refine, variant))
+        print(*rows[-1].values(), sep=",", flush=True)
+    if not rows:
+        sys.exit("The folders have no videos GROUP/NAME.mp4.")
+    fallen = falls(rows, committed)
+    if update:
+        table = pd.concat([pd.read_csv(committed), pd.DataFrame(rows)])
+        table.groupby(KEYS, sort=False).last().to_csv(committed)
+    sys.exit("\n".join(fallen) or None)
+
+
+if __name__ == "__main__":
+    run(guard)
