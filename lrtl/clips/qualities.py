@@ -15,7 +15,7 @@ from lrtl.settings.layers import is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import ROOT, load_config, user_config
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
-from lrtl.settings.pretrained import BRIEF_SCHEDULE, FINE_TUNING, KEY, fine_tunes, is_allowed
+from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
@@ -109,12 +109,8 @@ class Options:
     @cached_property
     def fine_tuning(self) -> Config:
         """The defaults that differ because training starts from the bundled network, if it does."""
-        tuned = self._with_own(overlay(shipped_config(), FINE_TUNING))
-        if not fine_tunes(self.user_config, self.experiment, tuned.get("network", {})):
-            return {}
-        # A user who chooses the steps keeps the preset's learning rate, which adapts further.
-        is_brief = tuned["training"]["steps"] == BRIEF_SCHEDULE["steps"]
-        return FINE_TUNING if is_brief else FINE_TUNING | {"presets": {}}
+        network = self._with_own(shipped_config()).get("network", {})
+        return FINE_TUNING if fine_tunes(self.user_config, self.experiment, network) else {}
 
     @cached_property
     def chosen(self) -> list[str]:

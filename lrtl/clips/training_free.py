@@ -66,7 +66,7 @@ class TrainingFree:
             optional("transformers", TRANSFORMERS)
         if TRACKING[merge.tracking].weights:
             optional("transformers", INSTALL)
-        weights = partial(_weights, work=work, mirror=options.mirror)
+        weights = partial(find_weights, work=work, mirror=options.mirror)
         flow = replace(flow, weights=weights(ESTIMATORS[flow.estimator]))
         merge = replace(
             merge,
@@ -215,7 +215,7 @@ def _difference(earlier: list[Any], about: list[Any]) -> str:
     return "other frames are selected"
 
 
-def _weights(method: Method, work: Path, mirror: str | None) -> Path | None:
+def find_weights(method: Method, work: Path, mirror: str | None) -> Path | None:
     """Find the pretrained weights of a method: in the output folder, else in the user's cache."""
     if not (name := method.weights):
         return None

@@ -16,6 +16,7 @@ import torch
 import yaml
 
 from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, choose_excerpts
+from lrtl.clips.familiarity import choose_start
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
@@ -78,7 +79,7 @@ def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) ->
     Raises:
         Failed: this machine lacks something that the jobs need.
     """
-    arguments = snakemake_arguments(shots, work, options, gpus)
+    arguments = snakemake_arguments(shots, work, choose_start(shots, work, options), gpus)
     jobs, notices = read_dry_run(arguments, work)
     for notice in (one for one in notices if one.startswith(HEADING)):
         lines = [line.rstrip(",") for line in notice.splitlines()[1:] if "`--" not in line]

@@ -29,7 +29,7 @@ def captioned(picture, caption, height):
     return panel
 
 
-def draw(out: Path, picture: Path, frame: int = 10):
+def draw(out: Path, picture: Path, frame: int = 24):
     """Draw one frame with its tracks, its components and its objects.
 
     The clip's last frame, which training did not use, is saved beside the picture as photo.jpg.

@@ -91,6 +91,8 @@ def test_the_network_finds_the_object_in_its_clip_and_in_a_photo(mirror, tmp_pat
     }
     options = Options("lrtl", small, cores=2, mirror=str(mirror))
     segment_paths([tmp_path / "a.mp4"], tmp_path / "out", options)
+    (run,) = tmp_path.glob("out/pipeline/*/results/runs/clips/*/seed0/config.yaml")
+    assert "start: null" in run.read_text()  # the bundled network knows no squares
     masks = np.stack([read_mask(path) for path in sorted(tmp_path.glob("out/a/*.png"))])
     for found, wanted in (
         (masks == 1, truth),

@@ -58,8 +58,10 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         "agreement",
         "continuity",
         "matched",
+        "retained",
         "confirmed",
         "missed",
+        "pinned",
     ]
     (tmp_path / "linked").mkdir()
     linker.save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])

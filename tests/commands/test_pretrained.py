@@ -111,7 +111,6 @@ def test_fine_tuning_takes_the_steps_that_a_user_states(tmp_path, steps):
     (tmp_path / "config.yaml").write_text(f"presets:\n lrtl:\n  training: {{steps: {steps}}}")
     options = Options("lrtl", user_config=read_user_config(tmp_path)[0])
     assert options.fine_tuning and options.settings["training"]["steps"] == steps
-    assert options.settings["training"]["learning_rate"] == 0.01
 
 
 @pytest.mark.usefixtures("dinov2_weights")

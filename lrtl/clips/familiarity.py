@@ -1,0 +1,58 @@
+"""Tell whether the bundled LRTL network knows the things that move in a shot.
+
+Fine-tuning cannot move an unknown object out of the background's components, because their softmax
+is saturated. A network for such a shot is trained from scratch.
+"""
+
+import logging
+from dataclasses import replace
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from lrtl.clips.excerpts import FINE_TUNING_FRAMES, choose_excerpts
+from lrtl.clips.qualities import Options
+from lrtl.clips.training_free import find_weights
+from lrtl.datasets.clips import Shot
+from lrtl.machine.device import using_device
+from lrtl.masks.pixels import reduce
+from lrtl.postprocess.probe import Probe
+from lrtl.postprocess.window import SERIAL, spread_over
+from lrtl.proposer.proposals import FlowProposer
+from lrtl.proposer.single_frame import propose_at
+from lrtl.settings.methods import REFINEMENTS
+from lrtl.settings.pretrained import KEY, PRETRAINED_WEIGHTS
+from lrtl.settings.stages import MergeConfig
+
+FRAMES, AREA = 3, 360 * 640  # of an excerpt that are compared, and their pixels
+MAX_SHOTS = 8  # that are checked
+MIN_RECOGNISED = 0.45  # people, animals and vehicles had 0.5 to 0.9; boxes, cells and gears less
+
+logger = logging.getLogger(__name__)
+
+
+def choose_start(shots: list[Shot], work: Path, options: Options) -> Options:
+    """Leave the bundled network out of a training in `work`, if a shot is unfamiliar to it."""
+    if not options.fine_tuning:
+        return options
+    backbone = find_weights(REFINEMENTS["probe"], work.parent, options.mirror)
+    merge = MergeConfig(**options.settings["merge"])
+    with using_device("cpu"):  # the GPUs are for the workflow's jobs
+        probe = Probe(replace(merge, refinement_weights=backbone, prior_weights=PRETRAINED_WEIGHTS))
+        for shot in (shots[index] for index in spread_over(len(shots), MAX_SHOTS)):
+            if recognised(choose_excerpts([shot], FINE_TUNING_FRAMES)[0], probe) < MIN_RECOGNISED:
+                logger.info(f"Training from scratch, because {shot.name} has unfamiliar objects")
+                return replace(options, user_config=options.user_config | {KEY: False})
+    return options
+
+
+def recognised(excerpt: Shot, probe: Probe) -> float:
+    """Return the fraction of an excerpt's motion masks that the network takes for objects."""
+    frames = [reduce(one, AREA) for one in excerpt.pictures()]
+    proposer, known, moving = FlowProposer(), 1, 1
+    for t in spread_over(len(frames), FRAMES):
+        mask = propose_at(proposer, SERIAL, frames, t) > 0.5
+        logits = cv2.resize(probe.encode(t, frames[t]).objectness.numpy(), mask.shape[::-1])
+        known, moving = known + np.sum(logits[mask] > 0), moving + np.sum(mask)
+    return float(known / moving)
