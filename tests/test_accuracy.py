@@ -131,6 +131,7 @@ def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
     config = {"mirror": str(mirror.resolve()), "datasets": {"clips": {"training": training}}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
     assert_j_is_held("lrtl", out := by_command(tmp_path, "--quality=lrtl"), tmp_path)
+    assert yaml.safe_load((find_run(out) / "config.yaml").read_text())["start"], "not fine-tuned"
     shutil.copytree(find_run(out), tmp_path / "copy")
     shutil.rmtree(out)
     unpack(archive, [clip], 1, one := tmp_path / "one")

@@ -15,7 +15,7 @@ from lrtl.clips.excerpts import FINE_TUNING_FRAMES, choose_excerpts
 from lrtl.clips.qualities import Options
 from lrtl.clips.training_free import find_weights
 from lrtl.datasets.clips import Shot
-from lrtl.machine.device import using_device
+from lrtl.machine.device import without_opening_gpu
 from lrtl.masks.pixels import reduce
 from lrtl.postprocess.probe import Probe
 from lrtl.postprocess.window import SERIAL, spread_over
@@ -38,7 +38,7 @@ def choose_start(shots: list[Shot], work: Path, options: Options) -> Options:
         return options
     backbone = find_weights(REFINEMENTS["probe"], work.parent, options.mirror)
     merge = MergeConfig(**options.settings["merge"])
-    with using_device("cpu"):  # the GPUs are for the workflow's jobs
+    with without_opening_gpu():  # the GPUs are for the workflow's jobs
         probe = Probe(replace(merge, refinement_weights=backbone, prior_weights=PRETRAINED_WEIGHTS))
         for shot in (shots[index] for index in spread_over(len(shots), MAX_SHOTS)):
             if recognised(choose_excerpts([shot], FINE_TUNING_FRAMES)[0], probe) < MIN_RECOGNISED:

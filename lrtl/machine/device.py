@@ -5,7 +5,7 @@ import os
 import platform
 import tempfile
 from collections.abc import Generator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from threading import Lock
@@ -82,6 +82,11 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
         finally:
             with _choosing:
                 _in_use.remove(str(chosen))
+
+
+def without_opening_gpu() -> AbstractContextManager[torch.device]:
+    """Compute on the CPU inside a block, unless an enclosing `using_device` has another device."""
+    return using_device(None if _in_use else "cpu")
 
 
 def _gpu_or_cpu() -> str:
