@@ -46,12 +46,12 @@ def test_a_view_that_pans_out_of_reach_has_not_returned():
 
 @pytest.mark.long
 def test_a_large_slow_object_gets_the_masks_of_a_short_clip(monkeypatch):
-    path = np.column_stack([150 + 0.5 * np.arange(16), np.full(16, 90)])
+    path = np.column_stack([150 + 0.5 * np.arange(24).clip(12), np.full(24, 90)])
     skin = scenes.texture(5, 40, 255) * np.float32([1, 0.35, 0.2])
     frames, _ = scenes.film(scenes.panning(speed=0), [path], [skin], (55, 45))
     with_flow = np.asarray(lrtl.segment(frames, cores=1).masks)
     monkeypatch.setattr("lrtl.inference.streaming.MIN_FLOWLESS_FRAMES", 10)
-    assert with_flow.mean() > 0.1
+    assert with_flow.mean() > 0.05
     np.testing.assert_array_equal(lrtl.segment(frames, cores=1).masks, with_flow)
 
 

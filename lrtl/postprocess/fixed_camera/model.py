@@ -1,6 +1,7 @@
 """The model of a stretch: a background, the viewpoint that it has, and its use on a frame."""
 
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 import cv2
@@ -141,7 +142,10 @@ def motion_matters(
 
 
 def shows_objects(model: Model, views: Sequence[View], moving: Sequence[np.ndarray]) -> bool:
-    """Tell whether changes show two thirds of the motion masks (h, w) uint8 of some frames."""
+    """Tell whether key frames' motion masks (h, w) uint8 are steady, or two thirds have changed."""
+    smaller, larger = np.sort([*pairwise(map(np.count_nonzero, moving))]).sum(0)
+    if smaller > MIN_AGREEMENT * larger:
+        return True
     shown = missed = 0.0
     for view, mask in zip(views, moving, strict=True):
         mask = (to_reference(mask, view.motion) > 127) & ~model.background.misleading
