@@ -74,7 +74,7 @@ def test_only_the_sample_gets_raft_and_long_tracks(tmp_path):
     (train,) = (job for job in jobs if job.rule == "train")
     assert "shipped/pretrained" in train.command.value("start")
     (merge,) = (job.command for job in jobs if job.rule == "merge")
-    assert "shipped/pretrained" in merge.value("prior-weights") and merge.value("proposed") == "0.5"
+    assert "shipped/pretrained" in merge.value("prior_weights") and merge.value("proposed") == "0.5"
     assert {job.wildcards["sequence"] for job in jobs if job.rule == "objects"} == {"a"}
 
 

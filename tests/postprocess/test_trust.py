@@ -7,6 +7,7 @@ import lrtl
 from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.fixed_camera.stretches import Reference
 from lrtl.postprocess.fixed_camera.trust import drop_untrusted, is_overlooked
+from lrtl.proposer.single_frame import propose_at
 from tests import scenes
 from tests.postprocess.test_fixed_camera import subtracted
 from tests.recordings import RED, record, yard
@@ -45,13 +46,16 @@ def test_a_view_that_pans_out_of_reach_has_not_returned():
 
 
 @pytest.mark.long
-def test_a_large_slow_object_gets_the_masks_of_a_short_clip(monkeypatch):
-    path = np.column_stack([150 + 0.5 * np.arange(24).clip(12), np.full(24, 90)])
+def test_a_slow_object_that_some_key_frames_miss_gets_flow(monkeypatch):
+    path = np.column_stack([150 + 0.5 * np.arange(16), np.full(16, 90)])
     skin = scenes.texture(5, 40, 255) * np.float32([1, 0.35, 0.2])
     frames, _ = scenes.film(scenes.panning(speed=0), [path], [skin], (55, 45))
     with_flow = np.asarray(lrtl.segment(frames, cores=1).masks)
     monkeypatch.setattr("lrtl.inference.streaming.MIN_FLOWLESS_FRAMES", 10)
-    assert with_flow.mean() > 0.05
+    monkeypatch.setattr(
+        "lrtl.inference.streaming.propose_at", lambda *given: propose_at(*given) * (given[-1] % 2)
+    )
+    assert with_flow.mean() > 0.1
     np.testing.assert_array_equal(lrtl.segment(frames, cores=1).masks, with_flow)
 
 
