@@ -27,7 +27,7 @@ from lrtl.settings.stages import MergeConfig
 
 FRAMES, AREA = 3, 360 * 640  # of an excerpt that are compared, and their pixels
 MAX_SHOTS = 8  # that are checked
-MIN_RECOGNISED = 0.45  # people, animals and vehicles had 0.5 to 0.9; boxes, cells and gears less
+MIN_RECOGNISED = 0.45  # most people, animals and cars have 0.7 or more; boxes and cells 0.1 to 0.4
 
 logger = logging.getLogger(__name__)
 
