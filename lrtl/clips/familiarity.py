@@ -1,7 +1,7 @@
 """Tell whether the bundled LRTL network knows the things that move in a shot.
 
-Fine-tuning cannot move an unknown object out of the background's components, because their softmax
-is saturated. A network for such a shot is trained from scratch.
+Brief fine-tuning can leave an unknown object in a component of the background. A network for such a
+shot is trained from scratch.
 """
 
 import logging
@@ -25,7 +25,8 @@ from lrtl.settings.methods import REFINEMENTS
 from lrtl.settings.pretrained import KEY, PRETRAINED_WEIGHTS
 from lrtl.settings.stages import MergeConfig
 
-FRAMES, AREA = 3, 360 * 640  # of an excerpt that are compared, and their pixels
+FRAMES = 3  # of an excerpt that are checked
+AREA = 360 * 640  # pixels to which larger frames are reduced
 MAX_SHOTS = 8  # that are checked
 MIN_RECOGNISED = 0.45  # most people, animals and cars have 0.7 or more; boxes and cells 0.1 to 0.4
 
@@ -33,7 +34,7 @@ logger = logging.getLogger(__name__)
 
 
 def choose_start(shots: list[Shot], work: Path, options: Options) -> Options:
-    """Leave the bundled network out of a training in `work`, if a shot is unfamiliar to it."""
+    """Return options that train from scratch, if a shot is unfamiliar to the bundled network."""
     if not options.fine_tuning:
         return options
     backbone = find_weights(REFINEMENTS["probe"], work.parent, options.mirror)

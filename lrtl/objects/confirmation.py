@@ -8,7 +8,7 @@ from lrtl.motion.points import Points, values_at
 from lrtl.objects.long_tracks import cell_side, on_grid
 
 MISSED_RATIO = 15.0  # from which a point of the background moves; parallax reaches lower ones
-PINNED_SPEED = 0.05  # of the camera's; an object that a person's camera follows moves more
+PINNED_SPEED = 0.05  # of the camera's; an object that is followed by hand moves more than this
 
 
 def count_moving(foreground: np.ndarray, points: np.ndarray, ratios: np.ndarray) -> np.ndarray:
@@ -35,7 +35,7 @@ def count_pinned(foreground: np.ndarray, points: Points) -> int:
 
 
 def confirmation(counts: np.ndarray) -> dict[str, float]:
-    """Turn a clip's sums of those four counts into fractions of the foreground and missed points.
+    """Divide the sums of `count_moving` and `count_pinned` by all foreground and missed points.
 
     `confirmed` is the fraction that is foreground and moves, and `missed` the fraction that is not
     foreground. There are none if no point was tracked on the foreground.

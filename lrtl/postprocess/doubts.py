@@ -9,7 +9,7 @@ from lrtl.postprocess.scene import frames_of
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
 MIN_CONFIRMED = 0.5  # from which tracks vouch for masks with a lower agreement
 MAX_MISSED = 0.5  # then more points move outside the masks than lie on them
-MIN_RETAINED, MAX_PINNED = 0.25, 0.5
+MIN_RETAINED, MAX_PINNED = 0.25, 0.5  # see `Scene.summary` and `count_pinned`
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
 MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame

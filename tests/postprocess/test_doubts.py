@@ -6,6 +6,8 @@ import pytest
 import lrtl
 from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.doubts import find_doubts
+from lrtl.postprocess.scene import Scene
+from lrtl.postprocess.window import Mask
 from tests import scenes
 
 
@@ -35,6 +37,14 @@ def test_each_reason_is_named(stability, scene, area, named):
     doubts = find_doubts(stability, scene, 10, area)
     assert len(doubts) == len(named)
     assert all(word in doubt for word, doubt in zip(named, doubts, strict=True))
+
+
+def test_only_clear_motion_counts_as_retained_or_lost():
+    scene, (motion, kept, speck, empty) = Scene(), np.zeros((4, 40, 40), np.float32)
+    motion[:20] = kept[15:] = speck[:3, :3] = 1
+    scene.add(Mask(kept, given=motion))
+    scene.add(Mask(empty, given=speck))
+    assert scene.summary()["retained"] == 0.25
 
 
 @pytest.mark.parametrize(("pan", "step"), [(0, 3), (3, 3), (0, 70), (25, 70)])

@@ -141,7 +141,7 @@ def motion_matters(
     return len(overlaps) < MIN_EVIDENCE or bool(np.mean(overlaps) < MIN_AGREEMENT)
 
 
-def shows_objects(model: Model, views: Sequence[View], moving: Sequence[np.ndarray]) -> bool:
+def key_frames_suffice(model: Model, views: Sequence[View], moving: Sequence[np.ndarray]) -> bool:
     """Tell whether key frames' motion masks (h, w) uint8 are steady, or two thirds have changed."""
     smaller, larger = np.sort([*pairwise(map(np.count_nonzero, moving))]).sum(0)
     if smaller > MIN_AGREEMENT * larger:

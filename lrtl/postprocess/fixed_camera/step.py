@@ -18,8 +18,8 @@ from lrtl.postprocess.fixed_camera.model import (
     Model,
     View,
     fit_model,
+    key_frames_suffice,
     motion_matters,
-    shows_objects,
 )
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
 from lrtl.postprocess.fixed_camera.trust import is_overlooked
@@ -114,7 +114,7 @@ class BackgroundSubtraction(Step):
             return self._subtract(window, views, repeat(np.zeros(small, np.uint8)), runner)
         views = [*views]
         in_keys = [views[t] for t in keys.indices], [keys.moving(t, small) for t in keys.indices]
-        if len(frames) >= UPDATE_SAMPLES and not shows_objects(model, *in_keys):
+        if len(frames) >= UPDATE_SAMPLES and not key_frames_suffice(model, *in_keys):
             raise NeedsFlow
 
         def rough(t: int) -> np.ndarray:
@@ -214,7 +214,7 @@ class BackgroundSubtraction(Step):
         views: Iterable[View],
         moving: Iterable[np.ndarray],
         runner: Runner,
-        seen: Any = False,
+        seen: np.ndarray | np.bool = np.False_,  # changes that need no run of the proposer
     ) -> Iterator[Mask]:
         """Segment the frames of a window, given their views and motion masks (h, w) uint8."""
         model = self.model
