@@ -7,15 +7,20 @@ import pandas as pd
 from lrtl.files.tables import write_markdown
 
 COLUMNS = {"J": "J", "J_std": "Deviation", "F": "F"}
+PAPER_COLUMNS = {"J_as_paper": "J, paper's protocol", "J_paper": "J in the paper"}
 
 
 def write_summary(table: pd.DataFrame, csv: Path) -> None:
     """Write the measured rows of a table as Markdown beside it.
 
-    The papers' results are left out, because they follow another protocol than these columns.
+    Rows that were also scored under the paper's protocol come first. Only they get its results.
     """
     rows = table[table["source"] == "measured"]
-    figures = rows[[*COLUMNS]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
+    columns = COLUMNS
+    if "J_as_paper" in rows:
+        rows = rows.sort_values("J_as_paper", key=pd.isna, kind="stable")
+        columns = PAPER_COLUMNS | COLUMNS | {"J": "J, label-free"}
+    figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
     write_markdown(
-        pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=COLUMNS), csv
+        pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns), csv
     )

@@ -8,6 +8,7 @@ import pandas as pd
 
 from lrtl.compat.scores import migrate_scores
 from lrtl.evaluate.metrics import difference_interval, statistics
+from lrtl.evaluate.protocols import with_paper_protocol, with_protocol_differences, with_reported
 from lrtl.evaluate.summary import write_summary
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
@@ -44,6 +45,7 @@ def write_tables(
     sequences: Path,
     differences: Path,
     origins: list[str] | None = None,
+    as_paper: list[Path] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -68,6 +70,8 @@ def write_tables(
         sequences: the CSV file to write, with one row per experiment and sequence.
         differences: the CSV file to write, with the difference in J of each pair of experiments.
         origins: EXPERIMENT=TEXT for the column `origin`, which marks our additions.
+        as_paper: the CSV files of the runs EXPERIMENT_as_paper. They add the columns `J_as_paper`,
+            under the paper's protocol, and `J_paper`, from LRTL's Table 4, and more differences.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
@@ -80,7 +84,11 @@ def write_tables(
         write_summary(pd.DataFrame(columns=TABLE), table)
         return
     measured = read_runs(scores)
+    if as_paper:
+        measured = with_paper_protocol(measured, read_runs(as_paper))
     by_experiment = over_seeds(over_sequences(measured), ["experiment"])
+    if as_paper:
+        by_experiment = with_reported(by_experiment, dataset)
     stated = dict(one.partition("=")[::2] for one in origins or [])
     by_experiment["origin"] = by_experiment["experiment"].map(stated)
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
@@ -88,7 +96,7 @@ def write_tables(
     write_summary(rows, table)
     published = _with_published(by_sequence, "sequences.csv", dataset, SEQUENCES)
     write_csv(published, sequences)
-    write_csv(compared(measured), differences)
+    write_csv(with_protocol_differences(compared(measured), measured), differences)
     for csv in (table, sequences, differences):
         write_page(csv)
 
@@ -212,7 +220,7 @@ def _with_published(measured: pd.DataFrame, name: str, dataset: str, columns) ->
     published = pd.read_csv(str(files("lrtl.published") / name))
     published = published[published["dataset"] == dataset].rename(columns={"J": "J_gt_choice"})
     table = whole_numbers(pd.concat([measured, published], ignore_index=True))
-    return table[[*columns, *table.columns.intersection(["J_crf"])]]
+    return table[[*columns, *table.columns.intersection(["J_crf", "J_as_paper", "J_paper"])]]
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:

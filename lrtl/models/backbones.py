@@ -11,6 +11,7 @@ from torch import Tensor, nn
 from lrtl.files.weights import load_weights, renamed
 from lrtl.machine.packages import optional
 from lrtl.models.dino import load_dino
+from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder
 from lrtl.models.inputs import Normalise
 
 TRANSFORMERS = "pip install 'transformers>=5.23,<6'"
@@ -61,6 +62,20 @@ class FrozenDino(nn.Module):
     def forward(self, frames: Tensor) -> list[Tensor]:
         """Compute maps (B, 768, H / 4 - 1, W / 4 - 1)."""
         return self.keys[0].to(frames.device)(frames, DINO_BLOCKS)
+
+
+class StoredKeys(nn.Module):
+    """The keys of DINOv2's last block, as all four maps. A feature store holds no other block."""
+
+    def __init__(self, weights: Path | None) -> None:
+        super().__init__()
+        self.features = FeatureEncoder(weights)
+        self.channels = [self.features.channels] * len(DINO_BLOCKS)
+
+    def forward(self, frames: Tensor, keys: Tensor | None = None) -> list[Tensor]:
+        """Return maps (B, 384, h, w) of stored int8 `keys`, or of frames (B, 3, 14h, 14w)."""
+        keys = self.features(frames).keys if keys is None else keys
+        return [INT8_STEP * keys.float()] * len(self.channels)
 
 
 class Pretrained(nn.Module):

@@ -14,48 +14,65 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from lrtl.models.backbones import FrozenDino, Pretrained, resnet_50, swin_tiny
+from lrtl.models.backbones import FrozenDino, Pretrained, StoredKeys, resnet_50, swin_tiny
 from lrtl.settings.stages import NetworkConfig
 
-CHANNELS = 256
-HEADS, LAYERS, PERCEPTRON, DROPOUT = 8, 6, 2048, 0.1  # of the transformer
+CHANNELS = 256  # of the papers' network
+HEADS, LAYERS, EXPANSION, DROPOUT = 8, 6, 8, 0.1  # of the transformer
 GROUPS = 32  # of channels normalised together
 MULTIPLE = 32  # px, what sides of frames are multiples of
+
+Backbone = FrozenDino | Pretrained | StoredKeys
 
 
 class MaskFormer(nn.Module):
     """Pixel decoder and transformer over `backbone`, which gives four maps, from fine to coarse."""
 
-    def __init__(self, backbone: FrozenDino | Pretrained, components: int, decoder: str) -> None:
+    def __init__(
+        self, backbone: Backbone, components: int, decoder: str, width: int = CHANNELS
+    ) -> None:
         super().__init__()
         self.backbone = backbone
-        self.pyramid = Pyramid(backbone.channels)
-        self.upsampling = UPSAMPLING[decoder](cast(nn.Sequential, self.pyramid.outputs[-1])[1])
-        self.mask_features = nn.Conv2d(CHANNELS, CHANNELS, 3, padding=1)
-        self.transformer = QueryDecoder(backbone.channels[-1], components)
+        self.pyramid = Pyramid(backbone.channels, width)
+        _, norm = cast(nn.Sequential, self.pyramid.outputs[-1])
+        self.upsampling = UPSAMPLING[decoder](cast(nn.GroupNorm, norm))
+        self.mask_features = nn.Conv2d(width, width, 3, padding=1)
+        self.transformer = QueryDecoder(backbone.channels[-1], components, width)
 
-    def forward(self, frames: Tensor) -> Tensor:
+    def forward(self, frames: Tensor, keys: Tensor | None = None) -> Tensor:
         """Map RGB frames (B, 3, H, W) in 0..255, sides multiples of 32, to logits (B, K, H, W).
+
+        Over `StoredKeys`, the inputs and the size of the logits are those of `DinoDecoder`.
 
         Mask features are a 3x3 convolution of the pixels, multiplied by the embeddings. Here the
         embeddings multiply its kernels first: the same, with 9 K products a pixel, summed over
         neighbours, in place of 256 channels.
         """
-        size = frames.shape[-2:]
-        if size[0] % MULTIPLE or size[1] % MULTIPLE:
-            raise ValueError(f"H and W must be multiples of {MULTIPLE}, not {tuple(size)}")
-        maps = self.backbone(frames)
+        size = tuple(frames.shape[-2:])
+        if isinstance(self.backbone, StoredKeys):
+            maps = self.backbone(frames, keys)
+            size = tuple(4 * side for side in maps[0].shape[-2:])
+        elif size[0] % MULTIPLE or size[1] % MULTIPLE:
+            raise ValueError(f"H and W must be multiples of {MULTIPLE}, not {size}")
+        else:
+            maps = self.backbone(frames)
         embeddings = self.transformer(maps[-1])  # (B, K, C)
-        pixels = self.upsampling(self.pyramid(maps))  # (B, C, h, w)
         weight, bias = self.mask_features.weight.flip(2, 3), self.mask_features.bias
-        kernels = torch.einsum("bkm,mcij->bkijc", embeddings, weight).flatten(1, 3)  # (B, 9K, C)
-        products = kernels @ pixels.flatten(2)  # (B, 9K, hw)
-        logits = F.fold(products, pixels.shape[-2:], 3, padding=1)  # (B, K, h, w)
+        upsampling, stride = self.upsampling, 1
+        if isinstance(upsampling, PaperUpsampling):  # the kernels take over its last doubling
+            upsampling, stride = nn.Sequential(*[*upsampling][:-1]), 2
+            weight = F.avg_pool2d(weight, 2, stride=1, padding=1, divisor_override=1)
+        pixels = upsampling(self.pyramid(maps))  # (B, C, h, w)
+        kernels = torch.einsum("bkm,mcij->bkijc", embeddings, weight).flatten(1, 3)
+        products = (pixels.flatten(2).mT @ kernels.mT).mT  # (B, 9K or 16K, hw)
+        sides = stride * pixels.shape[2], stride * pixels.shape[3]
+        logits = F.fold(products, sides, weight.shape[-1], padding=1, stride=stride)
         return fit(logits + (embeddings @ bias)[..., None, None], size)
 
 
-BACKBONES: dict[str, Callable[[NetworkConfig], FrozenDino | Pretrained]] = {
+BACKBONES: dict[str, Callable[[NetworkConfig], Backbone]] = {
     "maskformer_dino": lambda config: FrozenDino(config.backbone_weights),
+    "maskformer_dinov2": lambda config: StoredKeys(config.backbone_weights),
     "maskformer_swin": lambda config: swin_tiny(config.backbone_weights, config.decoder),
     "maskformer_swin_moby": lambda c: swin_tiny(c.backbone_weights, c.decoder, "MOBY"),
     "maskformer_swin_scratch": lambda c: swin_tiny(None, c.decoder, "none"),
@@ -65,23 +82,24 @@ BACKBONES: dict[str, Callable[[NetworkConfig], FrozenDino | Pretrained]] = {
 
 def build_maskformer(config: NetworkConfig) -> MaskFormer:
     """Build MaskFormer over one of `BACKBONES`; see `NETWORKS` in lrtl/settings/methods.py."""
-    return MaskFormer(BACKBONES[config.network](config), config.components, config.decoder)
+    width = 4 * config.width if "features" in config.reads else CHANNELS
+    return MaskFormer(BACKBONES[config.network](config), config.components, config.decoder, width)
 
 
 class Pyramid(nn.Module):
     """Feature pyramid (Lin et al. 2017): from coarse to fine, nearest upsampling in between."""
 
-    def __init__(self, channels: list[int]) -> None:
+    def __init__(self, channels: list[int], width: int = CHANNELS) -> None:
         super().__init__()
-        self.laterals = nn.ModuleList(normalised(c, 1) for c in channels[:-1])
-        inputs = [CHANNELS] * len(self.laterals) + channels[-1:]
-        self.outputs = nn.ModuleList(normalised(c, 3) for c in inputs)
+        self.laterals = nn.ModuleList(normalised(c, width, 1) for c in channels[:-1])
+        inputs = [width] * len(self.laterals) + channels[-1:]
+        self.outputs = nn.ModuleList(normalised(c, width, 3) for c in inputs)
         for parameter in self.parameters():
             if parameter.ndim == 4:
                 nn.init.kaiming_uniform_(parameter, a=1)
 
     def forward(self, maps: list[Tensor]) -> Tensor:
-        """Merge maps, from fine to coarse, to one (B, 256, h, w) of the finest map's size."""
+        """Merge maps, from fine to coarse, to one (B, width, h, w) of the finest map's size."""
         x = F.relu(self.outputs[-1](maps[-1]))
         for index in reversed(range(len(maps) - 1)):
             lateral = self.laterals[index](maps[index])
@@ -96,10 +114,15 @@ class PaperUpsampling(nn.Sequential):
     A normalised 1x1 convolution is the same before upsampling, at a quarter of the cost.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, width: int = CHANNELS) -> None:
         layers: list[nn.Module] = []
         for _ in range(2):
-            layers += [normalised(CHANNELS, 3), nn.ReLU(), normalised(CHANNELS, 1), nn.ReLU()]
+            layers += [
+                normalised(width, width, 3),
+                nn.ReLU(),
+                normalised(width, width, 1),
+                nn.ReLU(),
+            ]
             layers += [nn.Upsample(scale_factor=2)]
         super().__init__(*layers)
 
@@ -110,10 +133,11 @@ class ReleasedUpsampling(nn.Module):
     All convolutions share the normalisation of the pyramid's coarsest level.
     """
 
-    def __init__(self, norm: nn.Module) -> None:
+    def __init__(self, norm: nn.GroupNorm) -> None:
         super().__init__()
+        width = norm.num_channels
         self.convolutions = nn.ModuleList(
-            nn.Conv2d(CHANNELS, CHANNELS, side, padding=1, bias=False) for side in (3, 1, 3, 1)
+            nn.Conv2d(width, width, side, padding=1, bias=False) for side in (3, 1, 3, 1)
         )
         self.norm = (norm,)  # a tuple hides it: it is the pyramid's to save
 
@@ -126,27 +150,32 @@ class ReleasedUpsampling(nn.Module):
         return x
 
 
-UPSAMPLING = {"paper": lambda norm: PaperUpsampling(), "released": ReleasedUpsampling}
+UPSAMPLING = {
+    "paper": lambda norm: PaperUpsampling(norm.num_channels),
+    "released": ReleasedUpsampling,
+}
 
 
 class QueryDecoder(nn.Module):
     """DETR's decoder (Carion et al. 2020): learned queries attend to each other and to a map."""
 
-    def __init__(self, inputs: int, components: int) -> None:
+    def __init__(self, inputs: int, components: int, width: int = CHANNELS) -> None:
         super().__init__()
-        self.project = nn.Conv2d(inputs, CHANNELS, 1)
-        self.queries = nn.Embedding(components, CHANNELS)
+        self.project = nn.Conv2d(inputs, width, 1)
+        self.queries = nn.Embedding(components, width)
         self.layers = nn.ModuleList(
-            DecoderLayer(CHANNELS, HEADS, PERCEPTRON, DROPOUT, batch_first=True)
+            DecoderLayer(
+                width, math.gcd(HEADS, width), EXPANSION * width, DROPOUT, batch_first=True
+            )
             for _ in range(LAYERS)
         )
-        self.norm = nn.LayerNorm(CHANNELS)
+        self.norm = nn.LayerNorm(width)
         self.embed = nn.Sequential(
-            nn.Linear(CHANNELS, CHANNELS),
+            nn.Linear(width, width),
             nn.ReLU(),
-            nn.Linear(CHANNELS, CHANNELS),
+            nn.Linear(width, width),
             nn.ReLU(),
-            nn.Linear(CHANNELS, CHANNELS),
+            nn.Linear(width, width),
         )
         nn.init.kaiming_uniform_(self.project.weight, a=1)
         nn.init.zeros_(cast(Tensor, self.project.bias))
@@ -157,7 +186,7 @@ class QueryDecoder(nn.Module):
     def forward(self, x: Tensor) -> Tensor:
         """Map the coarsest map (B, C', h, w) to embeddings of the components (B, K, C)."""
         x = self.project(x)  # (B, C, h, w)
-        positions = sine_positions(*x.shape[-2:], x.device)  # (hw, C)
+        positions = sine_positions(x.shape[2], x.shape[3], x.device, x.shape[1])  # (hw, C)
         memory = x.flatten(2).mT  # (B, hw, C)
         queries = self.queries.weight.expand(len(x), -1, -1)  # (B, K, C)
         x = torch.zeros_like(queries)
@@ -188,9 +217,11 @@ class DecoderLayer(nn.TransformerDecoderLayer):
         return self.norm3(x + self.dropout3(hidden))
 
 
-def sine_positions(height: int, width: int, device: torch.device) -> Tensor:
+def sine_positions(
+    height: int, width: int, device: torch.device, channels: int = CHANNELS
+) -> Tensor:
     """Sines and cosines of rows, then of columns, one turn over the map: (height width, C)."""
-    pairs = CHANNELS // 4
+    pairs = channels // 4
     scales = 10000 ** (torch.arange(pairs, device=device) / pairs)
     y, x = (
         2 * math.pi * torch.arange(1, n + 1, device=device)[:, None] / (n + 1e-6) / scales
@@ -201,10 +232,10 @@ def sine_positions(height: int, width: int, device: torch.device) -> Tensor:
     return torch.cat([y, x], 2).flatten(0, 1)
 
 
-def normalised(inputs: int, side: int) -> nn.Sequential:
-    """A convolution to 256 channels that keeps the map's size, and group normalisation."""
-    convolution = nn.Conv2d(inputs, CHANNELS, side, padding=side // 2, bias=False)
-    return nn.Sequential(convolution, nn.GroupNorm(GROUPS, CHANNELS))
+def normalised(inputs: int, outputs: int, side: int) -> nn.Sequential:
+    """A convolution that keeps the map's size, and group normalisation."""
+    convolution = nn.Conv2d(inputs, outputs, side, padding=side // 2, bias=False)
+    return nn.Sequential(convolution, nn.GroupNorm(math.gcd(GROUPS, outputs), outputs))
 
 
 def fit(logits: Tensor, size: tuple[int, ...]) -> Tensor:

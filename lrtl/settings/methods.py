@@ -163,6 +163,7 @@ NETWORKS: dict[str, Network | Method] = {
     "refiner_mae": _refiner(_PUBLISHED_REFINER, "mae_base.safetensors"),
     "refiner_released": _refiner("lrtl.refinement.refiner:ReleasedRefiner", task=None),
     "maskformer_dino": _maskformer(_DINO_BASE),
+    "maskformer_dinov2": _on_features("lrtl.models.maskformer:build_maskformer"),
     "maskformer_swin": _maskformer("swin_tiny_patch4_window7_224.pth"),
     "maskformer_swin_moby": _maskformer("moby_swin_t_300ep_pretrained.pth"),
     "maskformer_swin_scratch": _maskformer(),

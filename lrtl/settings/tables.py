@@ -5,7 +5,7 @@ from typing import Any
 from snakemake.io import expand
 
 from lrtl.settings.labels import row_labels, with_paper_merging
-from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
+from lrtl.settings.methods import AFFINITIES, PAPER_AFFINITIES, RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
@@ -46,6 +46,31 @@ class Tables:
         """List, for each row of a paper's table, the experiment with the paper's merging."""
         rows = self.config["paper_tables"][wildcards.table]["rows"].values()
         return [as_paper(self.config, experiment) for experiment in rows]
+
+    def table4_as_paper(self, pattern: str) -> PerJob:
+        """Build an input function for Table 4's rows in a main table, with the paper's merging.
+
+        A row is left out if that merging would need another backbone than its network has.
+        """
+
+        def has_features(dataset: str, name: str) -> bool:
+            settings = resolve(self.config, dataset, name)
+            network = network_entry(settings["network"]["network"])
+            if (affinity := settings["merge"]["affinity"]) == "dinov2":
+                return "features" in network.reads
+            return affinity in PAPER_AFFINITIES and AFFINITIES[affinity].weights == network.weights
+
+        def of(job: Any) -> list[str]:
+            table = self.config["paper_tables"].get("lrtl_table4")
+            if not table or job.dataset != "davis":
+                return []
+            rows = [name for name in self.order(job) if name in table["rows"].values()]
+            merged = (as_paper(self.config, name) for name in rows)
+            names = [name for name in merged if name not in rows and has_features("davis", name)]
+            seeds = run_seeds(self.config, "davis")
+            return expand(pattern, dataset="davis", experiment=names, seed=seeds)
+
+        return of
 
     def labels(self, wildcards: Any) -> str:
         """Build the flags that label each row of a paper's table, and name its paper's merging."""

@@ -14,6 +14,9 @@ rule table:
             needed=paths.is_folder,
         ),
         shares=tables.shares,
+        as_paper=tables.table4_as_paper(
+            "results/scores/{dataset}/{experiment}/seed{seed}.csv"
+        ),
     output:
         table="results/{dataset}_table.csv",
         summary="results/{dataset}_table.md",
@@ -53,6 +56,7 @@ rule table:
         dataset=tables.of_dataset,
         order=tables.order,
         origins=tables.origins,
+        read=given("as_paper"),
     shell:
         r"""
         lrtl table \
@@ -62,6 +66,7 @@ rule table:
             --sequences {output.sequences:q} \
             --differences {output.differences:q} \
             {params.origins} \
+            {params.read} \
             2>&1 | tee {log:q}
         """
 
