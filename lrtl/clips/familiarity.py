@@ -20,7 +20,6 @@ from lrtl.masks.pixels import reduce
 from lrtl.postprocess.probe import Probe
 from lrtl.postprocess.window import SERIAL, spread_over
 from lrtl.proposer.proposals import FlowProposer
-from lrtl.proposer.single_frame import propose_at
 from lrtl.settings.methods import REFINEMENTS
 from lrtl.settings.pretrained import KEY, PRETRAINED_WEIGHTS
 from lrtl.settings.stages import MergeConfig
@@ -53,7 +52,7 @@ def recognised(excerpt: Shot, probe: Probe) -> float:
     frames = [reduce(one, AREA) for one in excerpt.pictures()]
     proposer, known, moving = FlowProposer(), 1, 1
     for t in spread_over(len(frames), FRAMES):
-        mask = propose_at(proposer, SERIAL, frames, t) > 0.5
+        mask = proposer.at(SERIAL, frames, t) > 0.5
         logits = cv2.resize(probe.encode(t, frames[t]).objectness.numpy(), mask.shape[::-1])
         known, moving = known + np.sum(logits[mask] > 0), moving + np.sum(mask)
     return float(known / moving)

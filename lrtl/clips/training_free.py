@@ -23,6 +23,7 @@ from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
 from lrtl.machine.device import device
 from lrtl.machine.packages import optional
+from lrtl.machine.threads import open_pool
 from lrtl.media.decoding import name_frames
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
@@ -31,7 +32,6 @@ from lrtl.objects.linking import ObjectLinker
 from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import Scene
-from lrtl.postprocess.threads import open_pool
 from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
 from lrtl.settings.pretrained import PRETRAINED_WEIGHTS, is_allowed
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig

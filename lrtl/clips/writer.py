@@ -19,11 +19,11 @@ from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
 from lrtl.figures.videos import PREVIEW, Picture, VideoKind, fits, matrix_of, write_video
 from lrtl.files.images import encode_mask, resize_frame
 from lrtl.files.whole import whole_file, whole_folder
+from lrtl.machine.threads import in_order
 from lrtl.media.decoding import Frame
 from lrtl.media.paths import mask_file
 from lrtl.media.videos import VideoPixels
 from lrtl.objects.linking import OBJECTS_FILE
-from lrtl.postprocess.threads import in_order
 
 FRAMES_AHEAD = 2  # that are drawn while the video is encoded
 

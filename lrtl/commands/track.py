@@ -35,9 +35,9 @@ from lrtl.files.journal import Journal
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import FETCH_MIRROR, usable_cores
 from lrtl.machine.device import using_device
+from lrtl.machine.threads import open_pool
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import length_of, name_frames, read_frames
-from lrtl.postprocess.threads import open_pool
 from lrtl.settings.methods import WEIGHTS
 from lrtl.settings.types import require
 from lrtl.tracker.sources import WEIGHT_FILES

@@ -1,5 +1,6 @@
 """Command lines and rule names of format version 1, in today's terms."""
 
+import json
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 
@@ -18,7 +19,7 @@ RENAMED_RULES = {
     **{old.replace("-", "_"): (new.replace("-", "_"),) for old, new in RENAMED_SUBCOMMANDS.items()},
 }
 # Subcommands that only the rules for old targets call. They are left out of the help.
-HIDDEN_SUBCOMMANDS = {"component-labels": "lrtl.compat.components:write_labels"}
+HIDDEN_SUBCOMMANDS = {"component-labels": "lrtl.retired.components:write_labels"}
 REMOVED_FLAGS = {"tracks": "--boundary", "table": "--runs", "paper-table": "--runs"}
 OLD_MERGE = {"refinement": "none", "outlines": "components", "steady": 0, "proposed": 0.0}
 
@@ -82,10 +83,9 @@ def _masks(flags: Flags) -> list[list[str]]:
 
 
 def _smallest_gap(flow: str) -> int:
-    from lrtl.files.formats import store_attributes
-
     try:
-        return min(gap for gap in store_attributes(Path(flow))["gaps"] if gap > 0)
+        stored = json.loads(Path(flow, "zarr.json").read_bytes())["attributes"]
+        return min(gap for gap in stored["gaps"] if gap > 0)
     except (OSError, KeyError, ValueError):  # `lrtl merge` says what is wrong with the store
         return 1
 

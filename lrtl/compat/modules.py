@@ -34,7 +34,9 @@ MOVED = {
 
 # Whole modules that have moved, by their names within the package.
 RENAMED = {
-    "inference.threads": "postprocess.threads",
+    "inference.threads": "machine.threads",
+    "postprocess.threads": "machine.threads",
+    "compat.retired": "retired",
     "postprocess.regions": "masks.regions",
     "postprocess.pixels": "masks.pixels",
     "postprocess.points": "motion.points",
@@ -73,10 +75,10 @@ RENAMED = {
     "synthetic.proposed": "refinement.proposed",
     "synthetic.mistakes": "refinement.mistakes",
     "losses.refinement": "refinement.losses",
-    "losses.robust": "compat.retired.robust_tracks",
-    "losses.robust_flow": "compat.retired.robust_flow",
-    "motion.trackers.multi": "compat.retired.multi_flow",
-    "models.unet_dino": "compat.retired.unet_dino",
+    "losses.robust": "retired.robust_tracks",
+    "losses.robust_flow": "retired.robust_flow",
+    "motion.trackers.multi": "retired.multi_flow",
+    "models.unet_dino": "retired.unet_dino",
 }
 
 

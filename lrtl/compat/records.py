@@ -20,11 +20,6 @@ def unnumbered_format(record: Mapping[str, Any]) -> int:
     return 1 if "estimator" in record and "content" not in record else 2
 
 
-def migrate_sequence(record: Record) -> Record:
-    """Complete a `sequence.json`. Version 1 knew only square pixels."""
-    return {"aspect": 1.0} | record
-
-
 def migrate_store(stored: Record, wanted: Record) -> Record:
     """Complete the attributes of a store of version 1 with the wanted ones that it did not record.
 

@@ -19,7 +19,6 @@ from lrtl.datasets.layout import write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.files.whole import whole_file
 from lrtl.media.bars import NO_BARS, Bars
-from lrtl.media.decoding import content_of, frame_names, read_frames
 
 NAME = "clips"
 ARCHIVES: dict = {}
@@ -74,12 +73,16 @@ class Shot:
 
     def names(self) -> list[str]:
         """What the frames that are used are called."""
+        from lrtl.media.decoding import frame_names
+
         names = enumerate(islice(frame_names(Path(self.clip)), self.last + 1))
         skipped = {*self.skipped}
         return [name for n, name in islice(names, self.first, None, self.every) if n not in skipped]
 
     def pictures(self) -> Iterator[np.ndarray]:
         """They themselves, RGB (h, w, 3) uint8, without bars."""
+        from lrtl.media.decoding import read_frames
+
         span = self.first, self.last + 1, self.every
         frames = read_frames(Path(self.clip), *span, skip_damaged=bool(self.damaged))
         return (self.bars.cut_off(frame.picture) for frame in frames)
@@ -133,6 +136,8 @@ def archive_of(sequence: str) -> str:
 
 def prepare(sequence: str, archive: Path, out: Path) -> None:
     """Lay out the frames of one shot; `archive` is its `{name}.json`."""
+    from lrtl.media.decoding import content_of
+
     shot = Shot.open(archive)
     clip = Path(shot.clip)
     if content_of(clip) != shot.content:

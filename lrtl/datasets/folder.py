@@ -11,18 +11,17 @@ import logging
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from lrtl.datasets.annotations import Annotations
+from lrtl.datasets.folder_rules import ANNOTATIONS, FRAMES, READER, LayoutError
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     MASK_WORD,
     MOVE_VIDEO,
-    LayoutError,
     and_more,
     check_sequence,
     entries,
@@ -33,18 +32,14 @@ from lrtl.datasets.listing import (
     subfolders,
 )
 from lrtl.files.images import encode_jpeg, read_mask
-from lrtl.files.whole import RECORD, sha256_of
+from lrtl.files.whole import sha256_of
 from lrtl.media.pictures import is_plain, pages_of, read_pictures
 
-FRAMES, ANNOTATIONS, USUAL_LEVEL = "JPEGImages", "Annotations", "480p"
+USUAL_LEVEL = "480p"
 LEVEL = re.compile(r"\d+[pk]|full.?res(olution)?", re.IGNORECASE)
 JPEG_START = b"\xff\xd8"
 # Commas separate names in flags, braces are Snakemake's wildcards, and a hyphen starts a flag.
 UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $")
-# The version of the rules by which files are read. It is a setting of each job of `prepare`, so a
-# new version makes the workflow compare prepared sequences with their source.
-READER = {"reader": "3"}
-
 logger = logging.getLogger(__name__)
 
 
@@ -55,7 +50,6 @@ class Folder:
     `check` and `archive_of` refuse the parts that a call needs.
     """
 
-    LENGTH, OVER_FRAMES = 69, False
     SEQUENCES: tuple[str, ...] = ()
     SCORED: tuple[str, ...] = ()
 
@@ -105,11 +99,6 @@ class Folder:
         self._warn(check_sequence(self.frames / sequence, self.annotations / sequence))
         folders = [self.frames, self.annotations] if sequence in self.SCORED else [self.frames]
         return [str(folder / sequence) for folder in folders]
-
-    @staticmethod
-    def counts(index: int, stem: str, last: int) -> dict[str, bool]:
-        """Count every annotated frame, since sparse annotations may have only the first."""
-        return {"benchmark": True, "released": True}
 
     def _list(self) -> None:
         root = self.root
@@ -247,20 +236,6 @@ def folder_changes(
     for text in truth.warnings:
         logger.warning(text)
     return []
-
-
-def annotation_warnings(prepared: Path) -> list[str]:
-    """List the doubts about the ground truth of a sequence that was prepared from a folder."""
-    source = json.loads((prepared / "sequence.json").read_bytes())["source"].get(ANNOTATIONS)
-    if not source or "warnings" in source:
-        return source["warnings"] if source else []
-    with suppress(OSError, ValueError, KeyError):  # the workflow records that it has compared them
-        if READER.items() <= json.loads((prepared / RECORD).read_bytes())["settings"].items():
-            return []
-    return [
-        f"{prepared} is from an earlier release, which misread some kinds of mask; "
-        "let snakemake check it by asking for that folder, or run `lrtl prepare` again"
-    ]
 
 
 def _jpegs(paths: list[Path], size: tuple[int, int]) -> Iterator[tuple[str, bytes]]:

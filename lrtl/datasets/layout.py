@@ -11,7 +11,6 @@ from typing import Any, Self
 import numpy as np
 
 import lrtl
-from lrtl.compat.records import migrate_sequence
 from lrtl.files.formats import FORMAT, LaterFormatError, check_format
 from lrtl.files.images import read_image, read_mask, read_pixels, write_mask
 from lrtl.files.whole import SUMS, check_folder, checked, whole_folder
@@ -44,7 +43,7 @@ class Sequence:
         try:
             about = json.loads((folder / "sequence.json").read_text())
             check_format(about, folder)
-            about = migrate_sequence(about)
+            about = {"aspect": 1.0} | about  # format version 1 knew only square pixels
             sequence = cls(
                 folder,
                 about["dataset"],

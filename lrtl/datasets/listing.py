@@ -5,6 +5,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
+from lrtl.datasets.folder_rules import LayoutError
 from lrtl.files.images import natural
 from lrtl.media import pictures, videos
 
@@ -20,10 +21,6 @@ CLUTTER = re.compile(
 MASK_WORD = re.compile(r"annot|mask|label|truth|segmentation|(?<![a-z])(gt|seg)(?![a-z])", re.I)
 DIGITS = re.compile(r"\d+")
 MOVE_VIDEO = "put videos in a dataset folder of their own, without JPEGImages"
-
-
-class LayoutError(ValueError):
-    """The files of a user's dataset are misnamed or misplaced."""
 
 
 def entries(folder: Path | None) -> list[Path]:

@@ -11,6 +11,8 @@ Each dataset is a module that defines these names:
 - `counts`: returns whether an annotated frame is scored under the dataset's own protocol
   (`benchmark`) and under that of the authors' code (`released`).
 - `prepare`: writes a sequence in the common layout.
+
+Every job imports the registry, so a dataset imports decoders and renderers only where it uses them.
 """
 
 import json
@@ -21,17 +23,19 @@ from types import ModuleType
 from typing import Any
 
 from lrtl.datasets import clips, davis, davis17m, demo, fbms59, segtrackv2, sprites, ytvos18m
-from lrtl.datasets.folder import prepare_folder
-from lrtl.datasets.listing import is_video
 from lrtl.datasets.stills import BENCHMARKS
-from lrtl.datasets.video_folder import open_folder, prepare_video
 
 MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, clips)
 DATASETS: dict[str, ModuleType] = {module.NAME: module for module in MODULES}
 ARCHIVES = {name: at for module in MODULES for name, at in module.ARCHIVES.items()}
 ARCHIVES |= {name: at for images in BENCHMARKS.values() for name, at in images.archives.items()}
 
-_listed = cache(open_folder)
+
+@cache
+def _listed(folder: Path) -> Any:
+    from lrtl.datasets.video_folder import open_folder
+
+    return open_folder(folder)
 
 
 def folders_of(config: dict[str, Any]) -> dict[str, Path]:
@@ -72,10 +76,13 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
         archive: the archives that hold the sequence; a synthetic dataset needs none. For a user's
             dataset, a video or a folder of frames, followed by any folder of annotations.
     """
-    if dataset not in DATASETS and archive and archive[0].is_dir():
-        return prepare_folder(dataset, sequence, out, *archive)
-    if dataset not in DATASETS and archive and is_video(archive[0]):
-        return prepare_video(dataset, sequence, out, *archive)
+    if dataset not in DATASETS and archive:
+        from lrtl.datasets import folder, listing, video_folder
+
+        if archive[0].is_dir():
+            return folder.prepare_folder(dataset, sequence, out, *archive)
+        if listing.is_video(archive[0]):
+            return video_folder.prepare_video(dataset, sequence, out, *archive)
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
     if not archive and (names := getattr(DATASETS[dataset], "ARCHIVES", None)):

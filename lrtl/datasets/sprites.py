@@ -5,14 +5,16 @@ generated during training. See `lrtl.synthetic.sprites`.
 """
 
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from lrtl.datasets import davis
 from lrtl.datasets.layout import write_sequence
 from lrtl.files.images import encode_jpeg
-from lrtl.synthetic.render import Scene
-from lrtl.synthetic.sprites import draw_scene
+
+if TYPE_CHECKING:
+    from lrtl.synthetic.render import Scene
 
 NAME = "sprites"
 ARCHIVES: dict = {}  # the sequences are rendered
@@ -35,6 +37,8 @@ def prepare(sequence: str, archive: None, out: Path) -> None:
     write_sequence(out, NAME, sequence, frames, masks, {"rendered": True})
 
 
-def scene(index: int) -> Scene:
+def scene(index: int) -> "Scene":
     """Generate the scene of a sequence from a fixed seed."""
+    from lrtl.synthetic.sprites import draw_scene
+
     return draw_scene(np.random.default_rng([SEED, 0, index]), LENGTH)

@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from lrtl.datasets.annotations import Annotations
-from lrtl.datasets.folder import ANNOTATIONS, FRAMES, READER, Folder
+from lrtl.datasets.folder import Folder
+from lrtl.datasets.folder_rules import ANNOTATIONS, FRAMES, READER
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     and_more,

@@ -9,7 +9,7 @@ import pandas as pd
 from cyclopts import Parameter
 from PIL import Image
 
-from lrtl.datasets.folder import Folder, annotation_warnings
+from lrtl.datasets import folder_rules
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
 from lrtl.datasets.registry import DATASETS, scored_sequences
 from lrtl.evaluate.crf import scores_after_crf
@@ -131,12 +131,12 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
     sequence = Sequence.open(folder)
     if not sequence.annotated:
         raise ValueError(f"{folder} has no ground truth to score against; leave it out")
-    for warning in annotation_warnings(folder):
+    for warning in folder_rules.annotation_warnings(folder):
         print(warning)
     checked_masks(masks, sequence)
     store = ComponentStore.open(components) if components else None
     size, last = sequence.size, len(sequence.frames) - 1
-    counts, rows, found = DATASETS.get(sequence.dataset, Folder).counts, [], set()
+    counts, rows, found = DATASETS.get(sequence.dataset, folder_rules).counts, [], set()
     for index, stem in enumerate(sequence.frames):
         ids = sequence.mask(index)
         if ids is None:

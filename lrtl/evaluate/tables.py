@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pandas as pd
 
-from lrtl.compat.scores import migrate_scores
 from lrtl.evaluate.metrics import difference_interval, statistics
 from lrtl.evaluate.protocols import with_paper_protocol, with_protocol_differences, with_reported
 from lrtl.evaluate.summary import write_summary
@@ -109,7 +108,11 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
     """
     measured, first = [], {}
     for path in scores:
-        rows = migrate_scores(read_csv(path, dtype=_NAMES), path)
+        rows = read_csv(path, dtype=_NAMES)
+        if "experiment" not in rows:
+            from lrtl.compat.scores import migrate_scores
+
+            rows = migrate_scores(rows, path)
         if missing := {*RUN, "J_oracle", "F"} - set(rows):
             remedy = f"score its masks again: `snakemake --cores 1 {path} --forcerun score`"
             if missing == {"J_oracle"}:

@@ -70,4 +70,5 @@ def _read(path: Path) -> tuple[str, list[str]]:
             imported += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
             imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
+    imported = [] if path == ROOT / REGISTRY else imported
     return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith("lrtl.")]

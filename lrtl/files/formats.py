@@ -6,7 +6,6 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-from lrtl.compat.records import migrate_store, unnumbered_format
 from lrtl.files.digests import digest_of, hash_values
 from lrtl.files.whole import sha256_of_folder
 
@@ -26,7 +25,7 @@ def check_format(record: Mapping[str, Any], path: Path) -> int:
         LaterFormatError: the version is later than `FORMAT`.
         ValueError: the version is not a positive integer.
     """
-    version = record["format"] if "format" in record else unnumbered_format(record)
+    version = record["format"] if "format" in record else _earlier().unnumbered_format(record)
     if type(version) is not int or version < 1:
         raise ValueError(f"{path} has the invalid format version {version!r}; restore the file")
     if version > FORMAT:
@@ -46,7 +45,21 @@ def without_release(record: Any) -> Any:
 
 def same_store(stored: Mapping[str, Any], wanted: Mapping[str, Any]) -> bool:
     """Tell whether a store's attributes are the wanted ones, whichever release wrote them."""
-    return without_release(migrate_store(dict(stored), dict(wanted))) == without_release(wanted)
+    if "format" not in stored:
+        stored = _earlier().migrate_store(dict(stored), dict(wanted))
+    return without_release(stored) == without_release(wanted)
+
+
+def migrate_run(settings: dict[str, Any]) -> dict[str, Any]:
+    """Return the settings of a run or a checkpoint in today's keys."""
+    return settings if "format" in settings else _earlier().migrate_run(settings)
+
+
+def _earlier() -> Any:
+    """Import the migrations, which only a record without a format version needs."""
+    from lrtl.compat import records
+
+    return records
 
 
 def store_attributes(store: Path) -> dict[str, Any]:

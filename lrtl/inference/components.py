@@ -9,10 +9,10 @@ from tqdm import tqdm
 
 from lrtl.datasets import layout
 from lrtl.machine.device import device
+from lrtl.machine.threads import on_cores
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.interface import Inputs
-from lrtl.postprocess.threads import on_cores
 from lrtl.settings.stages import NetworkConfig
 
 BATCH = 8

@@ -10,8 +10,7 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from torch import Tensor, nn
 
-from lrtl.compat.records import migrate_run
-from lrtl.files.formats import LaterFormatError, check_format
+from lrtl.files.formats import LaterFormatError, check_format, migrate_run
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
 from lrtl.models.interface import Inputs, Predict

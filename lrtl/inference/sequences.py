@@ -1,4 +1,4 @@
-"""The workflow's driver: post-process and link a prepared sequence, from stored inputs."""
+"""The workflow's driver: post-process a prepared sequence, from stored inputs."""
 
 import json
 import logging
@@ -6,40 +6,36 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
-from typing import Any, cast
+from typing import cast
 
 import numpy as np
 from pydantic import PositiveInt
 from tqdm import tqdm
 
 from lrtl.datasets import layout
-from lrtl.files.images import read_mask, write_mask
+from lrtl.files.images import write_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
+from lrtl.machine.threads import job_runner
 from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
-from lrtl.motion.points import Points, as_pixels
 from lrtl.motion.steps import steps_of
-from lrtl.motion.store import FlowStore, TrackStore
-from lrtl.motion.windows import rows_of
-from lrtl.objects.linking import ObjectLinker
+from lrtl.motion.store import FlowStore
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.crf import dense_crf
-from lrtl.postprocess.fixed_camera.stretches import index_stretches
-from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene, frames_of
+from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
-from lrtl.postprocess.threads import job_runner
 from lrtl.postprocess.window import Window
 from lrtl.proposer.proposals import FlowProposer
-from lrtl.settings.methods import PROPOSERS, network_entry
-from lrtl.settings.stages import MergeConfig, ObjectsConfig
+from lrtl.settings.methods import PROPOSERS, Method, network_entry
+from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
 
 WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
+INDEX_STRETCHES = Method("lrtl.postprocess.fixed_camera.stretches:index_stretches")
 
 
 def write_foreground(
@@ -137,7 +133,7 @@ def split_window(whole: Window, config: MergeConfig) -> Iterator[Window]:
     count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
     length = count if config.still else WINDOW_FRAMES
     if config.fixed_camera == "detect" and count > length + lookahead:
-        whole = replace(whole, numbers=range(count), stretches=index_stretches(whole.frames))
+        whole = replace(whole, numbers=range(count), stretches=INDEX_STRETCHES(whole.frames))
     for start in range(0, max(count - lookahead, 1), length):
         first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
         ahead = lookahead if end < count else 0
@@ -157,87 +153,3 @@ class Unread:
     def __getitem__(self, index: int | slice) -> np.ndarray:
         frames = range(self.length)[index]
         return self.read(frames) if isinstance(frames, range) else self[frames : frames + 1][0]
-
-
-def write_objects(
-    sequence: Path,
-    masks: Path,
-    tracks: Path,
-    out: Path,
-    config: ObjectsConfig,
-    components: Path | None = None,
-) -> None:
-    """Split a sequence's foreground into objects with stable ids, and write a PNG per frame.
-
-    The background is 0 and ids start at 1. `objects.json` beside the PNGs has the number of
-    `objects` and the temporal `stability` of the foreground.
-
-    Args:
-        sequence: the prepared sequence. Only its frames are used, not ground truth.
-        masks: the folder of the sequence's foreground masks.
-        tracks: the sequence's track store.
-        out: the folder to write, `results/objects/{dataset}/{experiment}/seed{seed}/{sequence}`.
-        config: what counts as an object.
-        components: the component store, if the network predicts the background and then one
-            component per object. The components of `dino_decoder` only help to separate objects.
-
-    Raises:
-        ValueError: a mask is missing, superfluous or of another size, or the tracks belong to
-            another sequence or do not reach `gap` frames back.
-    """
-    video, store = layout.Sequence.open(sequence), TrackStore.open(tracks)
-    count, size = len(video.frames), video.size
-    if store.attributes["frames"] != count:
-        raise ValueError(
-            f"{store.path} has {store.attributes['frames']} frames, {video.name} has {count}; "
-            "delete the store and run its rule again"
-        )
-    folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
-    predicted = ComponentStore.open(components) if components else None
-    is_cue = bool(predicted and network_entry(predicted.attributes.get("network")).hints_objects)
-    scene, tracked = _read_scene(folder)
-    fixed = frames_of(scene, "fixed_camera")
-    for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):
-        foreground, identities = read_mask(folder / f"{name}.png", size) > 0, None
-        if predicted and not is_cue:
-            soft = predicted.enlarged(name, size)[1:]
-            labels = dense_crf(video.frame(t), soft) if config.touching == "crf" else soft.argmax(0)
-            identities = labels.astype(np.uint8) + 1
-        points, own = read_points(store, t, config.gap, size), tracked[t] if tracked else None
-        frame = video.frame(t) if identities is None else None
-        cue = predicted.read(t) if predicted and is_cue else None
-        linker.add(
-            foreground,
-            points,
-            identities,
-            tracked=own,
-            fixed_camera=t in fixed,
-            frame=frame,
-            components=cue,
-        )
-    with whole_folder(out) as written:
-        summary = linker.save(written, video.frames, scene)
-    objects, stability = summary["objects"], summary["stability"]
-    logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
-
-
-def _read_scene(masks: Path) -> tuple[dict[str, Any], Packed]:
-    """Read the summary of the scene and the tracked objects; either may be empty."""
-    tracked = Packed()
-    if (masks / TRACKED_FILE).exists():
-        with np.load(masks / TRACKED_FILE) as files:
-            tracked.files = [*files.values()]
-    path = masks / SCENE_FILE
-    return json.loads(path.read_text("utf-8")) if path.exists() else {}, tracked
-
-
-def read_points(tracks: TrackStore, frame: int, gap: int, size: tuple[int, int]) -> Points:
-    """Read where the points of a frame of `size` were in up to `gap` earlier frames."""
-    positions, visible, window, _ = tracks.read(frame)
-    try:
-        rows = rows_of(window, np.arange(frame, max(frame - gap, 0) - 1, -1))
-    except ValueError as error:
-        remedy = "lower objects.gap or raise tracks.radius"
-        raise ValueError(f"{tracks.path}, frame {frame}: {error}; {remedy}") from error
-    stored = tracks.attributes["height"], tracks.attributes["width"]
-    return as_pixels(positions[rows], visible[rows], stored, size)

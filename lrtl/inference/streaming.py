@@ -16,16 +16,15 @@ import numpy as np
 
 from lrtl.inference.survey import Survey
 from lrtl.machine.system import release_memory
+from lrtl.machine.threads import PoolRunner
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.step import NeedsFlow
-from lrtl.postprocess.threads import PoolRunner
 from lrtl.postprocess.window import Mask
 from lrtl.proposer.inference import REACH
 from lrtl.proposer.proposals import FlowProposer, Proposal, as_window
-from lrtl.proposer.single_frame import propose_at
 from lrtl.settings.stages import FlowConfig, MergeConfig
 
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
@@ -154,7 +153,7 @@ class StreamingSegmenter:
                 as_window(held[:before], held[before:], start, end - done, runner),
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
-                propose_at=None if run.has_flow else partial(propose_at, self.proposer, runner),
+                propose_at=None if run.has_flow else partial(self.proposer.at, runner),
             )
             try:
                 masks = self.chain.postprocess(window, runner)

@@ -29,7 +29,7 @@ _RETIRED = {"robust_flow_loss": "robust_flow", "robust_track_loss": "robust_trac
 def __getattr__(name: str) -> Any:
     """Import a retired loss on first use, because it builds on this package."""
     if name in _RETIRED:
-        return resolve_name(f"lrtl.compat.retired.{_RETIRED[name]}:{name}")
+        return resolve_name(f"lrtl.retired.{_RETIRED[name]}:{name}")
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
 

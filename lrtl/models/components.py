@@ -2,12 +2,12 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Self, cast
+from pkgutil import resolve_name
+from typing import Self
 
 import cv2
 import numpy as np
 
-from lrtl.compat.components import LabelFolder, is_label_folder
 from lrtl.files.store import Store, fixed_point, quantise
 
 SCALE = 1 / 32767
@@ -25,7 +25,9 @@ class ComponentStore(Store):
     def open(cls, path: Path) -> Self:
         """Open a finished store, or a folder of indexed PNGs of format version 1."""
         path = Path(path)
-        return cast(Self, LabelFolder(path)) if is_label_folder(path) else super().open(path)
+        if not (path / "zarr.json").exists() and any(path.glob("*.png")):
+            return resolve_name("lrtl.retired.components:LabelFolder")(path)
+        return super().open(path)
 
     @classmethod
     def build(

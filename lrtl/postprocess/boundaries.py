@@ -30,7 +30,6 @@ from lrtl.models.boundary_net import (
 from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
-from lrtl.postprocess.sam import Sam
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, Runner, Window, key_frames
 from lrtl.settings.methods import SHIPPED
@@ -49,9 +48,6 @@ class BilinearBoundaries(Step):
     """Upsample the probabilities. The other boundary steps override `draw`."""
 
     needs_flow = False
-
-    def __init__(self, config: MergeConfig) -> None:
-        pass
 
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Give the window its masks."""
@@ -172,20 +168,3 @@ def _box_around(mask: np.ndarray) -> tuple[slice, ...]:
         )
         for side in bounding_box(mask)
     )
-
-
-class SamBoundaries(LearnedBoundaries):
-    """Redraw the masks of `LearnedBoundaries` with Segment Anything."""
-
-    needs_flow = True  # for masks that are good enough as prompts
-
-    def __init__(self, config: MergeConfig) -> None:
-        super().__init__(config)
-        self.sam = Sam(config.outlines, config.outline_weights)
-
-    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
-        """Yield the binary mask of each frame."""
-        for soft, frame in zip(super().draw(window, runner), window.frames, strict=False):
-            with runner.all_cores():
-                mask = runner.timed("sam", self.sam.redraw)(frame, soft > 0.5)
-            yield mask.astype(np.float32)

@@ -1,6 +1,6 @@
 """The post-processing chain, from small foreground probabilities to masks at the frames' size.
 
-`Chain` lists the steps. It has two drivers, which pass successive windows of a video:
+lrtl/settings/steps.py lists the steps. Two drivers pass successive windows of a video through them:
 `lrtl.inference.sequences` for the workflow, and `lrtl.inference.streaming` for a clip.
 """
 
@@ -10,17 +10,14 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.compat.steps import as_step
-from lrtl.postprocess.field_of_view import CutSurround, InsideField, Proposer
-from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
-from lrtl.postprocess.parallax import RemoveParallax
 from lrtl.postprocess.scene import match_colours
-from lrtl.postprocess.static_scene import RemoveStatic
 from lrtl.postprocess.step import Step, apply_steps
-from lrtl.postprocess.temporal import SmoothAndBlend
-from lrtl.postprocess.window import SERIAL, Mask, Runner, Window
-from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING
+from lrtl.postprocess.window import SERIAL, Mask, Proposer, Runner, Window
+from lrtl.settings.methods import OUTLINES, Method
 from lrtl.settings.stages import MergeConfig
+from lrtl.settings.steps import STEPS, Stage, enabled_steps
+
+ADAPTER = Method("lrtl.retired.steps:EarlierStep")  # for a step that is no `Step`
 
 
 class Masks(NamedTuple):
@@ -33,28 +30,14 @@ class Masks(NamedTuple):
     """The result of the static-scene check, if it ran; see `measure_motion`."""
 
 
-def motion_steps(config: MergeConfig, propose: Proposer) -> list[Step]:
-    """List the steps that correct the probabilities by motion."""
-    steps: list[Step] = [SmoothAndBlend(config)]
-    if config.prior_weights and config.features and config.refinement == "none":
-        from lrtl.postprocess.probe import ProbeProposals  # the default method needs no DINOv2
-
-        steps.insert(0, ProbeProposals(config))
-    if config.parallax == "background":
-        steps.append(RemoveParallax())
-    if config.field_of_view == "detect":
-        steps = [InsideField(steps, propose)]
-    if config.still:
-        steps.append(RemoveStatic(config))
-    return steps
-
-
-def mask_steps(config: MergeConfig, propose: Proposer) -> list[Step]:
-    """List the steps that refine the probabilities, draw the masks, and correct those."""
-    refinement = as_step(REFINEMENTS[config.refinement](config))
-    boundaries = as_step(OUTLINES[config.outlines](config), draws_masks=True)
-    steps = [refinement, boundaries, BackgroundSubtraction(config, propose, boundaries)]
-    steps += [CutSurround(), TRACKING[config.tracking](config)]
+def build_steps(config: MergeConfig, propose: Proposer, *stages: Stage) -> dict[str, Step]:
+    """Build the enabled steps of some stages, by name."""
+    steps: dict[str, Step] = {}
+    for name, method in enabled_steps(config).items():
+        if STEPS[name].stage in stages:
+            parts = {"config": config, "propose": propose, "inside": _of(steps, "inside"), **steps}
+            step = method(*(parts[part] for part in STEPS[name].takes))
+            steps[name] = step if isinstance(step, Step) else ADAPTER(step, name == "boundaries")
     return steps
 
 
@@ -70,50 +53,55 @@ class Chain:
     def __init__(
         self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False
     ) -> None:
-        self.config, self.unrefined_steps = config, list[Step]()
-        self.motion_steps, self.mask_steps = (
-            motion_steps(config, propose),
-            mask_steps(config, propose),
-        )
+        self.config, self.unrefined_steps = config, dict[str, Step]()
+        self.steps = build_steps(config, propose, "inside", "motion", "draw", "masks")
         if keep_unrefined and config.refinement != "none":
             # Running a pretrained network twice would double the cost, for a by-product.
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines
             plain = replace(config, refinement="none", outlines=outlines, tracking="none")
-            self.unrefined_steps = mask_steps(plain, propose)
+            self.unrefined_steps = build_steps(plain, propose, "draw", "masks")
 
     @property
     def needs_flow(self) -> bool:
         """Whether the settings need the flow of every frame, even where the camera stands."""
-        return any(step.needs_flow for step in self.mask_steps)
+        return "background" not in self.steps or any(s.needs_flow for s in self.steps.values())
 
     def postprocess(self, window: Window, runner: Runner = SERIAL) -> Masks:
         """Apply the steps to a window; see `Step` for the order of calls."""
+        steps = self.steps
         if window.propose_at:  # the background model draws the masks
-            return Masks(iter(apply_steps(self.mask_steps[2:], window, runner).masks), None, None)
+            return Masks(iter(apply_steps(_of(steps, "masks"), window, runner).masks), None, None)
         given = window.foreground[window.context :]
-        window = apply_steps(self.motion_steps, window, runner).crop(window.context, len(window))
+        early = _of(steps, "motion") if "field_of_view" in steps else _of(steps, "inside", "motion")
+        window = apply_steps(early, window, runner).crop(window.context, len(window))
         window, unrefined = replace(window, from_motion=window.foreground), None
-        if self.unrefined_steps:
-            unrefined = (m.soft for m in apply_steps(self.unrefined_steps, window, runner).masks)
+        if plain := self.unrefined_steps.values():
+            unrefined = (m.soft for m in apply_steps(plain, window, runner).masks)
         has_steps = self.config.steady > 0  # else the flow store may lack a gap of 1
         masks = (
             mask._replace(given=given[t], matched=match_colours(window, t) if has_steps else None)
-            for t, mask in enumerate(apply_steps(self.mask_steps, window, runner).masks)
+            for t, mask in enumerate(apply_steps(_of(steps, "draw", "masks"), window, runner).masks)
         )
         return Masks(masks, unrefined, window.motion)
 
     def state(self) -> list[Any]:
         """Return what the steps carry to the next window, as lists, dicts, scalars and arrays."""
-        return [state for step in self._stored_order() if (state := step.state()) is not None]
+        return [step.state() if step else {} for step in self._stored_order()]
 
     def restore(self, state: list[Any]) -> None:
         """Continue from a result of `state`."""
-        steps = [step for step in self._stored_order() if step.state() is not None]
-        for step, own in zip(steps, state, strict=True):
-            step.restore(own)
+        for step, own in zip(self._stored_order(), state, strict=True):
+            if step:
+                step.restore(own)
 
-    def _stored_order(self) -> list[Step]:
-        """List all steps in the order that interrupted recordings have stored."""
-        refinement, boundaries, background, *later = self.mask_steps
-        first = [boundaries, background, *self.unrefined_steps, refinement]
-        return [*first, *later, *self.motion_steps]
+    def _stored_order(self) -> list[Step | None]:
+        """List the steps with a state as recordings store them. None is a disabled background."""
+        own, plain, steps = dict(self.steps), dict(self.unrefined_steps), []
+        for some in filter(None, (own, plain)):
+            steps += [some.pop("boundaries"), some.pop("background", None)]
+        steps += [*plain.values(), *_of(own, "draw", "masks"), *_of(own, "inside", "motion")]
+        return [step for step in steps if step is None or step.state() is not None]
+
+
+def _of(steps: dict[str, Step], *stages: Stage) -> list[Step]:
+    return [step for name, step in steps.items() if STEPS[name].stage in stages]

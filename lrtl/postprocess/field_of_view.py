@@ -7,7 +7,7 @@ covers at least two corners. The frames are cropped to the visible part, and the
 smooth colours and the camera's flow.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 import cv2
@@ -18,12 +18,7 @@ from lrtl.masks.regions import bounding_box
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step, apply_steps
-from lrtl.postprocess.window import Mask, Runner, Window, spread_over
-
-# Computes the flow and the proposer's foreground of frames, as a window. The function that it is
-# given corrects each flow (2, h, w) first.
-Correction = Callable[[np.ndarray], np.ndarray]
-Proposer = Callable[[Sequence[np.ndarray], Runner, Correction | None], Window]
+from lrtl.postprocess.window import Mask, Proposer, Runner, Window, spread_over
 
 WORKING_AREA = 180 * 320  # pixels at which the field is found
 SAMPLES = 12  # frames that are compared
@@ -38,6 +33,8 @@ DIM = 0.3  # fraction of the scene's typical change, below which a vignette hide
 
 class InsideField(Step):
     """Apply other steps to the part of the frame that shows the scene."""
+
+    needs_flow = False
 
     def __init__(self, steps: list[Step], propose: Proposer) -> None:
         self.steps, self.propose = steps, propose

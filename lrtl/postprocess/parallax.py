@@ -34,6 +34,8 @@ logger = logging.getLogger(__name__)
 class RemoveParallax(Step):
     """The step that applies `remove_parallax`."""
 
+    needs_flow = False
+
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Replace the window's probabilities."""
         soft = remove_parallax(window.foreground, window.forward, window.backward)

@@ -5,6 +5,7 @@ with a grid of points and with the region itself. Unlike the other networks here
 masks that human annotators drew or checked.
 """
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,7 +22,10 @@ from lrtl.machine.packages import optional
 from lrtl.masks.regions import find_regions
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.inputs import RGB_MEAN, RGB_STD
+from lrtl.postprocess.boundaries import LearnedBoundaries
+from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.methods import OUTLINES
+from lrtl.settings.stages import MergeConfig
 
 SIDE, PROMPT_SIDE = 1024, 256  # pixels of the square input image and of a mask prompt
 MEAN, DEVIATION = np.array([RGB_MEAN, RGB_STD], np.float32)
@@ -129,3 +133,20 @@ def upsample_logits(logits: Tensor, size: tuple[int, int]) -> np.ndarray:
     height, width = scaled_size(size)
     square = F.interpolate(logits, (SIDE, SIDE), mode="bilinear")
     return F.interpolate(square[..., :height, :width], size, mode="bilinear")[0, 0].numpy()
+
+
+class SamBoundaries(LearnedBoundaries):
+    """Redraw the masks of `LearnedBoundaries` with Segment Anything."""
+
+    needs_flow = True  # for masks that are good enough as prompts
+
+    def __init__(self, config: MergeConfig) -> None:
+        super().__init__(config)
+        self.sam = Sam(config.outlines, config.outline_weights)
+
+    def draw(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
+        """Yield the binary mask of each frame."""
+        for soft, frame in zip(super().draw(window, runner), window.frames, strict=False):
+            with runner.all_cores():
+                mask = runner.timed("sam", self.sam.redraw)(frame, soft > 0.5)
+            yield mask.astype(np.float32)

@@ -21,28 +21,18 @@ class Step:
     needs_flow = True
     """If no step needs it, a long stretch of a fixed camera gets neither flow nor probabilities."""
 
+    def __init__(self, config: object = None) -> None:
+        pass
+
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Return the window with this step's result, and run heavy work through `runner`."""
-        raise NotImplementedError
+        return window
 
     def state(self) -> Any:
         """Return what the next window needs, as lists, dicts, scalars and arrays, if anything."""
 
     def restore(self, state: Any) -> None:
         """Continue from a result of `state`."""
-
-
-class Unchanged(Step):
-    """The step that is called `none` in the settings."""
-
-    needs_flow = False
-
-    def __init__(self, config: object) -> None:
-        pass
-
-    def __call__(self, window: Window, runner: Runner) -> Window:
-        """Return the window as it is."""
-        return window
 
 
 def apply_steps(steps: Iterable[Step], window: Window, runner: Runner) -> Window:

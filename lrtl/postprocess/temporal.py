@@ -32,6 +32,8 @@ class Carried(NamedTuple):
 class SmoothAndBlend(Step):
     """Smooth the probabilities over time, and blend them with the proposer's."""
 
+    needs_flow = False
+
     def __init__(self, config: MergeConfig) -> None:
         self.radius, self.weight = config.steady, config.proposed
 

@@ -1,15 +1,21 @@
-"""The input and output of post-processing steps, and a runner that executes their work."""
+"""The input and output of post-processing steps."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple, Self
 
 import numpy as np
 
+from lrtl.machine.runner import SERIAL as SERIAL
+from lrtl.machine.runner import Runner
+
 Pair = Sequence[np.ndarray]  # two consecutive frames (h, w, 3) uint8, at a reduced size
 # Computes the proposer's probabilities (h, w) for the frame at an index, from any thread.
 ProposeAt = Callable[[Sequence[np.ndarray], int], np.ndarray]
+# Computes the flow and the proposer's foreground of frames, as a window. The function that it is
+# given corrects each flow (2, h, w) first.
+Correction = Callable[[np.ndarray], np.ndarray]
+Proposer = Callable[[Sequence[np.ndarray], Runner, Correction | None], "Window"]
 
 
 class Stretch(NamedTuple):
@@ -121,26 +127,3 @@ def key_frames(count: int, stride: int, start: int) -> list[int]:
     [0, 2, 5, 7]
     """
     return sorted({0, *range(-start % stride, count, stride), count - 1})
-
-
-class Runner:
-    """Execute the work of steps in the calling thread. Streaming uses a thread pool instead."""
-
-    def timed(self, stage: str, function: Callable) -> Callable:
-        """Wrap a function so that its CPU time counts towards a stage."""
-        return function
-
-    def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
-        """Apply a thread-safe function to items lazily, and yield the results in order."""
-        return map(self.timed(stage, function), items)
-
-    def on_device(self, function: Callable) -> Callable:
-        """Wrap a function that runs a network, so that only few threads use a GPU."""
-        return function
-
-    def all_cores(self) -> AbstractContextManager:
-        """Let torch use every core inside a `with` block, for one large network."""
-        return nullcontext()
-
-
-SERIAL = Runner()

@@ -8,16 +8,14 @@ import torch
 from torch import Tensor, nn
 from tqdm import tqdm
 
-from lrtl.files.images import resize_frame
 from lrtl.files.on_demand import OnDemand
 from lrtl.machine.device import device
+from lrtl.machine.threads import job_runner, on_cores
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
 from lrtl.motion.reading import flow_around, steps_from
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess.threads import job_runner, on_cores
-from lrtl.proposer.gaps_input import DETAIL
-from lrtl.proposer.inference import REACH, Side, gather_motion, propose, propose_by_gaps
+from lrtl.proposer.inference import REACH, Side, picture_of, propose, propose_frame
 from lrtl.proposer.key_frames import KEY_STRIDE, propose_on_key_frames
 from lrtl.settings.stages import NetworkConfig
 
@@ -52,7 +50,7 @@ def predict_by_gaps(
 
     @lru_cache(maxsize=4 * REACH)
     def picture(t: int) -> np.ndarray:
-        return resize_frame(sequence.frame(t), (DETAIL * size[0], DETAIL * size[1]))
+        return picture_of(sequence.frame(t), size)
 
     def side(frame: int, way: int) -> Side:
         steps = steps_from(flow, frame, way * gap, size, REACH)
@@ -62,8 +60,9 @@ def predict_by_gaps(
         return steps_from(flow, t, way, size, 1)[0].flow
 
     def probabilities(t: int) -> np.ndarray:
-        seen = gather_motion(sequence.frame(t), picture(t), (side(t, 1), side(t, -1)))
-        return runner.on_device(propose_by_gaps)(model, seen)
+        return propose_frame(
+            model, runner, sequence.frame(t), picture(t), (side(t, 1), side(t, -1))
+        )
 
     with job_runner() as runner:
         if gap == 1 and frames:  # as in `lrtl segment`

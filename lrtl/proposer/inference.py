@@ -10,6 +10,8 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from lrtl.files.images import resize_frame
+from lrtl.machine.runner import Runner
 from lrtl.models.bundled import bundled_config, load_bundled
 from lrtl.models.inputs import input_size
 from lrtl.motion.neighbours import (
@@ -22,6 +24,7 @@ from lrtl.motion.neighbours import (
 from lrtl.proposer.blending import likely_parallax, missed_objects
 from lrtl.proposer.flow_unet import appearance_channels, proposer_input
 from lrtl.proposer.gaps_input import (
+    DETAIL,
     GAPS,
     Neighbour,
     distant_neighbour,
@@ -44,16 +47,31 @@ class Side(NamedTuple):
     pictures: Sequence[np.ndarray]  # (2h, 2w, 3) uint8
 
 
-class MotionInputs(NamedTuple):
-    """The inputs of both proposers for one frame."""
-
-    by_gaps: np.ndarray  # from `gaps_input`
-    one_gap: np.ndarray  # from `proposer_input`
-
-
 def load_bundled_proposer() -> tuple[nn.Module, NetworkConfig]:
     """Load the proposer of `lrtl segment` for inference."""
     return load_bundled(BUNDLED_RUN)
+
+
+def picture_of(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Resize a frame to the picture that is compared for probabilities of a size (h, w)."""
+    return resize_frame(frame, (DETAIL * size[0], DETAIL * size[1]))
+
+
+def propose_frame(
+    model: nn.Module,
+    runner: Runner,
+    frame: np.ndarray,
+    picture: np.ndarray,
+    sides: tuple[Side, Side],
+    correct: Callable[[np.ndarray], np.ndarray] | None = None,
+) -> np.ndarray:
+    """Predict a frame's probabilities (h, w). Callers differ only in how they get its `sides`."""
+    by_gaps = compare_sides(picture, *sides, correct)
+    ahead, behind = (side.steps[:MAX_REPEATS] for side in sides)
+    size = input_size(bundled_config(ONE_GAP_RUN), frame.shape[:2])
+    flows = np.stack([smaller_flow(flow, size) for flow in flow_either_way(ahead, behind, size)])
+    one_gap = proposer_input(flows, appearance_channels(frame, size))
+    return runner.on_device(propose_by_gaps)(model, by_gaps, one_gap)
 
 
 def compare_sides(
@@ -86,32 +104,18 @@ def compare_sides(
     return gaps_input(picture, *map(neighbours, (ahead, behind), counts))
 
 
-def gather_motion(
-    frame: np.ndarray,
-    picture: np.ndarray,
-    sides: tuple[Side, Side],
-    correct: Callable[[np.ndarray], np.ndarray] | None = None,
-) -> MotionInputs:
-    """Build both proposers' inputs for a frame (H, W, 3) uint8; see `compare_sides`."""
-    by_gaps = compare_sides(picture, *sides, correct)
-    ahead, behind = (side.steps[:MAX_REPEATS] for side in sides)
-    size = input_size(bundled_config(ONE_GAP_RUN), frame.shape[:2])
-    flows = np.stack([smaller_flow(flow, size) for flow in flow_either_way(ahead, behind, size)])
-    return MotionInputs(by_gaps, proposer_input(flows, appearance_channels(frame, size)))
-
-
 @torch.inference_mode()
-def propose_by_gaps(model: nn.Module, seen: MotionInputs) -> np.ndarray:
+def propose_by_gaps(model: nn.Module, by_gaps: np.ndarray, one_gap: np.ndarray) -> np.ndarray:
     """Predict foreground probabilities (h, w) with a `GapsNet` and the bundled one-gap proposer."""
     where = next(model.parameters()).device
 
     def run(network: nn.Module, inputs: np.ndarray) -> np.ndarray:
         return network(torch.from_numpy(inputs)[None].to(where))[0].softmax(0)[1].cpu().numpy()
 
-    soft = run(model, seen.by_gaps.transpose(2, 0, 1))
-    other = cv2.resize(run(_one_gap_proposer(where), seen.one_gap), soft.shape[::-1])
-    more = missed_objects(soft, other, flow_advantage(seen.by_gaps))
-    less = likely_parallax(soft, other, *nearest_speeds(seen.by_gaps))
+    soft = run(model, by_gaps.transpose(2, 0, 1))
+    other = cv2.resize(run(_one_gap_proposer(where), one_gap), soft.shape[::-1])
+    more = missed_objects(soft, other, flow_advantage(by_gaps))
+    less = likely_parallax(soft, other, *nearest_speeds(by_gaps))
     return (soft + more - less).astype(np.float32)
 
 

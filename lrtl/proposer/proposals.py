@@ -8,22 +8,22 @@ from itertools import chain, islice, pairwise
 from threading import local
 from typing import Any, NamedTuple
 
+import cv2
 import numpy as np
 from torch import nn
 
 from lrtl.files.images import resize_frame, with_aspect
+from lrtl.files.on_demand import OnDemand
 from lrtl.models.inputs import input_size
-from lrtl.motion.neighbours import FlowStep, summarise_step
+from lrtl.motion.neighbours import MAX_REPEATS, MIN_MOTION, FlowStep, summarise_step
 from lrtl.motion.points import Points, track_back
-from lrtl.postprocess.field_of_view import Correction
-from lrtl.postprocess.window import Runner, Window
-from lrtl.proposer.gaps_input import DETAIL
+from lrtl.postprocess.window import Correction, Runner, Window
 from lrtl.proposer.inference import (
     REACH,
     Side,
-    gather_motion,
     load_bundled_proposer,
-    propose_by_gaps,
+    picture_of,
+    propose_frame,
 )
 from lrtl.proposer.key_frames import propose_on_key_frames
 from lrtl.settings.methods import ESTIMATORS
@@ -69,7 +69,7 @@ class Estimator(local):
 
     def encode(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray, Any]:
         """Return a frame, its picture, and its encoding, which the flow to and from it shares."""
-        picture = resize_frame(frame, (DETAIL * self.small[0], DETAIL * self.small[1]))
+        picture = picture_of(frame, self.small)
         reduced = picture if picture.shape[:2] == self.size else resize_frame(frame, self.size)
         return frame, picture, self.estimator.encode(reduced)
 
@@ -105,6 +105,33 @@ class FlowProposer:
         """Return the window of a whole clip."""
         return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0, runner)
 
+    def at(self, runner: Runner, frames: Sequence[np.ndarray], t: int) -> np.ndarray:
+        """Predict the probabilities (h, w) of one frame of a scene, from two flows only."""
+        estimator = self._estimator(frames[t].shape[:2], None)
+        ways = [_without_repeats(frames, t, way) for way in (1, -1)]
+
+        def picture(index: int) -> np.ndarray:
+            return picture_of(frames[index], estimator.small)
+
+        def estimate(indices: list[int]) -> np.ndarray:
+            own, *others = (estimator.encode(frames[n])[2] for n in (t, *indices))
+            return estimator.estimator.flow([own] * len(others), others)
+
+        def side(way: range) -> Side:
+            if not way:
+                return Side([], [])
+            step = summarise_step(one := next(flows), -one, estimator.small)
+            return Side([step._replace(same_scene=True)] * len(way), OnDemand(picture, way))
+
+        run = runner.on_device(estimate) if ESTIMATORS[self.flow.estimator].weights else estimate
+        flows = iter(run([way[0] for way in ways if way] or [t]))
+        sides = side(ways[0]), side(ways[1])
+        return propose_frame(self.proposer[0], runner, frames[t], picture(t), sides)
+
+    def _estimator(self, size: tuple[int, int], correct: Correction | None) -> Estimator:
+        flow = replace(self.flow, size=with_aspect(self.flow.size, size, FLOW_MULTIPLE))
+        return Estimator(flow, input_size(self.proposer[1], size), correct)
+
     def stream(
         self,
         frames: Iterator[np.ndarray],
@@ -124,11 +151,8 @@ class FlowProposer:
             raise ValueError("at least two frames are needed")
         size, frames = first[0].shape[:2], chain(iter(first), frames)
         del first  # large frames must not outlive their window
-        model, network = self.proposer
-        flow_size = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
-        small = input_size(network, size)
-        estimator = Estimator(replace(self.flow, size=flow_size), small, correct)
-        encode, pair, predict = estimator.encode, estimator.pair, runner.on_device(propose_by_gaps)
+        model, estimator = self.proposer[0], self._estimator(size, correct)
+        encode, pair, flow_size = estimator.encode, estimator.pair, estimator.size
         if ESTIMATORS[self.flow.estimator].weights:
             encode, pair = runner.on_device(encode), runner.on_device(pair)
         pairs = runner.map("flow", pair, pairwise(runner.map("flow", encode, frames)))
@@ -138,8 +162,8 @@ class FlowProposer:
             ahead = Side([one.forward for one in later], [one.pictures[1] for one in later])
             behind = Side([one.backward for one in earlier], [one.pictures[0] for one in earlier])
             picture = later[0].pictures[0] if later else earlier[0].pictures[1]
-            gather = partial(gather_motion, frame, picture, (ahead, behind), correct)
-            propose = cache(lambda: predict(model, gather()))
+            sides = ahead, behind
+            propose = cache(partial(propose_frame, model, runner, frame, picture, sides, correct))
             nearest = [one.flow for one in ahead.steps[:1]] + [
                 -one.flow for one in behind.steps[:1]
             ]
@@ -171,6 +195,14 @@ def as_window(
         context=len(before),
         lookahead=lookahead,
     )
+
+
+def _without_repeats(frames: Sequence[np.ndarray], t: int, way: int) -> range:
+    """List up to `REACH` frames on one side of frame `t`, after any that are copies of it."""
+    near = range(len(frames))[t::way][1 : REACH + 1]
+    changes = [cv2.norm(frames[t][::4], frames[n][::4], cv2.NORM_L2) for n in near[:MAX_REPEATS]]
+    moved = (n for n, change in enumerate(changes) if change >= MIN_MOTION * max(changes) / 2)
+    return near[next(moved, 0) :]
 
 
 def _around(

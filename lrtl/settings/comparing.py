@@ -4,8 +4,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import MISSING, fields
 from typing import Any
 
-from lrtl.compat.records import migrate_run
-from lrtl.files.formats import same_store, without_release
+from lrtl.files.formats import migrate_run, same_store, without_release
 from lrtl.settings.stages import OF_FLOW, PACE, SECTIONS
 
 Record = Mapping[str, Any]

@@ -82,7 +82,7 @@ _COTRACKER, _TAPIR = (
 # gives a `Tracker` of lrtl/motion/windows.py.
 TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
-    "multi_flow": Method("lrtl.compat.retired.multi_flow:MultiFlow.open"),
+    "multi_flow": Method("lrtl.retired.multi_flow:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
@@ -126,9 +126,7 @@ _refiner = partial(
 # (B, 3, H, W) in 0..255 to logits of the components (B, K, H, W), which may be smaller in training.
 NETWORKS: dict[str, Network | Method] = {
     "unet": Method("lrtl.models.unet:build_unet"),
-    "unet_dino": Network(
-        "lrtl.compat.retired.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64
-    ),
+    "unet_dino": Network("lrtl.retired.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
     "dino_decoder": _on_features("lrtl.models.dino_decoder:DinoDecoder"),
     "flow_unet": _proposer(
         "lrtl.proposer.flow_unet:build_flow_unet",
@@ -185,7 +183,7 @@ def network_entry(name: str | None) -> Network:
     entry = NETWORKS.get(name or "", Method(""))
     if isinstance(entry, Method) and name in (*SEE_FLOW, *REFINE):
         kind = _proposer if name in SEE_FLOW else _refiner
-        return kind(*entry, predict="lrtl.compat.networks:predict")
+        return kind(*entry, predict="lrtl.retired.networks:predict")
     return Network(*entry)
 
 
@@ -214,11 +212,11 @@ PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' feature
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.
 REFINEMENTS = {
-    "none": Method("lrtl.postprocess.step:Unchanged"),
+    "none": Method("lrtl.postprocess.step:Step"),
     "probe": Method("lrtl.postprocess.probe:Probe", "dinov2_small.safetensors"),
 }
 
-_SAM = "lrtl.postprocess.boundaries:SamBoundaries"
+_SAM = "lrtl.postprocess.sam:SamBoundaries"
 
 # Boundary steps, built from a MergeConfig; see lrtl/postprocess/boundaries.py.
 OUTLINES = {
@@ -233,7 +231,7 @@ OUTLINES = {
 
 # Steps that follow each object, built from a MergeConfig; see lrtl/postprocess/sam2/step.py.
 TRACKING = {
-    "none": Method("lrtl.postprocess.step:Unchanged"),
+    "none": Method("lrtl.postprocess.step:Step"),
     "sam2": Method("lrtl.postprocess.sam2.step:Sam2Tracking", "sam2.1_hiera_tiny.safetensors"),
 }
 # By the settings that name them.

@@ -12,7 +12,7 @@ from typing import Any
 from snakemake.io import expand, local
 
 from lrtl.datasets.clips import EXCERPT_MARK
-from lrtl.datasets.listing import LayoutError
+from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import (

@@ -31,7 +31,7 @@ RULES = {
     "components": "lrtl.commands.components:write_components",
     "merge": "lrtl.inference.sequences:write_foreground",
     "foreground": "lrtl.masks.shares:write_shares",
-    "objects": "lrtl.inference.sequences:write_objects",
+    "objects": "lrtl.inference.objects:write_objects",
     "speed": "lrtl.evaluate.speed:measure_speed",
     "score-objects": "lrtl.evaluate.objects:score_objects",
     "score-selection": "lrtl.evaluate.selection:score_selection",

@@ -2,16 +2,12 @@
 
 from collections.abc import Callable
 
-import torch
 from torch import Tensor
 
-from lrtl.compat.retired.robust_flow import near_boundaries
 from lrtl.losses import (
     flow_loss,
     perspective_loss,
     reconstruction_loss,
-    robust_flow_loss,
-    robust_track_loss,
     smoothness_loss,
     target_loss,
     track_flow_loss,
@@ -19,10 +15,13 @@ from lrtl.losses import (
 )
 from lrtl.losses.flow import equalise_flow
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
+from lrtl.settings.methods import Method
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
 RAMP_START = 0.001  # of the smoothness loss's weight, the released code's
+ROBUST_FLOW = Method("lrtl.retired.robust_flow:robust_flow_term")
+ROBUST_TRACKS = Method("lrtl.retired.robust_tracks:robust_track_loss")
 
 
 def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step: int = 0) -> dict:
@@ -45,7 +44,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         values = [flow_loss(masks, flow, losses.flow_model, losses.flow_loss) for flow in flows]
         terms["flow"] = losses.flow_weight, sum(values) / len(values)
     if losses.robust_flow_weight:
-        value = robust_flow_loss(masks, batch["flow"], _trust(batch, losses), losses.dropped_pairs)
+        value = ROBUST_FLOW(masks, batch, losses)
         terms["robust_flow"] = losses.robust_flow_weight, value
     if losses.trajectory_weight:
         value = matrices * _of_tracks(trajectory_loss, masks, ranked, losses.rank, use)
@@ -63,7 +62,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         value = _of_tracks(track_flow_loss, masks, batch, losses.flow_model, use)
         terms["track_flow"] = losses.track_flow_weight, value
     if losses.robust_track_weight:
-        value = _of_tracks(robust_track_loss, masks, batch, use, reads=(*TRACKS, "valid"))
+        value = _of_tracks(ROBUST_TRACKS, masks, batch, use, reads=(*TRACKS, "valid"))
         terms["robust_track"] = losses.robust_track_weight, value
     if losses.target_weight:
         left = max(1 - step / losses.target_fade, 0) if losses.target_fade else 1
@@ -86,16 +85,6 @@ def _prepared(batch: dict[str, Tensor], losses: LossConfig) -> tuple[dict, dict]
 def smoothness_ramp(step: int, steps: int) -> float:
     """Share of the smoothness loss's weight: rising linearly from `RAMP_START` to 1 in `steps`."""
     return RAMP_START + (1 - RAMP_START) * min(step / steps, 1) if steps else 1.0
-
-
-def _trust(batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    """What each pixel (B, H, W) of a batch's flow counts."""
-    trust = torch.ones_like(batch["flow"][:, 0])
-    if losses.trust_inconsistent < 1:
-        trust *= torch.where(batch["consistent"], 1, losses.trust_inconsistent)
-    if losses.trust_interior < 1:
-        trust *= torch.where(near_boundaries(batch["flow"]), 1, losses.trust_interior)
-    return trust
 
 
 def _of_tracks(

@@ -14,9 +14,8 @@ from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
-from lrtl.compat.records import migrate_run
 from lrtl.datasets.layout import Sequence
-from lrtl.files.formats import FORMAT, data_digest
+from lrtl.files.formats import FORMAT, data_digest, migrate_run
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss

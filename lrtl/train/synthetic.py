@@ -6,10 +6,9 @@ from pkgutil import resolve_name
 import torch
 
 import lrtl
-from lrtl.compat.networks import task_part
 from lrtl.files.formats import FORMAT
 from lrtl.models.interface import Batch, Task
-from lrtl.settings.methods import NETWORKS, network_entry
+from lrtl.settings.methods import NETWORKS, Method, network_entry
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.settings.types import require
 from lrtl.train.loop import fit, stop_at_sigterm
@@ -65,4 +64,4 @@ class _Tasks(dict[str, Task]):
 
 
 TASKS = _Tasks()
-__getattr__ = task_part
+__getattr__ = Method("lrtl.retired.networks:task_part")

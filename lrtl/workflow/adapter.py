@@ -28,7 +28,7 @@ import snakemake
 from snakemake.exceptions import InputFunctionException, WorkflowError
 
 from lrtl.compat.commands import upgrade_rule_names
-from lrtl.datasets.listing import LayoutError
+from lrtl.datasets.folder_rules import LayoutError
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
 from lrtl.settings.overridden import Keys, warn_of_overridden

@@ -13,8 +13,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from lrtl.compat.records import migrate_run
-from lrtl.datasets.folder import FRAMES, folder_changes
+from lrtl.datasets.folder_rules import FRAMES
 from lrtl.datasets.layout import frames_sha256
 from lrtl.files.digests import digest_of
 from lrtl.files.formats import (
@@ -23,6 +22,7 @@ from lrtl.files.formats import (
     check_format,
     data_digest,
     fingerprint,
+    migrate_run,
     store_attributes,
 )
 from lrtl.files.sources import recorded_sha256
@@ -170,6 +170,8 @@ def _command_changes(job: Job, before: LastRun | None) -> list[str]:
 def _sequence_changes(record: Record, command: Command, _planned: Planned) -> list[str]:
     source, changed = record["source"], []
     if FRAMES in source:
+        from lrtl.datasets.folder import folder_changes
+
         folders = map(Path, command.flags["archive"])
         return folder_changes(source, *folders, prepared=Path(command.value("out")))
     for archive in filter(Path.exists, map(Path, command.flags.get("archive", []))):

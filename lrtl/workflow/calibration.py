@@ -14,10 +14,10 @@ import numpy as np
 import torch
 
 from lrtl.machine.precision import autocast, resolve_precision
+from lrtl.machine.threads import ONE_THREAD
 from lrtl.models.dino import Block
 from lrtl.models.feature_encoder import attend
 from lrtl.motion.estimators.raft import Raft
-from lrtl.postprocess.threads import ONE_THREAD
 from lrtl.workflow.jobs import Command
 
 # Of each workload in float32, on one core of an AMD EPYC with AVX2.

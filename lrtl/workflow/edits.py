@@ -1,11 +1,14 @@
 """The source code that a job runs."""
 
+from dataclasses import fields
+from types import SimpleNamespace
 from typing import Any
 
 from lrtl.datasets.registry import DATASETS
-from lrtl.datasets.video_folder import open_folder
 from lrtl.files.code import code_of
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, RIGID, TRACKERS, network_entry
+from lrtl.settings.stages import MergeConfig
+from lrtl.settings.steps import enabled_steps
 from lrtl.settings.subcommands import FUNCTIONS
 from lrtl.workflow.jobs import Job
 
@@ -20,15 +23,24 @@ def modules_of(job: Job) -> tuple[str, ...]:
     flags = () if command.verb == "score" else METHODS  # it only writes down the network's name
     methods = [METHODS[flag].get(command.value(flag)) for flag in flags]
     functions = [FUNCTIONS[command.verb], *(method.code for method in methods if method)]
+    if command.verb == "merge":
+        flags = {key.name: _unless_zero(command.value(key.name)) for key in fields(MergeConfig)}
+        functions += [step.code for step in enabled_steps(SimpleNamespace(**flags)).values()]
+    if any(_unless_zero(command.value(f"robust_{kind}_weight")) for kind in ("flow", "track")):
+        functions.append("lrtl.retired.robust_flow")
     if command.verb == "train-synthetic":
         functions.append(network_entry(command.value("network")).task or "")
     if command.verb in ("components", "speed"):  # only the run that they load names its network
         functions += sorted({network_entry(name).predict or "" for name in NETWORKS})
     modules = [function.partition(":")[0] for function in functions if function]
     if (dataset := command.value("dataset")) and dataset not in RIGID:
-        reader = DATASETS[dataset].__name__ if dataset in DATASETS else open_folder.__module__
+        reader = DATASETS[dataset].__name__ if dataset in DATASETS else "lrtl.datasets.video_folder"
         modules.append(reader)
     return tuple(modules)
+
+
+def _unless_zero(value: str) -> str:
+    return value if value.strip("0.") else ""
 
 
 def code_of_job(job: Job) -> dict[str, Any]:

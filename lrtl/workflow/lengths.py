@@ -6,11 +6,8 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from lrtl.datasets import clips
-from lrtl.datasets.folder import Folder
-from lrtl.datasets.listing import frames_in
+from lrtl.datasets import clips, folder_rules
 from lrtl.datasets.registry import DATASETS
-from lrtl.media.videos import video_length
 from lrtl.workflow.jobs import Job
 
 MAX_NAMED = 3  # sequences in a message
@@ -22,6 +19,9 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
     for job in jobs:
         dataset, source = job.command.value("dataset"), Path(job.command.value("archive"))
         if job.command.verb == "prepare" and dataset not in DATASETS:
+            from lrtl.datasets.listing import frames_in
+            from lrtl.media.videos import video_length
+
             with suppress(OSError, ValueError):  # the job itself reports this
                 count = len(frames_in(source)) if source.is_dir() else video_length(source)
                 lengths[dataset][job.command.value("sequence")] = count
@@ -35,7 +35,7 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
 
 def count_frames(job: Job, folder: Path) -> int:
     """Count the frames of a job's sequences. An unknown length is its dataset's average."""
-    average = DATASETS.get(job.wildcards.get("dataset", ""), Folder).LENGTH
+    average = DATASETS.get(job.wildcards.get("dataset", ""), folder_rules).LENGTH
     return sum(_length(job, folder, name) or average for name in _sequences(job))
 
 
@@ -49,8 +49,9 @@ def describe_guesses(jobs: Iterable[Job], folder: Path) -> list[str]:
     lines = []
     for dataset, names in unknown.items():
         more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
+        length = DATASETS.get(dataset, folder_rules).LENGTH
         lines.append(
-            f"The plan assumes {DATASETS.get(dataset, Folder).LENGTH} frames for each sequence of "
+            f"The plan assumes {length} frames for each sequence of "
             f"{dataset} whose length is not known yet: {', '.join(names[:MAX_NAMED])}{more}."
         )
     if any(name and dataset not in DATASETS for dataset, name in named):

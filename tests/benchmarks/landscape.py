@@ -8,7 +8,6 @@ from tempfile import TemporaryDirectory
 import pandas as pd
 import torch
 
-from lrtl.compat.retired.multi_flow import MultiFlow
 from lrtl.datasets import sprites
 from lrtl.evaluate.partitions import compare_partitions
 from lrtl.motion.flow import estimate_flow
@@ -17,6 +16,7 @@ from lrtl.motion.reading import read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.trackers.chained import ChainedFlow
 from lrtl.motion.windows import reflected_window
+from lrtl.retired.multi_flow import MultiFlow
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
 from tests.small import LOSSES, SAMPLES

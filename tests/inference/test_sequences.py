@@ -18,6 +18,7 @@ from lrtl.inference import sequences
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.inference.sequences import write_foreground
+from lrtl.machine import threads
 from lrtl.masks import foreground
 from lrtl.masks.affinity import appearance_affinity, evidence, motion_affinity
 from lrtl.masks.foreground import choose_alike, compare_motion, read_flows
@@ -27,7 +28,7 @@ from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess import boundaries, static_scene, temporal, threads
+from lrtl.postprocess import boundaries, static_scene, temporal
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE

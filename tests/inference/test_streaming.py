@@ -17,11 +17,11 @@ from lrtl.inference import streaming
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
 from lrtl.machine.clock import Clock
+from lrtl.machine.threads import open_pool
 from lrtl.models.components import ComponentStore
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess import temporal
-from lrtl.postprocess.threads import open_pool
-from lrtl.proposer import proposals
+from lrtl.proposer import inference, proposals
 from lrtl.proposer.gaps_input import CHANNELS
 from lrtl.proposer.inference import BUNDLED_RUN, load_bundled_proposer
 from lrtl.settings.resolve import resolve
@@ -167,11 +167,11 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
 
 @pytest.mark.parametrize(("kind", "most"), [("meta", 2), ("mps", 1)])
 def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
-    users, propose = set(), proposals.propose_by_gaps
-    monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
-    monkeypatch.setattr("lrtl.postprocess.threads._is_apple", lambda: kind == "mps")
+    users, propose = set(), inference.propose_by_gaps
+    monkeypatch.setattr("lrtl.machine.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.machine.threads._is_apple", lambda: kind == "mps")
     monkeypatch.setattr(
-        proposals, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
+        inference, "propose_by_gaps", lambda *a: users.add(get_ident()) or propose(*a)
     )
     assert masks_of(stream(frames[:12], cores=8)).any()
     assert 1 <= len(users) <= most
@@ -179,8 +179,8 @@ def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
 
 @pytest.mark.parametrize(("kind", "waits"), [("meta", False), ("mps", True)])
 def test_apple_s_gpu_runs_no_network_beside_a_large_one(monkeypatch, kind, waits):
-    monkeypatch.setattr("lrtl.postprocess.threads.device", lambda: torch.device(kind))
-    monkeypatch.setattr("lrtl.postprocess.threads._is_apple", lambda: kind == "mps")
+    monkeypatch.setattr("lrtl.machine.threads.device", lambda: torch.device(kind))
+    monkeypatch.setattr("lrtl.machine.threads._is_apple", lambda: kind == "mps")
     with open_pool(2, Clock()) as runner:
         with runner.all_cores():
             small = runner.pool.submit(runner.on_device(int), "7")

@@ -7,8 +7,8 @@ from scipy.fft import dct
 from sklearn.linear_model import Ridge
 from sklearn.preprocessing import PolynomialFeatures
 
-from lrtl.compat.retired.robust_tracks import relative_distance
 from lrtl.losses import robust_track_loss, trajectory_loss
+from lrtl.retired.robust_tracks import relative_distance
 
 STEPS, COUNT = 20, 800
 

@@ -6,8 +6,8 @@ import torch
 from sklearn.linear_model import LinearRegression
 from sklearn.preprocessing import PolynomialFeatures
 
-from lrtl.compat.retired.robust_flow import near_boundaries
 from lrtl.losses import robust_flow_loss
+from lrtl.retired.robust_flow import near_boundaries
 
 SIZE = (40, 60)
 

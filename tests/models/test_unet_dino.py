@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from lrtl.compat.retired.unet_dino import DinoUNet, build_unet_dino
+from lrtl.retired.unet_dino import DinoUNet, build_unet_dino
 from lrtl.settings.stages import NetworkConfig
 
 SIZE = (64, 128)

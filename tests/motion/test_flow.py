@@ -6,12 +6,12 @@ import torch
 
 from lrtl.datasets import demo
 from lrtl.datasets.layout import write_sequence
+from lrtl.machine.threads import ONE_THREAD
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.estimators.raft import Raft
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess.threads import ONE_THREAD
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import assert_same_bytes
 

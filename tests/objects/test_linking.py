@@ -12,8 +12,7 @@ from scipy.optimize import linear_sum_assignment
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, read_mask, write_mask
-from lrtl.inference import sequences
-from lrtl.inference.sequences import write_objects
+from lrtl.inference.objects import write_objects
 from lrtl.masks.regions import find_regions
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
@@ -247,7 +246,7 @@ def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
     """Here a stand-in, which finds one in either half of the frame."""
     sequence, folder = duet
     halves = np.broadcast_to(np.arange(sequence.size[1]) >= sequence.size[1] // 2, sequence.size)
-    monkeypatch.setattr(sequences, "dense_crf", lambda frame, shares: halves)
+    monkeypatch.setattr("lrtl.inference.objects.dense_crf", lambda frame, shares: halves)
     known = np.stack([sequence.mask(t) for t in range(HALF)]).astype(int)
     components = write_labels(tmp_path / "components.zarr", sequence.frames, known).path
     config = ObjectsConfig(smallest=0.002, gap=10, overlap=0.1, shortest=8, touching="crf")

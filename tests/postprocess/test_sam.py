@@ -9,10 +9,11 @@ from safetensors.torch import save_file
 
 import lrtl
 from lrtl.postprocess import sam
-from lrtl.postprocess.boundaries import LearnedBoundaries, SamBoundaries
+from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.sam import (
     SIDE,
     Sam,
+    SamBoundaries,
     image_input,
     mask_prompt,
     point_prompts,

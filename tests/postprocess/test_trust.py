@@ -7,7 +7,7 @@ import lrtl
 from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.fixed_camera.stretches import Reference
 from lrtl.postprocess.fixed_camera.trust import drop_untrusted, is_overlooked
-from lrtl.proposer.single_frame import propose_at
+from lrtl.proposer.proposals import FlowProposer
 from tests import scenes
 from tests.postprocess.test_fixed_camera import subtracted
 from tests.recordings import RED, record, yard
@@ -53,7 +53,7 @@ def test_a_slow_object_that_some_key_frames_miss_gets_flow(monkeypatch):
     with_flow = np.asarray(lrtl.segment(frames, cores=1).masks)
     monkeypatch.setattr("lrtl.inference.streaming.MIN_FLOWLESS_FRAMES", 10)
     monkeypatch.setattr(
-        "lrtl.inference.streaming.propose_at", lambda *given: propose_at(*given) * (given[-1] % 2)
+        FlowProposer, "at", lambda *given, at=FlowProposer.at: at(*given) * (given[-1] % 2)
     )
     assert with_flow.mean() > 0.1
     np.testing.assert_array_equal(lrtl.segment(frames, cores=1).masks, with_flow)

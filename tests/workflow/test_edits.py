@@ -55,7 +55,7 @@ def test_every_subcommand_of_a_rule_is_watched():
         ),
         ("components", ["inference/components.py", "proposer/inference.py"]),
         ("train-synthetic --network gaps_net", ["proposer/gaps_task.py", "proposer/gaps_net.py"]),
-        ("objects", ["inference/sequences.py", "objects/linking.py"]),
+        ("objects", ["inference/objects.py", "objects/linking.py"]),
         ("flow --estimator=dis", ["files/images.py", "datasets/layout.py", "files/store.py"]),
         ("prepare --dataset davis", ["datasets/registry.py", "datasets/davis.py"]),
         ("prepare --dataset demo", ["datasets/demo.py", "synthetic/render.py"]),

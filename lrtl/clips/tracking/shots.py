@@ -13,9 +13,9 @@ from tqdm import tqdm
 from lrtl.clips.summary import describe_bars
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal
+from lrtl.machine.threads import PoolRunner
 from lrtl.media.bars import NO_BARS
 from lrtl.motion.grids import resized_points
-from lrtl.postprocess.threads import PoolRunner
 from lrtl.tracker.fields import is_inside
 from lrtl.tracker.links import Links
 from lrtl.tracker.sources import LiveSource

@@ -10,7 +10,6 @@ import cv2
 import numpy as np
 
 from lrtl.masks.pixels import reduced_size
-from lrtl.postprocess.field_of_view import Proposer
 from lrtl.postprocess.fixed_camera.background import Background, find_swaying
 from lrtl.postprocess.fixed_camera.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
@@ -24,7 +23,7 @@ from lrtl.postprocess.fixed_camera.model import (
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
 from lrtl.postprocess.fixed_camera.trust import is_overlooked
 from lrtl.postprocess.step import NeedsFlow, Step
-from lrtl.postprocess.window import Mask, ProposeAt, Runner, Stretch, Window, spread_over
+from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
 
 UPDATE_FRAMES = 200  # after which the next window updates the model
@@ -50,10 +49,10 @@ class BackgroundSubtraction(Step):
         boundaries: the step that draws the motion masks, which a window without flow lacks.
     """
 
+    needs_flow = False
+
     def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
         self.propose, self.boundaries = propose, boundaries
-        self.is_enabled = config.fixed_camera == "detect"
-        self.needs_flow = not self.is_enabled
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
         self.min_overlap = unrefined if config.refinement == "none" else REFINED_OVERLAP
         self.model: Model | None = None
@@ -64,7 +63,7 @@ class BackgroundSubtraction(Step):
         """Replace the window's masks, unless its field of view is masked."""
         if window.start == 0 or window.field is not None:
             self.model = None
-        if window.field is not None or not self.is_enabled:
+        if window.field is not None:
             return window
         if window.propose_at:
             return replace(window, masks=self._without_flow(window, window.propose_at, runner))

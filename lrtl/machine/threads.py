@@ -20,7 +20,7 @@ from tqdm import tqdm
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
-from lrtl.postprocess.window import SERIAL, Runner
+from lrtl.machine.runner import SERIAL, Runner
 
 GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 

@@ -1,7 +1,6 @@
 """Components as format version 1 stored them: a folder with an indexed PNG per frame."""
 
 from pathlib import Path
-from pkgutil import resolve_name
 
 import numpy as np
 from PIL import Image
@@ -9,6 +8,7 @@ from PIL import Image
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.whole import checked, whole_folder
+from lrtl.models.components import ComponentStore
 
 
 class LabelFolder:
@@ -39,11 +39,6 @@ class LabelFolder:
         return np.stack([self.read(frame) for frame in frames])
 
 
-def is_label_folder(path: Path) -> bool:
-    """Tell such a folder from a Zarr store."""
-    return not (path / "zarr.json").exists() and any(path.glob("*.png"))
-
-
 def write_labels(components: Path, sequence: Path, out: Path) -> None:
     """Write the largest component of every pixel as an indexed PNG per frame.
 
@@ -52,7 +47,7 @@ def write_labels(components: Path, sequence: Path, out: Path) -> None:
         sequence: the prepared sequence.
         out: the folder to write.
     """
-    store = resolve_name("lrtl.models.components:ComponentStore").open(components)
+    store = ComponentStore.open(components)
     frames = Sequence.open(sequence)
     with whole_folder(out) as folder:
         for name in frames.frames:

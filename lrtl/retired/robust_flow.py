@@ -1,16 +1,17 @@
 """A flow loss for flow that is wrong in places. It is our addition.
 
 The published loss squares residuals, so that the fastest videos and the estimator's worst errors
-make most of its gradient. This one is `lrtl.compat.retired.robust_tracks` for a single dense step.
+make most of its gradient. This one is `lrtl.retired.robust_tracks` for a single dense step.
 """
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.compat.retired.robust_tracks import NOISE
 from lrtl.losses.flow import quadratic_basis, squared_residuals
 from lrtl.losses.shapes import check_shapes
+from lrtl.retired.robust_tracks import NOISE
+from lrtl.settings.stages import LossConfig
 
 STEEPEST = 0.05  # fraction of a flow's pixels that count as motion boundaries
 BAND = 0.05  # of the frame's height, either side of these
@@ -56,3 +57,13 @@ def near_boundaries(flow: Tensor) -> Tensor:
     steep = slopes > slopes.flatten(1).quantile(1 - STEEPEST, dim=1)[:, None, None]
     reach = round(BAND * flow.shape[2])
     return F.max_pool2d(steep.float(), 2 * reach + 1, 1, reach) > 0
+
+
+def robust_flow_term(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    """Compute the loss of a batch, with the weights that the settings give its pixels."""
+    trust = torch.ones_like(batch["flow"][:, 0])
+    if losses.trust_inconsistent < 1:
+        trust *= torch.where(batch["consistent"], 1, losses.trust_inconsistent)
+    if losses.trust_interior < 1:
+        trust *= torch.where(near_boundaries(batch["flow"]), 1, losses.trust_interior)
+    return robust_flow_loss(masks, batch["flow"], trust, losses.dropped_pairs)

@@ -27,8 +27,3 @@ class EarlierStep(Step):
     def restore(self, state: Any) -> None:
         """Continue from a result of `state`."""
         self.step.restore(state)
-
-
-def as_step(built: Any, draws_masks: bool = False) -> Step:
-    """Return a step as it is, or wrapped if it has an earlier signature."""
-    return built if isinstance(built, Step) else EarlierStep(built, draws_masks)

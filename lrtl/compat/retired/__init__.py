@@ -1,1 +1,0 @@
-"""Methods that gained nothing. They stay because a release offered them."""

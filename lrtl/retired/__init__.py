@@ -1,0 +1,1 @@
+"""Methods and interfaces that only earlier releases recommended. Tables reach them by name."""

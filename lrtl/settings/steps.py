@@ -1,0 +1,68 @@
+"""The post-processing steps by name, in the order in which they run.
+
+A step's code is imported only if the settings enable it; see lrtl/postprocess/chain.py.
+"""
+
+from collections.abc import Callable, Mapping
+from typing import Any, Literal, NamedTuple
+
+from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING, Method
+
+# `motion` steps correct the probabilities of a window with its context, and `inside` steps do so
+# within a masked field of view. `draw` steps turn them into masks, which `masks` steps correct.
+Stage = Literal["inside", "motion", "draw", "masks"]
+
+
+class Entry(NamedTuple):
+    """When a step runs, and how it is built."""
+
+    stage: Stage
+    code: str | Mapping[str, Method]
+    """Its module:class, or a table of methods."""
+    when: Callable[[Any], Any]
+    """Maps a `MergeConfig` to whether the step runs, or to a key of that table."""
+    takes: tuple[str, ...] = ("config",)
+    """Its arguments, among `config`, `propose`, `inside` and the names of earlier steps."""
+
+
+STEPS = {
+    "probe_proposals": Entry(
+        "inside",
+        "lrtl.postprocess.probe:ProbeProposals",
+        lambda c: c.prior_weights and c.features and c.refinement == "none",
+    ),
+    "smoothing": Entry(
+        "inside", "lrtl.postprocess.temporal:SmoothAndBlend", lambda c: c.steady or c.proposed
+    ),
+    "parallax": Entry(
+        "inside", "lrtl.postprocess.parallax:RemoveParallax", lambda c: c.parallax == "background"
+    ),
+    "field_of_view": Entry(
+        "motion",
+        "lrtl.postprocess.field_of_view:InsideField",
+        lambda c: c.field_of_view == "detect",
+        takes=("inside", "propose"),
+    ),
+    "still": Entry("motion", "lrtl.postprocess.static_scene:RemoveStatic", lambda c: c.still),
+    "refinement": Entry("draw", REFINEMENTS, lambda c: c.refinement),
+    "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
+    "background": Entry(
+        "masks",
+        "lrtl.postprocess.fixed_camera.step:BackgroundSubtraction",
+        lambda c: c.fixed_camera == "detect",
+        takes=("config", "propose", "boundaries"),
+    ),
+    "surround": Entry(
+        "masks", "lrtl.postprocess.field_of_view:CutSurround", lambda c: c.field_of_view == "detect"
+    ),
+    "tracking": Entry("masks", TRACKING, lambda c: c.tracking),
+}
+
+
+def enabled_steps(config: Any) -> dict[str, Method]:
+    """List the steps that a `MergeConfig` enables."""
+    return {
+        name: Method(entry.code) if isinstance(entry.code, str) else entry.code[chosen]
+        for name, entry in STEPS.items()
+        if (chosen := entry.when(config)) and chosen != "none"
+    }
