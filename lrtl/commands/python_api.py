@@ -247,7 +247,3 @@ def _is_foreground(soft: np.ndarray) -> np.ndarray:
 
 def _as_share(soft: np.ndarray) -> np.ndarray:
     return soft / np.float32(255)
-
-
-def _is_marked(mask: np.ndarray) -> np.ndarray:
-    return mask > 0

@@ -35,7 +35,7 @@ from lrtl.settings.stages import MergeConfig
 logger = logging.getLogger(__name__)
 
 WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
-INDEX_STRETCHES = Method("lrtl.postprocess.fixed_camera.stretches:index_stretches")
+FIND_STRETCHES = Method("lrtl.postprocess.fixed_camera.stretches:find_stretches")
 
 
 def write_foreground(
@@ -133,7 +133,7 @@ def split_window(whole: Window, config: MergeConfig) -> Iterator[Window]:
     count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
     length = count if config.still else WINDOW_FRAMES
     if config.fixed_camera == "detect" and count > length + lookahead:
-        whole = replace(whole, numbers=range(count), stretches=INDEX_STRETCHES(whole.frames))
+        whole = replace(whole, numbers=range(count), stretches=FIND_STRETCHES(whole.frames))
     for start in range(0, max(count - lookahead, 1), length):
         first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
         ahead = lookahead if end < count else 0

@@ -33,6 +33,7 @@ class Residuals(NamedTuple):
 
     ratios: np.ndarray  # (N,) their distances from it, in units of its noise
     is_near: np.ndarray  # (N,) bool, whether they clearly move like a near static object
+    distances: np.ndarray  # (N,) in pixels, as the root mean square of the coordinates
 
 
 def compare_with_background(
@@ -48,7 +49,8 @@ def compare_with_background(
     """
     fitted = np.flatnonzero(background)
     if len(fitted) < MIN_FITTED:
-        return Residuals(np.full(len(background), np.nan), np.zeros_like(background))
+        unknown = np.full(len(background), np.nan)
+        return Residuals(unknown, np.zeros_like(background), unknown)
     fitted = fitted[:: 1 + len(fitted) // MAX_FITTED]
     x, y = tracks[0].astype(float) / side - 0.5
     basis = np.stack([np.ones_like(x), x, y, x * x, x * y, y * y], 1)
@@ -70,12 +72,27 @@ def compare_with_background(
         left = targets - known @ model
         direction = np.linalg.eigh((weights * left).T @ left)[1][:, -1]
         distances = unexplained(fitted)
-    ratios = unexplained(slice(None)) / noise()
-    is_near = _outruns(moves, basis @ model, fitted) if parallax else np.zeros_like(background)
-    return Residuals(ratios, is_near)
+    every = unexplained(slice(None))
+    is_near = (
+        _is_near_parallax(moves, basis @ model, fitted) if parallax else np.zeros_like(background)
+    )
+    return Residuals(every / noise(), is_near, every)
 
 
-def _outruns(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray) -> np.ndarray:
+def flow_residuals(foreground: np.ndarray, flow: np.ndarray) -> tuple[float, float]:
+    """Measure how far a flow (2, h, w) is from the background's motion, on a mask and outside it.
+
+    Both are root mean squares in the flow's pixels. An empty part has 0.
+    """
+    grid, inside = pixel_grid(foreground.shape), foreground.ravel()
+    tracks = np.stack([grid, grid + flow]).reshape(2, 2, -1)
+    fitted = ~inside | (np.count_nonzero(~inside) < MIN_FITTED)
+    squares = 2 * compare_with_background(tracks, fitted, inside.size**0.5).distances ** 2
+    own, rest = (float(squares @ part / max(part.sum(), 1)) ** 0.5 for part in (inside, ~inside))
+    return own, rest
+
+
+def _is_near_parallax(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray) -> np.ndarray:
     """Tell which displacements (N, D) are clearly a larger multiple of the camera's (N, D)."""
     left = moves - camera
     excess, distance = (left * camera).sum(1) / (np.square(camera).sum(1) + 1e-6), _lengths(left)
@@ -105,7 +122,7 @@ def motion_evidence(
         positions, visible = zip(*chain_flow(grid, flows, opposites), strict=True)
         tracks, seen = np.stack([grid, *positions]).reshape(-1, 2, soft.size), visible[-1].ravel()
         own = compare_with_background(tracks, background & seen, soft.size**0.5, MAX_PARALLAX)
-        least = np.fmin(least, np.where(seen, own, np.nan))
+        least = np.fmin(least, np.where(seen, own[:2], np.nan))
     ratios, is_near = np.nan_to_num(least).astype(np.float32).reshape(2, *soft.shape)
     lowest = np.float32(FIRST_RATIO)
     ratios = cv2.erode(ratios, halo).clip(lowest, CERTAIN_RATIO)

@@ -123,7 +123,9 @@ def continue_tracklets(
         (H, W) int32, the tracklet of each pixel of a region.
     """
     at, known = regions[points[1], points[0]] - 1, np.unique(owners[owners > 0])
-    shared = shared_areas(at, owners, areas, known)  # (R, n)
+    shared = np.zeros((len(areas), len(known)))  # pixels of each region from each tracklet
+    np.add.at(shared, (at[owners > 0], np.searchsorted(known, owners[owners > 0])), 1)
+    shared *= (areas / np.bincount(at, minlength=len(areas)).clip(1))[:, None]
     smaller = np.minimum(areas[:, None], [tracklets[number].area for number in known])
     shared[shared < config.overlap * smaller] = 0
     min_shared = min_area(config.smallest, areas, regions.size)
@@ -192,17 +194,6 @@ def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:
 
         rows, columns = linear_sum_assignment(weights, maximize=True)
     return sorted(pair for pair in zip(rows, columns, strict=True) if weights[pair])
-
-
-def shared_areas(
-    at: np.ndarray, owners: np.ndarray, areas: np.ndarray, known: np.ndarray
-) -> np.ndarray:
-    """Estimate from points how many pixels (R, n) of each region come from each tracklet."""
-    counts = np.zeros((len(areas), len(known)))
-    old = owners > 0
-    np.add.at(counts, (at[old], np.searchsorted(known, owners[old])), 1)
-    points = np.bincount(at, minlength=len(areas))
-    return counts * (areas / points.clip(1))[:, None]
 
 
 def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tracklet]) -> None:

@@ -50,7 +50,7 @@ def find_doubts(
         doubts.append("the objects move too far between frames for optical flow")
     is_missed = scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene)
     if is_missed or scene.get("retained", 1) < MIN_RETAINED:
-        doubts.append("most independent motion lies outside them, so an object may be missing")
+        doubts.append("most independent motion has no solid mask, so an object may be missing")
     if scene.get("pinned", 0) > MAX_PINNED:
         doubts.append("they stay in place while the camera moves, as a watermark or a caption does")
     if area > MAX_AREA:

@@ -6,6 +6,7 @@ from typing import Any
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import label
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.postprocess.window import Mask, Window
 
@@ -14,6 +15,7 @@ TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as 
 FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
 MEASURES = ("agreement", "continuity", "matched", "retained")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
+MAX_FRAGMENT = 0.05  # of a region of that mask; a smaller piece does not count as retaining it
 MATCH_EVERY = 8  # frames
 LIKE_COLOUR = 30  # largest difference in any channel, of 255
 
@@ -35,11 +37,8 @@ class Scene:
 
     def add(self, mask: Mask) -> None:
         """Add the next frame."""
-        for own in (self.spans[finding] for finding in FINDINGS if getattr(mask, finding)):
-            if own and own[-1][1] == self.count - 1:
-                own[-1][1] += 1
-            else:
-                own.append([self.count, self.count])
+        for finding in (name for name in FINDINGS if getattr(mask, name)):
+            self.spans[finding] = spans([self.count], self.spans[finding])
         self.count += 1
         if mask.given is None:
             return
@@ -50,7 +49,9 @@ class Scene:
             if other is not None:
                 self.overlaps[name] += np.count_nonzero([small & other, small | other], (1, 2))
         if given is not None and given.mean() > CLEAR_MOTION:
-            self.overlaps["retained"] += np.count_nonzero([small & given, given], (1, 2))
+            pieces, whole = (np.bincount(n.ravel())[n] for _, n in map(label, (small, given)))
+            covered = small & given & (pieces > MAX_FRAGMENT * whole)
+            self.overlaps["retained"] += np.count_nonzero([covered, given], (1, 2))
         self.previous = small
 
     def summary(self) -> dict[str, Any]:
@@ -83,13 +84,13 @@ def match_colours(window: Window, t: int) -> np.ndarray | None:
     return np.abs(now - reached).max(0) < LIKE_COLOUR
 
 
-def spans(frames: Iterable[int]) -> list[list[int]]:
-    """Join rising frame numbers to spans [first, last].
+def spans(frames: Iterable[int], earlier: Iterable[list[int]] = ()) -> list[list[int]]:
+    """Join rising frame numbers to spans [first, last], which continue earlier ones.
 
     >>> spans([0, 1, 2, 7])
     [[0, 2], [7, 7]]
     """
-    joined: list[list[int]] = []
+    joined = [*earlier]
     for frame in frames:
         if joined and joined[-1][1] == frame - 1:
             joined[-1][1] = frame

@@ -14,7 +14,6 @@ from lrtl.models.dino import DinoKeys
 from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.unet import UNet
 from lrtl.motion.estimators.raft import Raft
-from lrtl.postprocess.static_scene import background_residual
 from lrtl.refinement.coarse_corrector import CoarseCorrector
 from lrtl.refinement.label_propagation import Exemplars
 from lrtl.refinement.patch_features import Descriptors
@@ -83,7 +82,6 @@ def test_flow_stays_where_the_frames_are(small, budget):
 def test_affinities_stay_where_the_masks_are():
     masks, flow = rand(*MASKS), rand(2, 2, 24, 40)
     assert motion_affinity(masks, flow).device.type == "meta"
-    assert all(sizes.device.type == "meta" for sizes in background_residual(masks[:, 0], flow))
     assert appearance_affinity(masks, rand(2, 8, 6, 10), 1e-6).device.type == "meta"
 
 

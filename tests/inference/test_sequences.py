@@ -28,7 +28,7 @@ from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore
-from lrtl.postprocess import boundaries, static_scene, temporal
+from lrtl.postprocess import boundaries, temporal
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
@@ -163,7 +163,6 @@ def test_frames_that_are_read_some_at_a_time_make_the_same_masks(
     assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(whole, truth, strict=True))
     for block in (2, 5):  # the last frame, without flow, is beside another, or alone
         monkeypatch.setattr(foreground, "BLOCK", block)
-        monkeypatch.setattr(static_scene, "BATCH", block)
         again = merged(objects, short, flow_of_short, config, tmp_path / str(block))
         np.testing.assert_array_equal(again, whole)
 

@@ -5,7 +5,7 @@ import torch
 import torch.nn.functional as F
 
 from lrtl.masks.affinity import ALIKE, appearance_affinity, evidence
-from lrtl.postprocess.static_scene import background_residual
+from lrtl.motion.independence import flow_residuals
 
 
 def random_masks(frames: int, count: int) -> torch.Tensor:
@@ -54,6 +54,10 @@ def test_mass_and_order_of_components_do_not_matter():
     affinity, order = appearance_affinity(masks, keys, 1e-12), [2, 0, 3, 1]
     changed = appearance_affinity(1e-3 * masks[:, order], 5 * keys, 1e-12)
     torch.testing.assert_close(changed, affinity[:, order][:, :, order], atol=1e-6, rtol=1e-5)
+
+
+def background_residual(masks, flows):
+    return torch.tensor([*map(flow_residuals, masks.numpy() > 0, flows.numpy())]).T
 
 
 def test_departure_is_the_foregrounds_own_motion():

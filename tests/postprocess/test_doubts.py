@@ -47,6 +47,16 @@ def test_only_clear_motion_counts_as_retained_or_lost():
     assert scene.summary()["retained"] == 0.25
 
 
+@pytest.mark.parametrize(("spacing", "is_doubted"), [(4, True), (20, False)])
+def test_a_shattered_mask_is_doubted_although_it_covers_the_motion(spacing, is_doubted):
+    scene, motion = Scene(), np.pad(np.ones((40, 40), np.float32), 20)
+    mask = motion.copy()
+    mask[::spacing] = mask[:, ::spacing] = 0
+    for _ in range(10):
+        scene.add(Mask(mask, fixed_camera=True, given=motion))
+    assert bool(find_doubts(0.9, scene.summary(), 10, 0.2)) == is_doubted
+
+
 @pytest.mark.parametrize(("pan", "step"), [(0, 3), (3, 3), (0, 70), (25, 70)])
 def test_a_burst_is_called_doubtful_exactly_if_its_masks_are_wrong(pan, step, caplog):
     path = np.column_stack([80 + step * np.arange(3), np.full(3, 100)])

@@ -4,7 +4,6 @@ import pytest
 import torch
 
 from lrtl.postprocess.static_scene import (
-    background_residual,
     describe_motion,
     has_motion,
     keep_connected,
@@ -29,7 +28,7 @@ def flows(disc, frames: int, moving: int, step: float, noise: float) -> torch.Te
 
 
 def motion_and_frames(masks: torch.Tensor, flow: torch.Tensor, still: float) -> tuple:
-    return measure_motion(*background_residual(masks.float(), flow), still)
+    return measure_motion(masks.numpy(), flow.numpy(), still)
 
 
 def motion_of(*arguments) -> dict:
@@ -91,7 +90,7 @@ def test_what_stops_stays_and_what_was_never_there_goes(disc):
     frames[22] = False
     moving = torch.zeros(29, dtype=torch.bool)
     moving[10:18] = True
-    kept = keep_connected(frames, moving)
+    kept = torch.from_numpy(keep_connected(frames.numpy(), moving.numpy()))
     assert not kept[:9].any()
     for t in range(10, 30):
         expected = torch.roll(disc, min(t, 18) - 10, 1)
@@ -100,4 +99,4 @@ def test_what_stops_stays_and_what_was_never_there_goes(disc):
 
 def test_a_foreground_that_moves_throughout_is_kept(disc):
     frames = torch.stack([torch.roll(disc, t, 1) for t in range(12)])
-    torch.testing.assert_close(keep_connected(frames, torch.ones(11, dtype=torch.bool)), frames)
+    assert (keep_connected(frames.numpy(), torch.ones(11).bool().numpy()) == frames.numpy()).all()

@@ -7,8 +7,8 @@ import pytest
 
 from lrtl import __main__ as main
 from lrtl.commands.plan import dry_run
+from lrtl.machine import threads
 from lrtl.machine.clock import Clock
-from lrtl.postprocess import threads
 from tests.conftest import ROOT
 from tests.dry_runs import forked
 from tests.workflow.projects import add_sequence

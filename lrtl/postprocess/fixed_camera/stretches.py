@@ -5,7 +5,7 @@ a change to infrared ends the stretch. Objects, exposure and flashes do not.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import takewhile
 from typing import NamedTuple
@@ -215,26 +215,19 @@ class StretchFinder:
             self._compare(frame)
 
 
-def find_stretches(
-    frames: Iterable[np.ndarray], keep: Callable[[Stretch], Stretch] = lambda stretch: stretch
-) -> list[Stretch]:
-    """List the stretches of the frames (H, W, 3) uint8 of a shot, each passed through `keep`."""
-    stretches: list[Stretch] = []
-    finder = StretchFinder(lambda stretch: stretches.append(keep(stretch)))
-    for number, frame in enumerate(frames):
-        finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
-    finder.close()
-    return stretches
-
-
-def index_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
+def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
     """List the stretches of a shot. They hold no samples, but read them from the frames."""
 
     def read(first: int, end: int) -> list[Pair]:
         starts = (first + t for t in spread_over(end - first - 1, SAMPLES - 2))
         return [[reduce(frame, WORKING_AREA) for frame in frames[t : t + 2]] for t in starts]
 
-    return find_stretches(frames, lambda one: one._replace(samples=partial(read, *one[:2])))
+    found: list[Stretch] = []
+    finder = StretchFinder(lambda one: found.append(one._replace(samples=partial(read, *one[:2]))))
+    for number, frame in enumerate(frames):
+        finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
+    finder.close()
+    return found
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:
