@@ -11,6 +11,7 @@ from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
+from lrtl.masks.fitted import MAX_FRAMES, STRIDE, fit_foreground
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
 from lrtl.masks.static_regions import drop_static_regions, is_still_scene
 from lrtl.models.components import ComponentStore
@@ -40,13 +41,14 @@ def select_foreground(
     Trailing frames without an affinity follow the last decision. With proposals and stored
     features, static regions of the selected components are left out.
     """
-    decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
-    shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
-    chosen = ", ".join(shares)
-    logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
+    is_fitted = config.affinity == "fitted_proposals" and config.decision == "video"
+    if is_fitted and not network_entry(components.attributes.get("network")).is_pretrained:
+        combine = _fit_to_proposals(components, config)
+    else:
+        combine = _choose_union(components, sequence, flow, gap, config)
 
     def of_block(block: range) -> Tensor:
-        soft = _sum_of(components, block, decisions)
+        soft = combine(block)
         if _uses_salient_motion(components, config):
             motions = read_salient_motion(config, block, tuple(components.attributes["size"]))
             for t, motion in enumerate(motions.numpy()):
@@ -54,6 +56,30 @@ def select_foreground(
         return soft
 
     return lambda frames: torch.cat([*map(of_block, blocks(frames))])
+
+
+def _choose_union(
+    components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
+) -> Callable[[range], Tensor]:
+    decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
+    shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
+    chosen = ", ".join(shares)
+    logger.info("%s: foreground of %d decisions: %s", sequence.name, len(decisions), chosen)
+    return lambda frames: _sum_of(components, frames, decisions)
+
+
+def _fit_to_proposals(components: ComponentStore, config: MergeConfig) -> Callable[[range], Tensor]:
+    count, size = len(components.attributes["names"]), tuple(components.attributes["size"])
+    read = read_salient_motion if config.features else read_proposals
+    sample, grid = range(0, count, -(-count // MAX_FRAMES)), np.s_[..., ::STRIDE, ::STRIDE]
+    labels = read(config, sample, size)[grid] * (not _is_still(components, config))
+    foreground = fit_foreground(torch.from_numpy(components.read_frames(sample)[grid]), labels)
+    return lambda frames: foreground(torch.from_numpy(components.read_frames(frames)))
+
+
+def _is_still(components: ComponentStore, config: MergeConfig) -> bool:
+    frames, size = range(len(components.attributes["names"])), tuple(components.attributes["size"])
+    return is_still_scene(read_proposals(config, some, size).numpy() for some in blocks(frames))
 
 
 def blocks(frames: range) -> list[range]:
@@ -84,10 +110,9 @@ def decide(
             "%s: %d frames are too few for flow at the stored gaps", sequence.name, count
         )
         return np.zeros((1, said[0].shape[1]), bool)
-    if config.affinity == "gap_proposals" and _uses_salient_motion(components, config):
-        frames, size = blocks(range(len(sequence.frames))), tuple(components.attributes["size"])
-        if is_still_scene(read_proposals(config, some, size).numpy() for some in frames):
-            return np.zeros((1, said[0].shape[1]), bool)
+    sees_slow = PROPOSERS.get(config.affinity) == "gap_proposals"
+    if sees_slow and _uses_salient_motion(components, config) and _is_still(components, config):
+        return np.zeros((1, said[0].shape[1]), bool)
     if config.affinity in PROPOSERS:
         return like_proposals(*said, config.decision)
     if config.affinity == "attention":
@@ -246,5 +271,7 @@ def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> T
 
 def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
     """Weight the proposals (n, h, w) by attention, of which ripples and reflections get little."""
-    weights = read_salient(config, frames, size).clamp(min=UNATTENDED_WEIGHT[config.affinity])
+    weights = read_salient(config, frames, size).clamp(
+        min=UNATTENDED_WEIGHT[PROPOSERS[config.affinity]]
+    )
     return weights * read_proposals(config, frames, size)

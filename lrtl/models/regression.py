@@ -26,6 +26,14 @@ def regress(
     Returns:
         The logits (...) of `others` (..., D), or else those of the features in the labels' shape.
     """
+    fit = fit_logistic(features, labels, weights)
+    if others is None:
+        return (F.pad(features, (0, 1), value=1) @ fit).view_as(labels)
+    return others @ fit[:-1] + fit[-1]
+
+
+def fit_logistic(features: Tensor, labels: Tensor, weights: Tensor) -> Tensor:
+    """Return the D coefficients of `regress`, followed by its intercept."""
     x = F.pad(features, (0, 1), value=1)  # (N, D + 1), with an intercept that has no penalty
     ridge = F.pad(RIDGE * labels.mean().expand(features.shape[1]), (0, 1))
     weights, fit = weights.flatten() / weights.sum(), torch.zeros(len(ridge))
@@ -34,4 +42,4 @@ def regress(
         gradient = x.T @ (weights * (p - labels.flatten())) + ridge * fit
         hessian = (x.T * (weights * p * (1 - p))) @ x + ridge.diag()
         fit -= torch.linalg.solve(hessian, gradient)
-    return (x @ fit).view_as(labels) if others is None else others @ fit[:-1] + fit[-1]
+    return fit

@@ -201,13 +201,19 @@ AFFINITIES = {
     "motion": Method("lrtl.masks.foreground:by_motion"),
     "proposals": Method("lrtl.masks.foreground:by_proposals"),
     "gap_proposals": Method("lrtl.masks.foreground:by_proposals"),
+    "fitted_proposals": Method("lrtl.masks.foreground:by_proposals"),
     "attention": Method("lrtl.masks.foreground:by_attention"),
     "dino_vits8": Method(_FEATURES, "dino_deitsmall8_pretrain.pth"),
     "dino_vitb8": Method(_FEATURES, "dino_vitbase8_pretrain.pth"),
     "dinov2": Method("lrtl.masks.foreground:by_stored_features"),
     "colour": Method(_FEATURES),
 }
-PROPOSERS = ("proposals", "gap_proposals")  # affinities that read the experiment of their name
+# The affinities that read a proposer's components, and the experiment that predicts those.
+PROPOSERS = {
+    "proposals": "proposals",
+    "gap_proposals": "gap_proposals",
+    "fitted_proposals": "gap_proposals",
+}
 PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' features, and a substitute
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.

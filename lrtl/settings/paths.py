@@ -312,7 +312,7 @@ class Paths:
         """Input: `every` store of proposals a job merges by: its own, or of the first seed."""
 
         def of(wildcards: Any) -> list[str]:
-            if (proposer := self.settings(wildcards)["merge"]["affinity"]) not in PROPOSERS:
+            if not (proposer := PROPOSERS.get(self.settings(wildcards)["merge"]["affinity"])):
                 return []
             run = f"{proposer}/seed{first_seed(self.config, wildcards.dataset)}"
             if network_entry(self.architecture(wildcards)).is_pretrained:

@@ -183,8 +183,8 @@ def amount(job: Job, folder: Path = Path()) -> float:
             window = 2 * command.number("radius") + 1
             return share * count_frames(job, folder) * _points(command) * window / 1e6
         case "train":
-            is_unet = command.value("network").startswith("unet") and not job.uses_gpu
-            wider = max(command.number("width") / 16, 1) ** 2 if is_unet else 1
+            grows = command.value("network").startswith(("unet", "maskformer_dinov2"))
+            wider = max(command.number("width") / 16, 1) ** 2 if grows and not job.uses_gpu else 1
             return command.number("steps") * load(command) * wider
         case "train-synthetic" | "adapt":
             return command.number("steps")

@@ -1,0 +1,58 @@
+"""The regression from components to proposals."""
+
+import numpy as np
+import pytest
+import torch
+
+from lrtl.masks.fitted import fit_foreground
+from lrtl.models.components import ComponentStore
+from tests.conftest import merge_config, write_exact_flow, write_labels
+from tests.inference.test_sequences import merged
+
+
+def scene(contrast, side=12):
+    """An object in two components, water in a third, and proposals of its left two thirds."""
+    labels = torch.zeros(5, 40, 60, dtype=torch.long)
+    labels[:, 30:] = 3
+    labels[:, 6 : 6 + side, 12 : 12 + side] = 1
+    labels[:, 6 : 6 + side // 2, 12 : 12 + side] = 2
+    noise = 0.03 * torch.randn(5, 40, 60, 4, generator=torch.Generator().manual_seed(0))
+    soft = (contrast * (torch.eye(4)[labels] + noise)).softmax(3).movedim(3, 1)
+    truth = (labels == 1) | (labels == 2)
+    return soft, truth * (torch.arange(60) < 12 + 2 * side // 3) + 0.03 * (labels == 3), truth
+
+
+@pytest.mark.parametrize("contrast", [0.3, 3.0, 30.0])
+@pytest.mark.parametrize("confidence", [0.2, 1.0])
+@pytest.mark.parametrize("side", [6, 24])
+def test_the_whole_object_is_found_however_faint_it_is(contrast, confidence, side):
+    soft, proposals, truth = scene(contrast, side)
+    assert torch.equal(fit_foreground(soft, confidence * proposals)(soft) > 0.5, truth)
+
+
+@pytest.mark.parametrize("rows", [40, 400, 4000])
+def test_a_tiny_object_in_hard_components_does_not_make_the_fit_diverge(rows):
+    truth = torch.zeros(1, rows, 50, dtype=torch.bool)
+    truth[:, :3, :3] = True
+    soft = torch.stack([~truth, truth], 1).float()
+    assert torch.equal(fit_foreground(soft, 0.6 * truth)(soft) > 0.5, truth)
+
+
+@pytest.mark.parametrize(("contrast", "confidence"), [(0.0, 1.0), (3.0, 0.0)])
+def test_uniform_components_or_empty_proposals_give_no_foreground(contrast, confidence):
+    soft, proposals, _ = scene(contrast)
+    assert not fit_foreground(soft, confidence * proposals)(soft).any()
+
+
+@pytest.mark.parametrize("affinity", ["fitted_proposals", "gap_proposals"])
+def test_only_the_fit_merges_faint_components(affinity, short, tmp_path):
+    truth = np.stack([short.mask(t) > 0 for t in range(6)])
+    proposals = write_labels(tmp_path / "p.zarr", short.frames, truth.astype(int))
+    store = ComponentStore.build(tmp_path / "c.zarr", short.frames, 2, short.size, {})
+    for t, mask in enumerate(truth):
+        store.write(t, np.stack([0.8 - 0.2 * mask, 0.2 + 0.2 * mask]))
+    store.finish()
+    write_exact_flow("comet", tmp_path / "f.zarr", 6)
+    config = merge_config(affinity=affinity, proposals=proposals.path, outlines="components")
+    masks = merged(store, short, tmp_path / "f.zarr", config, tmp_path / "masks")
+    np.testing.assert_array_equal(masks > 0, truth & (affinity == "fitted_proposals"))
