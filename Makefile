@@ -50,7 +50,7 @@ lint: .venv/installed  ## style of Python and Snakemake files, types, imports
 	mkdocs build --strict --quiet
 
 bench: .venv/installed  ## speed and error figures into results/benchmarks.csv
-	python -m tests.benchmarks
+	python -m bench
 
 site: .venv/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
@@ -61,9 +61,9 @@ gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))gap_proposals/seed0/$(notdir $(clip)).png)
 	for clip in $(GALLERY); do python -c "import cv2, sys; cv2.imwrite(sys.argv[2], cv2.imread(sys.argv[1]), [1, 75])" \
 		results/pictures/$${clip%/*}/gap_proposals/seed0/$${clip#*/}.png docs/gallery/$${clip#*/}.jpg; done
-	python -m tests.benchmarks.footage gallery docs/gallery
+	python -m bench.footage gallery docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
-	python -m tests.benchmarks.readme results/readme docs/gallery/readme.jpg
+	python -m bench.readme results/readme docs/gallery/readme.jpg
 	lrtl track lrtl/datasets/data/box.mp4 -o results/readme_tracks
 	python -c "import av, numpy, PIL.Image; shown = [f.to_ndarray(format='rgb24') for f in av.open('results/readme_tracks/box_tracks.mp4').decode()]; \
 		PIL.Image.fromarray(numpy.hstack([shown[0], shown[len(shown) // 2], shown[-1]])).save('docs/gallery/tracks.jpg')"

@@ -29,7 +29,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
 from lrtl.machine.system import require_unix
 from lrtl.machine.timings import TIMINGS, timed_job
 from lrtl.settings.stages import SECTIONS
-from lrtl.settings.subcommands import PEOPLE, RULES
+from lrtl.settings.subcommands import RULES, USER_COMMANDS
 from lrtl.settings.types import explain
 
 LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
@@ -55,7 +55,7 @@ app = App(
 USERS, STEPS = Group("Subcommands", sort_key=0), Group("Steps that Snakemake calls", sort_key=1)
 OPTIONS = Group("Flags of every subcommand", sort_key=2)
 app["--help"].group = app["--version"].group = OPTIONS
-for place, (name, (function, text)) in enumerate(PEOPLE.items()):
+for place, (name, (function, text)) in enumerate(USER_COMMANDS.items()):
     app.command(function, name=name, help=text, group=USERS, sort_key=place)
 for place, (name, function) in enumerate(RULES.items()):
     app.command(function, name=name, help=WORKFLOW_STEPS.get(name), group=STEPS, sort_key=place)

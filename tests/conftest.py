@@ -35,7 +35,11 @@ from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
 from tests.models.published import PUBLISHED, K, as_released, dinov2, lrtl_checkpoint
 from tests.small import NETWORK
-from tests.tiers import pytest_collection_modifyitems, pytest_runtest_protocol  # noqa: F401
+from tests.tiers import (  # noqa: F401
+    pytest_collection_modifyitems,
+    pytest_runtest_protocol,
+    pytest_runtest_setup,
+)
 
 ROOT = Path(__file__).parents[1]
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")

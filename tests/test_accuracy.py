@@ -106,23 +106,27 @@ def assert_j_is_held(method, masks, folder):
     assert max(losses) <= CLIP_MARGIN and np.mean(losses) <= MEAN_MARGIN, report
 
 
+@pytest.mark.long
 def test_lrtl_segment(archive, tmp_path):
     unpack(archive, EXPECTED["segment"], FRAMES["segment"], tmp_path)
     assert_j_is_held("segment", by_command(tmp_path), tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_lrtl_segment_with_refinement(archive, tmp_path):
     unpack(archive, EXPECTED["refine"], FRAMES["refine"], tmp_path)
     assert_j_is_held("refine", by_command(tmp_path, "--refine"), tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_the_preset_laptop(archive, mirror, tmp_path):
     unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path)
     assert_j_is_held("laptop", by_workflow(tmp_path, "lrtl", mirror), tmp_path)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
     (clip,) = EXPECTED["lrtl"]
@@ -139,6 +143,7 @@ def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
     assert mean_j(one / "new" / clip, one / "truth" / clip) > 60
 
 
+@pytest.mark.long
 def test_the_experiment_segment_has_the_masks_of_the_command(archive, mirror, tmp_path):
     """The reported scores of `lrtl segment` are those of this experiment."""
     unpack(archive, [clip := "horsejump-low"], FRAMES["segment"], tmp_path)

@@ -8,7 +8,11 @@ import time
 import venv
 from pathlib import Path
 
+import pytest
+
 from tests.conftest import command_line
+
+pytestmark = pytest.mark.long
 
 KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place of `lrtl`
 ALONE = "paper_tables={gwm_table3: {rows: {GWM: gwm}}}"  # trained on DAVIS, not on others, too

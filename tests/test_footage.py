@@ -6,7 +6,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from tests.benchmarks.guard import falls, score_clip
+from bench.guard import falls, score_clip
 
 
 @pytest.mark.long

@@ -3,7 +3,11 @@
 import ast
 from pathlib import Path
 
+import pytest
+
 import lrtl
+
+pytestmark = pytest.mark.long
 
 ROOT = Path(lrtl.__file__).parent
 

@@ -16,6 +16,8 @@ import yaml
 from lrtl.datasets import davis
 from tests.conftest import snakemake
 
+pytestmark = pytest.mark.long
+
 STEPS = 36
 PRESET = {  # what takes longest, shorter
     "flow": {"updates": 4, "gaps": [-1, 1]},

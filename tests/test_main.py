@@ -12,7 +12,7 @@ import torch
 from cyclopts import CycloptsError
 
 from lrtl import __main__ as command_line
-from lrtl.__main__ import PEOPLE, RULES, THREADS, _as_path, app, parse
+from lrtl.__main__ import RULES, THREADS, USER_COMMANDS, _as_path, app, parse
 
 FLOW = ["--estimator", "dis", "--size", "180", "320", "--gaps", "-1", "1"]
 FLOW += ["--updates", "1", "--precision", "float32"]
@@ -82,6 +82,7 @@ def test_a_file_whose_name_begins_with_a_dash_is_no_flag(tmp_path, monkeypatch):
     assert "-X9P.mp4: frame 0 cannot be decoded" in run.stderr
 
 
+@pytest.mark.long
 def test_help_says_what_settings_and_arguments_are():
     for verb, texts in {
         "train": ("Weight of the trajectory loss, 1/px.", "Segments predicted per frame, K."),
@@ -93,22 +94,24 @@ def test_help_says_what_settings_and_arguments_are():
         assert all(text in said for text in texts)
 
 
-@pytest.mark.parametrize("verb", [*PEOPLE, *RULES])
+@pytest.mark.parametrize("verb", [*USER_COMMANDS, *RULES])
 def test_every_verb_is_there_and_says_what_it_does(verb):
     assert app[verb].help
     with pytest.raises(CycloptsError):
         parse([verb, "--no-such-flag=1"])
 
 
+@pytest.mark.long
 def test_the_help_begins_with_an_example_and_describes_every_subcommand():
     short, text = lrtl("--help").stdout, lrtl("--help-all").stdout
     assert "│ segment" in short and "--help-all" in short and "│ fetch" not in short
     places = [text.index(words) for words in ("segment clip.mp4", "│ segment", "│ fetch")]
     assert places == sorted(places) and "component-labels" not in text
-    for verb in (*PEOPLE, *RULES):
+    for verb in (*USER_COMMANDS, *RULES):
         assert re.search(rf"│ {verb} +[A-Z][\w-]+ ", text), verb
 
 
+@pytest.mark.long
 def test_a_wrong_flag_ends_with_status_2_and_a_line():
     for words in (["flw"], ["verify", "x", "--deep"], ["verify"]):
         run = lrtl(*words)
@@ -121,6 +124,7 @@ def test_an_argument_out_of_range_is_named():
         parse(["segment", "clip.mp4", "-o", "out", "--every", "0"])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("flag", [["--threads", "1"], ["--threads=1"]])
 def test_a_verb_computes_on_the_cores_that_it_is_given(flag):
     """What reads their number when it is imported, reads it there."""
@@ -147,6 +151,7 @@ def test_a_gpu_job_of_a_cluster_stops_at_once_without_a_gpu(monkeypatch, capsys)
     assert torch.__version__ in error and "LRTL_DEVICE=cpu" in error
 
 
+@pytest.mark.long
 def test_a_device_is_chosen_for_all_that_computes(comet, untrained, tmp_path):
     given = ("--weights", untrained, "--sequence", comet.folder, "--out", tmp_path / "store.zarr")
     run = lrtl("components", *given, "--device", "cuda:7")

@@ -37,6 +37,7 @@ def test_lrtl_takes_these_flags(command):
 
 
 # A report needs a run; tests/test_report.py makes one.
+@pytest.mark.long
 @pytest.mark.parametrize(
     "command", [line for line in LINES if line.startswith("snakemake ") and "--report" not in line]
 )

@@ -30,6 +30,7 @@ def jobs(output: str) -> set[str]:
     return {row[0] for row in rows if len(row) == 2 and row[1].isdigit()} - {"total"}
 
 
+@pytest.mark.long
 def test_a_dry_run_of_every_dataset(checkout):
     config = ["preset=cpu", "sequences=dog,birdfall,cars1,comet"]  # one of each dataset
     run = snakemake(checkout, "-n", "davis", "segtrackv2", "fbms59", "demo", config=config)
@@ -39,6 +40,7 @@ def test_a_dry_run_of_every_dataset(checkout):
         assert f"results/{dataset}_table.csv" in run.stdout
 
 
+@pytest.mark.long
 def test_merging_fetches_its_weights(checkout):
     looks = "&looks {affinity: proposals, steady: 5, outlines: appearance}"
     edit(checkout, looks, "&looks {affinity: dino_vits8, outlines: sam}")
@@ -50,6 +52,7 @@ def test_merging_fetches_its_weights(checkout):
     assert f"--outline-weights={folder}/sam_vit_huge.safetensors" in printed
 
 
+@pytest.mark.long
 def test_a_dry_run_over_backbones(checkout):
     """Their weights are fetched once and given to training and segmentation."""
     edit(checkout, ROWS, "davis: [unet, maskformer_swin]")
@@ -64,6 +67,7 @@ def test_a_dry_run_over_backbones(checkout):
 HOSTILE = "Tom & Co; $HOME 'x' \"y\" {z}"
 
 
+@pytest.mark.long
 def test_folders_of_any_name_are_searched(checkout, monkeypatch):
     """By jobs, with `lrtl` found beside the Python that runs Snakemake, and by plans."""
     (checkout / HOSTILE).mkdir()
@@ -79,6 +83,7 @@ def test_folders_of_any_name_are_searched(checkout, monkeypatch):
     assert dry.command.flags["source"] == [HOSTILE]
 
 
+@pytest.mark.long
 def test_another_folder_has_the_settings_of_the_checkout(checkout, tmp_path_factory):
     elsewhere = tmp_path_factory.mktemp("elsewhere")
     run = snakemake(checkout, f"--directory={elsewhere}", "-n", "demo")
@@ -89,6 +94,7 @@ def test_another_folder_has_the_settings_of_the_checkout(checkout, tmp_path_fact
     assert "config.split is 0, expected greater than 0" in run.stdout + run.stderr
 
 
+@pytest.mark.long
 def test_every_table_of_a_paper_resolves(checkout):
     config = ["preset=paper", "seeds=0", "sequences=dog,bear,birdfall,cars1,bear01,005a527edd"]
     run = snakemake(checkout, "-n", "tables", config=config)
@@ -107,12 +113,14 @@ def test_every_table_of_a_paper_resolves(checkout):
             assert f"results/tables/{name}.{suffix}" in run.stdout
 
 
+@pytest.mark.long
 def test_the_control_needs_no_download_and_no_learned_tracker(checkout):
     run = snakemake(checkout, "-n", "results/tables/control.csv", config=["paper_merge="])
     assert run.returncode == 0, run.stderr
     assert "rendered.zarr" in run.stdout and "fetch" not in jobs(run.stdout)
 
 
+@pytest.mark.long
 def test_a_table_of_single_sequences_has_those_of_its_own_rows(checkout):
     config = ["preset=cpu", "sequences=birdfall,bear,bear01", "paper_merge=", "stills=[ecssd]"]
     tables = "results/tables/gwm_table11.csv", "results/tables/gwm_table3.csv"
@@ -127,6 +135,7 @@ def test_a_table_of_single_sequences_has_those_of_its_own_rows(checkout):
     assert re.search(rf"--scores {scores} .*--out results/tables/gwm_table3.csv", run.stdout, re.S)
 
 
+@pytest.mark.long
 def test_a_network_is_trained_once_however_often_it_is_merged(checkout):
     edit(checkout, ROWS, "davis: [lrtl_frame, lrtl, lrtl_released_merge]")
     config = ["preset=cpu", "sequences=dog", "seeds=0,1"]
@@ -139,6 +148,7 @@ def test_a_network_is_trained_once_however_often_it_is_merged(checkout):
     assert run.stdout.count(store) == 3 * 3  # to merge, to draw and for shares
 
 
+@pytest.mark.long
 def test_an_experiment_is_trained_on_the_tracks_of_its_tracker(checkout):
     stores = {
         "lrtl": ("cotracker2", "cotracker2", 26),
@@ -162,6 +172,7 @@ def test_an_experiment_is_trained_on_the_tracks_of_its_tracker(checkout):
     assert found == {(store, tracker, str(radius)) for store, tracker, radius in stores.values()}
 
 
+@pytest.mark.long
 def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
     edit(checkout, ROWS, "davis: [proposals, probed, flow_only]")
     config = ["preset=paper", "sequences=dog"]
@@ -181,6 +192,7 @@ def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
     assert {"tracks", "objects", "landscape"} <= jobs(run.stdout), run.stderr
 
 
+@pytest.mark.long
 def test_a_dry_run_of_videos_with_exact_trajectories(checkout):
     targets = "movi_mini", "results/movi_table.csv", "results/pictures/movi_feasibility.png"
     edit(checkout, "    movi:\n", "    feasibility: {video: 7}\n    movi:\n")
@@ -202,6 +214,7 @@ onsuccess:
 """
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("limit", [[], ["--max-jobs-per-timespan=99/2s"]], ids=["usual", "asked"])
 def test_finished_jobs_leave_no_timers_unless_a_limit_is_asked_for(checkout, limit):
     with (checkout / "Snakefile").open("a") as snakefile:
@@ -211,6 +224,7 @@ def test_finished_jobs_leave_no_timers_unless_a_limit_is_asked_for(checkout, lim
     assert ("timers: 0" in run.stdout) == (not limit)
 
 
+@pytest.mark.long
 def test_an_unknown_experiment_is_named(checkout):
     edit(checkout, "demo: [proposals, lrtl]", "demo: [ours]")
     run = snakemake(checkout, "-n", "results/demo_table.csv")
@@ -218,6 +232,7 @@ def test_an_unknown_experiment_is_named(checkout):
     assert "ours" in run.stdout + run.stderr
 
 
+@pytest.mark.long
 def test_a_missing_archive_without_network(checkout, nowhere):
     (checkout / "mirror").mkdir()
     config = ["preset=cpu", "sequences=dog", "mirror=mirror"]
@@ -233,6 +248,7 @@ def test_a_missing_archive_without_network(checkout, nowhere):
     assert "mirror=FOLDER" in run.stdout + run.stderr
 
 
+@pytest.mark.long
 def test_a_job_that_failed_asks_for_more_memory(checkout):
     archive = checkout / "resources/archives/DAVIS-data.zip"
     archive.parent.mkdir(parents=True)
@@ -244,6 +260,7 @@ def test_a_job_that_failed_asks_for_more_memory(checkout):
     assert [int(amount) for amount in asked] == [1500, 3000, 4500]
 
 
+@pytest.mark.long
 def test_sequences_of_one_dataset_come_from_two_archives(checkout):
     (checkout / "mirror").mkdir()
     masks = {"cars3": colour(), "cars1": grey("cars1", 1, (1, 10, 19), box(2, 4))}

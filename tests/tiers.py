@@ -1,7 +1,7 @@
 """Sort the tests into tiers, as markers. CONTRIBUTING.md says which command runs which tier.
 
-A test is `long` if it has that marker, uses one of `LONG_FIXTURES`, or is listed in `long.txt`.
-Every long test is also in exactly one of the tiers `integration`, `faults` and `slurm`.
+A test is `long` if it has that marker. Every long test is also in exactly one of the tiers
+`integration`, `faults` and `slurm`.
 """
 
 import ipaddress
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).parent
-LONG_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
+SLOW_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
 TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
 # Files that take longest come first, so that all processes end together.
 LONGEST = (
@@ -20,28 +20,25 @@ LONGEST = (
 )
 
 
-def listed_as_long() -> set[str]:
-    """Read the files and `file::function` names in `long.txt`."""
-    lines = (TESTS / "long.txt").read_text().splitlines()
-    return {line for line in lines if line and not line.startswith("#")}
-
-
 @pytest.hookimpl(tryfirst=True)  # before -m selects by the markers
 def pytest_collection_modifyitems(items):
-    listed = listed_as_long()
     for item in items:
         if not item.path.is_relative_to(TESTS):
             continue
         file = item.path.relative_to(TESTS).as_posix()
-        fixtures = {*getattr(item, "fixturenames", ())}
-        names = {file, f"{file}::{getattr(item, 'originalname', item.name)}"}
-        if "mirror" in fixtures:
+        if "mirror" in getattr(item, "fixturenames", ()):
             item.add_marker("real_data")
-        if item.get_closest_marker("long") or names & listed or fixtures & LONG_FIXTURES:
-            item.add_marker("long")
+        if item.get_closest_marker("long"):
             item.add_marker(TIER_OF_FILE.get(file, "integration"))
     rank = {name: place for place, name in enumerate(LONGEST)}
     items.sort(key=lambda item: rank.get(item.path.name, len(rank)))
+
+
+def pytest_runtest_setup(item):
+    """Fail a unit test that asks for a slow fixture."""
+    slow = SLOW_FIXTURES & {*getattr(item, "fixturenames", ())}
+    if slow and not item.get_closest_marker("long"):
+        pytest.fail(f"a unit test uses {', '.join(sorted(slow))}; mark it as long")
 
 
 @pytest.hookimpl(wrapper=True)

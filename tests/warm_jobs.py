@@ -29,10 +29,10 @@ def serve(listener):
 
     import torch._dynamo  # noqa: F401  (optimisers import it)
 
-    from lrtl.__main__ import PEOPLE, RULES, THREADS
+    from lrtl.__main__ import RULES, THREADS, USER_COMMANDS
 
     os.environ.update(dict.fromkeys(THREADS, "1"))
-    for function in (*RULES.values(), PEOPLE["show"][0]):
+    for function in (*RULES.values(), USER_COMMANDS["show"][0]):
         pkgutil.resolve_name(function)
     gc.freeze()
     while True:

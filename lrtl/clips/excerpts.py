@@ -12,7 +12,7 @@ from lrtl.postprocess.window import spread_over
 
 EXCERPT_FRAMES = 50  # somewhat more than a window of the trajectory loss
 FINE_TUNING_FRAMES = 20  # for a network that starts from the bundled one
-FRAMES_PER_EXCERPT = 100  # of a shot
+FRAMES_PER_EXCERPT = 100  # a shot gets one excerpt per this many frames
 MAX_PER_SHOT, MAX_EXCERPTS = 8, 40
 THUMBNAIL_AREA = 90 * 160
 MIN_CHANGE, MIN_CHANGED_PIXELS = 16, 8  # grey levels and pixels, from which a thumbnail is active

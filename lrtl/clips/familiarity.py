@@ -24,9 +24,9 @@ from lrtl.settings.methods import REFINEMENTS
 from lrtl.settings.pretrained import KEY, PRETRAINED_WEIGHTS
 from lrtl.settings.stages import MergeConfig
 
-FRAMES = 3  # of an excerpt that are checked
+FRAMES = 3  # frames checked per excerpt
 AREA = 360 * 640  # pixels to which larger frames are reduced
-MAX_SHOTS = 8  # that are checked
+MAX_SHOTS = 8  # shots checked per call
 MIN_RECOGNISED = 0.45  # most people, animals and cars have 0.7 or more; boxes and cells 0.1 to 0.4
 
 logger = logging.getLogger(__name__)

@@ -16,9 +16,9 @@ from lrtl.media.contents import check_there
 MAX_ASPECT_ERROR = 0.01  # relative, beyond the rounding of the mask's sides
 FILL_SIDE = 64  # pixels along each side of the frame, at which the paint is computed
 BLACK = 16  # of 255
-MIN_PART = 0.02  # of the opaque pixels, that makes black or white a part of a drawing
-PAINT_TOLERANCE = 0.03  # of the brightest value, by which the pixels of one paint differ
-SOFT_EDGE = 0.03  # of the longer side, over which a brush may fade to half
+MIN_PART = 0.02  # black or white is part of a drawing if it has this share of opaque pixels
+PAINT_TOLERANCE = 0.03  # variation within one paint, relative to the brightest value
+SOFT_EDGE = 0.03  # width of a brush's soft edge, as a fraction of the longer side
 MAX_STRAY = 0.002  # fraction of an image that may be bright without being paint
 HOW = (
     "paint the region to leave out white and the rest black, or paint it on a transparent layer "

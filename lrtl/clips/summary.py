@@ -27,7 +27,7 @@ from lrtl.postprocess.scene import frames_of
 Summary = dict[str, Any]
 
 VIEWER = "index.html"
-MIN_BRIEF_FRAMES = 3  # with foreground that has no id, from which on the user is told
+MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."

@@ -25,7 +25,7 @@ from lrtl.media.paths import mask_file
 from lrtl.media.videos import VideoPixels
 from lrtl.objects.linking import OBJECTS_FILE
 
-FRAMES_AHEAD = 2  # that are drawn while the video is encoded
+FRAMES_AHEAD = 2  # frames drawn ahead of the video encoder
 
 
 class Encoded(NamedTuple):

@@ -30,9 +30,9 @@ from lrtl.settings.stages import FlowConfig, MergeConfig
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
 
 WINDOW_BYTES = 2**28  # of the frames, points and proposer's inputs in a window
-INPUT_BYTES = 2**19  # of the pictures and flows that a frame keeps for the proposer
+INPUT_BYTES = 2**19  # memory per frame for the proposer's pictures and flows
 LOOKAHEAD = NEARBY_FRAMES  # frames at the end of a window that begin the next one
-MIN_STEP = 32  # frames that a window finishes, however large they are
+MIN_STEP = 32  # minimum number of frames output per window
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
 MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch; in fewer, objects hide much of the scene
 MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory

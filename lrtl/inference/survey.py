@@ -24,7 +24,7 @@ from lrtl.postprocess.window import Stretch
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
 MIN_CHANGE, MAX_NOISE = 10, 18  # grey levels by which a pixel of a thumbnail changes
 NOISE_QUANTILE, NOISE_FACTOR = 0.9, 3  # between those, noise is this multiple of that quantile
-MIN_PIXELS = 2  # of a thumbnail that make a change
+MIN_PIXELS = 2  # a thumbnail has changed if this many pixels differ
 MIN_PAUSE = 4  # usual intervals between two frames; a variable rate has shorter ones
 
 

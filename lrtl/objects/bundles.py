@@ -13,10 +13,10 @@ import numpy as np
 from lrtl.motion.points import values_at
 from lrtl.objects.long_tracks import Tracks
 
-MAX_TRACKS = 1500  # that are clustered; time and memory grow with the square
+MAX_TRACKS = 1500  # tracks clustered per block; time and memory grow with the square
 MIN_LIFE = 3  # frames of such a track
 BUNDLES = 48
-SMOOTHED_FRAMES = 5  # over which velocities are averaged
+SMOOTHED_FRAMES = 5  # length of the moving average of velocities
 VELOCITY_WEIGHT = 15  # frames, after which a difference in velocity counts as a distance
 COLOUR_WEIGHT = 0.3  # cells for a unit of colour
 REGION_DISTANCE = 60  # cells that count for lying in different regions

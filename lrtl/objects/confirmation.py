@@ -7,8 +7,8 @@ from lrtl.motion.independence import HALO, MIN_SPAN, MOVING_RATIO
 from lrtl.motion.points import Points, values_at
 from lrtl.objects.long_tracks import cell_side, on_grid
 
-MISSED_RATIO = 15.0  # from which a point of the background moves; parallax reaches lower ones
-PINNED_SPEED = 0.05  # of the camera's; an object that is followed by hand moves more than this
+MISSED_RATIO = 15.0  # a background point with this ratio moves; parallax stays below it
+PINNED_SPEED = 0.05  # relative to the camera's speed; an object followed by hand moves more
 
 
 def count_moving(foreground: np.ndarray, points: np.ndarray, ratios: np.ndarray) -> np.ndarray:

@@ -21,19 +21,19 @@ from lrtl.settings.stages import ObjectsConfig
 # colours, for disjoint components, and without any of these.
 APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, COMPONENT_ODDS, PRIOR_ODDS = 1.6, 3.0, 3.4, 10.0, -8.5
 CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
-CLEAR_FRAMES = 3  # with such a gap
+CLEAR_FRAMES = 3  # two groups with that gap in this many frames are never merged
 CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached part
-STRIDE_FRAMES = 15  # over which shear is averaged, so that a limb's swing cancels out
+STRIDE_FRAMES = 15  # shear is averaged over this many frames, so a limb's swing cancels out
 MIN_SHEAR = 0.2  # less is no further evidence of one object
 FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
 STIFFNESS = 50  # square cells, which keep the rotation and scaling of a tiny group small
-MIN_SHOWN = 0.3  # of a group's most tracks; a frame with fewer counts less
+MIN_SHOWN = 0.3  # a frame counts less if it shows under this fraction of a group's tracks
 COLOUR_BINS = (16, 8, 8)  # widths, in the units of `Tracks.colours`
-END_FRAMES = 6  # over which the velocity is averaged where a group appears or disappears
+END_FRAMES = 6  # frames that give the velocity of a group that appears or disappears
 MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
-MAX_DETOUR = 1.0  # of a hidden object from its course, in square roots of its area
+MAX_DETOUR = 1.0  # an occluded object's deviation from its course, in square roots of its area
 MIN_LIKENESS = 0.4  # Bhattacharyya coefficient of its colours before and after
-COURSE_OVERLAP = 0.1  # for which such a course counts, even if the two shapes overlap less
+COURSE_OVERLAP = 0.1  # up to this `objects.overlap`, a matching course needs no overlap
 
 
 class End(NamedTuple):

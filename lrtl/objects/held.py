@@ -8,7 +8,7 @@ import numpy as np
 from lrtl.objects.labels import Labels
 from lrtl.objects.long_tracks import Tracks, on_grid
 
-MAX_COLOURS = 10_000  # of a foreground; in a larger one, neighbouring pixels share a colour
+MAX_COLOURS = 10_000  # colours stored per frame; beyond that, neighbouring pixels share one
 
 
 @dataclass

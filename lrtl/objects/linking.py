@@ -34,7 +34,7 @@ from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
 from lrtl.objects.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.objects.splitting import label_tracks, paint
 from lrtl.objects.stability import Stability
-from lrtl.objects.standing import FIXED_CAMERA_SMALLEST, continue_standing, worth_tracking
+from lrtl.objects.standing import FIXED_CAMERA_SMALLEST, link_with_fixed_camera, worth_tracking
 from lrtl.objects.tracklets import (
     Tracklet,
     continue_groups,
@@ -167,7 +167,7 @@ class ObjectLinker:
         if not predicts:
             self.predictor.bodies.clear()
         if one.fixed_camera:
-            labels = continue_standing(
+            labels = link_with_fixed_camera(
                 regions, painted, numbers, self.tracklets, self.predictor, frame, self.config
             )
         else:
@@ -194,7 +194,7 @@ class ObjectLinker:
     ) -> None:
         """Label the regions (H, W) of a fixed camera's frame that has no flow."""
         self.since_fixed, groups = 0, np.zeros((1, 1), np.int32)
-        labels = continue_standing(
+        labels = link_with_fixed_camera(
             regions, groups, {}, self.tracklets, self.predictor, frame, self.config
         )
         self._keep(labels, foreground)

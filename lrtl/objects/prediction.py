@@ -17,7 +17,7 @@ SMOOTHING = 0.5  # weight of the latest step in a velocity
 REACH = 1.5  # distance from a predicted shape at which a region may continue it, in its diameters
 EDGE = 2  # pixels from the edge of the frame within which an object touches it
 MIN_SPEED = 0.3  # pixels a frame; a slower object rests
-MIN_VISIBLE = 0.4  # of its largest area; an object at the edge that shows less is leaving
+MIN_VISIBLE = 0.4  # an object at the edge is leaving below this fraction of its largest area
 MAX_LINGERING = 0.15  # square roots of its area a frame, for an object that vanishes at once
 AREA_SMOOTHING = 0.05  # weight of the latest frame in the usual area
 LONG_PAUSE = 50  # hidden frames after which nothing is known about an object that was moving
@@ -25,7 +25,7 @@ MAX_RESTING = 32  # objects that are remembered where they disappeared at rest
 MAX_JITTER, MAX_SHRINKING = 3, 0.25  # of the box of a region in place: pixels, and of its sides
 PALETTE = 128  # colours that describe an object
 MAX_COLOUR_DISTANCE = 20  # grey levels from a region's typical colour to the nearest of those
-MAX_GROWTH = 4  # of a missed object's largest area
+MAX_GROWTH = 4  # a missed object may return with this multiple of its largest area
 
 
 @dataclass

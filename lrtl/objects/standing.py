@@ -25,7 +25,7 @@ def worth_tracking(regions: np.ndarray, areas: np.ndarray) -> np.ndarray:
     return regions * look_up(np.insert(areas >= MIN_TRACKED * regions.size, 0, False), regions)
 
 
-def continue_standing(
+def link_with_fixed_camera(
     regions: np.ndarray,
     groups: np.ndarray,
     numbers: dict[int, int],

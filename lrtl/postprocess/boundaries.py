@@ -37,7 +37,7 @@ from lrtl.settings.stages import MergeConfig
 
 BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
 WORKING_SIZE = (96, 168)  # the boundary network runs at this area, in the aspect of the frames
-FINE_SIZE = (160, 288)  # or at this one, for probabilities of at least `FINE_PIXELS`
+FINE_SIZE = (160, 288)  # its area for probabilities of at least `FINE_PIXELS`
 FINE_PIXELS = 25_000
 SEARCH_STRIDE = 8  # interval between full-frame passes of the network
 MIN_SOFT = 0.1  # probability from which a pixel belongs in the network's box

@@ -7,14 +7,14 @@ from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
 
 MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
-MIN_CONFIRMED = 0.5  # from which tracks vouch for masks with a lower agreement
+MIN_CONFIRMED = 0.5  # if tracks confirm this fraction of the masks, a low agreement is ignored
 MAX_MISSED = 0.5  # then more points move outside the masks than lie on them
 MIN_RETAINED, MAX_PINNED = 0.25, 0.5  # see `Scene.summary` and `count_pinned`
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
 MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame
 MIN_CONTINUITY = 0.15  # IoU of consecutive masks
-ENOUGH_FRAMES = 8  # for a background model that needs no flow
+ENOUGH_FRAMES = 8  # a background model of this many frames is trusted without flow
 MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part
 
 

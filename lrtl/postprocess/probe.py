@@ -39,8 +39,8 @@ from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
 
 KEY_STRIDE = 6  # frames from one key frame to the next
-DENSE_FRAMES = 24  # at a clip's start have twice the key frames, so that a short clip has enough
-MAX_FRAMES = 300  # that share a probe, which bounds memory
+DENSE_FRAMES = 24  # the first frames get twice the key frames, so that a short clip has enough
+MAX_FRAMES = 300  # frames per probe, which bounds memory
 MAX_STORED_FRAMES = 120  # the same with a feature store
 INPUT_SIZE = (336, 602)  # DINOv2 takes frames at this area, in their own aspect ratio
 ROUNDS = 10  # of self-training
@@ -50,13 +50,13 @@ MASK_EPS = 0.05  # masks are clipped this far from 0 and 1, which is a logit of 
 ATTENTION_SLOPE = 2.0  # logits per e-fold of attention
 TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's foreground
 MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
-PRIOR_PATCHES = 3.0  # with the video's mean attention, added to each frame's foreground
-MOVING_LOGIT = 3.0  # that long tracks add where they surely move independently
-STATIC_LOGIT = 9.0  # that they subtract where they move like a near static object
+PRIOR_PATCHES = 3.0  # pseudo-count that pulls a frame's attention towards the video's mean
+MOVING_LOGIT = 3.0  # bonus where long tracks move independently
+STATIC_LOGIT = 9.0  # penalty where they move like a near static object
 CONFIDENCE_POWER = 4  # the penalty is scaled by 1 - p^4, where p is the mask's probability
 OBJECT_LOGITS = (-1.5, 2.5)  # the range of the bundled network's logits that counts
 BLEND_EPS = 0.02  # keeps the logits of a segmenter and of the probe within 4
-MOVING_FRACTION = 0.2  # of a region, from which all of it counts as moving
+MOVING_FRACTION = 0.2  # a whole region counts as moving if this fraction of it moves
 
 
 class Patches(NamedTuple):

@@ -15,7 +15,7 @@ TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as 
 FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
 MEASURES = ("agreement", "continuity", "matched", "retained")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
-MAX_FRAGMENT = 0.05  # of a region of that mask; a smaller piece does not count as retaining it
+MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
 MATCH_EVERY = 8  # frames
 LIKE_COLOUR = 30  # largest difference in any channel, of 255
 

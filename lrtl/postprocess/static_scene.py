@@ -15,7 +15,7 @@ from lrtl.settings.stages import MergeConfig
 
 MOTION_FILE = "motion.json"  # the result of the check, beside the masks
 NOISE_FACTOR = 3  # panned walls reached 2.5, and DAVIS's training objects at least 3.4
-MIN_FRAMES = 4  # in which a foreground must move; half the frames of a clip shorter than 8
+MIN_FRAMES = 4  # a foreground must move in this many frames, or in half of a shorter clip
 MIN_OVERLAP = 0.5  # of a resting region with the foreground before or after it
 
 

@@ -24,10 +24,10 @@ from lrtl.proposer.gaps_input import (
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.synthetic.videos.scene import Video, draw_video
 
-SAMPLES = 12  # of a step
+SAMPLES = 12  # batch size
 POOL = 4000  # videos that a step chooses from, which take 2 GB
 EASY = 4400  # videos before the hard ones
-LEVELS = 24  # of a stored channel, per unit
+LEVELS = 24  # quantisation steps per unit of a stored channel
 NEAR_END, PAIR = 0.3, 0.04  # probabilities that a frame lacks some neighbours, and all but one
 GREY = 0.2  # probability that a sample has no hues
 

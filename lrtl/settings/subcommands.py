@@ -3,7 +3,7 @@
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS
 
 # The subcommands for users. Their summaries stand here, so that listing them imports none.
-PEOPLE = {
+USER_COMMANDS = {
     "segment": (
         "lrtl.commands.segment:segment_clips",
         "Segment the moving objects in your videos.",
@@ -18,6 +18,7 @@ PEOPLE = {
     "score": ("lrtl.evaluate.score:score_masks", "Score masks against ground truth (J and F)."),
     "verify": ("lrtl.files.verify:verify_products", "Check output files against their checksums."),
 }
+PEOPLE = USER_COMMANDS  # its name up to version 0.4.0
 # The steps that only Snakemake calls.
 RULES = {
     "fetch": "lrtl.commands.fetch:fetch",
@@ -52,4 +53,6 @@ RULES = {
     "exact-table": "lrtl.exact.table:write_exact_table",
     "feasibility": "lrtl.exact.feasibility:write_feasibility",
 }
-FUNCTIONS = {name: function for name, (function, _) in PEOPLE.items()} | RULES | HIDDEN_SUBCOMMANDS
+FUNCTIONS = (
+    {name: function for name, (function, _) in USER_COMMANDS.items()} | RULES | HIDDEN_SUBCOMMANDS
+)

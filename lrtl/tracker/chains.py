@@ -6,8 +6,8 @@ from lrtl.tracker.fields import LOST, follow_field
 from lrtl.tracker.links import Links
 
 MAX_SQUARED_DISTANCE = 16.0  # px^2 within which chains are averaged with the most certain one
-KEY_SHARE = 0.2  # of a key frame's variance, which counts against the chain that starts there
-START_SHARE = 0.1  # of the variance at which a chain starts, which ranks chains that are all lost
+KEY_SHARE = 0.2  # a chain is penalised by this fraction of its key frame's variance
+START_SHARE = 0.1  # weight of the initial variance, which ranks chains that are all lost
 GUESS_WEIGHT = 0.01  # of the interpolation between key frames, in inverse squared pixels
 
 

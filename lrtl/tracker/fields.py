@@ -19,8 +19,8 @@ STEP_VARIANCE = 0.05  # of the flow between consecutive frames, at least
 SPEED_TOLERANCE = 0.01  # per squared pixel of a step; a fast step may be less consistent
 MATCH_VARIANCE = 0.15  # of a match between key frames, at least
 INCONSISTENCY = 2.0  # variance of a match per squared pixel of its forward-backward error
-COLOUR_ERROR = 0.002  # likewise per squared grey level of its photometric error
-DISAGREEMENT = 0.25  # likewise per squared pixel that it lies from a chain that is not lost
+COLOUR_ERROR = 0.002  # variance added to a match per squared grey level of photometric error
+DISAGREEMENT = 0.25  # variance added per squared pixel between a match and a valid chain
 FOUND_VARIANCE = 1.0  # added to the variance of a match that no chain confirms
 FOUND_COLOUR_ERROR = 0.03  # added to `COLOUR_ERROR` for such a match
 ROW = 4096  # points that are sampled in a row; OpenCV takes fewer than 2^15
@@ -50,33 +50,38 @@ class Matcher(local):
         return self.search.calc(*greys, finite)
 
 
-def step_field(there: np.ndarray, back: np.ndarray) -> np.ndarray:
-    """Rate the flow (H, W, 2) to the next frame by its consistency with the flow back."""
-    error = _squares(there + _at_targets(back, there)) / (1 + SPEED_TOLERANCE * _squares(there))
-    return _field(there, STEP_VARIANCE + error * _stays_inside(there))
+def step_field(forward: np.ndarray, backward: np.ndarray) -> np.ndarray:
+    """Rate the flow (H, W, 2) to the next frame by its consistency with the backward flow."""
+    error = _squares(forward + _at_targets(backward, forward)) / (
+        1 + SPEED_TOLERANCE * _squares(forward)
+    )
+    return _field(forward, STEP_VARIANCE + error * _stays_inside(forward))
 
 
 def fuse(
-    chained: np.ndarray, there: np.ndarray, back: np.ndarray, frames: tuple[np.ndarray, np.ndarray]
+    chained: np.ndarray,
+    forward: np.ndarray,
+    backward: np.ndarray,
+    frames: tuple[np.ndarray, np.ndarray],
 ) -> np.ndarray:
     """Correct a chained field by a direct match, where that is consistent and looks right.
 
     Args:
         chained: the field from the first frame to the second. Its lost pixels hold guesses.
-        there, back: the direct displacements (H, W, 2) in both directions.
+        forward, backward: the direct displacements (H, W, 2) in both directions.
         frames: the two RGB frames (H, W, 3) uint8.
     """
-    change, known = there - chained[..., :2], chained[..., 2]
-    difference = cv2.absdiff(frames[0], _at_targets(frames[1], there))
+    change, known = forward - chained[..., :2], chained[..., 2]
+    difference = cv2.absdiff(frames[0], _at_targets(frames[1], forward))
     colour_error = cv2.blur(cv2.cvtColor(difference, cv2.COLOR_RGB2GRAY), (5, 5)).astype(np.float32)
     unconfirmed = FOUND_VARIANCE + FOUND_COLOUR_ERROR * colour_error**2
     variance = (
         MATCH_VARIANCE
-        + INCONSISTENCY * cv2.blur(_squares(there + _at_targets(back, there)), (3, 3))
+        + INCONSISTENCY * cv2.blur(_squares(forward + _at_targets(backward, forward)), (3, 3))
         + COLOUR_ERROR * colour_error**2
         + np.where(known < LOST, DISAGREEMENT * _squares(change), unconfirmed)
     )
-    is_match = (variance < LOST) & _stays_inside(there)
+    is_match = (variance < LOST) & _stays_inside(forward)
     gain = is_match * np.where(known < LOST, known / (known + variance), np.float32(1))
     moved = chained[..., :2] + cv2.merge([gain, gain]) * change
     return _field(moved, np.where(is_match, np.minimum(known, variance), known))

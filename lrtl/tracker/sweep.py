@@ -16,7 +16,7 @@ from lrtl.tracker.links import KEY_STRIDE, Links
 from lrtl.tracker.support import OFFSETS, consensus, with_support
 
 DISTANCES = (1, 2, 4, 8)  # between linked key frames, in key frames
-DECAY = 0.9  # of a followed point's variance per link; else a long video would lose every point
+DECAY = 0.9  # factor on a point's variance per link; else a long video would lose every point
 UNKNOWN = 1e4  # variance of a place that no chain should start from
 MATCHED_VARIANCE = 1.0  # of a point that its template has found
 MIN_JUMP = 4.0  # px; a nearer match leaves a followed point where it is

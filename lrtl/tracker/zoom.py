@@ -13,7 +13,7 @@ from lrtl.tracker.fields import is_inside
 
 CROP = (152, 204)  # px of the tracker's frames
 ZOOMED, ZOOM_UPDATES = (192, 256), 8  # RAFT's size and updates for such a crop
-MIN_VARIANCE = 2.0  # of a step that is inconsistent
+MIN_VARIANCE = 2.0  # a step with a higher variance counts as inconsistent
 MIN_INCONSISTENT = 0.04  # fraction of a crop's pixels, weighted towards its centre
 RIM = 7  # px of a crop, in which its flow is not used
 

@@ -76,6 +76,7 @@ def visit(browser):
     assert not errors
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("size", [(1280, 800), (375, 667)])
 def test_it_opens_on_the_playing_overlay_with_its_controls_in_view(visit, pages, size):
     page = visit(pages[0], *size)
@@ -90,6 +91,7 @@ def test_it_opens_on_the_playing_overlay_with_its_controls_in_view(visit, pages,
     assert page.evaluate("document.querySelector('video').paused")
 
 
+@pytest.mark.long
 def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
     page = visit(pages[0], reduced_motion="reduce")
     page.wait_for_function("document.querySelector('video').readyState > 1")
@@ -110,6 +112,7 @@ def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
     assert [width >= SIZE[1] for width in page.locator("img").evaluate_all(widths)] == [True] * 3
 
 
+@pytest.mark.long
 def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
     page = visit(pages[0], reduced_motion="reduce")
     page.locator("tbody tr").nth(1).get_by_role("button").first.click()
@@ -133,6 +136,7 @@ def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
         assert given.args[0] == pages[0]
 
 
+@pytest.mark.long
 def test_many_clips_start_with_an_overview(visit, pages):
     page = visit(pages[1])
     assert page.locator(".card h2").all_inner_texts() == ["cam_2", "cam_10", NAME]
@@ -218,6 +222,7 @@ def test_outputs_keep_the_times_and_all_ids(crowd):
     assert (last["first"], last["first_time"], last["last_time"]) == ("00019", 110, 110)
 
 
+@pytest.mark.long
 def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
     page = visit(crowd[0], reduced_motion="reduce")
     page.wait_for_function("document.querySelector('video').readyState > 1")

@@ -52,6 +52,7 @@ def test_a_run_does_not_go_on_learning(run, backbone, tmp_path):
         adapted(run / "weights.safetensors", network, tmp_path, tmp_path, 20)
 
 
+@pytest.mark.long
 def test_a_run_has_as_many_components_as_its_checkpoint(checkpoint, backbone, tmp_path):
     """Another training than the published ones, of three."""
     saved = torch.load(checkpoint, weights_only=False)
@@ -101,6 +102,7 @@ def test_oclr_becomes_a_run_that_sees_plain_flow(tmp_path):
     np.testing.assert_array_equal(model.see(flow), [*flow[0], *-flow[1]])
 
 
+@pytest.mark.long
 def test_a_selector_and_a_corrector_become_one_run(tmp_path, monkeypatch):
     """It needs DINO's files no more, which are in it."""
     generator, given = torch.Generator().manual_seed(0), []
@@ -140,6 +142,7 @@ def test_a_selector_and_a_corrector_become_one_run(tmp_path, monkeypatch):
         convert([selector, corrector], out=tmp_path / "n", backbone_weights=files[:1])
 
 
+@pytest.mark.long
 def test_predict_needs_shares_of_its_components(run, backbone, tmp_path):
     Image.fromarray(np.zeros((60, 98, 3), np.uint8)).save(tmp_path / "photo.png")
     inputs = run, [tmp_path / "photo.png"], tmp_path / "out", backbone

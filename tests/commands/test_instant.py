@@ -16,6 +16,7 @@ from sklearn.datasets import load_sample_image
 from threadpoolctl import threadpool_info
 
 import lrtl
+from bench.parallax import foreground_share, still_scenes
 from lrtl.clips.folder import UNREFINED
 from lrtl.clips.qualities import Options
 from lrtl.commands.segment import segment_clips, segment_paths
@@ -28,7 +29,6 @@ from lrtl.models import dino
 from lrtl.objects.linking import ObjectLinker
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic.render import apply, similarity
-from tests.benchmarks.parallax import foreground_share, still_scenes
 from tests.models.published import dinov2
 
 LENGTH = 24
@@ -82,6 +82,7 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         assert list(found.timings) == ["flow", "proposals", "outlines", "objects"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("times", [2, 3])
 def test_frames_may_be_shown_several_times(comet, frames, times, tmp_path):
     """As those of a drawn film, or of a slow camera; a coder leaves some noise in each."""
@@ -91,6 +92,7 @@ def test_frames_may_be_shown_several_times(comet, frames, times, tmp_path):
     assert np.mean(list(map(jaccard, found.masks, truth))) > 0.8
 
 
+@pytest.mark.long
 def test_black_bars_are_none_of_a_picture(comet, frames, tmp_path):
     """They stand still before a moving camera, and masks are those of whole frames."""
     bars = Bars(0, 0, 60, 50)
@@ -107,6 +109,7 @@ def test_black_bars_are_none_of_a_picture(comet, frames, tmp_path):
     np.testing.assert_array_equal(same.masks, found.masks)
 
 
+@pytest.mark.long
 def test_calls_side_by_side_leave_the_threads_as_they_were(frames, request):
     request.addfinalizer(partial(torch.set_num_threads, torch.get_num_threads()))
     torch.set_num_threads(2)
@@ -117,6 +120,7 @@ def test_calls_side_by_side_leave_the_threads_as_they_were(frames, request):
     assert (cv2.getNumThreads(), torch.get_num_threads(), threadpool_info()) == before
 
 
+@pytest.mark.long
 def test_an_array_has_objects_of_its_own_in_every_shot(frames):
     twice = np.concatenate([frames[:12], 255 - frames[:12, ::-1]])  # a cut
     ids = np.asarray(lrtl.segment(twice).objects)
@@ -144,16 +148,19 @@ CAMERAS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("camera", CAMERAS)
 def test_a_camera_that_moves_before_a_still_scene_finds_nothing(camera):
     assert np.mean(lrtl.segment(photographed(CAMERAS[camera])).masks) < 0.02
 
 
+@pytest.mark.long
 def test_the_parallax_of_tilted_ground_is_background():
     grounds = [scene for scene in still_scenes() if len(scene.layers) == 1]
     assert max(map(foreground_share, grounds[:4])) < 0.02
 
 
+@pytest.mark.long
 def test_small_things_far_away_are_objects_that_keep_their_ids():
     """Each has 0.0016 of the frame, as people on a square have."""
     scene = photographed(similarity(*np.zeros((3, 1)), np.ones(1)))[0]
@@ -168,6 +175,7 @@ def test_small_things_far_away_are_objects_that_keep_their_ids():
     assert len(set.union(*found) - {0}) == 3
 
 
+@pytest.mark.long
 def test_raft_is_fetched_for_its_flow(comet, frames, mirror):
     masks = lrtl.segment(frames[:8], "raft", mirror=str(mirror)).masks
     assert np.mean([jaccard(mask, comet.mask(t) > 0) for t, mask in enumerate(masks)]) > 0.8
@@ -175,6 +183,7 @@ def test_raft_is_fetched_for_its_flow(comet, frames, mirror):
         lrtl.segment(frames, "raft", components=4)
 
 
+@pytest.mark.long
 def test_refined_masks_come_with_the_unrefined_ones(frames, tmp_path, monkeypatch):
     """The weights are those that an earlier release left in the output folder."""
     small = dino.ARCHITECTURES["dinov2_vits14"]._replace(channels=16, heads=2, depth=1)
@@ -197,6 +206,7 @@ def test_refined_masks_come_with_the_unrefined_ones(frames, tmp_path, monkeypatc
     assert not (out / UNREFINED / "clip").exists()
 
 
+@pytest.mark.long
 def test_the_default_imports_no_training_code(frames, tmp_path):
     write_video(iter(frames[:2]), tmp_path / "clip.mp4", 25)
     script = """if True:

@@ -50,6 +50,7 @@ def test_commands_are_those_of_this_python(monkeypatch):
     assert own_paths()["PYTHONPATH"] == f"{ROOT}:/mine"
 
 
+@pytest.mark.long
 def test_modules_of_the_folder_of_a_call_are_not_taken(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "yaml.py").write_text("raise SystemExit('not mine')")

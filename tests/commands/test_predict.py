@@ -140,6 +140,7 @@ def test_what_is_there_is_not_replaced(trained, tmp_path):
     assert {path.name for path in tmp_path.glob("out/*.png")} == {"a_photo.png", "b_photo.png"}
 
 
+@pytest.mark.long
 def test_what_cannot_be_read_is_named_by_the_command(trained, tmp_path):
     Image.fromarray(scene(0, 0)).save(tmp_path / "photo.png")
     failed = command("predict", trained, tmp_path / "none.png", "-o", tmp_path / "out")
@@ -311,6 +312,7 @@ def test_sound_alone_and_broken_videos_are_named(trained, tmp_path):
             predict_paths(trained, [tmp_path / f"{name}.mp4"], tmp_path / "out")
 
 
+@pytest.mark.long
 def test_a_network_learns_from_a_clip_before_it_segments_that(motions, tmp_path, monkeypatch):
     """And from no image, nor from a clip of one frame; other steps make another result."""
     run, learnt = tmp_path / "run", []

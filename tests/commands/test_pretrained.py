@@ -113,6 +113,7 @@ def test_fine_tuning_takes_the_steps_that_a_user_states(tmp_path, steps):
     assert options.fine_tuning and options.settings["training"]["steps"] == steps
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("dinov2_weights")
 def test_it_finds_an_unseen_car_in_any_kind_of_photo(mirror, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -383,6 +383,7 @@ def test_clips_of_two_shapes_have_a_network_each(trainings):
         assert about["datasets"]["clips"]["network"].get("input_size") == size
 
 
+@pytest.mark.long
 def test_the_workflow_plans_what_the_arguments_ask_for(tmp_path):
     """Also beside a folder that could be taken for a profile of Snakemake."""
     Path("default").mkdir()

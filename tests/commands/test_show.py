@@ -121,6 +121,7 @@ def test_every_product_has_a_picture_wherever_it_lies(results, tmp_path, name):
     assert sorted(os.listdir()) == ["thing.png", "thing.png.sha256"]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", FOLDERS[:-1])
 def test_products_of_frames_have_a_recording(results, name):
     pytest.importorskip("rerun", reason="rerun-sdk is not installed, see `lrtl show --help`")
@@ -270,6 +271,7 @@ def test_a_sequence_that_does_not_fit_is_named(results):
         show(results / "test_table.csv", sequence=results / "other")
 
 
+@pytest.mark.long
 def test_the_command_says_where_the_picture_is(results):
     command = [sys.executable, "-m", "lrtl", "show", results / FOLDERS[2], "--threads", "1"]
     run = subprocess.run(command, capture_output=True, text=True)

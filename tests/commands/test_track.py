@@ -182,6 +182,7 @@ def test_memory_holds_few_frames_and_no_flow_is_computed_twice(flows, monkeypatc
     np.testing.assert_array_equal(lrtl.track(pan(90), queries).tracks, spilled.tracks)
 
 
+@pytest.mark.long
 def test_a_point_is_found_again_after_sixty_frames(mirror, dinov2_weights, monkeypatch):
     """With the real networks. The object comes back from behind a wall in another place."""
     monkeypatch.setattr(track, "_weights", lambda _: [mirror / "raft-small.pth", dinov2_weights])

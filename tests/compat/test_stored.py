@@ -102,6 +102,7 @@ def test_a_later_format_is_refused_by_every_reader(work):
             read(path)
 
 
+@pytest.mark.long
 def test_a_working_folder_is_adopted_with_its_own_config(work, release, monkeypatch):
     monkeypatch.setattr("lrtl.__version__", "9.0")  # within a release, other code is an edit
     run = dry_run(work, *TARGETS)
@@ -136,6 +137,7 @@ def test_a_checkpoint_of_other_settings_does_not(work, capsys):
     assert "resuming" not in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_every_command_of_the_release_runs_again(work):
     """In the order of the workflow, from the stored run to the same masks, scores and table."""
     masks, scores = masks_of(MASKS), pd.read_csv(SCORES)
@@ -152,6 +154,7 @@ def test_every_command_of_the_release_runs_again(work):
     assert not {path: gone for path in columns if (gone := columns[path] - {*pd.read_csv(path)})}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("release", releases_with("folder"))
 def test_a_folder_dataset_stays_current_and_its_features_are_read(
     release, dinov2_weights, tmp_path, monkeypatch
@@ -197,6 +200,7 @@ def test_the_crf_column_is_scored_and_tabled(work, monkeypatch):
     assert table["J_crf"][0] == pytest.approx(100 * rows["J_crf"][1:-1].mean(), abs=0.01)
 
 
+@pytest.mark.long
 @first_only
 def test_old_targets_and_rule_names_are_planned(work):
     run = dry_run(

@@ -149,6 +149,7 @@ def test_lists_are_those_of_davis_2016():
     assert set(davis.SCORED) < set(davis.SEQUENCES)
 
 
+@pytest.mark.long
 def test_real_archive(mirror, tmp_path):
     davis.prepare("dog", mirror / "DAVIS-data.zip", tmp_path / "dog")
     sequence = Sequence.open(tmp_path / "dog")
@@ -157,6 +158,7 @@ def test_real_archive(mirror, tmp_path):
     assert 0.02 < sequence.mask(30).mean() < 0.3
 
 
+@pytest.mark.long
 def test_the_real_archive_has_the_published_frames_and_a_mask_of_each(mirror):
     source = Archive(mirror / "DAVIS-data.zip")
     names = source.folders(davis.FRAMES)

@@ -46,6 +46,7 @@ def test_visible_tracks_keep_object_and_colour(name):
         assert (scene.mask(t)[y, x] == ids[seen]).mean() > 0.97
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", demo.SCORED)
 @pytest.mark.parametrize(("t", "gap"), [(3, 1), (20, -2)])
 def test_frames_warped_by_the_flow_are_the_same(name, t, gap):
@@ -66,6 +67,7 @@ def test_frames_warped_by_the_flow_are_the_same(name, t, gap):
     assert np.abs(difference).mean() < 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", demo.SCORED)
 def test_masks_move_as_their_points(name):
     scene = demo.scene(name)
@@ -92,6 +94,7 @@ def test_what_happens_in_the_sequences():
     assert relative(40) > 3
 
 
+@pytest.mark.long
 def test_prepared_sequences_are_the_same_every_time(comet, tmp_path):
     demo.prepare("comet", None, tmp_path / "comet")
     again = Sequence.open(tmp_path / "comet")

@@ -10,7 +10,8 @@ import pytest
 import yaml
 from PIL import Image
 
-from lrtl.datasets.folder import Folder, annotation_warnings, folder_changes
+from lrtl.datasets.folder import Folder, folder_changes
+from lrtl.datasets.folder_rules import annotation_warnings
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import prepare
 from lrtl.evaluate.score import score_masks

@@ -105,6 +105,7 @@ def test_archives_that_are_not_the_official_ones_are_refused(tmp_path):
         list(read_stills("ecssd", [sizes, sizes]))
 
 
+@pytest.mark.long
 def test_half_of_ecssd(mirror):
     archives = [mirror / name for name in BENCHMARKS["ecssd"].archives]
     if not archives[0].exists():

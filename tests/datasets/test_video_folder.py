@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 import yaml
 
-from lrtl.datasets.folder import annotation_warnings
+from lrtl.datasets.folder_rules import annotation_warnings
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import prepare
 from lrtl.datasets.video_folder import open_folder

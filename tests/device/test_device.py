@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 import torch
 
+from bench.device.__main__ import Call, run
+from bench.device.carry import FRAMES, MASKS, reduce
+from bench.device.rows import COLUMNS, Rows
 from tests.conftest import ROOT
-from tests.device.__main__ import Call, run
-from tests.device.carry import FRAMES, MASKS, reduce
-from tests.device.rows import COLUMNS, Rows
 
 pytestmark = pytest.mark.long
 
@@ -22,7 +22,7 @@ import runpy, sys
 for name in ("av", "sklearn", "snakemake", "torchvision", *{missing}):
     sys.modules[name] = None
 sys.argv[1:] = {arguments}
-runpy.run_module("tests.device", run_name="__main__")
+runpy.run_module("bench.device", run_name="__main__")
 """
 
 

@@ -4,8 +4,8 @@ import pytest
 import torch
 import torch.nn.functional as F
 
-from tests.device import costs
-from tests.device.tracing import META, cuda_autocast, traced
+from bench.device import costs
+from bench.device.tracing import META, cuda_autocast, traced
 
 
 @pytest.mark.parametrize(("precision", "peak"), [("float32", 4 * 8000), ("bfloat16", 4 * 6250)])

@@ -122,6 +122,7 @@ def test_published_figures():
         **{"lrtl_table6": 4, "lrtl_table7": 4, "lrtl_table8": 4, "lrtl_table9": 3},
         **{"lrtl_table10": 3, "gwm_table1": 45, "gwm_table2": 6, "gwm_table4": 12},
         **{"gwm_table5": 18, "gwm_table6": 12, "gwm_table7": 3, "gwm_table8": 3, "ar_table2": 15},
+        "maskformer_table4": 4,
     }
     of_lrtl = PUBLISHED["table"].str.startswith("lrtl") & (PUBLISHED["dataset"] == "davis")
     published = PUBLISHED[of_lrtl].set_index(["table", "row"])["J"]

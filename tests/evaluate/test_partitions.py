@@ -46,6 +46,7 @@ def half(t):
     return np.arange(SIZE[1])[None].repeat(SIZE[0], 0) > 32
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("count", "speed", "truth"),
     [

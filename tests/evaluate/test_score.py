@@ -227,6 +227,7 @@ def lrtl_score(folders, tmp_path):
     return run
 
 
+@pytest.mark.long
 def test_a_folder_of_masks_is_scored_from_the_command_line(lrtl_score, tmp_path):
     before = sorted(tmp_path.rglob("*"))
     run = lrtl_score("--names", "ball")
@@ -243,6 +244,7 @@ def test_a_folder_of_masks_is_scored_from_the_command_line(lrtl_score, tmp_path)
     assert rows["J"].tolist() == [0.5] * LENGTH and set(rows["dataset"]) == {"davis"}
 
 
+@pytest.mark.long
 def test_sequences_that_are_not_there_are_named_with_those_that_are(lrtl_score, tmp_path):
     run = lrtl_score("--names", "ball,cone")
     assert run.returncode == 1 and len(run.stderr.splitlines()) == 1
@@ -279,6 +281,7 @@ def test_a_sequence_without_ground_truth_cannot_be_scored(folders, tmp_path):
         score_sequence(tmp_path / "none", *folders[1:])
 
 
+@pytest.mark.long
 def test_nothing_is_written_when_a_sequence_fails(lrtl_score, tmp_path):
     (tmp_path / "theirs/ball/00003.png").unlink()
     run = lrtl_score("--names", "ball", "--out", tmp_path / "scores" / "seed0.csv")

@@ -62,6 +62,7 @@ def test_a_mask_unlike_those_before_it_has_the_largest_error():
     assert errors[0, 0] == pytest.approx(errors[0, 1:].mean())
 
 
+@pytest.mark.long
 def test_a_run_has_a_row_for_each_object_and_a_table_their_mean(comet, tmp_path):
     for t, name in enumerate(comet.frames):
         write_mask(tmp_path / f"objects/comet/{name}.png", comet.mask(t) * np.uint8(t % 3 > 0))

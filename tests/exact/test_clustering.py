@@ -30,6 +30,7 @@ def moving_patches(size=24, frames=12):
     return tracks.reshape(frames, 2, size, size), labels
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("stride", [1, 2])
 @pytest.mark.parametrize("method", METHODS)
 def test_subspaces_of_exact_trajectories_are_found(method, stride):

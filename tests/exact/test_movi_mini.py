@@ -75,6 +75,7 @@ def test_colours_follow_the_tracks(video):
     assert np.median(np.abs(there - here[seen])) < 10
 
 
+@pytest.mark.long
 def test_videos_have_moving_objects_and_a_moving_camera():
     for seed in range(4):
         video = render(seed)

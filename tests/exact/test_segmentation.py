@@ -59,6 +59,7 @@ def test_tracks_are_in_frame_sizes(video):
     assert np.abs(tracks).max() <= 20
 
 
+@pytest.mark.long
 def test_optimising_lowers_the_loss_and_repeats(video, capsys, monkeypatch):
     monkeypatch.setattr(
         "lrtl.exact.segmentation.trange", partial(trange, mininterval=0)
@@ -103,6 +104,7 @@ def test_from_video_to_table(video, tmp_path):
         segment_video(videos[0], "em", tmp_path / "c.npz", small())
 
 
+@pytest.mark.long
 def test_figure_3s_statements_hold():
     whole = render(CONFIG["feasibility"]["video"])
     table = losses(
@@ -134,6 +136,7 @@ def test_panels_are_the_papers():
     assert len(panels) == 8 * len(lines) == 8 * 15
 
 
+@pytest.mark.long
 def test_the_figure_and_the_pictures(video, tmp_path):
     write_video(video, tmp_path / "4.npz")
     config = feasible(frame=2, tracks=300, trials=2, noise=(0.0, 1.0), structure=(-1, 0, 1))

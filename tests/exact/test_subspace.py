@@ -18,6 +18,7 @@ def subspaces(seed=0, count=8, dimension=2, ambient=9, noise=0.05):
     return points + noise * rng.standard_normal(points.shape), np.repeat(np.arange(3), count)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("affine", [False, True])
 def test_sparse_is_the_convex_solution(affine):
     data, _ = subspaces()

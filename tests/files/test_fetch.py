@@ -127,6 +127,7 @@ def test_a_full_disk_keeps_what_arrived(server, monkeypatch, tmp_path):
         subprocess.run(["umount", str(small)], check=True)
 
 
+@pytest.mark.long
 def test_real_weights_come_from_the_mirror(mirror, tmp_path):
     fetch("raft-small.pth", tmp_path / "raft-small.pth", str(mirror))
     assert recorded(tmp_path / "raft-small.pth")["checked"]

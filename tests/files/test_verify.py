@@ -98,6 +98,7 @@ def test_masks_open_as_the_public_evaluators_open_them(results):
         assert ids.dtype == np.uint8 and ids.max() <= 1
 
 
+@pytest.mark.long
 def test_every_flipped_bit_is_reported_and_none_is_used(results, capsys):
     """Half of the flips in bytes drawn from all, half in files drawn first, which hits records."""
     rng = random.Random(0)

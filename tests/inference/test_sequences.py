@@ -241,6 +241,7 @@ def test_an_object_that_is_there_in_a_third_of_the_frames_is_found(duet):
     assert chosen.tolist() == [[False, True, True, False]]
 
 
+@pytest.mark.long
 def test_frames_in_which_nothing_moves_do_not_hide_those_in_which_something_does(duet):
     """Eleven frames of motion, and 200 of a camera at rest with noise in every pixel."""
     soft, flow = duet
@@ -251,6 +252,7 @@ def test_frames_in_which_nothing_moves_do_not_hide_those_in_which_something_does
     assert chosen.tolist() == [[False, True, True, False]]
 
 
+@pytest.mark.long
 def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, caplog):
     """Nothing moves in eight frames, in which a strip of the background is taken for more."""
     scene, frames, rest = demo.scene("comet"), 16, 8

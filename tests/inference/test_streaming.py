@@ -73,6 +73,7 @@ def short_windows(monkeypatch):
     monkeypatch.setattr(streaming, "MIN_STEP", 5)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "changes",
     [
@@ -123,6 +124,7 @@ def test_one_frame_is_refused(frames):
         next(stream(frames[:1]))
 
 
+@pytest.mark.long
 def test_frames_are_read_as_they_are_needed(comet, request):
     frames = np.stack([comet.frame(t) for t in range(36)])
     whole, taken = masks_of(stream(frames)), []
@@ -143,6 +145,7 @@ def test_a_shot_does_not_depend_on_the_one_before(frames):
     np.testing.assert_array_equal(again, first)
 
 
+@pytest.mark.long
 @pytest.mark.usefixtures("short_windows")
 def test_refinement_keeps_the_unrefined_masks(frames, tiny_backbones):
     """With windows that begin between key frames."""
@@ -197,6 +200,7 @@ def test_folding_batch_norms_leaves_the_proposer_s_output():
     torch.testing.assert_close(folded(inputs), plain(inputs), atol=1e-4, rtol=1e-4)
 
 
+@pytest.mark.long
 def test_the_default_command_imports_neither_training_code_nor_snakemake(frames, tmp_path):
     write_video(iter(frames[:3]), tmp_path / "clip.mp4", 25)
     program = "import sys; from lrtl.__main__ import main; assert not main(); print(*sys.modules)"

@@ -34,6 +34,7 @@ def bottleneck_network(weights: dict, x: torch.Tensor) -> list[torch.Tensor]:
     return maps
 
 
+@pytest.mark.long
 def test_resnet_by_its_definition(published):
     weights = torch.load(published["maskformer_resnet"])
     mean, std = (torch.tensor(v).view(3, 1, 1) for v in (RGB_MEAN, RGB_STD))
@@ -70,6 +71,7 @@ def test_swin_gets_what_was_published(published):
     assert all(p.requires_grad for p in model.parameters())
 
 
+@pytest.mark.long
 def test_moby_has_its_student_beside_other_networks(published, tmp_path):
     weights = torch.load(published["maskformer_swin"])
     student = {f"encoder.{name}": value for name, value in weights.items() if "head" not in name}

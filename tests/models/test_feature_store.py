@@ -112,6 +112,7 @@ def test_keys_are_mirrored_with_their_frame(motion):
         assert np.array_equal(mirrored[name], plain[name][..., ::-1])
 
 
+@pytest.mark.long
 def test_stored_and_computed_features_give_the_same_components(
     short, network, stored, motion, tmp_path, monkeypatch
 ):

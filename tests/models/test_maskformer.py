@@ -62,6 +62,7 @@ def test_logits_are_products_of_embeddings_and_mask_features(decoder):
         torch.testing.assert_close(model(frames), fit(logits, (32, 64)), rtol=1e-4, atol=1e-5)
 
 
+@pytest.mark.long
 def test_maps_of_the_released_decoder_grow():
     """At 192 x 352: 47 x 87 maps of DINO's keys end at 194 x 354, of which the middle is taken."""
     maps = torch.rand(1, 256, 47, 87)
@@ -162,6 +163,7 @@ def test_parameters_with_a_backbone_that_learns(network, millions, published):
     assert count / 1e6 == pytest.approx(millions, abs=1e-3)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("network", ["maskformer_dino", "maskformer_swin", "maskformer_resnet"])
 def test_gradients_reach_what_learns(network, published, monkeypatch):
     """What the first layer knows of the components is still zero."""

@@ -21,6 +21,7 @@ def test_output_has_the_size_of_the_input(size):
     assert all(torch.isfinite(p.grad).all() for p in model.parameters())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("components", [2, 25])
 def test_gradients_at_the_papers_width_and_size(components):
     model = UNet(components, width=64)

@@ -16,6 +16,7 @@ from lrtl.settings.stages import FlowConfig
 from tests.conftest import assert_same_bytes
 
 
+@pytest.mark.long
 def test_dis_is_near_the_exact_flow(comet, tmp_path):
     config = FlowConfig("dis", (180, 320), (-1, 2), 1, "float32")
     estimate_flow(comet.folder, tmp_path / "dis.zarr", config)
@@ -37,6 +38,7 @@ def test_flow_that_is_not_finite_fails_with_its_pair(comet, tmp_path, monkeypatc
     assert not (tmp_path / "dis.zarr").exists()
 
 
+@pytest.mark.long
 def test_parts_of_a_sequence_make_the_store_that_one_job_makes(comet, tmp_path):
     config = FlowConfig("dis", (90, 160), (-1, 2), 1, "float32")
     estimate_flow(comet.folder, tmp_path / "one.zarr", config)
@@ -61,6 +63,7 @@ def test_flow_is_the_same_when_it_is_resumed_on_other_cores(short, tmp_path):
     assert_same_bytes(tmp_path / "whole.zarr", tmp_path / "resumed.zarr")
 
 
+@pytest.mark.long
 def test_the_flow_of_another_clip_is_not_gone_on_with(comet, tmp_path, capsys):
     """Of the same name, length and size, as a clip that was cut anew."""
     names = comet.frames

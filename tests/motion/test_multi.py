@@ -11,6 +11,8 @@ from lrtl.retired.multi_flow import MultiFlow
 from lrtl.synthetic.render import SIZE
 from tests.conftest import write_exact_flow
 
+pytestmark = pytest.mark.long
+
 FRAME, FIRST, LAST = 12, 8, 40  # in `duet` one disc passes before the other
 
 

@@ -87,6 +87,7 @@ def average_of(positions, length):
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("neighbours", [0, 1])
 def test_tracks_are_averaged_over_the_video_and_then_cut(stores, boundary, neighbours):
     """Also at both ends of a window, where the frames beyond it count."""
@@ -110,6 +111,7 @@ def test_tracks_are_averaged_over_the_video_and_then_cut(stores, boundary, neigh
         assert not usable.all()
 
 
+@pytest.mark.long
 def test_released_visibility_is_a_share_of_the_video(stores):
     """Frames that a store does not reach count as without the track, as in the released code."""
     samples = replace(SAMPLES, track_visibility=0.35, track_floor=0.35)
@@ -123,6 +125,7 @@ def test_released_visibility_is_a_share_of_the_video(stores):
             np.testing.assert_array_equal(found, usable)
 
 
+@pytest.mark.long
 def test_a_longer_store_holds_what_a_shorter_one_does(stores):
     samples = replace(SAMPLES, neighbours=1)
     for frame in range(48):
@@ -131,6 +134,7 @@ def test_a_longer_store_holds_what_a_shorter_one_does(stores):
             np.testing.assert_array_equal(one, other)
 
 
+@pytest.mark.long
 def test_a_context_beyond_the_stored_windows_is_refused(comet, exact_flow, stores):
     store = stores[8]
     motion = Motion.load(comet, FlowStore.open(exact_flow), store, NETWORK)

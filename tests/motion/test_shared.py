@@ -10,6 +10,8 @@ from lrtl.motion.tracks import track_sequence
 from lrtl.synthetic.render import SIZE
 from tests.conftest import tracks_config
 
+pytestmark = pytest.mark.long
+
 RADIUS, STRIDE = 6, 8
 CELLS = (-(-SIZE[0] // STRIDE), -(-SIZE[1] // STRIDE))
 

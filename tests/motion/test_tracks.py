@@ -71,6 +71,7 @@ def test_windows_at_the_ends():
     assert shifted_window(9, 3, 10)[0].tolist() == list(range(3, 10))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("queries", ["every_frame", "shared"])
 def test_a_video_shorter_than_the_window(scene, exact_flow, tmp_path, queries):
     """48 frames in a window of 61, as SegTrackv2 has 21 in one of 41."""
@@ -105,6 +106,7 @@ def short_flow(tmp_path_factory):
     return path
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("queries", ["every_frame", "shared"])
 def test_parts_of_a_sequence_make_the_store_that_one_job_makes(short_flow, tmp_path, queries):
     config = tracks_config(radius=5, stride=16, queries=queries)
@@ -116,6 +118,7 @@ def test_parts_of_a_sequence_make_the_store_that_one_job_makes(short_flow, tmp_p
     assert_same_bytes(tmp_path / "one.zarr", tmp_path / "parts.zarr")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("queries", ["every_frame", "shared"])
 def test_sequence_store_resumes_to_the_same_bytes(short_flow, tmp_path, monkeypatch, queries):
     config = tracks_config(radius=5, stride=16, queries=queries)

@@ -210,6 +210,7 @@ def duet(tmp_path_factory) -> tuple[Sequence, Path]:
     return sequence, folder
 
 
+@pytest.mark.long
 def test_the_objects_of_duet_are_those_of_the_ground_truth(duet, tmp_path, caplog):
     caplog.set_level("INFO", "lrtl")
     sequence, folder = duet

@@ -4,8 +4,10 @@ import numpy as np
 import pytest
 
 from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Window
 from lrtl.settings.methods import OUTLINES, REFINEMENTS, Method
+from lrtl.settings.steps import STEPS, Entry
 from tests.conftest import merge_config
 
 
@@ -57,3 +59,27 @@ def test_the_state_keeps_the_order_that_recordings_have_stored(monkeypatch):
 @pytest.mark.parametrize(("camera", "needs_flow"), [("detect", False), ("ignore", True)])
 def test_only_a_background_model_can_do_without_flow(camera, needs_flow):
     assert Chain(merge_config(fixed_camera=camera), None).needs_flow == needs_flow
+
+
+def test_only_enabled_steps_are_built():
+    assert [*Chain(merge_config(steady=0), None).steps] == ["boundaries"]
+
+
+class Counted(Step):
+    calls = 0
+
+    def __call__(self, window, runner):
+        self.calls += 1
+        return window
+
+
+@pytest.mark.parametrize("view", ["whole", "detect"])
+@pytest.mark.parametrize("stage", ["inside", "motion", "draw", "masks"])
+def test_a_new_first_step_of_any_stage_gets_flow_and_runs_once(stage, view, monkeypatch):
+    steps = {"new": Entry(stage, f"{__name__}:Counted", lambda _: True)} | STEPS
+    for module in ("settings.steps", "postprocess.chain"):
+        monkeypatch.setattr(f"lrtl.{module}.STEPS", steps)
+    chain = Chain(merge_config(fixed_camera="detect", field_of_view=view, steady=0), None)
+    window = Window(np.zeros((2, 32, 48, 3), np.uint8), np.ones((2, 4, 6), np.float32), [], [])
+    assert [mask.soft.shape for mask in chain.postprocess(window).frames] == [(32, 48)] * 2
+    assert chain.needs_flow and chain.steps["new"].calls == 1

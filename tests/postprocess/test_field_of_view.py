@@ -45,12 +45,14 @@ def test_a_whole_scene_has_no_aperture():
     assert field_of(scenes.walker(floor=scenes.panning(), frames=6)[0]) is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("aperture", ["disc", "vignette"])
 def test_the_object_is_found_and_not_the_visible_scene(aperture):
     frames, truth = scenes.through(aperture, frames=8)
     assert jaccard(np.asarray(lrtl.segment(frames, cores=1).masks), truth > 0) > 0.85
 
 
+@pytest.mark.long
 def test_a_visible_scene_without_objects_gives_empty_masks():
     frames, _ = scenes.through("disc", frames=8, present=False)
     assert not np.asarray(lrtl.segment(frames, cores=1).masks).any()

@@ -54,6 +54,7 @@ def linked(masks, frames=None):
     return np.asarray(linker.objects())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("count", "floor", "colour", "axes"),
     [
@@ -72,6 +73,7 @@ def test_like_animals_are_found_and_keep_their_ids(count, floor, colour, axes):
     assert ids.max() == count and scenes.id_switches(ids, truth) == 0
 
 
+@pytest.mark.long
 def test_a_motion_mask_on_the_floor_of_a_tank_is_overruled():
     tank = scenes.plain(60)
     tank[8:172, 20:300] = 215

@@ -5,9 +5,9 @@ import numpy as np
 import pytest
 
 import lrtl
+from bench.parallax import FRAMES, still_scenes
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess.parallax import STATIC, remove_parallax, sampson, vote
-from tests.benchmarks.parallax import FRAMES, still_scenes
 from tests.conftest import merge_config, write_labels
 from tests.inference.test_sequences import merged
 
@@ -70,6 +70,7 @@ def test_a_single_frame_stays():
     assert np.array_equal(remove_parallax(soft, [], []), soft)
 
 
+@pytest.mark.long
 def test_clips_lose_it_if_asked_and_are_told(caplog):
     caplog.set_level("INFO", "lrtl")
     scene = still_scenes()[20]

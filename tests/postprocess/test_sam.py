@@ -98,6 +98,7 @@ def test_a_thin_region_has_a_point():
     assert line[int(y), int(x)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["sam_base", "sam_hq"])
 def test_every_region_prompts_by_itself(frame, weights, name):
     colours, mask = frame
@@ -121,6 +122,7 @@ def test_every_region_prompts_by_itself(frame, weights, name):
     assert not asked.redraw(colours, np.zeros_like(mask)).any()
 
 
+@pytest.mark.long
 def test_it_draws_what_a_video_looks_like_anew(short, weights):
     config = merge_config(outlines="sam_base", outline_weights=weights("sam_base"))
     soft = np.float32([short.mask(t) > 0 for t in range(2)])
@@ -131,6 +133,7 @@ def test_it_draws_what_a_video_looks_like_anew(short, weights):
         np.testing.assert_array_equal(drawn[t], asked.redraw(short.frame(t), mask > 0.5))
 
 
+@pytest.mark.long
 def test_a_quality_has_its_masks(comet, weights, tmp_path):
     """Its weights are fetched; what is found without it is what it is shown."""
     mirror, frames = tmp_path / "mirror", [comet.frame(t) for t in range(3)]

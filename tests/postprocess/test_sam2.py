@@ -111,6 +111,7 @@ def tracked(tracking, frames, masks, length=None, resume=False, fixed=True):
     )
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("length", [None, 12])
 def test_objects_that_cross_keep_their_ids_and_get_tight_masks(tracking, length):
     frames, truth, wide = clip(line((70, 80), (250, 90)), line((250, 100), (70, 85)))
@@ -120,18 +121,21 @@ def test_objects_that_cross_keep_their_ids_and_get_tight_masks(tracking, length)
     assert not any(result.fell_back)
 
 
+@pytest.mark.long
 def test_an_object_is_kept_while_it_rests_without_a_motion_mask(tracking):
     frames, truth, wide = clip(np.minimum(line((70, 90), (250, 90)), 130))
     wide[12:] = False
     assert min(map(jaccard, tracked(tracking, frames, wide, 12).ids == 1, truth > 0)) > 0.85
 
 
+@pytest.mark.long
 def test_an_object_that_enters_in_a_later_window_is_picked_up(tracking):
     frames, truth, wide = clip(line((60, 50), (120, 50)), line((440, 130), (200, 130)))
     assert not (truth[:12] == 2).any()
     assert jaccard(tracked(tracking, frames, wide, 12).ids[24:] == 2, truth[24:] == 2) > 0.85
 
 
+@pytest.mark.long
 def test_an_object_is_recognised_after_a_long_occlusion(tracking):
     frames, truth, wide = clip(line((40, 90), (280, 90), 48))
     frames[12:36], truth[12:36], wide[12:36] = 128, 0, False
@@ -150,6 +154,7 @@ def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first
     assert all(one.fell_back for one in results)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("length", [None, 12])
 @pytest.mark.parametrize(
     "second",
@@ -167,6 +172,7 @@ def test_a_similar_newcomer_does_not_get_the_id_of_an_object_that_has_left(
     assert first and second and not first & second
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("length", [None, 12])
 def test_the_next_object_on_a_conveyor_is_not_the_one_that_went_out_of_sight(tracking, length):
     path = line((50, 90), (270, 90), 18)
@@ -186,6 +192,7 @@ def test_a_brief_object_stays_foreground_beside_a_tracked_one(tracking, fixed):
     assert jaccard(result.foreground[:, :90], truth[:, :90] > 0) > 0.9
 
 
+@pytest.mark.long
 def test_track_numbers_go_beyond_255(tracking):
     frames, truth, wide = clip(line((60, 50), (120, 50)), line((440, 130), (200, 130)))
     tracking.restore({"started": 300, "tracks": []})
@@ -195,6 +202,7 @@ def test_track_numbers_go_beyond_255(tracking):
     assert [np.median(last.identities[truth[-1] == n]) for n in (1, 2)] == [301, 302]
 
 
+@pytest.mark.long
 def test_a_restored_state_gives_the_results_of_an_unbroken_run(tracking):
     frames, _, wide = clip(line((40, 60), (280, 60), 48), line((440, 130), (60, 130), 48))
     frames[12:36, :90], wide[12:36, :90] = 128, False
@@ -221,6 +229,7 @@ def test_the_device_does_not_change_the_method(monkeypatch):
     assert asked == [448, 3, 448, 3]
 
 
+@pytest.mark.long
 def test_what_is_remembered_does_not_grow_with_the_clip(tracking, monkeypatch):
     monkeypatch.setattr(prompts, "PROMPT_FRAMES", 3)
     frames, _, wide = clip(line((70, 90), (250, 90)))
@@ -243,6 +252,7 @@ def test_a_missing_package_is_named_before_any_download(monkeypatch, nowhere):
         lrtl.segment(scenes.walker(frames=2)[0], "sam2", mirror=nowhere)
 
 
+@pytest.mark.long
 def test_every_operation_stays_on_the_device_at_full_size():
     pytest.importorskip("transformers")
     with torch.device("meta"):

@@ -27,6 +27,8 @@ from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK, TRAINING
 
+pytestmark = pytest.mark.long
+
 CONSTANT = {"warmup_steps": 0, "decay_power": 0.0, "learning_rate": 1e-3, "ema_every": 0}
 
 

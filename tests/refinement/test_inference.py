@@ -66,6 +66,7 @@ def test_what_is_hardly_seen_stays_as_it_is(model):
     assert where_none_is.max() < 0.5 / 32767  # a store rounds it to nothing, which nothing is like
 
 
+@pytest.mark.long
 def test_learning_from_itself_changes_the_video_s_masks_and_not_the_model(model):
     frames, masks = video(8)
     before = {name: value.clone() for name, value in model.state_dict().items()}
@@ -106,6 +107,7 @@ def test_it_learns_of_an_object_in_its_exemplars_alone(model):
             np.testing.assert_array_equal(truth, good.truth[frame])
 
 
+@pytest.mark.long
 def test_it_learns_to_say_the_same_without_masks(model):
     frames, masks = video(16)
     good = adaptation.find_exemplars(model, frames, masks)
@@ -137,6 +139,7 @@ def test_the_largest_objects_are_seen_and_the_others_as_one(comet, tmp_path, mon
     np.testing.assert_allclose(objects.mean((0, 2, 3)), areas, atol=0.01)
 
 
+@pytest.mark.long
 def test_long_videos_are_refined_in_parts(model, comet, tmp_path, monkeypatch):
     lengths, refine = [], refining.refine
 

@@ -82,6 +82,7 @@ def test_missing_settings_and_a_missing_mirror_are_named(config):
         check(config)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("mirror", [2024, 1e5, {"a": "b"}, ["x"]])  # what Snakemake reads of names
 def test_text_that_reads_as_something_else_is_to_be_quoted(config, mirror):
     quoted = r"""config.mirror is .*KEY='"TEXT"'"""

@@ -26,6 +26,7 @@ def test_a_value_reaches_a_command_as_it_is(value):
     assert given.arguments["mirror"] == value
 
 
+@pytest.mark.long
 def test_every_setting_goes_through_flags_unchanged(config):
     verbs = {
         "flow": ("--sequence=a --out=b", ["flow"]),

@@ -2,6 +2,7 @@
 
 import cv2
 import numpy as np
+import pytest
 
 from lrtl.synthetic.fields import Layer, draw_things, truth
 from lrtl.synthetic.images import draw_field, draw_frames, moved
@@ -16,6 +17,7 @@ def test_an_image_goes_where_its_flow_takes_it():
     np.testing.assert_allclose(after[:-2, 3:], image[2:, :-3], atol=1e-4)
 
 
+@pytest.mark.long
 def test_frames_before_and_after_are_those_that_the_flow_leads_to():
     """Looked up where the flow says, both have the colours of the frame between, but at edges."""
     place = np.mgrid[: SIZE[0], : SIZE[1]][::-1].astype(np.float32)
@@ -34,6 +36,7 @@ def test_frames_before_and_after_are_those_that_the_flow_leads_to():
     assert np.mean(close) < 0.35 * np.mean(far)
 
 
+@pytest.mark.long
 def test_fields_depend_on_their_generator_alone_and_hold_what_they_should():
     size = (64, 112)
     fields = [draw_field(np.random.default_rng([1, i]), size, size) for i in range(300)]

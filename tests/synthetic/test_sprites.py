@@ -38,6 +38,7 @@ def test_tracks_are_the_flow_added_up(seed):
     assert np.median(np.abs(place - positions[12][:, seen])) < 1e-3
 
 
+@pytest.mark.long
 def test_objects_are_as_many_as_they_should_be_and_move_in_sight():
     counts, moving = np.zeros(OBJECTS + 1), []
     for seed in range(60):
@@ -74,6 +75,7 @@ def test_every_frame_of_a_clip_has_one_before_and_one_behind_it(length, monkeypa
         assert len(times) == length and times[0] >= 1 and times[-1] <= scene.length - 2
 
 
+@pytest.mark.long
 def test_a_clips_flow_is_ahead_and_from_the_frame_before():
     """On average: an estimator's faults are imitated."""
     size, alike = (32, 64), np.zeros((2, 2))

@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from bench import real_tracks
 from lrtl.datasets.davis import ARCHIVE
-from tests.benchmarks import real_tracks
 
 CLIP, FRAMES = "dance-twirl", 17
 EXPECTED = {"long_flow": {"delta": 87.1, "AJ": 75.4}, "command": {"delta": 89.2, "AJ": 76.7}}
@@ -22,6 +22,7 @@ def queries():
     return {name: rest for name, *rest in real_tracks.read_queries(Path(path), FRAMES)}[CLIP]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("tracker", EXPECTED)
 def test_the_tracker_keeps_its_accuracy(tracker, queries, mirror, dinov2_weights, tmp_path):
     (tmp_path / "raft-small.pth").symlink_to(mirror.resolve() / "raft-small.pth")

@@ -64,6 +64,7 @@ def kill():
     raise KeyboardInterrupt
 
 
+@pytest.mark.long
 def test_a_killed_run_resumes_to_the_same_bytes(motions, undisturbed, tmp_path, monkeypatch):
     calls, out = count_steps(monkeypatch, kill), tmp_path / "seed0"
     with pytest.raises(KeyboardInterrupt):
@@ -96,6 +97,7 @@ def test_what_is_loaded_learns_as_what_is_new(tmp_path):
     assert (dropped[0] != dropped[1]).any()  # seeds differ in that, too
 
 
+@pytest.mark.long
 def test_a_run_told_to_stop_loses_no_step(motions, undisturbed, tmp_path, monkeypatch):
     stop, out = Event(), tmp_path / "seed0"
     calls = count_steps(monkeypatch, stop.set)
@@ -107,6 +109,7 @@ def test_a_run_told_to_stop_loses_no_step(motions, undisturbed, tmp_path, monkey
         assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
 
 
+@pytest.mark.long
 def test_sigterm_to_every_process_of_a_job(motions, comet, tmp_path):
     """As a scheduler sends it, to bash, `tee` and the process that reads batches, too."""
     training = replace(TRAINING, steps=20, checkpoint_every=2, workers=1)
@@ -132,6 +135,7 @@ def test_sigterm_to_every_process_of_a_job(motions, comet, tmp_path):
         assert (out / name).read_bytes() == (tmp_path / "whole" / name).read_bytes(), name
 
 
+@pytest.mark.long
 def test_batches_read_ahead_give_the_same_bytes(motions, undisturbed, tmp_path, monkeypatch):
     """Two worker processes, killed and resumed with one, against none."""
     calls, out = count_steps(monkeypatch, kill), tmp_path / "seed0"
@@ -143,6 +147,7 @@ def test_batches_read_ahead_give_the_same_bytes(motions, undisturbed, tmp_path, 
         assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
 
 
+@pytest.mark.long
 def test_a_checkpoint_of_other_settings_is_not_resumed(motions, tmp_path, monkeypatch, capsys):
     out = tmp_path / "seed0"
 
@@ -158,6 +163,7 @@ def test_a_checkpoint_of_other_settings_is_not_resumed(motions, tmp_path, monkey
     assert "other settings" in capsys.readouterr().out
 
 
+@pytest.mark.long
 def test_a_damaged_checkpoint_costs_only_its_progress(motions, undisturbed, tmp_path, capsys):
     (tmp_path / "seed0.checkpoint").write_bytes(b"damaged")
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
@@ -166,6 +172,7 @@ def test_a_damaged_checkpoint_costs_only_its_progress(motions, undisturbed, tmp_
         assert (tmp_path / "seed0" / name).read_bytes() == (undisturbed / name).read_bytes()
 
 
+@pytest.mark.long
 def test_seeds_differ_and_products_open(motions, undisturbed, tmp_path):
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 1, tmp_path / "seed1")
     first, second = (load_file(f / PRODUCTS[0]) for f in (undisturbed, tmp_path / "seed1"))
@@ -176,6 +183,7 @@ def test_seeds_differ_and_products_open(motions, undisturbed, tmp_path):
     np.testing.assert_allclose(rows["loss"], weighted, rtol=1e-5)
 
 
+@pytest.mark.long
 def test_a_run_by_auto_goes_on_on_another_kind_of_machine(motions, tmp_path, monkeypatch):
     """What was asked, `auto`, is compared with the checkpoint's; what was used is recorded."""
     training, out, original = (
@@ -205,6 +213,7 @@ def test_a_run_by_auto_goes_on_on_another_kind_of_machine(motions, tmp_path, mon
     load_run(out / "weights.safetensors")
 
 
+@pytest.mark.long
 def test_what_auto_was_is_printed_and_recorded(motions, undisturbed, tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(precision, "has_fast_bfloat16", lambda: False)
     training = replace(TRAINING, precision="auto")
@@ -227,6 +236,7 @@ def test_a_loss_that_is_not_finite_stops_the_run(motions, tmp_path, monkeypatch)
     assert not (tmp_path / "seed0").exists()
 
 
+@pytest.mark.long
 def test_a_run_that_diverges_names_the_step_and_keeps_the_checkpoint_before(
     motions, undisturbed, tmp_path, monkeypatch
 ):
@@ -265,6 +275,7 @@ def test_a_loss_that_stumbles_names_where_a_network_diverged(
         train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
 
 
+@pytest.mark.long
 def test_when_losses_are_read_changes_nothing(motions, undisturbed, tmp_path, monkeypatch):
     monkeypatch.setattr(module, "READ_EVERY", 1)
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, tmp_path / "seed0")
@@ -272,6 +283,7 @@ def test_when_losses_are_read_changes_nothing(motions, undisturbed, tmp_path, mo
         assert (tmp_path / "seed0" / name).read_bytes() == (undisturbed / name).read_bytes(), name
 
 
+@pytest.mark.long
 def test_without_averaging_the_last_weights_are_saved(motions, tmp_path):
     """As an average that is copied at every step, also from a checkpoint on."""
     copied = replace(TRAINING, ema_every=1, ema_warmup=100, steps=6)
@@ -295,6 +307,7 @@ def on_backbone(network, motions, comet, backbones):
     return [Motion.load(comet, motions[0].flow, motions[0].tracks, config)], config
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "network", ["maskformer_dino", "maskformer_swin", "maskformer_resnet", "unet_dino"]
 )
@@ -314,6 +327,7 @@ def test_a_network_is_loaded_with_its_backbone(network, motions, comet, tiny_bac
         load_run(tmp_path / "run/weights.safetensors", others[0])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("network", ["maskformer_dino", "unet_dino"])
 def test_dropout_and_kept_tokens_resume_too(
     network, motions, comet, tiny_backbones, tmp_path, monkeypatch
@@ -338,6 +352,7 @@ def test_dropout_and_kept_tokens_resume_too(
         assert whole.read_bytes() == resumed.read_bytes()
 
 
+@pytest.mark.long
 def test_weights_decay_and_the_rest_does_not(tiny_backbones):
     def names(model, index):
         of = {id(p): name for name, p in model.named_parameters()}
@@ -430,6 +445,7 @@ def test_weights_are_averaged_as_released(warmup, every):
     np.testing.assert_allclose(averages, expected, rtol=1e-12)
 
 
+@pytest.mark.long
 def test_a_training_averages_after_its_first_step_and_every_so_many(motions, tmp_path, monkeypatch):
     decays = []
     monkeypatch.setattr("lrtl.train.loop.update_average", lambda *a: decays.append(a[2]))

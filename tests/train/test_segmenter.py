@@ -27,6 +27,7 @@ def weights(motions, tmp_path_factory):
     return run / WEIGHTS
 
 
+@pytest.mark.long
 def test_some_steps_on_a_video_explain_its_flow_better(motions, comet, weights):
     before = sha256_of(weights)
     model = adapted(weights, NETWORK, comet.folder, motions[0].flow.path, 20)
@@ -48,6 +49,7 @@ def test_a_training_begins_with_the_weights_it_is_given(motions, weights, tmp_pa
     assert all(torch.equal(begun[name], value) for name, value in given.items())
 
 
+@pytest.mark.long
 def test_components_are_those_of_the_adapted_network(motions, comet, weights, tmp_path):
     flow = motions[0].flow.path
     for steps in (0, 2):

@@ -68,6 +68,7 @@ def test_tracks_are_chosen_by_the_definition():
     assert chosen(track_visibility=0.7, track_floor=0.7, track_least=5) == ([], True)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("changes", [{}, {"context": 5, "neighbours": 1}])
 def test_the_count_is_that_of_the_tracks_read(motions, changes):
     samples = replace(SAMPLES, **changes, track_least=150)
@@ -78,6 +79,7 @@ def test_the_count_is_that_of_the_tracks_read(motions, changes):
     assert {short for _, short in counted} == {False, True}
 
 
+@pytest.mark.long
 def test_where_nothing_is_short_batches_are_the_same(motions):
     """Whatever the floor and the least are, and without a key that says which have tracks."""
     quads = [

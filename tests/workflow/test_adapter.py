@@ -67,6 +67,7 @@ def write_archive(folder, frames=0, annotations=0):
                 archive.writestr(f"DAVIS/{kind}/480p/dog/{t:05d}{suffix}", data)
 
 
+@pytest.mark.long
 def test_records_alone_decide(work):
     shutil.rmtree(work / ".snakemake")
     for age, path in enumerate(sorted((work / "results").rglob("*"))):
@@ -76,6 +77,7 @@ def test_records_alone_decide(work):
     assert dry_run(work, *TARGETS).jobs.keys() == {"merge", "objects", "score", "table"}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_adopted", [True, False])
 def test_a_network_that_is_moved_in_with_an_old_date_gets_its_own_masks(work, is_adopted):
     for record in () if is_adopted else [*work.rglob(f"*{RECORD}")]:
@@ -88,6 +90,7 @@ def test_a_network_that_is_moved_in_with_an_old_date_gets_its_own_masks(work, is
     assert "components" in run.jobs and not run.expensive
 
 
+@pytest.mark.long
 def test_recomputed_tracks_reach_a_network_of_an_earlier_release_only_if_they_differ(tmp_path):
     work, weights = unpack(2, tmp_path), f"{RUN}/weights.safetensors"
     chunk = next(path for path in (work / TRACKS).glob("steps/c/**/*") if path.is_file())
@@ -99,6 +102,7 @@ def test_recomputed_tracks_reach_a_network_of_an_earlier_release_only_if_they_di
     assert not dry_run(work, weights, really=True).jobs  # the kept tracks come back
 
 
+@pytest.mark.long
 def test_a_forced_job_with_the_same_result_spares_its_readers_and_their_parts(tmp_path):
     flow = {"estimator": "dis_fast", "size": [48, 80]}
     settings = {"flow": flow, "tracks": {"tracker": "chained_flow", "stride": 8}}
@@ -113,6 +117,7 @@ def test_a_forced_job_with_the_same_result_spares_its_readers_and_their_parts(tm
     assert not dry_run(tmp_path, tracks).jobs
 
 
+@pytest.mark.long
 def test_a_replaced_archive_redoes_only_what_reads_its_changes(tmp_path):
     config = {"preset": "fast", "datasets": {"davis": {"flow": {"size": [48, 80]}}}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
@@ -124,6 +129,7 @@ def test_a_replaced_archive_redoes_only_what_reads_its_changes(tmp_path):
     assert dry_run(tmp_path, DOG_FLOW).jobs == {"prepare": 1, "flow": 1}
 
 
+@pytest.mark.long
 def test_overwritten_weights_stop_the_call_before_anything_is_replaced(work):
     weights = work / "resources/weights/raft-small.pth"
     weights.parent.mkdir(parents=True)
@@ -133,6 +139,7 @@ def test_overwritten_weights_stop_the_call_before_anything_is_replaced(work):
     assert run.status and "raft-small.pth.json" in run.text and "rule flow" not in run.text
 
 
+@pytest.mark.long
 def test_a_users_rule_follows_snakemake_and_the_outputs_that_it_reads(work):
     def call(lines, **options):
         (work / "Snakefile").write_text(OWN_RULES.format(root=ROOT, masks=MASKS, lines=lines))
@@ -144,6 +151,7 @@ def test_a_users_rule_follows_snakemake_and_the_outputs_that_it_reads(work):
     assert call(2) == {"merge": 1, "mine": 1}
 
 
+@pytest.mark.long
 def test_what_a_users_rule_writes_reaches_the_rules_of_lrtl(work):
     def call(folder, **options):
         text = OWN_MASKS.format(root=ROOT, masks=MASKS, folder=folder)
@@ -160,6 +168,7 @@ def test_what_a_users_rule_writes_reaches_the_rules_of_lrtl(work):
     assert call("other", really=True) == {"mine": 1, "score": 1} and not call("other")
 
 
+@pytest.mark.long
 def test_edited_code_is_named_with_its_results_and_an_upgrade_is_not(work, tmp_path, monkeypatch):
     shutil.copytree(ROOT / "lrtl", tmp_path / "lrtl", ignore=shutil.ignore_patterns("shipped"))
     monkeypatch.setattr(code, "ROOT", tmp_path)
@@ -182,6 +191,7 @@ def test_edited_code_is_named_with_its_results_and_an_upgrade_is_not(work, tmp_p
     assert not run.jobs and "--forcerun" not in run.text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("is_adopted", [True, False])
 def test_a_notice_lists_every_setting_that_differs(work, is_adopted):
     if not is_adopted:
@@ -196,6 +206,7 @@ def test_a_notice_lists_every_setting_that_differs(work, is_adopted):
     assert all(f"{name}.{key} was" in notice for name, keys in changes.items() for key in keys)
 
 
+@pytest.mark.long
 def test_deleting_all_output_leaves_no_records(work):
     assert dry_run(work, *TARGETS, "--delete-all-output", really=True).status == 0
     left = [path.name for path in (work / "results").rglob("*") if path.is_file()]
@@ -207,6 +218,7 @@ def unwrapped(name):
     return f"workflow._build_dag = lambda build=workflow._build_dag: build() or {after}"
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "sabotage",
     [
@@ -223,6 +235,7 @@ def test_a_changed_or_bypassed_internal_stops_the_call(tmp_path, sabotage):
     assert run.status and "pip install 'snakemake==" in run.text
 
 
+@pytest.mark.long
 def test_every_shipped_rule_that_calls_lrtl_is_cached():
     text = "".join(path.read_text() for path in (ROOT / "workflow/rules").glob("*.smk"))
     calls = re.findall(r'r"""(\s+lrtl .*?)"""', text, re.DOTALL)
@@ -230,6 +243,7 @@ def test_every_shipped_rule_that_calls_lrtl_is_cached():
     assert not SOLE_CALL.fullmatch(f"{calls[0]} head -n {{params.lines}} all > {{output}}")
 
 
+@pytest.mark.long
 def test_another_minor_version_of_snakemake_is_refused(tmp_path, monkeypatch):
     monkeypatch.setattr("snakemake.__version__", "9.28.0")
     run = dry_run(tmp_path, "results/demo_table.csv")

@@ -4,6 +4,8 @@ import re
 import subprocess
 import venv
 
+import pytest
+
 from lrtl.workflow.conda import link
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
@@ -17,6 +19,7 @@ def resources(text):
     return [(rule, dict(re.findall(r"(\w+)=([^,]+)", line))) for rule, line in jobs]
 
 
+@pytest.mark.long
 def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
     run = dry_run(tmp_path, *TABLE, "--profile", ROOT / "slurm")
     assert run.jobs["merge"] == 8 * 2 * 2
@@ -28,6 +31,7 @@ def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
     assert minutes["train_synthetic"] <= 120 < minutes["train"] and max(minutes.values()) <= 1440
 
 
+@pytest.mark.long
 def test_training_on_masks_can_be_submitted_with_them(tmp_path):
     table = "results/tables/teaching.csv", "results/tables/refining.csv"
     run = dry_run(tmp_path, *table, *TABLE[1:], "--profile", ROOT / "slurm")

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+import subprocess
+import sys
 
 import pytest
 
@@ -90,3 +92,31 @@ def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
     assert fewer and fewer != now["files"]
     for files in (fewer, {}):
         assert code.edited_files(now | {"files": files}, now) == []
+
+
+@pytest.mark.parametrize(
+    ("line", "off", "on", "name"),
+    [
+        ("merge --fixed-camera=", "ignore", "detect", "postprocess/fixed_camera/model.py"),
+        ("merge --parallax=", "kept", "background", "postprocess/parallax.py"),
+        ("train --robust-track-weight=", "0.0", "10.0", "retired/robust_tracks.py"),
+    ],
+)
+def test_only_an_enabled_method_is_watched(line, off, on, name):
+    watched = [f"lrtl/{name}" in code_of_job(job_of(line + value))["files"] for value in (off, on)]
+    assert watched == [False, True]
+
+
+@pytest.mark.long
+def test_the_davis_table_neither_watches_nor_imports_the_tool_for_clips():
+    lines = [f"{name} --dataset=davis" for name in ("prepare", "score", "table")]
+    lines += ["flow --estimator=raft_small", "tracks --tracker=long_flow", "features"]
+    lines += ["train --network=dino_decoder", "merge --outlines=learned --refinement=probe"]
+    jobs = [*map(job_of, lines)]
+    modules = ", ".join({module for job in jobs for module in modules_of(job)})
+    script = f"import sys, lrtl.workflow.setup, lrtl.commands.components, {modules}"
+    imported = subprocess.check_output([sys.executable, "-c", f"{script}; print(*sys.modules)"])
+    watched = [name for job in [*jobs, job_of("components")] for name in code_of_job(job)["files"]]
+    unused = r"lrtl.(?:objects|clips|retired|media.videos|postprocess.fixed_camera|datasets.annot)"
+    assert not re.findall(unused, " ".join(watched))
+    assert not re.findall(unused + "|lrtl.synthetic", imported.decode())

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from lrtl.datasets.folder import annotation_warnings
+from lrtl.datasets.folder_rules import annotation_warnings
 from lrtl.files.digests import digest_of
 from lrtl.files.images import write_mask
 from lrtl.files.whole import RECORD, write_sums

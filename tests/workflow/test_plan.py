@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from lrtl.__main__ import PEOPLE, RULES
+from lrtl.__main__ import RULES, USER_COMMANDS
 from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
 from lrtl.datasets import davis
 from lrtl.datasets.registry import ARCHIVES
@@ -216,6 +216,7 @@ def test_time_limits_follow_the_work():
     assert 15 < minutes(100) < minutes(2500) <= 120 and minutes(10**7) == 24 * 60
 
 
+@pytest.mark.long
 def test_a_plan_of_a_table(checkout, monkeypatch):
     monkeypatch.chdir(checkout)
     targets, config = ["results/tables/lrtl_table4.csv"], ["preset=cpu", "sequences=dog,goat"]
@@ -246,7 +247,7 @@ def test_a_plan_of_a_table(checkout, monkeypatch):
 
 def test_costs_are_of_what_there_is():
     costs = read_costs()
-    assert {verb for verb, _, _ in costs} <= {*PEOPLE, *RULES}
+    assert {verb for verb, _, _ in costs} <= {*USER_COMMANDS, *RULES}
     methods = {
         *ESTIMATORS,
         *TRACKERS,
@@ -264,6 +265,7 @@ def test_costs_are_of_what_there_is():
         assert cost.source.startswith("estimate") == (device == "GPU")  # no GPU was ever measured
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("preset", "hours"), [("paper", (150, 300)), ("gpu", (1, 24))])
 def test_the_default_table_has_no_unknown_gpu_row(checkout, monkeypatch, preset, hours):
     monkeypatch.chdir(checkout)
@@ -274,6 +276,7 @@ def test_the_default_table_has_no_unknown_gpu_row(checkout, monkeypatch, preset,
     assert hours[0] < on_gpu["hours"].sum() <= hours[1] and on_gpu["gpu_memory_gb"].max() <= 10
 
 
+@pytest.mark.long
 def test_targets_that_cannot_be_made_are_named(checkout, monkeypatch):
     monkeypatch.chdir(checkout)
     with pytest.raises(ValueError, match=r"(?s)cannot plan results/tables/none.csv.*none.csv"):

@@ -52,6 +52,7 @@ def no_jobs(monkeypatch):
     monkeypatch.setattr("snakemake.scheduling.job_scheduler.JobScheduler.schedule", stop)
 
 
+@pytest.mark.long
 def test_one_message_lists_all_that_is_missing_before_any_job(
     machine, no_jobs, tmp_path, monkeypatch
 ):
@@ -79,6 +80,7 @@ def test_a_small_run_goes_on_without_a_gpu(machine, no_jobs, tmp_path):
     assert "Warning: " in run.text and "jobs would start" in run.text
 
 
+@pytest.mark.long
 def test_nothing_is_said_where_nothing_is_missing(machine, no_jobs, tmp_path, monkeypatch):
     machine(A100)
     assert "preflight check" not in dry_run(tmp_path, TRACKS, really=True).text
@@ -95,6 +97,7 @@ def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path):
     assert "driver is too old" in text and "torch==2.13.0+cu126" in text
 
 
+@pytest.mark.long
 def test_a_small_card_is_told_the_setting_to_lower(machine, tmp_path):
     machine(A100.replace("40960, 40000", "4096, 4000"))
     assert "tracks.points_per_call" in dry_run(tmp_path, TRACKS).text
@@ -104,6 +107,7 @@ def test_a_small_card_is_told_the_setting_to_lower(machine, tmp_path):
     assert "Warning: " in dry_run(tmp_path, TRACKS).text
 
 
+@pytest.mark.long
 def test_a_login_node_checks_packages_and_the_build_alone(machine, tmp_path):
     on_cluster = TRACKS, "--profile", ROOT / "slurm"
     machine(error="no driver")
@@ -182,6 +186,7 @@ def test_jobs_leave_a_gpu_only_if_none_was_asked_for_or_the_user_was_warned(
     assert f"may use the CPU: {may_use_cpu}" in run.text
 
 
+@pytest.mark.long
 def test_the_real_probe_tells_a_device_that_works_from_one_that_does_not():
     assert gpu.probe("cpu")[0] is None and gpu.probe("cuda:99")[0]
 

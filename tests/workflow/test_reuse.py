@@ -19,6 +19,8 @@ from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, unpack
 from tests.conftest import tracks_config
 from tests.dry_runs import dry_run
 
+pytestmark = pytest.mark.long
+
 FLOW = "results/flow/demo/comet/dis_fast.zarr"
 TRACKS = "results/tracks/demo/comet/chained_flow.zarr"
 AFTER_TRAINING = {"components", "merge", "objects", "score", "table"}

@@ -136,6 +136,7 @@ EVENTS = [
 ]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(8))
 def test_any_history_gives_the_results_of_an_empty_folder_without_needless_work(work, seed):
     history = History(work, seed)

@@ -12,7 +12,7 @@ from lrtl.masks.pixels import local_deviation, reduce, shrink
 ALIGN_AREA = 180 * 320  # pixels at which corners are tracked
 MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the longer side
 MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth resampling
-MIN_CORNERS = 12  # that agree on the camera's motion
+MIN_CORNERS = 12  # inliers needed to estimate the camera's motion
 MAX_ERRORS = (0.6, 2.0)  # px within which they agree; the second allows for parallax and snow
 MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong to one object
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture

@@ -19,8 +19,8 @@ from lrtl.postprocess.window import ProposeAt, Runner, spread_over
 
 KEY_STRIDE = 10  # frames from one key frame to the next, at most
 MIN_SOFT = 0.25  # probability in a key frame from which any change belongs to an object
-MAX_SPEED = 0.012  # of the longer side a frame; a strong change within that reach belongs to it too
-SWAY_FRAMES, SWAY_STEPS = 128, 24  # in which swaying is measured, and the flows that span them
+MAX_SPEED = 0.012  # an object's largest step per frame, as a fraction of the longer side
+SWAY_FRAMES, SWAY_STEPS = 128, 24  # swaying is measured over 128 frames, with 24 samples
 SWAY_SIZE = 96, 160  # those flows have this area
 
 

@@ -28,7 +28,7 @@ from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, 
 from lrtl.postprocess.fixed_camera.trust import at_rest, drop_untrusted, find_resting
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
-MIN_AGREEMENT = 0.9  # their mean IoU between the masks with them and those without
+MIN_AGREEMENT = 0.9  # minimum IoU between the results with and without motion masks
 MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
 MAX_MISSED = 0.005  # fraction of the frame that key frames may always mark without a change
 STRONG_FACTOR = 3  # tolerances by which a strong change differs

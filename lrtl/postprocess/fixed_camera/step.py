@@ -26,14 +26,14 @@ from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
 from lrtl.settings.stages import MergeConfig
 
-UPDATE_FRAMES = 200  # after which the next window updates the model
+UPDATE_FRAMES = 200  # interval between updates of the model
 UPDATE_SAMPLES = 12  # frames of that window
 # IoU with a blob of changed pixels above which a mask of the boundary network gives it its shape.
 # A refined mask is trusted against a shadow that is three times its size.
 # A mask that was drawn from the changes themselves misses no more than their faint parts.
 LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
 MAX_FADING = 64  # frames after a stretch in which its background may appear in other light
-FAST_FRAMES = 3  # in which an object that outruns the key frames moves by half its length
+FAST_FRAMES = 3  # a change is new if it was absent this many frames earlier
 NO_SWAYING = np.zeros((1, 1), bool)
 
 

@@ -8,11 +8,11 @@ import numpy as np
 from lrtl.masks.pixels import boxes_around, difference, disc, edge_strength, label, mean_by
 from lrtl.postprocess.fixed_camera.background import MARGIN, MIN_TOLERANCE, Background
 
-SURROUNDINGS = 1 / 12  # of the longer side, around a blob, in which the model's errors count
-ERROR_WEIGHT = 2.0  # of such a pixel against one of the blob
+SURROUNDINGS = 1 / 12  # errors count within this fraction of the longer side around a blob
+ERROR_WEIGHT = 2.0  # a blob needs this many pixels for each pixel of error nearby
 MIN_MOVING = 0.05  # fraction of a blob under a motion mask, from which it needs no trust
-PATCH, MIN_UNCHANGED = 0.05, 0.85  # of the longer side, and the fraction of such a square at rest
-MIN_MARKED = 0.35  # of the samples in which a place is at rest, that give it a motion mask
+PATCH, MIN_UNCHANGED = 0.05, 0.85  # a patch's relative side; it rests if 85 % is unchanged
+MIN_MARKED = 0.35  # a resting place is an object if motion marks it in this fraction of samples
 MIN_OVERLOOKED = 0.001  # area of a change that the proposer should see, as a fraction of the frame
 
 

@@ -9,7 +9,7 @@ BORDER = 0.01  # fraction of the frame's longer side within which a box touches 
 MIN_INSIDE = 0.25  # fraction of an expected box inside the frame; with less, its object has left
 REACH = 2.0  # sides of an object by which it may be off its expected place
 MAX_SPEEDUP = 2.0  # of an occluded object, relative to its speed before and after
-MAX_TRAVEL_FRAMES = 100  # for which an occluded object is assumed to go on
+MAX_TRAVEL_FRAMES = 100  # an occluded object is assumed to move on for this many frames
 
 
 class Place(NamedTuple):

@@ -24,7 +24,7 @@ from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, Runner, Window
 from lrtl.settings.stages import MergeConfig
 
-MAX_TRACKS = 8  # that a window starts or continues; further objects keep their motion masks
+MAX_TRACKS = 8  # objects tracked per window; further objects keep their motion masks
 MAX_LOST = 8  # tracks that are remembered after their object has disappeared
 FRAGMENT = 0.05  # area of a motion object, relative to a track, below which it may be a part of it
 ENTRY_FRAMES = 4  # before its first sighting, in which an object may have crossed the frame's edge

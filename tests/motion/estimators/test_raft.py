@@ -33,6 +33,7 @@ def warp(image, flow):
     return F.grid_sample(image, points, padding_mode="border", align_corners=True)
 
 
+@pytest.mark.long
 @torch.inference_mode()
 @pytest.mark.parametrize(
     ("name", "before", "after"), [("car-roundabout", 0.235, 0.07), ("dog", 0.133, 0.055)]
@@ -46,6 +47,7 @@ def test_published_weights_explain_real_motion(mirror, tmp_path, name, before, a
     assert (first - warp(second, flow)).abs().mean() / 127.5 < after
 
 
+@pytest.mark.long
 @torch.inference_mode()
 def test_parity_with_torchvision(mirror):
     """The same weights in torchvision's raft_small, whose state dict has other names."""
@@ -112,6 +114,7 @@ def test_flow_is_the_same_whatever_is_held_or_batched(monkeypatch):
     torch.testing.assert_close(some, expected, atol=1e-3, rtol=0)
 
 
+@pytest.mark.long
 @torch.inference_mode()
 @pytest.mark.parametrize("name", ["dog", "car-roundabout"])
 def test_half_precision_hardly_moves_real_flow(mirror, tmp_path, name):
@@ -144,6 +147,7 @@ def test_parameter_counts_are_the_published_ones():
     assert (small, large) == (990_162, 5_257_536)
 
 
+@pytest.mark.long
 @torch.inference_mode()
 def test_padding_does_not_shift_the_flow(mirror, tmp_path):
     """A crop of odd size has the flow of the whole frame, away from its borders."""

@@ -27,6 +27,7 @@ def pairs():
     ]
 
 
+@pytest.mark.long
 def test_refined_flow_is_nearer_to_the_truth(pairs, mirror):
     config = FlowConfig("raft_refined", SIZE, (1,), 12, "float32", mirror / "raft-small.pth")
     errors = []

@@ -332,6 +332,7 @@ def predict(model, images, queries, both_ways):
     return positions[0].transpose(1, 2).numpy(), visible[0].numpy()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("frame", [14, 22])
 @pytest.mark.parametrize("tracker", ["cotracker2", "cotracker3_online"])
 def test_tracks_are_those_of_the_predictor(config, tracker, frame):
@@ -351,6 +352,7 @@ def test_tracks_are_those_of_the_predictor(config, tracker, frame):
         assert (visible == shown).all()
 
 
+@pytest.mark.long
 def test_a_joint_pass_is_that_of_the_predictor(config):
     model, images = real_model("cotracker3_offline"), moving_texture(9)
     adapter = CoTracker(Frames(images), config("cotracker3_offline"), model)

@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 import torch
 
+from bench.device import costs, tracker_costs
+from bench.device.tracing import GIB
 from lrtl.motion.trackers import cotracker_blocks
 from lrtl.motion.trackers.cotracker import VARIANTS
 from lrtl.motion.trackers.cotracker_blocks import BlockedCorrelations, in_blocks
-from tests.device import costs, tracker_costs
-from tests.device.tracing import GIB
 from tests.motion.trackers.test_cotracker import real_model
 
 published = pytest.importorskip(

@@ -93,6 +93,7 @@ def test_occluded_points_are_nearer_the_truth_than_with_chained_flow(exact_flow)
     np.testing.assert_array_equal(jointly[0][5], points)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("queries", ["every_frame", "shared"])
 def test_it_writes_the_usual_store(exact_flow, tmp_path, queries, monkeypatch):
     monkeypatch.setattr(joint, "ANCHORS", 50)
@@ -102,6 +103,7 @@ def test_it_writes_the_usual_store(exact_flow, tmp_path, queries, monkeypatch):
     assert store.attributes["tracker"] == "joint_flow" and store.read(0)[0].shape[:2] == (5, 2)
 
 
+@pytest.mark.long
 def test_rendered_tracks_stay_on_their_objects(tmp_path):
     sprites.prepare("sprites00", None, tmp_path / "sprites00")
     tracker, points = RenderedTracks(tmp_path / "sprites00", None), query_grid(SIZE, 8, 0)

@@ -2,7 +2,7 @@
 
 The workflow scores only validation videos, so this script builds the masks and scores them itself.
 
-python -m tests.benchmarks.halves $TRAIN [mirror=FOLDER ...]  # further arguments are config values
+python -m bench.halves $TRAIN [mirror=FOLDER ...]  # further arguments are config values
 """
 
 import json

@@ -24,7 +24,7 @@ from lrtl.train import samples
 from lrtl.train.loop import Steps
 from tests.small import read_config
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[1]
 RUNS = 7
 FRAMES = 41  # of the real sequence, as many as a window of tracks has
 

@@ -10,6 +10,7 @@ from unittest.mock import Mock, patch
 import numpy as np
 import torch
 
+from bench.device.tracing import META, cuda_autocast, traced
 from lrtl.datasets import davis
 from lrtl.motion import shared
 from lrtl.motion.flow import estimate_flow
@@ -19,7 +20,6 @@ from lrtl.motion.trackers.chained import ChainedFlow
 from lrtl.motion.trackers.learned import pixel_scale
 from lrtl.motion.windows import reflected_window
 from lrtl.settings.stages import FlowConfig
-from tests.device.tracing import META, cuda_autocast, traced
 
 SEEN = (384, 512)  # the models' own resolution
 

@@ -1,6 +1,6 @@
 """CPU time of `lrtl segment` on three kinds of recording, against an older checkout and OpenCV.
 
-    python -m tests.benchmarks.recordings FIXED MOVING --older CHECKOUT
+    python -m bench.recordings FIXED MOVING --older CHECKOUT
 
 FIXED and MOVING are videos of a fixed and of a moving camera. The third recording is synthetic: a
 photograph in full HD with sensor noise, which a car crosses in one frame of ten. Each call is a new
@@ -17,9 +17,9 @@ import numpy as np
 import pandas as pd
 from sklearn.datasets import load_sample_image
 
+from bench.segment import ROOT, run_command
 from lrtl.figures.videos import write_video
 from lrtl.media.decoding import read_frames
-from tests.benchmarks.segment import ROOT, run_command
 
 CYCLE, CROSSING = 300, 30  # frames after which a car comes again, and in which it is seen
 

@@ -1,7 +1,7 @@
 """Half precision against float32, on this processor and on one that has none.
 
 Steps of the demo's U-Net, alone and as a whole training. oneDNN reads once what instructions it may
-use, so that every kind of processor is a process: `python -m tests.benchmarks.precision FOLDER`.
+use, so that every kind of processor is a process: `python -m bench.precision FOLDER`.
 """
 
 import os
@@ -31,7 +31,7 @@ from lrtl.train.samples import Motion
 from tests.conftest import tracks_config, write_exact_flow
 from tests.small import read_config
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[1]
 CPU = torch.device("cpu")
 KINDS = {"amx": "AVX512_CORE_AMX", "avx512_bf16": "AVX512_CORE_BF16", "avx512": "AVX512_CORE"}
 PRECISIONS = ("float32", "bfloat16")
@@ -45,7 +45,7 @@ def half_precision():
         write_motion(Path(folder))
         for _ in range(ROUNDS):
             for kind, limit in KINDS.items():
-                command = [sys.executable, "-m", "tests.benchmarks.precision", folder]
+                command = [sys.executable, "-m", "bench.precision", folder]
                 limited = os.environ | {"ONEDNN_MAX_CPU_ISA": limit}
                 for line in subprocess.check_output(command, env=limited, text=True).splitlines():
                     if line.startswith("step:"):

@@ -7,6 +7,7 @@ from pathlib import Path
 import numpy as np
 import torch
 
+from bench.refinement import each_overlap
 from lrtl.datasets import sprites
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.losses.layers import compose
@@ -17,7 +18,6 @@ from lrtl.refinement.layered import flow_input
 from lrtl.settings.methods import SHIPPED
 from lrtl.synthetic.render import Scene, front_of
 from lrtl.synthetic.sprites import points_of
-from tests.benchmarks.refinement import each_overlap
 
 HIDDEN = 0.2  # of an object, at least, whose whole mask is looked at
 FOUND = 0.25  # J, at least, of both objects of a pair that is told apart while they meet
@@ -54,7 +54,7 @@ def layered_objects(weights: Path) -> Iterator[tuple]:
                 both = [overlap(seen[meet, way[k]], ids[meet] == k + 1) for k in (back, front)]
                 apart.append(min(both) >= FOUND)
     for name, values in found.items():
-        yield f"J on sprites, {name}", 100 * np.mean(values), "%", "tests/benchmarks/layers.py"
+        yield f"J on sprites, {name}", 100 * np.mean(values), "%", "bench/layers.py"
     whole, own, visible = 100 * np.mean(hidden, 0)
     beside = f"their visible part has {own:.1f} as found, {visible:.1f} as it is"
     yield "J of whole objects, partly hidden", whole, "%", beside

@@ -1,6 +1,6 @@
 """CPU time, memory and J of the whole `lrtl segment` command, against an older checkout and OpenCV.
 
-    python -m tests.benchmarks.segment CLIP... --older CHECKOUT --cases default refine start-up
+    python -m bench.segment CLIP... --older CHECKOUT --cases default refine start-up
 
 Each call is a new process, so start-up, decoding and writing count. The checkouts take turns. A
 clip is scored if it has annotations as for `footage annotated`. The cases `start-up` and `memory`
@@ -21,14 +21,14 @@ import cv2
 import numpy as np
 import pandas as pd
 
+from bench.footage import UNSCORED, clip_score, read_annotated
 from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.figures.videos import write_video
 from lrtl.files.images import read_mask, resize_frame
 from lrtl.files.tables import write_csv
 from lrtl.media.decoding import decode
-from tests.benchmarks.footage import UNSCORED, clip_score, read_annotated
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[1]
 FLAGS = {"default": [], "refine": ["--refine"], "sam2": ["--quality=sam2"]}
 LOOPS = {  # frames, and their width and height
     "start-up": [(10, (320, 180))],

@@ -1,4 +1,4 @@
-"""Speed and error figures into results/benchmarks.csv: `python -m tests.benchmarks`.
+"""Speed and error figures into results/benchmarks.csv: `python -m bench`.
 
 Rows: `name, value, unit, reference`. Ratios are of runs taken in turn in one process.
 """
@@ -8,23 +8,23 @@ from pathlib import Path
 import pandas as pd
 import torch
 
-from lrtl.files.tables import write_csv
-from tests.benchmarks.landscape import landscape_of_trackers
-from tests.benchmarks.layers import layered_objects
-from tests.benchmarks.parallax import parallax
-from tests.benchmarks.pipeline import pipeline
-from tests.benchmarks.precision import half_precision
-from tests.benchmarks.raft import raft_speed
-from tests.benchmarks.refinement import of_seeds, refined_masks
-from tests.benchmarks.step import step_losses
-from tests.benchmarks.stores import stores
-from tests.benchmarks.trackers import (
+from bench.landscape import landscape_of_trackers
+from bench.layers import layered_objects
+from bench.parallax import parallax
+from bench.pipeline import pipeline
+from bench.precision import half_precision
+from bench.raft import raft_speed
+from bench.refinement import of_seeds, refined_masks
+from bench.step import step_losses
+from bench.stores import stores
+from bench.trackers import (
     shared_point_frames,
     tracker_point_frames,
     tracker_precision,
     tracker_seconds,
 )
-from tests.benchmarks.trajectory import trajectory_loss_errors, trajectory_loss_speed
+from bench.trajectory import trajectory_loss_errors, trajectory_loss_speed
+from lrtl.files.tables import write_csv
 
 
 def main() -> None:
@@ -48,7 +48,7 @@ def main() -> None:
         *pipeline(),
     ]
     table = pd.DataFrame(rows, columns=["name", "value", "unit", "reference"])
-    write_csv(table, Path(__file__).parents[2] / "results" / "benchmarks.csv")
+    write_csv(table, Path(__file__).parents[1] / "results" / "benchmarks.csv")
     print(table.to_string(index=False))
 
 

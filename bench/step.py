@@ -1,7 +1,7 @@
 """The losses of a training step at the papers' size, against the released code's way.
 
 Both run in processes of their own, in turn, on the same inputs, since memory freed by one would
-hide what the other takes: `python -m tests.benchmarks.step ours`.
+hide what the other takes: `python -m bench.step ours`.
 """
 
 import resource
@@ -20,7 +20,7 @@ from lrtl.settings.stages import LossConfig
 from lrtl.train.objective import loss_terms
 from tests.small import read_config
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[1]
 ROUNDS = 3
 BATCH, COMPONENTS, FRAMES, TRACKS, INPUT, FLOW = 8, 4, 41, 25_680, (192, 352), (480, 854)
 
@@ -30,7 +30,7 @@ def step_losses():
     runs = {"ours": [], "released": []}
     for _ in range(ROUNDS):
         for name, figures in runs.items():
-            command = [sys.executable, "-m", "tests.benchmarks.step", name]
+            command = [sys.executable, "-m", "bench.step", name]
             printed = subprocess.run(command, cwd=ROOT, check=True, capture_output=True, text=True)
             figures.append([float(figure) for figure in printed.stdout.split()])
     (seconds, megabytes), (theirs, their_megabytes) = (

@@ -1,7 +1,7 @@
 """Measure the stages of `refined_dinov2` at preset=laptop, in the workflow's working folder.
 
-python -m tests.benchmarks.exemplars stages               # on DAVIS's training sequences
-python -m tests.benchmarks.exemplars objects FOLDER OUT   # see `footage annotated`
+python -m bench.exemplars stages               # on DAVIS's training sequences
+python -m bench.exemplars objects FOLDER OUT   # see `footage annotated`
 
 Both need `RUN`. `stages` also needs the features of each sequence and its masks of `proposals`. It
 reads ground-truth exemplars, as a diagnosis.
@@ -15,6 +15,7 @@ import pandas as pd
 import torch
 from cyclopts import App
 
+from bench.footage import UNSCORED, clip_score, object_score, read_annotated, read_output
 from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
 from lrtl.evaluate.metrics import jaccard
@@ -25,7 +26,6 @@ from lrtl.postprocess.window import SERIAL, Window
 from lrtl.refinement.cue_inference import correct_clip, read_clips, refine_clip, select_exemplars
 from lrtl.refinement.exemplar_cues import Appearance
 from lrtl.refinement.label_propagation import Exemplars, propagate_labels
-from tests.benchmarks.footage import UNSCORED, clip_score, object_score, read_annotated, read_output
 from tests.conftest import merge_config
 
 RUN = Path("results/runs/synthetic/refined_dinov2/seed0/weights.safetensors")

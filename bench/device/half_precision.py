@@ -1,6 +1,6 @@
 """How far half precision moves flow, tracks and gradients, by CUDA's autocast rules on a CPU.
 
-    python -m tests.device.half_precision DAVIS-data.zip SEQUENCE raft-small.pth DINOV2.safetensors
+    python -m bench.device.half_precision DAVIS-data.zip SEQUENCE raft-small.pth DINOV2.safetensors
 
 RAFT-small and DINOv2 have pretrained weights, and stand in for RAFT-large and DINO's ViT-B/8.
 CoTracker2 and MaskFormer's head have random weights. Prints CSV: network, precision, figure, value.
@@ -13,6 +13,7 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
+from bench.device.tracing import cuda_autocast
 from lrtl.datasets import davis
 from lrtl.files.archive import Archive
 from lrtl.losses import flow_loss
@@ -20,7 +21,6 @@ from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.maskformer import MaskFormer
 from lrtl.motion.estimators.raft import load_raft
-from tests.device.tracing import cuda_autocast
 from tests.motion.trackers.test_cotracker import SEEN, real_model
 
 

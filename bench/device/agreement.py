@@ -69,9 +69,9 @@ def losses(call):
 
 def ranks(call):
     """The sum of small singular values over several blocks, in float64, against `gesvd`."""
+    from bench.trajectory import gradient, svdvals_excess
     from lrtl.losses.blocks import COLUMNS
     from lrtl.losses.trajectory import excess_rank
-    from tests.benchmarks.trajectory import gradient, svdvals_excess
 
     torch.manual_seed(0)
     count = COLUMNS[call.device.type] * (2 if call.short else 3) + 7

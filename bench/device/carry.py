@@ -1,4 +1,4 @@
-"""What a training on another machine needs, small: `python -m tests.device.carry MIRROR FOLDER`.
+"""What a training on another machine needs, small: `python -m bench.device.carry MIRROR FOLDER`.
 
 Writes the first frames of up to ten sequences of DAVIS, with their masks, and RAFT-small's weights
 into FOLDER under their published names, to be named there by LRTL_MIRROR: 33 MB for 40 frames.
@@ -16,7 +16,7 @@ SEQUENCES = 10
 
 def main() -> None:
     """Reduce the archive and copy the weights."""
-    parser = argparse.ArgumentParser(prog="python -m tests.device.carry", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m bench.device.carry", description=__doc__)
     parser.add_argument("mirror", type=Path)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--frames", type=int, default=40, help="of every sequence, at most")

@@ -37,9 +37,9 @@ class Settings(NamedTuple):
 
 def training(call):
     """Flow, tracks, steps a second, the training and J."""
+    from bench.precision import step_seconds
     from lrtl.settings.methods import NETWORKS  # what lacks a package here says so before any work
     from lrtl.train.segmenter import train
-    from tests.benchmarks.precision import step_seconds
 
     settings = choose(call)
     start = time.monotonic()
@@ -128,10 +128,10 @@ def choose(call, experiment: str = "lrtl") -> Settings:
 
 def prepare(call, settings: Settings) -> list[Path]:
     """Frames, flow and tracks of every sequence, in a folder each; what is there is kept."""
+    from bench.device.carry import reduce
     from lrtl.datasets import davis, demo
     from lrtl.motion.flow import estimate_flow
     from lrtl.motion.tracks import track_sequence
-    from tests.device.carry import reduce
 
     call.work.mkdir(parents=True, exist_ok=True)
     names, dataset, archive = demo.SCORED[: 1 if call.short else None], demo, None

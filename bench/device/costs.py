@@ -1,6 +1,6 @@
 """Traced peak GPU memory and FLOPs of the GPU rules at the paper's size. No GPU is needed.
 
-    python -m tests.device.costs [--rules flow tracks ...] [--shared DAVIS-data.zip SEQUENCE ...]
+    python -m bench.device.costs [--rules flow tracks ...] [--shared DAVIS-data.zip SEQUENCE ...]
 
 Prints CSV: rule, case, peak_gib, tflop, and the unit of work that the FLOPs are counted for.
 The rows of `tracks` need CoTracker's code, but no weights. See `tracing` for what is counted.
@@ -20,6 +20,8 @@ from unittest.mock import patch
 
 import torch
 
+from bench.device import tracker_costs
+from bench.device.tracing import GIB, META, cuda_autocast, traced
 from lrtl.datasets import davis
 from lrtl.files.images import with_aspect
 from lrtl.inference.components import BATCH as FRAMES_AT_ONCE
@@ -34,8 +36,6 @@ from lrtl.settings.stages import SECTIONS
 from lrtl.train import loop
 from lrtl.train.muon import Muon
 from lrtl.train.objective import loss_terms
-from tests.device import tracker_costs
-from tests.device.tracing import GIB, META, cuda_autocast, traced
 
 ROOT = Path(__file__).parents[2]
 PRECISIONS = ("float32", "bfloat16")  # float16 takes the same memory and FLOPs as bfloat16
@@ -202,7 +202,7 @@ ON_REQUEST = (tracks_scaling, cotracker3)
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="python -m tests.device.costs", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m bench.device.costs", description=__doc__)
     known = {rule.__name__: rule for rule in (*RULES, *ON_REQUEST)}
     parser.add_argument("--rules", nargs="*", choices=known, default=list(known)[: len(RULES)])
     parser.add_argument("--shared", nargs="+", help="a DAVIS archive, then sequences in it")

@@ -9,7 +9,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from tests.device.agreement import estimate, full_float32, relative
+from bench.device.agreement import estimate, full_float32, relative
 
 ROUNDS = 3  # timed, in turn, after one that is not
 
@@ -41,8 +41,8 @@ def memory(call, function) -> list[float]:
 
 def losses(call):
     """A step's losses at the papers' size, and ways to the singular values of its matrices."""
+    from bench.trajectory import gradient
     from lrtl.losses.trajectory import excess_rank
-    from tests.benchmarks.trajectory import gradient
 
     torch.manual_seed(0)
     frames, count = (11, 500) if call.short else (41, 25_680)
@@ -87,9 +87,9 @@ def _factor_svds(device: torch.device) -> dict:
 
 
 def _step_losses(call):
-    """All of a step's losses, with `tests.benchmarks.step`'s batch."""
+    """All of a step's losses, with `bench.step`'s batch."""
+    from bench.step import BATCH, COMPONENTS, INPUT, inputs, step_settings
     from lrtl.train.objective import loss_terms
-    from tests.benchmarks.step import BATCH, COMPONENTS, INPUT, inputs, step_settings
 
     settings = step_settings()
     batch = {key: value.to(call.device) for key, value in inputs().items()}
@@ -106,8 +106,8 @@ def _step_losses(call):
 
 def raft(call):
     """Pairs a second at four gaps, against loops that share nothing between pairs."""
+    from bench.raft import PAIRS, published_pair
     from lrtl.motion.estimators.raft import Raft
-    from tests.benchmarks.raft import PAIRS, published_pair
 
     size, updates = ((64, 96), 2) if call.short else ((480, 856), 20)
     images = 255 * torch.rand(5, 1, 3, *size, device=call.device)
@@ -141,7 +141,7 @@ def raft(call):
 
 def _torchvision_raft(device, images: Tensor, small: bool, updates: int) -> dict:
     """torchvision's RAFT pair by pair, by name, if it can be imported."""
-    from tests.benchmarks.raft import PAIRS
+    from bench.raft import PAIRS
 
     try:
         from torchvision.models.optical_flow import raft_large, raft_small

@@ -1,7 +1,7 @@
 """The tracker `joint_flow` against `chained_flow`.
 
-python -m tests.benchmarks.joint errors                             # against exact tracks
-python -m tests.benchmarks.joint cost DAVIS-data.zip raft-small.pth  # time and memory
+python -m bench.joint errors                             # against exact tracks
+python -m bench.joint cost DAVIS-data.zip raft-small.pth  # time and memory
 """
 
 import resource

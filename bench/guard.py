@@ -1,6 +1,6 @@
 """Score every clip of some folders, and list those that fall below their committed scores.
 
-python -m tests.benchmarks.guard FOLDER... [--refine] [--variant trim] [--update]
+python -m bench.guard FOLDER... [--refine] [--variant trim] [--update]
 
 Beside each video GROUP/NAME.mp4, NAME.npz has the arrays `frames` (indices) and `ids`.
 """
@@ -16,7 +16,7 @@ import pandas as pd
 from cyclopts import run
 
 import lrtl
-from tests.benchmarks.footage import ROOT, UNSCORED, clip_score, object_score, read_annotated
+from bench.footage import ROOT, UNSCORED, clip_score, object_score, read_annotated
 
 COMMITTED = ROOT / "docs/tables/footage_clips.csv"
 KEYS, SCORES = ["method", "group", "clip"], ["J", "J per object"]

@@ -1,11 +1,11 @@
 """Scores of `lrtl.segment` on footage that the DAVIS tables do not cover.
 
-python -m tests.benchmarks.footage fixed highway.zip      # a sequence of CDnet 2014
-python -m tests.benchmarks.footage crossing instant sam2  # id switches, by quality
-python -m tests.benchmarks.footage doubts DAVIS-data.zip  # the warning against real scores
-python -m tests.benchmarks.footage annotated FOLDER OUT   # J, J per object and warnings
-python -m tests.benchmarks.footage gallery docs/gallery   # pictures of the manual
-python -m tests.benchmarks.footage photos DAVIS-data.zip docs/gallery/predicted.png
+python -m bench.footage fixed highway.zip      # a sequence of CDnet 2014
+python -m bench.footage crossing instant sam2  # id switches, by quality
+python -m bench.footage doubts DAVIS-data.zip  # the warning against real scores
+python -m bench.footage annotated FOLDER OUT   # J, J per object and warnings
+python -m bench.footage gallery docs/gallery   # pictures of the manual
+python -m bench.footage photos DAVIS-data.zip docs/gallery/predicted.png
 """
 
 import logging
@@ -35,7 +35,7 @@ from lrtl.masks.pixels import shrink
 from lrtl.media.decoding import decode
 from tests import scenes
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[1]
 POOR, GOOD = 50, 70  # J below which masks deserve a warning, and above which they do not
 UNSCORED = 255
 BURSTS = {"whole": slice(None), "8 frames, 4 apart": slice(2, 34, 4), "3, 9 apart": slice(2, 29, 9)}

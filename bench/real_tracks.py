@@ -1,8 +1,8 @@
 """Any of the project's trackers against TAP-Vid's annotated tracks (Doersch et al. 2022).
 
-python -m tests.benchmarks.real_tracks score TRACKS ARCHIVE WEIGHTS WORK --trackers long_flow
-python -m tests.benchmarks.real_tracks cost ARCHIVE WEIGHTS WORK camel
-python -m tests.benchmarks.real_tracks draw ARCHIVE WEIGHTS WORK camel 20 tracks.png
+python -m bench.real_tracks score TRACKS ARCHIVE WEIGHTS WORK --trackers long_flow
+python -m bench.real_tracks cost ARCHIVE WEIGHTS WORK camel
+python -m bench.real_tracks draw ARCHIVE WEIGHTS WORK camel 20 tracks.png
 
 ARCHIVE is a zip file of DAVIS-2017 or 2016 at 480p. WEIGHTS is a folder with the pretrained weights
 under their published names, such as resources/weights. WORK keeps frames, flow and features.
@@ -29,6 +29,7 @@ import torch
 from cyclopts import App
 
 import lrtl
+from bench.lucas_kanade import lucas_kanade
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import resize_frame
 from lrtl.models.feature_store import write_features
@@ -39,7 +40,6 @@ from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, MATCH_FEATURES, TRACKERS
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig, TracksConfig
-from tests.benchmarks.lucas_kanade import lucas_kanade
 
 SIDE, THRESHOLDS = 256, (1, 2, 4, 8, 16)  # TAP-Vid measures errors in pixels of a square frame
 QUERY_STRIDE = 5  # frames between the queries of its strided mode

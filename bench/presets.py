@@ -1,6 +1,6 @@
 """CPU time per stage, peak memory and J of `preset=laptop`, in this checkout and in another.
 
-    python -m tests.benchmarks.presets MIRROR OTHER_CHECKOUT WORK [--folder DATASET]
+    python -m bench.presets MIRROR OTHER_CHECKOUT WORK [--folder DATASET]
 
 Both checkouts make the table of a folder dataset on one core, each with its own `.venv`. The
 default dataset has excerpts of DAVIS's training sequences. A second call continues in WORK.

@@ -1,6 +1,6 @@
 """Draw the README's picture from the output folder of `lrtl segment box.mp4 --quality lrtl`.
 
-python -m tests.benchmarks.readme OUT docs/gallery/readme.jpg
+python -m bench.readme OUT docs/gallery/readme.jpg
 """
 
 from pathlib import Path

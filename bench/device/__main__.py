@@ -1,4 +1,4 @@
-"""What a GPU computes and how fast, into {out}/device.csv: `python -m tests.device`.
+"""What a GPU computes and how fast, into {out}/device.csv: `python -m bench.device`.
 
 Columns: `part, name, value, unit, bound, reference, device`. Rows are written as they come; a part
 that was finished is not done again, and a training goes on from its checkpoint. A part that fails
@@ -38,11 +38,11 @@ except ModuleNotFoundError:
 
 import torch  # noqa: E402
 
-from tests.device.agreement import agreement  # noqa: E402
-from tests.device.rows import Rows  # noqa: E402
-from tests.device.speed import halves, losses, raft, trackers  # noqa: E402
-from tests.device.synthetic import best_row, proposers  # noqa: E402
-from tests.device.training import training  # noqa: E402
+from bench.device.agreement import agreement  # noqa: E402
+from bench.device.rows import Rows  # noqa: E402
+from bench.device.speed import halves, losses, raft, trackers  # noqa: E402
+from bench.device.synthetic import best_row, proposers  # noqa: E402
+from bench.device.training import training  # noqa: E402
 
 # Minutes each may take, in the order of what is most worth knowing; the last have what is left.
 PARTS = {agreement: 1, losses: 1, raft: 1, halves: 1, trackers: 0.5, proposers: 1}
@@ -60,7 +60,7 @@ class Call(NamedTuple):
 
 def main() -> int:
     """Run the parts that are not finished; 1 if a value is above its bound."""
-    parser = argparse.ArgumentParser(prog="python -m tests.device", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m bench.device", description=__doc__)
     parser.add_argument("--out", type=Path, default=Path("results"), help="folder of device.csv")
     kept = "folder of stores and checkpoints"
     parser.add_argument("--work", type=Path, default=Path("results/device"), help=kept)

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import torch
 
-from tests.device.agreement import CPU, full_float32, relative
-from tests.device.speed import seconds
-from tests.device.training import choose, load, mirror, prepare, score, stopped_in_time
+from bench.device.agreement import CPU, full_float32, relative
+from bench.device.speed import seconds
+from bench.device.training import choose, load, mirror, prepare, score, stopped_in_time
 
 NETWORKS_AT = {"proposals": "paper", "layered": "paper", "refined": "cpu"}  # these need no download
 

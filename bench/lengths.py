@@ -1,7 +1,7 @@
 """Time and peak memory on short and long videos, each measured in a process of its own.
 
-python -m tests.benchmarks.lengths track TRACKS ARCHIVE pigs 100 1000
-python -m tests.benchmarks.lengths merge WORK 100 1000
+python -m bench.lengths track TRACKS ARCHIVE pigs 100 1000
+python -m bench.lengths merge WORK 100 1000
 
 Both play a short real clip forward and backward until it has the length.
 """
@@ -14,10 +14,10 @@ from tempfile import TemporaryDirectory
 import numpy as np
 from cyclopts import App
 
+from bench.lucas_kanade import lucas_kanade
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.figures.videos import write_video
 from lrtl.media.decoding import decode
-from tests.benchmarks.lucas_kanade import lucas_kanade
 
 app = App()
 # A child inherits the peak memory of its parent, so a small process starts the measured one.
@@ -40,7 +40,7 @@ def back_and_forth(count, length):
 @app.command
 def track(tracks: Path, archive: Path, name: str, *lengths: int):
     """Compare `lrtl track` with Lucas-Kanade on the TAP-Vid points of a video's first frame."""
-    from tests.benchmarks import real_tracks  # imports torch, which Lucas-Kanade does without
+    from bench import real_tracks  # imports torch, which Lucas-Kanade does without
 
     frame, points, visible = {n: rest for n, *rest in real_tracks.read_queries(tracks, 32)}[name]
     frame, points, visible = (part[frame == 0] for part in (frame, points, visible))
