@@ -1,7 +1,8 @@
 """J on the first frames of some DAVIS training sequences, by the commands that users run.
 
 Each expected J was measured in float32, and is the lower one of two copies of the frames: the
-official archive, and one encoded again at JPEG quality 78. `lrtl` was measured on the latter alone.
+official archive, and one encoded again at JPEG quality 78. `laptop`, `lrtl` and `recipe` were
+measured on the latter alone.
 A higher J passes.
 """
 
@@ -26,10 +27,16 @@ EXPECTED = {
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
     "laptop": {"bus": 93.5, "horsejump-low": 80.5},
     "lrtl": {"stroller": 83.3},
+    "recipe": {"bus": 90.0, "horsejump-low": 70.0},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
 FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12}
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
+# The published recipe on a twenty-fifth of its schedule, with half its batch.
+RECIPE = {
+    "training": {"steps": 200, "warmup_steps": 60, "ema_warmup": 60},
+    "samples": {"quads": 1},
+}
 pytestmark = pytest.mark.usefixtures("warm_jobs")
 
 
@@ -59,6 +66,12 @@ def unpack(archive, clips, count, folder):
     return folder
 
 
+@pytest.fixture(scope="module")
+def laptop_clips(archive, tmp_path_factory):
+    """A folder of clips whose stores two tests share."""
+    return unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path_factory.mktemp("laptop"))
+
+
 def run(folder, *words):
     done = subprocess.run(
         [sys.executable, "-m", *map(str, words)],
@@ -83,6 +96,7 @@ def by_workflow(folder, experiment, mirror):
     work.mkdir(exist_ok=True)
     own = {"folder": str(folder), "training": {"steps": LAPTOP_STEPS, "decay_steps": LAPTOP_STEPS}}
     config = {"preset": "laptop", "mirror": str(mirror.resolve()), "datasets": {"mine": own}}
+    config["experiments"] = {"maskformer_dinov2": RECIPE}
     (work / "config.yaml").write_text(yaml.safe_dump(config))
     targets = [f"{masks}/{clip.name}" for clip in sorted((folder / "JPEGImages").iterdir())]
     run(work, "snakemake", *targets, "--snakefile", ROOT / "Snakefile", "--cores=1")
@@ -121,9 +135,16 @@ def test_lrtl_segment_with_refinement(archive, tmp_path):
 
 @pytest.mark.long
 @pytest.mark.usefixtures("archive", "dinov2_weights")
-def test_the_preset_laptop(archive, mirror, tmp_path):
-    unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path)
-    assert_j_is_held("laptop", by_workflow(tmp_path, "lrtl", mirror), tmp_path)
+def test_the_preset_laptop(laptop_clips, mirror):
+    assert_j_is_held("laptop", by_workflow(laptop_clips, "lrtl", mirror), laptop_clips)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_maskformer_learns_by_the_published_recipe(laptop_clips, mirror):
+    """The paper's merging uses no proposer and no post-processing, so only the losses can help."""
+    masks = by_workflow(laptop_clips, "maskformer_dinov2_as_paper", mirror)
+    assert_j_is_held("recipe", masks, laptop_clips)
 
 
 @pytest.mark.long

@@ -104,10 +104,11 @@ samples:
 
 network:
   # The papers use maskformer_dino, MaskFormer on a frozen DINO ViT-B/8. Others are maskformer_swin,
-  # maskformer_swin_moby, maskformer_swin_scratch, maskformer_resnet, unet, unet_dino and
-  # dino_decoder, which is trained on stored DINOv2 features.
+  # maskformer_swin_moby, maskformer_swin_scratch, maskformer_resnet, unet and unet_dino.
+  # dino_decoder and maskformer_dinov2 are trained on stored DINOv2 features.
   network: maskformer_dino
-  # A U-Net of width 64 has the papers' 13.4 M parameters. MaskFormer ignores the width.
+  # A U-Net of width 64 has the papers' 13.4 M parameters. maskformer_dinov2 has four channels per
+  # unit of width, so 64 gives the papers' 256. The other MaskFormers ignore the width.
   width: 64
   # The network predicts this many components (K in the paper).
   components: 4
@@ -212,9 +213,10 @@ training:
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.
 merge:
   # Components are compared by motion, colour or DINO features, or with the masks of a proposer:
-  # `proposals`, or `gap_proposals`, which also finds slow objects.
+  # `proposals`, or `gap_proposals`, which also finds slow objects. fitted_proposals uses the latter,
+  # and also suits faint components.
   # dinov2 compares stored features. attention chooses the components that DINOv2 attends to most.
-  affinity: motion
+  affinity: fitted_proposals
   # Feature similarities are at least this large (released: 1.0e-6).
   affinity_floor: 1.0e-12
   # correlation_clustering lets moving objects differ from each other; normalised_cut does not.
@@ -379,9 +381,10 @@ presets:
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
-    # These tracks suit the paper's windows. Eq. 4 only gets a scale, as the flow loss does.
+    # These tracks suit the paper's windows.
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
-    losses: &scaled {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    # The losses are the published ones. Their ramp ends at 3 % of the weight, as in the paper's setting.
+    losses: {smoothness_ramp: 19200}
     network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
     training: &decoding
       steps: 600
@@ -395,7 +398,7 @@ presets:
       ema_every: 1
       workers: 0
       precision: auto
-    merge: &chosen {affinity: gap_proposals, steady: 0, outlines: learned}
+    merge: &chosen {affinity: fitted_proposals, steady: 0, outlines: learned}
 
   # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
   fast:
@@ -429,7 +432,7 @@ presets:
     samples: {<<: *small, flow_size: [64, 96], context: 10}
     network: {network: unet, width: 16, input_size: [64, 96]}
     training: {<<: *brief, steps: 400, decay_steps: 400}
-    merge: {}
+    merge: {affinity: motion}
 
   # The remaining presets are qualities of `lrtl segment`. This is its default, which trains nothing.
   instant:
@@ -441,12 +444,13 @@ presets:
     <<: *light
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
     merge: *any_camera
-  # `laptop` with half the steps, which are enough for a few clips.
+  # `laptop` with half the steps, which are enough for a few clips. It has the losses of the bundled
+  # network, which it fine-tunes.
   lrtl:
     <<: *laptop
-    losses: {<<: *scaled, smoothness_ramp: 300}
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
     training: {<<: *decoding, steps: 300, decay_steps: 300}
-    merge: {<<: *chosen, fixed_camera: detect}
+    merge: {<<: *chosen, affinity: gap_proposals, fixed_camera: detect}
   # Trains a U-Net with DINOv2 features on the flow of the clips.
   dino:
     <<: *light
@@ -455,7 +459,7 @@ presets:
   sam:
     <<: *light
     flow: *instant
-    merge: {steady: 5, outlines: sam_base, field_of_view: detect}
+    merge: {affinity: motion, steady: 5, outlines: sam_base, field_of_view: detect}
   # The default with --refine finds the objects, and SAM 2.1 segments and tracks them.
   sam2:
     <<: *light

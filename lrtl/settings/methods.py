@@ -214,6 +214,7 @@ PROPOSERS = {
     "gap_proposals": "gap_proposals",
     "fitted_proposals": "gap_proposals",
 }
+ON_STORED_FEATURES = ("dinov2", "fitted_proposals")  # affinities that read them for any network
 PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' features, and a substitute
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.

@@ -19,6 +19,7 @@ from lrtl.settings.methods import (
     MATCH_FEATURES,
     MERGING,
     NETWORKS,
+    ON_STORED_FEATURES,
     PRETRAINED,
     PROPOSERS,
     SYNTHETIC,
@@ -202,7 +203,8 @@ class Paths:
             run = run_of(self.config, wildcards.dataset, wildcards.experiment)
             network = resolve(self.config, *run)["network"]
             if "features" not in network_entry(network["network"]).reads:
-                if not (merging and self.settings(wildcards)["merge"]["affinity"] == "dinov2"):
+                affinity = self.settings(wildcards)["merge"]["affinity"]
+                if not (merging and affinity in ON_STORED_FEATURES):
                     return []
                 name = features_for(self.settings(wildcards)["flow"]["size"])
                 return self.every(pattern.replace("{features}", name))(wildcards)

@@ -235,7 +235,7 @@ class NetworkConfig:
 
     @property
     def at_inference(self) -> "NetworkConfig":
-        """These settings with the input size of inference, which is larger for `dino_decoder`.
+        """These settings with the input size of inference, which is larger on stored features.
 
         The flow's halo teaches it that a patch which touches an object is part of it. Smaller
         patches make that error thinner.

@@ -12,6 +12,7 @@ from lrtl.losses.flow import equalise_flow
 from lrtl.masks.affinity import appearance_affinity, motion_affinity
 from lrtl.models.dino import DinoKeys
 from lrtl.models.dino_decoder import DinoDecoder
+from lrtl.models.maskformer import build_maskformer
 from lrtl.models.unet import UNet
 from lrtl.motion.estimators.raft import Raft
 from lrtl.refinement.coarse_corrector import CoarseCorrector
@@ -68,6 +69,13 @@ def test_the_decoder_and_its_backbone_stay_where_the_frames_are():
     model = DinoDecoder(NetworkConfig("dino_decoder", 4, 3, (32, 48), "area", "paper")).to("meta")
     model.features.dino = DinoKeys("dinov2_vits14", 14)
     model(rand(2, 3, 56, 84)).square().mean().backward()
+    assert all(p.grad.device.type == "meta" for p in model.parameters())
+
+
+def test_maskformer_and_its_gradient_stay_where_the_stored_keys_are():
+    config = NetworkConfig("maskformer_dinov2", 4, 3, (32, 48), "area", "paper")
+    model = build_maskformer(config).to("meta", memory_format=torch.channels_last)
+    model(rand(2, 3, 32, 48), rand(2, 384, 4, 6).char()).square().mean().backward()
     assert all(p.grad.device.type == "meta" for p in model.parameters())
 
 

@@ -1,4 +1,4 @@
-"""The regression from components to proposals."""
+"""The foreground that is fitted to proposals."""
 
 import numpy as np
 import pytest
@@ -36,6 +36,13 @@ def test_a_tiny_object_in_hard_components_does_not_make_the_fit_diverge(rows):
     truth[:, :3, :3] = True
     soft = torch.stack([~truth, truth], 1).float()
     assert torch.equal(fit_foreground(soft, 0.6 * truth)(soft) > 0.5, truth)
+
+
+def test_a_wide_haze_does_not_join_a_small_object():
+    strength = torch.zeros(3, 60, 100)
+    strength[:, 30:], strength[:, 5:9, 5:9] = 0.15, 0.95
+    soft, truth = torch.stack([1 - strength, strength], 1), strength > 0.5
+    assert torch.equal(fit_foreground(soft, 0.8 * truth + strength / 5)(soft) > 0.5, truth)
 
 
 @pytest.mark.parametrize(("contrast", "confidence"), [(0.0, 1.0), (3.0, 0.0)])

@@ -153,6 +153,16 @@ def test_parameters_over_dino(decoder, millions):
     assert count / 1e6 == pytest.approx(millions, abs=1e-3)
 
 
+@pytest.mark.parametrize(("width", "millions"), [(64, 14.6), (16, 1.2)])
+def test_the_width_over_stored_features(width, millions):
+    config = NetworkConfig("maskformer_dinov2", width, 4, (32, 48), "area", "paper")
+    model = NETWORKS[config.network](config)
+    assert type(model) is MaskFormer
+    assert sum(p.numel() for p in model.parameters()) / 1e6 == pytest.approx(millions, abs=0.05)
+    keys = torch.randint(-9, 9, (2, 384, 4, 6), dtype=torch.int8)
+    assert model(torch.zeros(2, 3, 32, 48), keys).shape == (2, 4, *config.output_size)
+
+
 @pytest.mark.parametrize(
     ("network", "millions"), [("maskformer_swin", 43.006), ("maskformer_resnet", 42.557)]
 )

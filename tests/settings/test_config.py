@@ -65,6 +65,8 @@ def test_every_row_of_a_paper_can_be_run(config):
 )
 def test_what_is_not_right_is_named(config, section, key, value, message):
     config[section][key] = value
+    if key == "components":  # only this affinity compares all groupings
+        config["merge"]["affinity"] = "motion"
     if key == "longer":
         config["tables"]["davis"] = ["longer"]
     with pytest.raises(ValueError, match=message):
