@@ -103,7 +103,7 @@ def test_a_network(checkout):
 
 
 def test_a_post_processing_step(checkout):
-    assert follow(checkout, "A post-processing step") == 7
+    assert follow(checkout, "A post-processing step") == 5
     folder = checkout / "results/masks/demo/proposals/seed0/comet"
     assert "filled" in (folder / ".record.json").read_text()
     masks = [read_mask(path) > 0 for path in folder.glob("*.png")]

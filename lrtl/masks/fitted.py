@@ -1,10 +1,11 @@
 """Find a video's foreground in components that may be faint, guided by its proposals.
 
 A plain union of components needs masks that pass 0.5 on the object. The published losses do not ask
-for that: they leave soft masks on water, and Eq. 4 alone leaves faint ones everywhere. So two
-estimates are stretched to full contrast, and averaged. The union that overlaps most with the
-proposals rejects smoke and ripples. A logistic regression to the proposals finds an object that is
-spread over components. Both have one weight per component, so the shapes come from the segmenter.
+for that: they leave soft masks on water, and Eq. 4 alone leaves faint ones everywhere. So the union
+that overlaps most with the proposals is stretched to full contrast. The fainter it is, the more it
+is blended with a logistic regression to the proposals. That finds an object which is spread over
+components, but also copies smoke and ripples. Both have one weight per component, so the shapes
+come from the segmenter.
 """
 
 from collections.abc import Callable
@@ -19,6 +20,7 @@ Foreground = Callable[[Tensor], Tensor]  # from components (n, K, h, w) to proba
 
 EPS = 0.01  # added to a component before its logarithm is taken
 FOREGROUND_WEIGHT = 2.0  # of a pixel: motion has more false negatives than false positives
+MAX_REGRESSION = 0.5  # its largest weight in the blend
 MAX_FRAMES, STRIDE = 64, 4  # frames that are sampled, and the spacing of their pixels
 MIN_CONTRAST = 0.01  # between an estimate's two levels; with less, it has no foreground
 ROUNDS = 12  # of the search for those levels
@@ -32,10 +34,10 @@ def fit_foreground(components: Tensor, proposals: Tensor) -> Foreground:
         components: (m, K, h, w) a sample of the video's soft masks.
         proposals: (m, h, w) the proposer's foreground there, from 0 to 1.
     """
-    union, regression = (
-        _stretched(fit(components, proposals), components) for fit in (_union, _regression)
-    )
-    return lambda soft: (union(soft) + regression(soft)) / 2
+    union, contrast = _stretched(_union(components, proposals), components)
+    regression, _ = _stretched(_regression(components, proposals), components)
+    weight = min(1 - contrast, MAX_REGRESSION)
+    return lambda soft: union(soft).lerp(regression(soft), weight)
 
 
 def _union(components: Tensor, proposals: Tensor) -> Foreground:
@@ -55,12 +57,16 @@ def _regression(components: Tensor, proposals: Tensor) -> Foreground:
     return lambda soft: ((logarithms(soft) - mean) / scale @ fit[:-1] + fit[-1]).sigmoid()
 
 
-def _stretched(estimate: Foreground, components: Tensor) -> Foreground:
-    """Rescale an estimate so that 0.5 lies halfway between its two levels on the sample."""
+def _stretched(estimate: Foreground, components: Tensor) -> tuple[Foreground, float]:
+    """Put 0.5 halfway between an estimate's two levels, and return it with their distance."""
     low, high = _two_levels(estimate(components))
-    if not high - low > MIN_CONTRAST:
-        return lambda soft: torch.zeros_like(soft[:, 0])
-    return lambda soft: (LEVEL_LOGIT * (2 * estimate(soft) - low - high) / (high - low)).sigmoid()
+    if not (contrast := float(high - low)) > MIN_CONTRAST:
+        return lambda soft: torch.zeros_like(soft[:, 0]), 0.0
+
+    def stretched(soft: Tensor) -> Tensor:
+        return (LEVEL_LOGIT * (2 * estimate(soft) - low - high) / contrast).sigmoid()
+
+    return stretched, contrast
 
 
 def _two_levels(values: Tensor) -> tuple[Tensor, Tensor]:

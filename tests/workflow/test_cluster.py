@@ -22,7 +22,7 @@ def resources(text):
 @pytest.mark.long
 def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
     run = dry_run(tmp_path, *TABLE, "--profile", ROOT / "slurm")
-    assert run.jobs["merge"] == 8 * 2 * 2
+    assert run.jobs["merge"] == (8 + 4) * 2 * 2  # four rows also have the paper's merging
     groups = re.findall(r"Group job (\w+).*\n((?:(?:    .*)?\n)*)", run.text)
     gpus = [{job.get("gpu", "0") for _, job in resources(jobs)} for _, jobs in groups]
     assert all(len(asked) == 1 for asked in gpus) and {"0"} in gpus and {"1"} in gpus
