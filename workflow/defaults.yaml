@@ -381,10 +381,9 @@ presets:
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
-    # These tracks suit the paper's windows.
+    # These tracks suit the paper's windows. Eq. 4 only gets a scale, as the flow loss does.
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
-    # The losses are the published ones. Their ramp ends at 3 % of the weight, as in the paper's setting.
-    losses: {smoothness_ramp: 19200}
+    losses: &scaled {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
     training: &decoding
       steps: 600
@@ -444,11 +443,10 @@ presets:
     <<: *light
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
     merge: *any_camera
-  # `laptop` with half the steps, which are enough for a few clips. It has the losses of the bundled
-  # network, which it fine-tunes.
+  # `laptop` with half the steps, which are enough for a few clips.
   lrtl:
     <<: *laptop
-    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
+    losses: {<<: *scaled, smoothness_ramp: 300}
     training: {<<: *decoding, steps: 300, decay_steps: 300}
     merge: {<<: *chosen, affinity: gap_proposals, fixed_camera: detect}
   # Trains a U-Net with DINOv2 features on the flow of the clips.

@@ -11,11 +11,8 @@ sequences: [
   rhino, rollerblade, scooter-gray, soccerball, stroller, surf, swing, tennis, train,
 ]
 
-# These losses give hard masks, and weigh slow and fast videos equally.
-presets:
-  laptop:
-    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
-    merge: {affinity: gap_proposals}
+# The bundled weights were trained on pseudo-labels of this choice of foreground.
+presets: {laptop: {merge: {affinity: gap_proposals}}}
 
 experiments:
   # LRTL from scratch. Its post-processed masks are the pseudo-labels of the next run.

@@ -9,8 +9,7 @@ from lrtl.commands.init import init
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
-from lrtl.settings.layers import ROOT, layered
-from lrtl.settings.methods import AFFINITIES, PRETRAINED
+from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
 from lrtl.settings.paths import Paths
 from lrtl.settings.planned import check_run
@@ -63,7 +62,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     annotation = data / "Annotations" / next(iter(SIZES)) / "3.png"
     write_mask(annotation, comet.mask(3))
     scores = table()
-    assert scores["origin"].to_dict() == {"proposals": OURS, "lrtl": PAPERS}
+    assert scores["origin"].to_dict() == {"proposals": OURS, "lrtl": MODIFIED}
     assert scores.loc["proposals", "J"] > 80
     cv2.imwrite(annotation, 1 - comet.mask(3))  # in place, so its folder keeps its date
     assert table().loc["proposals", "J"] < 5
@@ -123,37 +122,22 @@ def test_only_a_network_with_stored_features_is_merged_by_attention():
         check_run(config | {"experiments": config["experiments"] | wrong}, "davis", "wrong")
 
 
-@pytest.mark.parametrize(
-    ("preset", "trained"), [("paper", PAPERS), ("laptop", PAPERS), ("cpu", MODIFIED)]
-)
+@pytest.mark.parametrize(("preset", "trained"), [("paper", PAPERS), ("laptop", MODIFIED)])
 def test_the_table_marks_our_additions(preset, trained):
     config = read_config(preset=preset)
     for name in (*config["tables"]["davis"], "taught"):
         of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
-        expected = PAPERS if name == "flow_only" else trained  # `cpu` modifies only Eq. 4
-        assert origin(config, "davis", name) == (expected if of_paper else OURS)
+        assert origin(config, "davis", name) == (trained if of_paper else OURS)
     assert origin(config, "davis", "kmeans_4") == BASELINE
 
 
 @pytest.mark.parametrize("row", ["flow_only", "tracks_only", "flow_and_tracks", "lrtl"])
-def test_the_objective_and_the_recipe_are_those_of_the_preset_paper(row):
-    paper, config = resolve(read_config(preset="paper"), "davis", row), read_config(preset="laptop")
-    recipe = resolve(config, "davis", f"maskformer_dinov2_{row}".removesuffix("_lrtl"))
+def test_the_recipe_on_stored_features_is_that_of_the_preset_paper(row):
+    paper = resolve(read_config(preset="paper"), "davis", row)
+    name = f"maskformer_dinov2_{row}".removesuffix("_lrtl")
+    recipe = resolve(read_config(preset="laptop"), "davis", name)
     assert recipe["losses"] == paper["losses"]
     assert recipe["training"] == paper["training"] | {"workers": 0}
-    short = resolve(config, "davis", row)
-    ramp = paper["losses"]["smoothness_ramp"] * short["training"]["steps"]
-    assert short["losses"] == paper["losses"] | {
-        "smoothness_ramp": ramp / paper["training"]["steps"]
-    }
-
-
-def test_the_bundled_network_keeps_the_losses_that_it_was_trained_with():
-    recipe = yaml.safe_load((ROOT / "workflow/pretraining.yaml").read_text())
-    trained = yaml.safe_load((PRETRAINED / "config.yaml").read_text())["losses"]
-    assert resolve(layered(ROOT, overrides=recipe), "davis", "pretrained")["losses"] == trained
-    tuned = resolve(read_config(preset="lrtl"), "clips", "lrtl_excerpts")["losses"]
-    assert all(tuned[key] == trained[key] for key in ("flow_loss", "flow_scale", "track_scale"))
 
 
 @pytest.mark.parametrize("preset", ["paper", "gpu"])

@@ -10,8 +10,6 @@ experiments:
         samples: &eight {quads: 2, flip: 0.0}
         network: {input_size: [128, 224]}
         training: &steps {steps: 15000, ema_every: 0}
-      # Eq. 3 as printed, with each image's flow rescaled so that slow and fast videos count equally.
-      laptop: &scaled {losses: {flow_loss: gwm_paper, flow_scale: 16.0}}
   # The U-Net trains from scratch, with 16 frames per step.
   gwm_unet:
     <<: *gwm
@@ -26,7 +24,6 @@ experiments:
           weight_decay: 1.0e-4
           gradient_clip: 5.0
           warmup_steps: 0
-      laptop: *scaled
   # Tables 1 and 10 to 12 also report a CRF, which needs pydensecrf2.
   gwm_crf: {of: gwm, merge: {outlines: crf}}
   gwm_constant: {<<: *gwm, losses: {<<: *flow, flow_model: constant}}
@@ -49,7 +46,6 @@ experiments:
         network: {input_size: [128, 224]}
         training: &slow {<<: *steps, learning_rate: 6.0e-5}
       short: &few {training: {steps: 100, decay_steps: 100}}
-      laptop: *scaled
   gwm_moby: {<<: *gwm, network: {network: maskformer_swin_moby}, presets: *swin}
   gwm_scratch:
     <<: *gwm
@@ -60,7 +56,6 @@ experiments:
         network: {input_size: [128, 224]}
         training: {<<: *slow, steps: 20000}
       short: *few
-      laptop: *scaled
   gwm_resnet:
     <<: *gwm
     network: {network: maskformer_resnet}
