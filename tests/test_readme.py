@@ -21,6 +21,9 @@ GUIDES = (
 TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "")
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
 LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
+LINES += re.findall(
+    r"\| `((?:lrtl|snakemake) [^`]+)` \|$", TEXT.partition("\n## ")[0], re.MULTILINE
+)
 HEADER = "table,row,column,value,seeds,hardware,commit,command\n"
 
 
@@ -67,11 +70,13 @@ def test_the_pages_show_every_figure():
     as_paper, ours = [line for line in readme.splitlines() if line.startswith("Mean IoU")]
     cells = {(one["table"], one["row"], one["column"]): one["value"].split()[0] for one in figures}
     assert re.findall(r"\d\d\.\d", as_paper) == [
+        cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J, paper's protocol"],
+        cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J in the paper"],
         cells["laptop", "`lrtl`", "J, paper's protocol"],
-        cells["laptop", "`lrtl`", "J in the paper"],
+        *(cells["published", f"Seed {seed}", "J, paper's protocol"] for seed in (0, 1)),
     ]
     assert re.findall(r"\d\d\.\d", ours) == [
-        cells["laptop", "`lrtl`", "J"],
+        cells["laptop", "`lrtl`", "J, label-free"],
         cells["segment", "`lrtl segment`", "J"],
         cells["segment", "`lrtl segment --refine`", "J"],
     ]
