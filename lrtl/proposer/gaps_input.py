@@ -21,6 +21,8 @@ PER_SIDE, PER_GAP = 4, 11  # channels
 CAMERA = PER_GAP * len(GAPS)  # the first of three channels on the camera's motion
 COLOURS = CAMERA + 3  # the first of brightness, two hues and contrast
 CHANNELS = COLOURS + 4
+SIDES = PER_GAP * np.arange(len(GAPS))[:, None] + (0, PER_SIDE)  # first channels, by gap and side
+HORIZONTAL = np.r_[SIDES.ravel(), CAMERA]  # channels of motion along x; y is in the next one
 
 
 class Neighbour(NamedTuple):
@@ -75,6 +77,21 @@ def gaps_input(
         cameras.append([x, y, np.log(pace + 0.02) / 2 + 0.5])
     channels += [*cameras[0], *_appearance(picture, grey)]
     return np.stack(np.broadcast_arrays(*channels), -1, dtype=np.float32)
+
+
+def mirrored(seen: np.ndarray) -> np.ndarray:
+    """Turn inputs (..., h, w, CHANNELS) into those of the mirrored video."""
+    signs = np.ones(CHANNELS, np.float32)
+    signs[HORIZONTAL] = -1
+    return seen[..., ::-1, :] * signs
+
+
+def time_reversed(seen: np.ndarray) -> np.ndarray:
+    """Turn inputs (..., h, w, CHANNELS) into those of the video played backward."""
+    order, signs = np.arange(CHANNELS), np.ones(CHANNELS, np.float32)
+    both = SIDES[..., None] + np.arange(PER_SIDE)
+    order[both], signs[np.r_[HORIZONTAL, HORIZONTAL + 1]] = both[:, ::-1], -1
+    return seen.take(order, -1) * signs
 
 
 def flow_advantage(seen: np.ndarray) -> np.ndarray:

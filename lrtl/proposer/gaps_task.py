@@ -10,16 +10,16 @@ from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.neighbours import smaller_flow
 from lrtl.proposer.flow_unet_task import foreground_objective
 from lrtl.proposer.gaps_input import (
-    CAMERA,
     CHANNELS,
     COLOURS,
     DETAIL,
     GAPS,
-    PER_GAP,
-    PER_SIDE,
+    HORIZONTAL,
+    SIDES,
     Neighbour,
     distant_neighbour,
     gaps_input,
+    time_reversed,
 )
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.synthetic.videos.scene import Video, draw_video
@@ -82,20 +82,16 @@ def varied(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Augment a `stored_sample` by a flip, time reversal, other hues and contrast, as float32."""
     mixing = np.eye(CHANNELS, dtype=np.float32) / LEVELS  # from stored channels to the input's
-    sides = PER_GAP * np.arange(len(GAPS))[:, None] + (0, PER_SIDE)
-    horizontal = np.r_[sides.ravel(), CAMERA]
     if rng.random() < 0.5:
-        both = sides[..., None] + np.arange(PER_SIDE)
-        mixing[:, both] = mixing[:, both[:, ::-1]]
-        mixing[:, np.r_[horizontal, horizontal + 1]] *= -1
+        mixing = time_reversed(mixing)
     angle, saturation = rng.uniform(0, 7), rng.uniform(0.4, 1.4) * (rng.random() > GREY)
     turn = np.array([[np.cos(angle), np.sin(angle)], [-np.sin(angle), np.cos(angle)]])
     mixing[COLOURS + 1 : COLOURS + 3, COLOURS + 1 : COLOURS + 3] = saturation * turn / LEVELS
     if rng.random() < 0.5:
-        mixing[:, horizontal] *= -1
         stored, mask = stored[:, ::-1], mask[:, ::-1]
+        mixing[:, HORIZONTAL] *= -1
     offsets, contrast = np.zeros(CHANNELS, np.float32), rng.normal(0.15, 0.3)  # logarithms
-    offsets[sides[..., None] + (2, 3)], offsets[-1] = contrast + rng.normal(0.1, 0.15), contrast
+    offsets[SIDES[..., None] + (2, 3)], offsets[-1] = contrast + rng.normal(0.1, 0.15), contrast
     seen = stored.reshape(-1, CHANNELS).astype(np.float32) @ mixing + offsets
     return seen.reshape(stored.shape), mask / np.float32(255)
 

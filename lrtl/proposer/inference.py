@@ -30,7 +30,9 @@ from lrtl.proposer.gaps_input import (
     distant_neighbour,
     flow_advantage,
     gaps_input,
+    mirrored,
     nearest_speeds,
+    time_reversed,
 )
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import NetworkConfig
@@ -64,6 +66,7 @@ def propose_frame(
     picture: np.ndarray,
     sides: tuple[Side, Side],
     correct: Callable[[np.ndarray], np.ndarray] | None = None,
+    averaged: bool = True,
 ) -> np.ndarray:
     """Predict a frame's probabilities (h, w). Callers differ only in how they get its `sides`."""
     by_gaps = compare_sides(picture, *sides, correct)
@@ -71,7 +74,7 @@ def propose_frame(
     size = input_size(bundled_config(ONE_GAP_RUN), frame.shape[:2])
     flows = np.stack([smaller_flow(flow, size) for flow in flow_either_way(ahead, behind, size)])
     one_gap = proposer_input(flows, appearance_channels(frame, size))
-    return runner.on_device(propose_by_gaps)(model, by_gaps, one_gap)
+    return runner.on_device(propose_by_gaps)(model, by_gaps, one_gap, averaged)
 
 
 def compare_sides(
@@ -105,15 +108,24 @@ def compare_sides(
 
 
 @torch.inference_mode()
-def propose_by_gaps(model: nn.Module, by_gaps: np.ndarray, one_gap: np.ndarray) -> np.ndarray:
-    """Predict foreground probabilities (h, w) with a `GapsNet` and the bundled one-gap proposer."""
+def propose_by_gaps(
+    model: nn.Module, by_gaps: np.ndarray, one_gap: np.ndarray, averaged: bool = True
+) -> np.ndarray:
+    """Predict foreground probabilities (h, w) with a `GapsNet` and the bundled one-gap proposer.
+
+    If `averaged`, `GapsNet` runs on both directions of time and on their mirror images. On an
+    ambiguous scene, such as a hull on water, its four answers can differ widely.
+    """
     where = next(model.parameters()).device
 
     def run(network: nn.Module, inputs: np.ndarray) -> np.ndarray:
-        return network(torch.from_numpy(inputs)[None].to(where))[0].softmax(0)[1].cpu().numpy()
+        return network(torch.from_numpy(inputs).to(where)).softmax(1)[:, 1].mean(0).cpu().numpy()
 
-    soft = run(model, by_gaps.transpose(2, 0, 1))
-    other = cv2.resize(run(_one_gap_proposer(where), one_gap), soft.shape[::-1])
+    ways = np.stack([by_gaps, time_reversed(by_gaps)]) if averaged else by_gaps[None]
+    soft = run(model, ways.transpose(0, 3, 1, 2))
+    if averaged:
+        soft = (soft + run(model, mirrored(ways).transpose(0, 3, 1, 2))[:, ::-1]) / 2
+    other = cv2.resize(run(_one_gap_proposer(where), one_gap[None]), soft.shape[::-1])
     more = missed_objects(soft, other, flow_advantage(by_gaps))
     less = likely_parallax(soft, other, *nearest_speeds(by_gaps))
     return (soft + more - less).astype(np.float32)

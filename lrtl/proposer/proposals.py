@@ -106,7 +106,7 @@ class FlowProposer:
         return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0, runner)
 
     def at(self, runner: Runner, frames: Sequence[np.ndarray], t: int) -> np.ndarray:
-        """Predict the probabilities (h, w) of one frame of a scene, from two flows only."""
+        """Predict rough probabilities (h, w) of one frame for a background model, by two flows."""
         estimator = self._estimator(frames[t].shape[:2], None)
         ways = [_without_repeats(frames, t, way) for way in (1, -1)]
 
@@ -126,7 +126,7 @@ class FlowProposer:
         run = runner.on_device(estimate) if ESTIMATORS[self.flow.estimator].weights else estimate
         flows = iter(run([way[0] for way in ways if way] or [t]))
         sides = side(ways[0]), side(ways[1])
-        return propose_frame(self.proposer[0], runner, frames[t], picture(t), sides)
+        return propose_frame(self.proposer[0], runner, frames[t], picture(t), sides, averaged=False)
 
     def _estimator(self, size: tuple[int, int], correct: Correction | None) -> Estimator:
         flow = replace(self.flow, size=with_aspect(self.flow.size, size, FLOW_MULTIPLE))

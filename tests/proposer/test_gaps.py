@@ -14,13 +14,22 @@ from lrtl.proposer.gaps_input import (
     COLOURS,
     PER_GAP,
     Neighbour,
+    distant_neighbour,
     flow_advantage,
     gaps_input,
+    mirrored,
     nearest_speeds,
+    time_reversed,
 )
 from lrtl.proposer.gaps_net import GapsNet
 from lrtl.proposer.gaps_task import LEVELS, varied
-from lrtl.proposer.inference import REACH, Side, compare_sides
+from lrtl.proposer.inference import (
+    REACH,
+    Side,
+    compare_sides,
+    load_bundled_proposer,
+    propose_by_gaps,
+)
 from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.stages import NetworkConfig
 
@@ -60,9 +69,9 @@ def test_augmentation_equals_filming_the_scene_mirrored_and_backwards():
         flow[:, 10:18, 12:20] += rng.normal(0, 2, (2, 1, 1)).astype(np.float32)
     others = [*map(Neighbour, map(panned, (1, 4, -1, -4)), flows)]
     flip = np.array([-1, 1], np.float32)[:, None, None]
-    mirrored = [Neighbour(one[:, ::-1].copy(), flip * flow[..., ::-1]) for one, flow in others]
+    opposite = [Neighbour(one[:, ::-1].copy(), flip * flow[..., ::-1]) for one, flow in others]
     stored = np.rint(LEVELS * gaps_input(panned(0), others[:2], others[2:]))
-    expected = gaps_input(panned(0)[:, ::-1].copy(), mirrored[2:], mirrored[:2])
+    expected = gaps_input(panned(0)[:, ::-1].copy(), opposite[2:], opposite[:2])
 
     class Both:
         random, uniform = staticmethod(lambda: 0.3), staticmethod(lambda low, _: float(low > 0))
@@ -72,6 +81,21 @@ def test_augmentation_equals_filming_the_scene_mirrored_and_backwards():
     seen, flipped = varied(Both(), stored, mask)
     np.testing.assert_allclose(255 * flipped, mask[:, ::-1], atol=1e-3)
     assert np.abs(seen - expected).mean((0, 1)).max() < 0.06
+    assert np.abs(mirrored(time_reversed(stored / LEVELS)) - expected).mean((0, 1)).max() < 0.06
+
+
+def test_the_network_answers_alike_for_a_mirrored_or_reversed_video():
+    pictures = [cv2.resize(frame, (288, 160)) for frame in film((2,), 0)[0]]
+    sides = ([distant_neighbour(pictures[6], pictures[6 + t])] for t in (1, -1))
+    seen, nothing = gaps_input(pictures[6], *sides), np.zeros((12, *SIZE), np.float32)
+    model = load_bundled_proposer()[0]
+    soft, backward, flipped = (
+        propose_by_gaps(model, one, nothing) for one in (seen, time_reversed(seen), mirrored(seen))
+    )
+    assert soft.std() > 0.05
+    np.testing.assert_allclose(backward, soft, atol=0.01)
+    np.testing.assert_allclose(flipped[:, ::-1], soft, atol=0.01)
+    assert np.abs(propose_by_gaps(model, seen, nothing, averaged=False) - soft).max() > 0.05
 
 
 def test_neighbours_are_neither_copies_nor_past_a_cut():
