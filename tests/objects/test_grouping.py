@@ -68,6 +68,15 @@ def test_a_walker_whose_legs_swing_is_one_object():
     np.testing.assert_array_equal(linker.objects(), np.stack(layers) > 0)
 
 
+@pytest.mark.parametrize("reach", [4, 6])
+def test_a_swinging_limb_of_another_colour_stays_with_its_body(reach):
+    swings = np.rint(reach * np.sin(np.arange(30) / 6)).astype(int)
+    objects, truth = linked(
+        [[(15 + 2 * t, 24), (15 + 2 * t + x, 38)] for t, x in enumerate(swings)]
+    )
+    np.testing.assert_array_equal(objects, truth > 0)
+
+
 def test_an_object_that_is_hidden_for_longer_than_the_gap_keeps_its_id():
     """It waits behind the other, which has no effect on its course before and after."""
     xs = [*range(20, 50, 2), *[50] * CONFIG.gap, *range(52, 82, 2)]
