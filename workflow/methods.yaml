@@ -59,7 +59,10 @@ experiments:
     training: {<<: *pretraining, steps: 7000, decay_steps: 7000, precision: float32}
 
   # The settings of `lrtl segment`, also with `--refine` and with `--quality sam2`.
-  segment: {of: gap_proposals, merge: {field_of_view: detect, fixed_camera: detect}}
+  segment:
+    of: gap_proposals
+    tracks: instant
+    merge: {field_of_view: detect, fixed_camera: detect}
   segment_refined: {of: segment, merge: {refinement: probe}}
   # SAM 2.1 was trained on masks that people annotated, so this experiment is not label-free.
   segment_sam2: {of: segment_refined, merge: {tracking: sam2}}
