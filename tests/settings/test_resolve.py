@@ -133,13 +133,15 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     assert names["lrtl"] == {"flow": "raft_large", "tracks": "cotracker2"}
     unlike = {name: s["tracks"] for name, s in names.items() if s["tracks"] != "cotracker2"}
     by_flow = {name for name, tracks in unlike.items() if tracks == "chained_flow"}
-    assert by_flow == {"taught"} | {  # they learn from no tracks
+    as_command = dict.fromkeys(("segment", "segment_refined", "segment_sam2"), "instant")
+    assert by_flow | as_command.keys() == {"taught"} | {  # they learn from no tracks
         name
         for name in names
         if network_entry(resolve(config, "davis", name)["network"]["network"]).is_pretrained
     }
     unlike = {name: tracks for name, tracks in unlike.items() if name not in by_flow}
     assert unlike == {
+        **as_command,
         **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
         **{"shared_tracks": "shared", "released": "released", "lrtl_clips": "instant"},
         **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
