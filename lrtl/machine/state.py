@@ -2,7 +2,7 @@
 
 import os
 import random
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager
 from threading import Lock
 
@@ -43,6 +43,26 @@ def preserved_state() -> Generator[None]:
             torch.cuda.set_device(gpu)
 
 
+def limit_threads(count: int | None) -> Callable[[], None]:
+    """Limit BLAS and OpenMP, and return a function by which any thread can undo that.
+
+    threadpoolctl lets only one thread change OpenBLAS's limit, until a `with` block of that thread
+    ends. An empty block therefore follows each change.
+    """
+    limits = threadpool_limits(count)
+
+    def release() -> None:
+        with threadpool_limits(None):
+            pass
+
+    def undo() -> None:
+        limits.restore_original_limits()
+        release()
+
+    release()
+    return undo
+
+
 def _save(restore: ExitStack) -> None:
     """Add callbacks that bring back the present state. They run in reverse order."""
     restore.callback(random.setstate, random.getstate())
@@ -52,7 +72,7 @@ def _save(restore: ExitStack) -> None:
         restore.callback(torch.cuda.set_rng_state_all, torch.cuda.get_rng_state_all())
 
     torch_threads = torch.get_num_threads()  # the first call sets OpenMP's count
-    restore.enter_context(threadpool_limits(None))
+    restore.callback(limit_threads(None))
     restore.callback(torch.set_num_threads, torch_threads)
     restore.callback(cv2.setNumThreads, cv2.getNumThreads())
 

@@ -14,13 +14,13 @@ from typing import Any
 
 import cv2
 import torch
-from threadpoolctl import threadpool_limits
 from tqdm import tqdm
 
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.runner import SERIAL, Runner
+from lrtl.machine.state import limit_threads
 
 GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 
@@ -34,7 +34,7 @@ class PoolRunner(Runner):
         self.turn = Lock() if _is_apple() else nullcontext()
         # These threads start at their first use. `device` makes the GPU the current one of each.
         self.gpu = ThreadPoolExecutor(
-            1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (threadpool_limits(1), device())
+            1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (limit_threads(1), device())
         )
 
     def timed(self, stage: str, function: Callable) -> Callable:
@@ -76,7 +76,7 @@ def _is_apple() -> bool:
 def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
     # OpenMP's limit applies only to the thread that sets it.
-    pool = ThreadPoolExecutor(cores, "lrtl", lambda: threadpool_limits(1))
+    pool = ThreadPoolExecutor(cores, "lrtl", lambda: limit_threads(1))
     runner = PoolRunner(pool, cores, clock)
     with ONE_THREAD:
         try:
@@ -106,7 +106,7 @@ class OneThread:
     def __enter__(self) -> None:
         with self.lock:
             if not self.users:
-                self.before = torch.get_num_threads(), cv2.getNumThreads(), threadpool_limits(1)
+                self.before = torch.get_num_threads(), cv2.getNumThreads(), limit_threads(1)
                 torch.set_num_threads(1)
                 cv2.setNumThreads(1)
             self.users += 1
@@ -117,7 +117,7 @@ class OneThread:
             if not self.users:
                 torch.set_num_threads(self.before[0])
                 cv2.setNumThreads(self.before[1])
-                self.before[2].restore_original_limits()
+                self.before[2]()
 
 
 ONE_THREAD = OneThread()
