@@ -10,11 +10,14 @@ from lrtl.machine.threads import ONE_THREAD
 
 
 def blas_threads():
-    return {one["num_threads"] for one in threadpool_info() if one["user_api"] == "blas"}
+    libraries = (one for one in threadpool_info() if one["user_api"] == "blas")
+    return {one["filepath"]: one["num_threads"] for one in libraries}
 
 
 def test_the_last_call_restores_blas_although_another_thread_limited_it(request):
     request.addfinalizer(limit_threads(2))
+    before = blas_threads()  # a library that was built without threads stays at 1
+    assert 2 in before.values()
     with ThreadPoolExecutor(1) as first, ThreadPoolExecutor(1) as second:
         calls = {first: ExitStack(), second: ExitStack()}
         for thread, call in calls.items():
@@ -24,4 +27,5 @@ def test_the_last_call_restores_blas_although_another_thread_limited_it(request)
         for thread, call in calls.items():
             thread.submit(call.close).result()
             seen.append(blas_threads())
-    assert seen == [{1}, {1}, {2}]
+    limited = dict.fromkeys(before, 1)
+    assert seen == [limited, limited, before]
