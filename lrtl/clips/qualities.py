@@ -200,7 +200,7 @@ def choose_quality(
         require(2 <= components <= 255, "components", components, "2 to 255")
         overrides["network"]["components"] = components
         affinity = Options(quality).settings["merge"]["affinity"]
-        # A user's config may keep `motion`, which `fitted_proposals` replaced.
+        # At `paper`, a user's config may select `motion` in place of `fitted_proposals`.
         if components > CLUSTERED and affinity not in PROPOSERS.keys() - {"fitted_proposals"}:
             overrides["merge"]["grouping"] = "normalised_cut"  # the other compares 2^K groupings
     if size is not None:

@@ -46,6 +46,8 @@ def preserved_state() -> Generator[None]:
 def limit_threads(count: int | None) -> Callable[[], None]:
     """Limit BLAS and OpenMP, and return a function by which any thread can undo that.
 
+    A count of None keeps the present limits, so that they can be restored later.
+
     threadpoolctl lets only one thread change OpenBLAS's limit, until a `with` block of that thread
     ends. An empty block therefore follows each change.
     """

@@ -106,7 +106,8 @@ class OneThread:
     def __enter__(self) -> None:
         with self.lock:
             if not self.users:
-                self.before = torch.get_num_threads(), cv2.getNumThreads(), limit_threads(1)
+                self.before = torch.get_num_threads(), cv2.getNumThreads()
+                self.undo_limit = limit_threads(1)
                 torch.set_num_threads(1)
                 cv2.setNumThreads(1)
             self.users += 1
@@ -117,7 +118,7 @@ class OneThread:
             if not self.users:
                 torch.set_num_threads(self.before[0])
                 cv2.setNumThreads(self.before[1])
-                self.before[2]()
+                self.undo_limit()
 
 
 ONE_THREAD = OneThread()

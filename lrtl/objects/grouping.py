@@ -18,7 +18,7 @@ from lrtl.objects.bundles import Trajectories, find_bundles
 from lrtl.settings.stages import ObjectsConfig
 
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
-# colours, for disjoint components, and without any of these. They are fitted to real clips.
+# colours, for disjoint components, and without any of these. They are tuned on real clips.
 APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, COMPONENT_ODDS, PRIOR_ODDS = 2.0, 1.3, 2.9, 10.0, -6.6
 CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
 CLEAR_FRAMES = 3  # two groups with that gap in this many frames are never merged
