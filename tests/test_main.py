@@ -23,6 +23,7 @@ def lrtl(*arguments):
     return subprocess.run(command, capture_output=True, text=True)
 
 
+@pytest.mark.long
 def test_errors_are_one_line_with_the_verb(tmp_path):
     run = lrtl("flow", "--sequence", tmp_path, "--out", tmp_path / "dis.zarr", *FLOW)
     assert run.returncode == 1
@@ -63,6 +64,7 @@ def test_threads_reach_the_subcommand_from_either_place(monkeypatch, line):
     assert seen["threads"] == 3
 
 
+@pytest.mark.long
 def test_settings_out_of_range_are_named(comet, tmp_path):
     flags = [flag if flag != "dis" else "farneback" for flag in FLOW]
     run = lrtl("flow", "--sequence", comet.folder, "--out", tmp_path / "flow.zarr", *flags)

@@ -57,6 +57,7 @@ def test_these_configs_are_valid(tmp_path, text):
     assert yaml.safe_load(text).keys() <= load_config(tmp_path).keys()
 
 
+@pytest.mark.long
 def test_the_reference_and_the_figures_are_current():
     stale = [name for name, text in pages().items() if (ROOT / name).read_text() != text]
     assert not stale, "run `python -m docs.generate`"

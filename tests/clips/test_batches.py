@@ -42,6 +42,7 @@ def stop_at(monkeypatch, owner, name, last):
     monkeypatch.setattr(owner, name, call)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("stage", [(writer, "write_shot"), (Surveys, "find_shots")])
 def test_an_export_names_the_clips_of_an_interrupted_batch(segmented, monkeypatch, caplog, stage):
     segment(clip_at(Path("clips/east.mp4")))
@@ -79,6 +80,7 @@ def test_an_export_names_a_clip_that_failed_until_it_is_removed(segmented, caplo
     assert exported() == {"a": 3} and not warnings(caplog)
 
 
+@pytest.mark.long
 def test_another_card_at_the_same_path_loses_nothing(segmented, caplog, capsys):
     clip, places = Path("card/IMAG1.mp4"), [OUT / EARLIER / number for number in "12"]
     segment(clip_at(clip, 8, cut=True).parent)
@@ -124,6 +126,7 @@ def test_the_output_folder_may_lie_in_the_folder_of_clips(segmented, has_frames)
     assert len(segmented) == len(shots()) == 1
 
 
+@pytest.mark.long
 def test_black_bars_are_reported(segmented, caplog):
     write_video(Path("a.mp4"), [Bars(0, 0, 20, 12).put_back(scene(0, t)) for t in range(4)])
     segment("a.mp4")

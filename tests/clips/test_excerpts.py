@@ -47,6 +47,7 @@ def test_the_sample_is_bounded_and_has_no_frame_twice(seed, monkeypatch):
         assert one.name.split("@")[0] != other.name.split("@")[0] or one.last < other.first
 
 
+@pytest.mark.long
 def test_the_sample_of_a_recording_is_where_something_moves(tmp_path):
     write_video(tmp_path / "a.mp4", [*passing(300, 210, 250)[0]])
     (one,) = choose_excerpts(find_shots(tmp_path / "a.mp4"))

@@ -41,6 +41,7 @@ def test_a_call_says_what_it_found_and_where(segmented, caplog):
     assert not warnings(caplog)
 
 
+@pytest.mark.long
 def test_cards_of_several_cameras_get_distinct_outputs(segmented, caplog):
     for camera in ("camA", "camB"):  # of the same content, too
         clip_at(Path(f"cards/{camera}/DCIM/100MEDIA/IMAG0001.AVI"))
@@ -54,6 +55,7 @@ def test_cards_of_several_cameras_get_distinct_outputs(segmented, caplog):
     assert "moved/camB" in json.loads((OUT / MADE_OF).read_text())["camB_IMAG0001"][0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("together", [True, False])
 @pytest.mark.parametrize(
     ("clips", "names"),
@@ -120,6 +122,7 @@ def test_one_bad_clip_leaves_the_others(segmented, monkeypatch):
     assert shots() == {"b", "c"} and (OUT / "index.html").exists()
 
 
+@pytest.mark.long
 def test_a_call_warns_before_it_replaces_anything(segmented, caplog, monkeypatch):
     clip = clip_at(Path("a.mp4"), 8, cut=True)
     segment(clip)
@@ -153,6 +156,7 @@ def test_an_interrupted_call_leaves_nothing_that_seems_done(segmented, monkeypat
     assert len([*OUT.glob("a/*.png")]) == 4
 
 
+@pytest.mark.long
 def test_corrected_masks_are_never_replaced(segmented):
     segment(clip := clip_at(Path("a.mp4"), 8, cut=True))
     write_mask(OUT / "a_1/00002.png", np.ones((32, 48)))
@@ -203,6 +207,7 @@ def test_a_later_format_is_refused(segmented, file):
     assert contents(OUT) == before
 
 
+@pytest.mark.long
 def test_the_config_of_the_current_folder_counts(segmented, caplog):
     clip, config = clip_at(Path("a.mp4")), Path("config.yaml")
     segment(clip)
@@ -220,6 +225,7 @@ def test_the_config_of_the_current_folder_counts(segmented, caplog):
         segment(clip)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "text",
     [

@@ -61,6 +61,7 @@ def test_a_layer_may_cover_most_of_the_frame(tmp_path):
     assert np.array_equal(read(tmp_path / "a.png", layer).marked, ~REGION)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["china.jpg", "flower.jpg"])
 @pytest.mark.parametrize("colour", [[255] * 3, [255, 0, 0], [0] * 3])
 @pytest.mark.parametrize("finish", [np.asarray, with_a_hole])

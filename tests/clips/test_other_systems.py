@@ -18,6 +18,7 @@ from tests.clips.fakes import clip_at
 from tests.clips.test_folder import OUT, segment, shots
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("together", [True, False])
 @pytest.mark.parametrize(
     "clips",

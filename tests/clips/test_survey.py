@@ -42,6 +42,7 @@ def test_another_yard_is_a_cut(bars, grey):
     assert find_cuts(frames[..., [1, 1, 1]] if grey else frames) == [0, 12, 24]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("first", "last", "speed"), [(15, 25, 6), (15, 17, 70), (20, 40, 1)])
 def test_a_turn_separates_two_stretches(first, last, speed):
     frames = turned(walk(60, yard(480))[0], first, last, speed)
@@ -62,6 +63,7 @@ def test_a_camera_that_keeps_turning_has_no_stretch(speed):
     assert not stretches(turned(walk(30, yard(480))[0], 0, 30, speed))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("length", [1, 8, 16])
 @pytest.mark.parametrize("dawn", [False, True])
 def test_infrared_starts_a_new_stretch(length, dawn):
@@ -79,6 +81,7 @@ def test_a_flash_a_lorry_and_exposure_leave_one_stretch():
     assert stretches(frames) == [(0, 48)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("noise", [0, 2])
 def test_frames_in_which_nothing_changes_are_idle(noise):
     """Whether the yard is empty or a car stands in it. An object of 3 x 3 px is a change."""

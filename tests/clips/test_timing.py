@@ -46,6 +46,7 @@ def times():
     return {int(row["frame"]): float(row["time"]) if row["time"] else None for row in rows}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["a.mjpeg", "a.265"])
 def test_a_raw_stream_without_a_rate_has_no_times_until_one_is_given(segmented, caplog, name):
     segment(clip := record(name))
@@ -60,6 +61,7 @@ def test_a_raw_stream_without_a_rate_has_no_times_until_one_is_given(segmented, 
     assert "frameRate=8" in Path("mots/a/seqinfo.ini").read_text("utf-8").replace(" ", "")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", ["a.h264", "a.hevc"])
 def test_the_rate_that_a_raw_stream_states_counts_unless_one_is_given(segmented, caplog, name):
     segment(clip := record(name))
@@ -83,6 +85,7 @@ def test_the_export_names_times_that_an_earlier_release_assumed(segmented, capsy
     assert times()[9] == 0.36 and "assume" in capsys.readouterr().out
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("rate", [Fraction(30000, 1001), 240, 2000])
 @pytest.mark.parametrize("name", ["a.mp4", "a.mkv", "a.h264"])
 def test_times_are_right_to_the_microsecond(segmented, name, rate):

@@ -33,6 +33,7 @@ def run(checkpoint, backbone, tmp_path):
     return tmp_path / "run"
 
 
+@pytest.mark.long
 def test_a_run_is_the_network_it_came_from(run, released_model, checkpoint, backbone):
     names = ["config.yaml", "config.yaml.sha256"]
     names += ["weights.safetensors", "weights.safetensors.sha256"]

@@ -10,6 +10,8 @@ from lrtl.commands.segment import segment_clips
 from lrtl.media.decoding import frame_times
 from tests.recordings import CAR, RED, record, yard
 
+pytestmark = pytest.mark.long
+
 TICKS = [*range(14), *range(14, 44, 5)]  # in 25ths of a second
 
 

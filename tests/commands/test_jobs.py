@@ -96,6 +96,7 @@ def test_a_full_folder_takes_no_files(tmp_path):
     assert jobs._takes_files(str(tmp_path)) and not jobs._takes_files("~/.cache")
 
 
+@pytest.mark.long
 def test_a_call_that_is_told_to_end_ends_its_jobs(monkeypatch, tmp_path):
     """SIGTERM comes to it alone, where Ctrl-C in a terminal comes to all."""
     job = f"import pathlib, time; pathlib.Path({str(tmp_path / 'begun')!r}).touch(); time.sleep(60)"

@@ -391,6 +391,7 @@ def test_black_bars_change_no_mask(trained, bars):
     assert plain.any() and np.array_equal(boxed, np.pad(plain, bars))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("flags", "numbers"),
     [

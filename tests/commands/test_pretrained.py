@@ -106,6 +106,7 @@ def test_only_a_network_of_its_shape_is_fine_tuned():
     assert not Options("laptop").fine_tuning
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("steps", [20, 300])
 def test_fine_tuning_takes_the_steps_that_a_user_states(tmp_path, steps):
     (tmp_path / "config.yaml").write_text(f"presets:\n lrtl:\n  training: {{steps: {steps}}}")

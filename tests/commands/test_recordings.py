@@ -235,6 +235,7 @@ def test_a_mask_that_cannot_be_used_is_named(segmented, image):  # noqa: F811
     assert not OUT.exists()
 
 
+@pytest.mark.long
 def test_another_region_makes_the_masks_again(segmented):  # noqa: F811
     clip = clip_at(Path("a.mp4"))
     for rows, name in ((4, "a.png"), (4, "b.png"), (9, "b.png")):
@@ -244,6 +245,7 @@ def test_another_region_makes_the_masks_again(segmented):  # noqa: F811
     assert segmented == ["a"] * 3
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("bad", [[0], [3, 4], [7]])
 def test_damaged_frames_are_skipped_and_named(bad, caplog):
     Path("a").mkdir()
@@ -258,6 +260,7 @@ def test_damaged_frames_are_skipped_and_named(bad, caplog):
     assert about["damaged"] == [[bad[0], bad[-1]]] and f" {bad[0]}" in caplog.text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "text",
     [
@@ -293,6 +296,7 @@ def test_a_typo_stops_a_first_call_only_in_a_config_of_lrtl(segmented, text, is_
     assert segmented == ["a"] * (not is_ours)
 
 
+@pytest.mark.long
 def test_shots_that_an_earlier_release_cut_elsewhere_are_kept(segmented, monkeypatch):  # noqa: F811
     clip = clip_at(Path("a.mp4"), 16)
     with monkeypatch.context() as patch:
@@ -308,6 +312,7 @@ def test_shots_that_an_earlier_release_cut_elsewhere_are_kept(segmented, monkeyp
     assert segmented == ["a_1", "a_2", "a"] and not (OUT / "a_1").exists()
 
 
+@pytest.mark.long
 def test_the_function_selects_frames_like_the_command_and_leaves_the_process_alone():
     frames = walk(12)[0][:, 90:, :160]
     expected = lrtl.segment(frames=frames[2:9:2], cores=1).masks

@@ -111,6 +111,7 @@ def test_a_bad_clip_is_named_before_the_others_are_trained_on(trainings, caplog)
     assert told()["clips"] == ["a"] and caplog.text.index("bad.mp4") < caplog.text.index("In total")
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("failing", "kind", "error", "done"),
     [
@@ -144,6 +145,7 @@ def fail(*_):
     raise Failed("rule train failed")
 
 
+@pytest.mark.long
 def test_a_network_is_trained_again_only_for_other_settings_or_clips(trainings):
     a, b = (clip_at(Path(f"{name}.mp4"), 2, hue) for hue, name in enumerate("ab"))
     for clips, flags, count in (
@@ -243,6 +245,7 @@ def test_a_frame_rate_may_be_a_fraction(text, fps):
         Timing.parse(None, f"{text}/0")
 
 
+@pytest.mark.long
 def test_qualities_replace_each_other(trainings):
     clip = clip_at(Path("a.mp4"))
     for quality in ("instant", "fast", "instant", "fast"):

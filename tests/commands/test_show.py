@@ -112,6 +112,7 @@ def read(path):
     return np.array(Image.open(path))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [*FOLDERS, *TABLES])
 def test_every_product_has_a_picture_wherever_it_lies(results, tmp_path, name):
     moved = tmp_path / ("thing.csv" if name.endswith(".csv") else "thing")

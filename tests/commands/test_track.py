@@ -69,6 +69,7 @@ def clip(flows):
     return path
 
 
+@pytest.mark.long
 def test_points_are_tracked_both_ways_from_their_own_frames(flows):
     queries = [(13, 60, 40), (0, 100, 50), (6, 80.5, 30), (5, 12, 60), (8, 90, 70)]
     (tracks,), (visible,) = lrtl.track(pan(14), queries)
@@ -128,6 +129,7 @@ def test_the_files_of_a_range_have_the_clip_s_frames_and_times(clip):
     assert len(overlay) == 5 and change[40, 30] > 40 > change[70:].max()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("commits", [1, 4])
 def test_an_interrupted_call_continues_to_the_same_files(clip, monkeypatch, commits):
     advance, calls = sweep.Sweep._advance, []

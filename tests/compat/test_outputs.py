@@ -65,6 +65,7 @@ def outputs(out):
     return {path: data for path, data in contents(out).items() if "ball" in path.parts[1]}
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", SAME_CALL)
 def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     out = Path(name)
@@ -81,6 +82,7 @@ def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     assert outputs(out) != before and f"Replacing {out / 'ball'}" in caplog.text
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("release", releases_with("segment"))
 def test_a_later_folder_is_kept_and_exported_and_another_call_replaces_it(
     release, tmp_path, caplog

@@ -113,6 +113,7 @@ def test_a_working_folder_is_adopted_with_its_own_config(work, release, monkeypa
     assert dry_run(work, *TARGETS).expensive == {"train"}
 
 
+@pytest.mark.long
 def test_an_unfinished_store_goes_on(work, monkeypatch):
     written, write = [], FlowStore.write
     monkeypatch.setattr(FlowStore, "write", lambda *a: (written.append(a[2]), write(*a)))
@@ -122,6 +123,7 @@ def test_an_unfinished_store_goes_on(work, monkeypatch):
     assert np.array_equal(finished.read(2, 1), stored.read(2, 1)) and finished.is_done(0, 13)
 
 
+@pytest.mark.long
 def test_a_checkpoint_goes_on(work, release, capsys, monkeypatch):
     monkeypatch.setattr("lrtl.__version__", "9.0")
     lrtl(*command_of(work, "train", "extra/run"))
@@ -132,6 +134,7 @@ def test_a_checkpoint_goes_on(work, release, capsys, monkeypatch):
         assert new["loss"].tolist() == pytest.approx(old["loss"].tolist(), rel=1e-3)
 
 
+@pytest.mark.long
 def test_a_checkpoint_of_other_settings_does_not(work, capsys):
     lrtl(*[re.sub(r"\b60$", "1", word) for word in command_of(work, "train", "extra/run")])
     assert "resuming" not in capsys.readouterr().out

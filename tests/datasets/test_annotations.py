@@ -191,6 +191,7 @@ REFUSED = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", CERTAIN)
 def test_a_plain_mask_is_read_exactly_and_without_warning(tmp_path, kind):
     draw, meant = CERTAIN[kind]
@@ -199,6 +200,7 @@ def test_a_plain_mask_is_read_exactly_and_without_warning(tmp_path, kind):
     assert not warnings
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", GUESSED)
 def test_a_guess_is_right_and_names_a_file(tmp_path, kind):
     draw, meant = GUESSED[kind]

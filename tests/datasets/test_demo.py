@@ -77,6 +77,7 @@ def test_masks_move_as_their_points(name):
         assert (scene.mask(t)[y, x] == scene.mask(12).ravel()[visible[t]]).mean() > 0.97
 
 
+@pytest.mark.long
 def test_what_happens_in_the_sequences():
     comet, duet, pause = (demo.scene(name) for name in demo.SCORED)
     area = [(comet.mask(t) > 0).mean() for t in range(comet.length)]

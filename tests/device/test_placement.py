@@ -52,6 +52,7 @@ LOSSES = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", LOSSES)
 def test_losses_and_their_gradients_stay_where_the_masks_are(name):
     masks = rand(*MASKS).requires_grad_()
@@ -79,6 +80,7 @@ def test_maskformer_and_its_gradient_stay_where_the_stored_keys_are():
     assert all(p.grad.device.type == "meta" for p in model.parameters())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("small", [True, False])
 @pytest.mark.parametrize("budget", [0, 2**30])
 def test_flow_stays_where_the_frames_are(small, budget):

@@ -73,6 +73,7 @@ def blobs(seed, size):
     return mask
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(6))
 def test_boundaries_match_within_the_bound_by_distance(seed):
     size = (120, 217)  # a bound of 2 px
@@ -112,6 +113,7 @@ def test_the_interval_of_a_mean():
     assert np.isnan(bootstrap_interval([7.0])).all()
 
 
+@pytest.mark.long
 def test_the_interval_of_a_difference():
     """By the normal distribution: what sequences share falls out, what seeds add does not."""
     generator = np.random.default_rng(1)
@@ -208,6 +210,7 @@ def rand_of_pairs(labels, truth):
     return 1.0 if largest == expected else ((a * b).sum() - expected) / (largest - expected)
 
 
+@pytest.mark.long
 @unhurried
 @given(components, components)
 def test_rand_index_is_that_of_pairs_and_of_scikit_learn(labels, truth):

@@ -105,6 +105,7 @@ def test_text_is_rounded_once(tmp_path):
     assert "60.7" in text and "60.8" not in text  # not by way of 60.75
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", sorted(set(PUBLISHED["table"])))
 def test_the_config_repeats_rows_the_paper_has(name):
     """A row's name that the paper does not have would stand alone."""

@@ -81,6 +81,7 @@ def test_a_sequence_whose_name_looks_like_a_number_keeps_it(tmp_path):
     assert table["sequence"].tolist() == ["04194e1248", "mean"]
 
 
+@pytest.mark.long
 def test_annotated_frames_are_compared_wherever_they_are(tmp_path):
     """Those that do not follow closely; a random half of the tracks explains nothing."""
     halves = sequence(tmp_path / "halves", half, annotated=(1, 3, 8, 15))

@@ -24,6 +24,7 @@ def write(folder, count, other_count):
     write_tables("davis", paths[0], *(folder / f"{n}.csv" for n in "tsd"), as_paper=paths[1])
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("count", "reported"), [(20, ["78.5", "82.2"]), (2, ["", ""])])
 def test_table_4_comes_first_and_meets_the_paper_only_on_its_sequences(tmp_path, count, reported):
     write(tmp_path, count, count)

@@ -27,6 +27,7 @@ def f_measure(mask, truth):
     return 1.3 * precision * recall / both if both else 0
 
 
+@pytest.mark.long
 @settings(deadline=None)
 @given(soft_masks, truths)
 def test_f_at_every_threshold_is_that_of_its_mask(soft, truth):

@@ -147,6 +147,7 @@ def test_a_folder_with_two_splits_says_which_is_read(video, tmp_path, caplog):
         assert name in caplog.text and ("WARNING" in caplog.text) == (split == "train")
 
 
+@pytest.mark.long
 def test_exported_videos_are_the_same(video, tmp_path):
     write_video(video, tmp_path / "a.npz")
     again = asdict(find_video(tmp_path, 0))

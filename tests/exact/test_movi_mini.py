@@ -87,5 +87,6 @@ def test_videos_have_moving_objects_and_a_moving_camera():
         assert np.linalg.norm(video.camera_positions[-1] - video.camera_positions[0]) > 0.9
 
 
+@pytest.mark.long
 def test_a_seed_gives_the_same_video(video):
     np.testing.assert_array_equal(render(SEED).video, video.video)

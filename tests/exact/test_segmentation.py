@@ -78,6 +78,7 @@ def test_a_run_that_diverges_stops_with_its_step(video):
         optimise(video, small(steps=5, learning_rate=1e30))
 
 
+@pytest.mark.long
 def test_from_video_to_table(video, tmp_path):
     videos = [tmp_path / f"{name}.npz" for name in (0, 1)]
     for path in videos:

@@ -42,6 +42,7 @@ def test_sparse_is_the_convex_solution(affine):
     assert np.abs(sparse(data, 100, affine) - c.value).mean() < 0.02
 
 
+@pytest.mark.long
 def test_low_rank_is_the_convex_solution():
     data, _ = subspaces(1)
     data[:, 5] += 2  # an outlier

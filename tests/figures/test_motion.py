@@ -102,6 +102,7 @@ def test_what_is_hidden_in_the_frame_and_what_is_crowded_is_left_out():
     assert (nothing == 255).all()
 
 
+@pytest.mark.long
 def test_a_sheet_of_flow_has_a_row_for_every_gap(tmp_path):
     flow_sheet(
         flow_store(tmp_path / "flow.zarr", (-2, -1, 1, 2)), None, "grass", tmp_path / "a.png"
@@ -124,6 +125,7 @@ def test_a_pair_that_is_not_there_stays_white(tmp_path):
         flow_sheet(store, None, "two", tmp_path / "b.png")
 
 
+@pytest.mark.long
 def test_trails_stand_on_frames_or_on_grey(sequence, tmp_path):
     store = track_store(tmp_path / "tracks.zarr")
     track_sheet(store, sequence, "grass", tmp_path / "a.png")
@@ -140,6 +142,7 @@ def test_trails_stand_on_frames_or_on_grey(sequence, tmp_path):
     assert (grey[y, x + 45 :] == 240).all() and (grey[y, : x - 45] == 240).all()
 
 
+@pytest.mark.long
 def test_a_motion_sheet_has_frames_flow_and_tracks(sequence, tmp_path):
     stores = flow_store(tmp_path / "flow.zarr", (-2, 1, 2)), track_store(tmp_path / "tracks.zarr")
     write_motion_sheet(sequence.folder, *(store.path for store in stores), tmp_path / "a.png")
@@ -149,6 +152,7 @@ def test_a_motion_sheet_has_frames_flow_and_tracks(sequence, tmp_path):
     assert (tmp_path / "a.png.sha256").exists()
 
 
+@pytest.mark.long
 def test_a_sheet_of_a_sequence_too_short_for_its_gaps_lacks_flow_alone(sequence, tmp_path):
     stores = flow_store(tmp_path / "flow.zarr", (-9, 9)), track_store(tmp_path / "tracks.zarr")
     write_motion_sheet(sequence.folder, *(store.path for store in stores), tmp_path / "a.png")
@@ -156,6 +160,7 @@ def test_a_sheet_of_a_sequence_too_short_for_its_gaps_lacks_flow_alone(sequence,
     assert (cell(sheet, 1, 0) == 255).all() and not (cell(sheet, 2, 0) == 255).all()
 
 
+@pytest.mark.long
 def test_stores_of_another_sequence_are_named(sequence, tmp_path):
     flow, tracks = flow_store(tmp_path / "flow.zarr"), track_store(tmp_path / "tracks.zarr", 9)
     with pytest.raises(ValueError, match=r"tracks\.zarr has 9 .*grass has 7"):

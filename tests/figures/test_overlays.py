@@ -35,6 +35,7 @@ def test_objects_have_the_colours_of_their_mask_file(tmp_path):
     assert overlay[2, 2].tolist() == [100] * 3 and (frame == 100).all()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     "names", [("кот", "пёс"), ("猫", "犬"), ("बिल्ली", "कुत्ता"), ("a\udc80", "a\udc81")]
 )

@@ -58,6 +58,7 @@ def test_a_lock_keeps_others_out(tmp_path):
     check_exclusion(tmp_path / "lock", str(tmp_path))
 
 
+@pytest.mark.long
 def test_without_flock_a_marker_keeps_others_out(no_flock, tmp_path):
     check_exclusion(tmp_path / "lock", r"delete .*lock\.held")
     assert not (tmp_path / "lock.held").exists()

@@ -127,6 +127,7 @@ def test_every_flipped_bit_is_reported_and_none_is_used(results, capsys):
     assert verify(results).keys() == {None}
 
 
+@pytest.mark.long
 def test_the_verb_names_what_to_do(results, tmp_path):
     copy = tmp_path / "results"
     shutil.copytree(results, copy)

@@ -83,6 +83,7 @@ def test_components_are_what_the_network_says(untrained, short, components):
         components.labels("00006", size)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("affinity", ["motion", "dino_vits8"])
 @pytest.mark.parametrize("grouping", ["correlation_clustering", "normalised_cut"])
 @pytest.mark.parametrize("decision", ["video", "frame"])
@@ -152,6 +153,7 @@ def test_the_better_side_of_two_components_is_the_best_choice_of_them(
         assert row["J_gt_choice"] == pytest.approx(row["J_oracle"], abs=1e-3)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("affinity", ["motion", "proposals"])
 def test_frames_that_are_read_some_at_a_time_make_the_same_masks(
     affinity, short, flow_of_short, tmp_path, monkeypatch
@@ -281,6 +283,7 @@ def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, 
     assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(found[rest:], truth[rest:], strict=True))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("network", "kept"), [("unet", True), ("flow_unet", False)])
 def test_masks_are_doubted_where_flow_alone_made_them(
     short, flow_of_short, tmp_path, monkeypatch, network, kept

@@ -101,12 +101,14 @@ def test_a_setting_that_needs_more_than_a_window_is_refused(changes):
         StreamingSegmenter(FLOW, replace(MERGE, **changes), 10)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("steady", "found"), [(5, False), (0, True)])
 def test_consistency_weighting_belongs_to_smoothing(frames, monkeypatch, steady, found):
     monkeypatch.setattr(temporal, "downweight_inconsistent", lambda soft, *_: 0 * soft)
     assert masks_of(stream(frames[:4], replace(MERGE, steady=steady))).any() == found
 
 
+@pytest.mark.long
 def test_flow_has_the_aspect_ratio_of_the_frames(frames, monkeypatch):
     sizes, estimator = [], proposals.Estimator
     monkeypatch.setattr(
@@ -137,6 +139,7 @@ def test_frames_are_read_as_they_are_needed(comet, request):
     assert min(map(jaccard, masks_of(parts), whole)) > 0.9
 
 
+@pytest.mark.long
 def test_a_shot_does_not_depend_on_the_one_before(frames):
     segmenter = StreamingSegmenter(FLOW, MERGE, 10)
     shots = (frames[:4], 255 - frames[4:8], frames[:4])
@@ -168,6 +171,7 @@ def test_windows_cover_each_frame_once_with_its_neighbours(count, step):
         start = done
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("kind", "most"), [("meta", 2), ("mps", 1)])
 def test_few_threads_use_a_gpu(frames, monkeypatch, kind, most):
     users, propose = set(), inference.propose_by_gaps

@@ -51,6 +51,7 @@ def test_uniform_components_or_empty_proposals_give_no_foreground(contrast, conf
     assert not fit_foreground(soft, confidence * proposals)(soft).any()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("affinity", ["fitted_proposals", "gap_proposals"])
 def test_only_the_fit_merges_faint_components(affinity, short, tmp_path):
     truth = np.stack([short.mask(t) > 0 for t in range(6)])

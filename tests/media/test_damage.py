@@ -80,6 +80,7 @@ def assert_frames(frames, numbers, pictures):
     assert all(np.array_equal(frame.picture, pictures[frame.number]) for frame in frames)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", KINDS)
 def test_any_range_has_the_frames_and_times_of_plain_decoding(tmp_path, name):
     pictures = reference(path := write(tmp_path / name))
@@ -124,6 +125,7 @@ def test_losses_that_the_decoder_overlooks_are_found_in_a_transport_stream(tmp_p
     assert damaged_in(path) == [*range(20, 30)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("at", [0, 13, 20, 49])
 @pytest.mark.parametrize(
     "name", ["plain.mp4", "reordered.mp4", "open.mkv", "hevc.mp4", "vp9.webm", "mjpeg.avi"]

@@ -73,6 +73,7 @@ def mux(path, side, times):
     return path
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("side", [8200, 16000])
 @pytest.mark.parametrize("suffix", ["mov", "avi"])
 def test_large_videos_are_refused(tmp_path, side, suffix):

@@ -67,11 +67,13 @@ def test_a_video_says_how_its_colours_are_coded(tmp_path):
         assert video.streams.video[0].codec_context.colorspace == 6  # as RGB is converted
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", WHOLE)
 def test_whole_videos_are_whole_however_long_their_last_frame_is_shown(tmp_path, name):
     assert len(list(decode(write(tmp_path / f"clip.{name}", **WHOLE[name])))) == 12
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [n for n in WHOLE if n not in ("mts", "mpg")])
 @pytest.mark.parametrize("share", [0.5, 0.9])
 def test_videos_that_lack_their_end_are_refused(tmp_path, name, share):
@@ -228,6 +230,7 @@ def test_pixels_keep_their_shape(tmp_path):
     assert aspect_of(path) == 1  # nobody made them so
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "codec", "pixels", "tuning"),
     [

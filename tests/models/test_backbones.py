@@ -46,6 +46,7 @@ def test_resnet_by_its_definition(published):
         torch.testing.assert_close(ours, theirs, rtol=1e-3, atol=1e-3 * theirs.abs().max())
 
 
+@pytest.mark.long
 def test_resnet_keeps_its_batch_statistics(published):
     model = resnet_50(published["maskformer_resnet"])
     before = {name: value.clone() for name, value in model.state_dict().items()}
@@ -55,6 +56,7 @@ def test_resnet_keeps_its_batch_statistics(published):
     assert frozen and all("normalization" in name for name in frozen)
 
 
+@pytest.mark.long
 def test_swin_gets_what_was_published(published):
     weights = torch.load(published["maskformer_swin"])
     model = swin_tiny(published["maskformer_swin"], "paper")
@@ -102,6 +104,7 @@ def test_dino_stays_outside(tiny_backbones):
     assert not model.state_dict() and not list(model.parameters())
 
 
+@pytest.mark.long
 def test_another_file_is_refused(published):
     with pytest.raises(ValueError, match=r"resnet50-\w+.pth does not fit Swin-Tiny .*swin_t"):
         swin_tiny(published["maskformer_resnet"], "paper")

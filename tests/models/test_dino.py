@@ -166,6 +166,7 @@ def test_sizes_of_maps(tiny_dino, size, maps):
     assert [k.shape for k in keys] == [(1, 16, *maps)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "millions"),
     [("dino_vits16", 21.666), ("dino_vits8", 21.670), ("dino_vitb8", 85.807)],

@@ -177,6 +177,7 @@ def select(short, tmp_path):
     return foreground
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("affinity", "moving", "salient", "expected"),
     [
@@ -196,6 +197,7 @@ def test_attention_helps_to_choose_components(select, affinity, moving, salient,
     assert np.array_equal(found, np.isin(labels, expected))
 
 
+@pytest.mark.long
 def test_a_large_object_without_attention_outvotes_a_small_salient_one(select):
     labels = np.zeros((6, 16, 24), int)
     labels[:, 4:12, 4:16], labels[:, 4:8, 16:20] = 1, 2
@@ -236,6 +238,7 @@ def test_a_static_region_is_left_out_only_while_another_moves(select):
     assert np.array_equal(found[4:], labels[4:])
 
 
+@pytest.mark.long
 def test_merging_refuses_missing_features_and_those_of_other_frames(comet, stored, tmp_path):
     labels = np.ones((len(comet.frames), 16, 24), int)
     components = write_labels(tmp_path / "components", comet.frames, labels)

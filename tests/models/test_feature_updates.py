@@ -86,6 +86,7 @@ def test_a_moving_object_is_encoded_whatever_the_fraction():
     assert np.isin(PATCHES[4:7, 5:9], chosen).all() and len(chosen) < PATCHES.size / 4
 
 
+@pytest.mark.long
 def test_a_resumed_store_has_the_same_features(short, tiny_dinov2, tmp_path, monkeypatch):
     monkeypatch.setattr(feature_store, "SPAN", 3)
     arguments, written, write = (tiny_dinov2, (56, 84), 0.2), [], FeatureStore.write

@@ -38,6 +38,7 @@ DINO = {"strides": (4, 4, 4, 4), "less": 1}
 SIZE = (192, 352)  # H, W of the papers' frames
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("decoder", UPSAMPLING)
 @pytest.mark.parametrize("backbone", [{}, DINO])
 @pytest.mark.parametrize(("size", "components"), [((32, 32), 2), ((64, 96), 4), ((32, 160), 25)])
@@ -163,6 +164,7 @@ def test_the_width_over_stored_features(width, millions):
     assert model(torch.zeros(2, 3, 32, 48), keys).shape == (2, 4, *config.output_size)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("network", "millions"), [("maskformer_swin", 43.006), ("maskformer_resnet", 42.557)]
 )

@@ -172,6 +172,7 @@ def test_the_first_of_two_that_finish_a_store_is_kept(tmp_path):
         late.finish()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("step", range(4))
 def test_a_kill_while_finishing_loses_nothing(tmp_path, monkeypatch, step):
     """Killed before each of: gathering, checksums, removing an old store, removing the parts."""

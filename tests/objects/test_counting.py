@@ -13,6 +13,7 @@ def ids_of(count, things, hidden=np.s_[:0]):
     return linked(truth > 0, frames), truth
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("enters", "axes", "colour"),
     [(19, WALKER, GREEN), (16, CAR, RED), (24, CAR, RED), (13, WALKER, GREEN), (10, CAR, DARK)],
@@ -41,6 +42,7 @@ def test_an_object_may_walk_along_the_edge_and_be_missed_there():
     assert ids.max() == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("colour", "count"), [(RED, 1), (GREEN, 2)])
 def test_an_object_that_fades_at_rest_gets_its_id_back(colour, count):
     def things(t):
@@ -59,12 +61,14 @@ def test_a_lookalike_that_comes_out_of_a_door_later_is_a_newcomer():
     assert ids.max() == 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("tail", [(9, 1), (3, 3)])
 def test_a_detached_tail_belongs_to_its_animal(tail):
     ids, truth = ids_of(30, lambda t: [(90 + 3 * t, 90, CAR, DARK), (52 + 3 * t, 90, tail, DARK)])
     np.testing.assert_array_equal(ids, truth > 0)
 
 
+@pytest.mark.long
 def test_halves_that_stay_together_are_one_object_and_others_are_two():
     for widest, count in ((4, 1), (99, 2)):
         ids, _ = ids_of(
@@ -77,6 +81,7 @@ def test_halves_that_stay_together_are_one_object_and_others_are_two():
         assert ids.max() == count
 
 
+@pytest.mark.long
 def test_a_small_object_that_passes_a_large_one_keeps_its_own_id():
     ids, _ = ids_of(40, lambda t: [(160, 60 + t, CAR, RED), (8 * t, 105, (3, 3), DARK)])
     assert ids.max() == 2
@@ -88,6 +93,7 @@ def test_a_caption_that_comes_and_goes_in_place_is_no_object():
     np.testing.assert_array_equal(ids, truth == 1)
 
 
+@pytest.mark.long
 def test_more_than_255_objects_all_get_ids():
     masks = np.zeros((9, 180, 320), bool)
     for t, mask in enumerate(masks):

@@ -47,6 +47,7 @@ def assert_match(objects, truth):
         assert (one == true)[true > 0].mean() > 0.85
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fixed", [(), range(99)])
 def test_objects_are_separate_before_they_part(fixed):
     assert_match(*linked(PARTING, fixed))
@@ -68,6 +69,7 @@ def test_a_walker_whose_legs_swing_is_one_object():
     np.testing.assert_array_equal(linker.objects(), np.stack(layers) > 0)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("reach", [4, 6])
 def test_a_swinging_limb_of_another_colour_stays_with_its_body(reach):
     swings = np.rint(reach * np.sin(np.arange(30) / 6)).astype(int)
@@ -83,10 +85,12 @@ def test_an_object_that_is_hidden_for_longer_than_the_gap_keeps_its_id():
     assert_match(*linked([[(x, 30), (50, 30)] for x in xs]))
 
 
+@pytest.mark.long
 def test_objects_that_were_apart_stay_two_through_blocks_of_contact(short_blocks):
     assert_match(*linked([[(min(20 + t, 35), 30), (50, 30)] for t in range(50)]))
 
 
+@pytest.mark.long
 def test_lookalikes_that_were_clearly_apart_stay_two_though_they_move_as_one():
     places = [[(15 + t, 30), (30 + t, 30), (45 + t, 30)] for t in range(24)]
     masks = [square(15 + t) | square(45 + t) | square(30 + t) & (t >= 8) for t in range(24)]
@@ -100,6 +104,7 @@ def test_an_object_that_passes_behind_a_pole_is_one():
     assert found(places, masks)[0].max() == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("steps", "count"), [(0, 1), (CONFIG.shortest + 1, 2)])
 def test_a_small_region_needs_some_motion_of_its_own_for_an_id(steps, count):
     places = [[(15 + t, 15), (85 - min(t, steps), 45)] for t in range(50)]
@@ -107,6 +112,7 @@ def test_a_small_region_needs_some_motion_of_its_own_for_an_id(steps, count):
     assert found(places, masks)[0].max() == count
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("has_flow", [True, False])
 def test_ids_last_while_the_camera_stops_and_starts(has_flow, short_blocks):
     fixed = range(14, 26)
@@ -114,6 +120,7 @@ def test_ids_last_while_the_camera_stops_and_starts(has_flow, short_blocks):
     assert_match(*linked(places, fixed, () if has_flow else fixed))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fixed", [(), range(9, 18)])
 def test_a_restored_linker_continues_as_an_unbroken_one(fixed, short_blocks):
     resumed, unbroken = (linked(PARTING, fixed, restart=restart)[0] for restart in (True, False))
@@ -172,6 +179,7 @@ def test_shared_frames_and_frames_apart_are_those_of_a_loop():
         assert apart[i, j] == sum(regions[i, t] != regions[j, t] for t in both)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("of_squares", "count"), [(None, 1), ((1, 1), 1), ((1, 2), 2)])
 def test_a_segmenter_s_components_separate_objects_that_touch_and_move_alike(of_squares, count):
     of, layers = points_of([[(35 + t, 30), (50 + t, 30)] for t in range(16)])

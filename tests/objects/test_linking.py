@@ -164,6 +164,7 @@ def test_what_is_found_of_an_object_is_counted(tmp_path):
     assert about["found"] == {1: found}
 
 
+@pytest.mark.long
 @settings(deadline=None, max_examples=15)
 @given(seed=st.integers(0, 10_000))
 def test_objects_of_any_masks_lie_in_the_foreground(seed):
@@ -227,6 +228,7 @@ def test_the_objects_of_duet_are_those_of_the_ground_truth(duet, tmp_path, caplo
     assert together > 3
 
 
+@pytest.mark.long
 def test_a_network_that_knows_objects_tells_them_apart(duet, tmp_path):
     """Also those that no tracks would: halves of a region, of which one stays for too short."""
     sequence, folder = duet
@@ -243,6 +245,7 @@ def test_a_network_that_knows_objects_tells_them_apart(duet, tmp_path):
         np.testing.assert_array_equal(read_mask(tmp_path / "objects" / f"{name}.png"), ids)
 
 
+@pytest.mark.long
 def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
     """Here a stand-in, which finds one in either half of the frame."""
     sequence, folder = duet

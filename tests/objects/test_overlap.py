@@ -28,6 +28,7 @@ def ids_of(masks, overlap, speed=0):
     return [int(objects.max()) for objects in linking.objects()]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("speed", [0, 2])
 @pytest.mark.parametrize(
     ("before", "after", "shared"),

@@ -30,6 +30,7 @@ def python_on(tmp_path):
     return run
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("statement", "error"),
     [

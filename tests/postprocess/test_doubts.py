@@ -57,6 +57,7 @@ def test_a_shattered_mask_is_doubted_although_it_covers_the_motion(spacing, is_d
     assert bool(find_doubts(0.9, scene.summary(), 10, 0.2)) == is_doubted
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("pan", "step"), [(0, 3), (3, 3), (0, 70), (25, 70)])
 def test_a_burst_is_called_doubtful_exactly_if_its_masks_are_wrong(pan, step, caplog):
     path = np.column_stack([80 + step * np.arange(3), np.full(3, 100)])

@@ -93,6 +93,7 @@ def test_a_smooth_scene_of_varied_brightness_is_no_floor():
     assert misleading[0][moving[0]].all() and not misleading[1].any()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("effect", ["flicker", "exposure", "cloud", "shadow", "shake"])
 def test_light_and_shake_are_not_objects(effect):
     frames, truth = scenes.walker(getattr(scenes, effect), frames=12)
@@ -113,12 +114,14 @@ def test_swaying_leaves_are_not_objects_although_they_move(flowless, monkeypatch
     assert jaccard(np.asarray(result.masks), truth > 0) > 0.9
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("rests", [range(6, 24), range(17)])
 def test_an_object_that_mostly_rests_neither_fades_nor_leaves_a_ghost(rests):
     frames, truth = scenes.walker(rests=rests)
     assert min(map(jaccard, subtracted(frames), truth > 0)) > 0.85
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("rests", [range(12, 48), range(38), range(8, 40)])
 def test_an_object_stays_through_windows_in_which_it_never_moves(rests, monkeypatch):
     monkeypatch.setattr("lrtl.postprocess.fixed_camera.step.UPDATE_FRAMES", 24)
@@ -148,6 +151,7 @@ def test_the_motion_mask_decides_where_the_background_is_never_seen():
     assert jaccard(subtracted(frames, truth > 0), truth > 0) > 0.95
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("marked", [np.s_[:], np.s_[::2]], ids=["always", "at times"])
 def test_a_motion_mask_on_ground_that_never_changes_is_overruled(seed, marked):
@@ -159,6 +163,7 @@ def test_a_motion_mask_on_ground_that_never_changes_is_overruled(seed, marked):
     assert jaccard(masks, truth > 0) > 0.85
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 def test_overexposed_pixels_are_neither_background_nor_objects(seed):
     frames, truth = record(16, lambda t: [(30 + 14 * t, 120, CAR, RED)], yard(seed=seed))
@@ -208,6 +213,7 @@ def test_a_panning_camera_is_left_to_the_proposer(sky, speed, count):
     assert subtracted(frames) is None
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(3))
 def test_like_objects_keep_their_ids_when_they_cross(seed):
     _, truth = scenes.crossing(seed, scenes.plain(0), axes=(9, 4), alike=True)

@@ -80,6 +80,7 @@ def test_clips_lose_it_if_asked_and_are_told(caplog):
     assert sum("parallax" in message for message in caplog.messages) == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("setting", ["kept", "background"])
 def test_merging_drops_a_still_component_where_asked(setting, short, tmp_path):
     (mask, flow), count = seen(), len(short.frames)

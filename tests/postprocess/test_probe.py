@@ -151,6 +151,7 @@ def test_a_key_frame_counts_little_where_flow_does_not_lead_back():
     assert propagate(keys, [still + 5, still, still], [still] * 3)[1].min() > 0.5
 
 
+@pytest.mark.long
 def test_a_long_sequence_is_refined_in_parts(
     comet, exact_flow, tiny_backbones, tmp_path, monkeypatch
 ):

@@ -143,6 +143,7 @@ def test_an_object_is_recognised_after_a_long_occlusion(tracking):
     assert jaccard(result.ids == 1, truth > 0) > 0.85 and not result.foreground[15:36].any()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("first", [0, 12])
 def test_a_lost_object_falls_back_to_its_motion_mask_and_says_so(tracking, first):
     frames, _, wide = clip(line((70, 90), (130, 90), 24))
@@ -183,6 +184,7 @@ def test_the_next_object_on_a_conveyor_is_not_the_one_that_went_out_of_sight(tra
     assert first and second and not first & second
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fixed", [True, False])
 def test_a_brief_object_stays_foreground_beside_a_tracked_one(tracking, fixed):
     frames, truth, wide = clip(line((70, 40), (130, 40), 18), line((-300, 140), (650, 140), 18))
@@ -211,6 +213,7 @@ def test_a_restored_state_gives_the_results_of_an_unbroken_run(tracking):
     assert unbroken.ids.max() == 2
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("stride", [1, 3])
 def test_patience_is_counted_in_frames(tracking, stride):
     tracking.stride = stride

@@ -35,6 +35,7 @@ def motion_of(*arguments) -> dict:
     return motion_and_frames(*arguments)[0]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("noise", [0.0, 0.05, 0.5])
 @pytest.mark.parametrize("moving", [4, 14, 39])
 def test_what_moves_in_some_frames_moves(disc, moving, noise):

@@ -76,6 +76,7 @@ def test_learning_from_itself_changes_the_video_s_masks_and_not_the_model(model)
     assert all(torch.equal(value, before[name]) for name, value in model.state_dict().items())
 
 
+@pytest.mark.long
 def test_it_learns_of_an_object_in_its_exemplars_alone(model):
     """Of seven frames in a row with one among them, and nothing of what is hardly there."""
     frames, masks = video(40)

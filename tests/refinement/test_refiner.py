@@ -45,6 +45,7 @@ def test_they_have_the_published_sizes():
     assert count(QueryCorrector(3, 64, 384)) == 16_243_844 - unused
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("draws_by", ["maps", "shares", "places"])
 def test_every_weight_has_a_part_in_it(clip, draws_by):
     frames, masks = clip

@@ -13,6 +13,7 @@ from tests.dry_runs import dry_run
 DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("text", "quality", "winner"),
     [

@@ -134,6 +134,7 @@ def test_only_the_window_is_kept_in_memory(scene):
         assert (min(frames), max(frames)) == (max(frame - 3, 0), frame + 3)
 
 
+@pytest.mark.long
 def test_windows_may_be_longer_than_the_links(scene, monkeypatch):
     monkeypatch.setattr("lrtl.tracker.long_flow.REACH", 2)
     points = np.float32([[170, 170], [10, 85]])
@@ -160,6 +161,7 @@ def test_guesses_stay_on_their_device():
     assert guess.is_meta and guess.shape == (2, 288) and doubt.shape == (288,)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("queries", "frames"), [("every_frame", 2), ("shared", 6)])
 def test_it_writes_the_usual_store(tmp_path, queries, frames):
     flow, config = write_scene(tmp_path, frames)

@@ -66,6 +66,7 @@ def test_batches_keep_their_values_and_strides_without_shared_memory():
         assert not any(value.is_shared() for value in sent.values())
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
 def test_a_lost_worker_changes_no_byte(tmp_path, monkeypatch, capsys, number):
     monkeypatch.setattr(loader, "TIMEOUT", 0.5)
@@ -97,6 +98,7 @@ def test_an_error_of_the_data_is_raised_as_it_is(tmp_path):
         train(tmp_path / "run", damaged)
 
 
+@pytest.mark.long
 def test_a_stop_while_a_worker_is_stuck_saves_every_step(tmp_path):
     stop = Event()
 
@@ -110,6 +112,7 @@ def test_a_stop_while_a_worker_is_stuck_saves_every_step(tmp_path):
     assert train(tmp_path / "run") == train(tmp_path / "whole", workers=0)
 
 
+@pytest.mark.long
 def test_sigterm_ends_a_training_whose_step_is_stuck(tmp_path, monkeypatch):
     monkeypatch.setattr(loop, "GRACE_SECONDS", 1)
 

@@ -226,6 +226,7 @@ def test_what_auto_was_is_printed_and_recorded(motions, undisturbed, tmp_path, m
     assert weights[0] == weights[1]
 
 
+@pytest.mark.long
 def test_a_loss_that_is_not_finite_stops_the_run(motions, tmp_path, monkeypatch):
     def diverged(masks, *arguments):
         return {"loss": masks.sum() * float("nan")}
@@ -257,6 +258,7 @@ def test_a_run_that_diverges_names_the_step_and_keeps_the_checkpoint_before(
         assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("diverges", [True, False])
 def test_a_loss_that_stumbles_names_where_a_network_diverged(
     motions, tmp_path, monkeypatch, diverges

@@ -166,6 +166,7 @@ def test_a_sequence_without_tracks_trains_on_flow(motions, tmp_path, capsys):
     np.testing.assert_allclose(rows["loss"], 0.03 * rows["flow"], rtol=1e-5)
 
 
+@pytest.mark.long
 def test_losses_of_tracks_alone_need_a_frame_with_tracks(motions, tmp_path):
     losses = replace(LOSSES, **ALONE)
     with pytest.raises(ValueError, match=r"16 tracks .*flow_weight"):
@@ -176,6 +177,7 @@ def test_losses_of_tracks_alone_need_a_frame_with_tracks(motions, tmp_path):
     assert values.isin([0]).any() and (values > 0).any() and values.notna().all()
 
 
+@pytest.mark.long
 def test_flow_alone_reads_no_tracks(motions, comet, tmp_path):
     losses = replace(LOSSES, trajectory_weight=0.0, smoothness_weight=0.0)
     without = [Motion.load(comet, motions[0].flow, None, NETWORK)]

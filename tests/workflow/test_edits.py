@@ -48,6 +48,7 @@ def test_every_subcommand_of_a_rule_is_watched():
         assert not f"{module}.".startswith(code.UNWATCHED)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "names"),
     [
@@ -71,6 +72,7 @@ def test_an_edit_of_code_that_a_job_runs_is_reported(source, line, names):
     assert reported(source, line, names) == sorted(names)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "name", "text"),
     [
@@ -94,6 +96,7 @@ def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
         assert code.edited_files(now | {"files": files}, now) == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "off", "on", "name"),
     [

@@ -74,6 +74,7 @@ def test_one_message_lists_all_that_is_missing_before_any_job(
         assert run.status == 0 and all(text in run.text for text in fixes)
 
 
+@pytest.mark.long
 def test_a_small_run_goes_on_without_a_gpu(machine, no_jobs, tmp_path):
     machine(cuda=False)
     run = dry_run(tmp_path, "results/flow/davis/dog/raft_large.zarr", really=True)
@@ -91,6 +92,7 @@ def test_nothing_is_said_where_nothing_is_missing(machine, no_jobs, tmp_path, mo
     assert "preflight check" not in dry_run(tmp_path, TRACKS).text
 
 
+@pytest.mark.long
 def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path):
     machine(A100.replace("580.65.06", "550.54"), error="The NVIDIA driver is too old")
     text = dry_run(tmp_path, TRACKS).text

@@ -174,6 +174,7 @@ def test_deleted_inputs_outdate_nothing_until_their_own_inputs_change(work):
     assert "train" in work.plan(NETWORK)
 
 
+@pytest.mark.long
 def test_an_input_that_comes_out_otherwise_outdates_its_readers_in_the_same_call(work):
     delete(FLOW[0])
     work.noise["flow"], work.settings["steady"] = "a GPU", 2
@@ -181,6 +182,7 @@ def test_an_input_that_comes_out_otherwise_outdates_its_readers_in_the_same_call
     assert work.expensive() == {"flow", "tracks", "train"} and not work.plan()
 
 
+@pytest.mark.long
 def test_every_network_comes_back_with_its_settings(work):
     tables = {}
     for steps in (1, 2, 3):
@@ -194,6 +196,7 @@ def test_every_network_comes_back_with_its_settings(work):
     assert len([*Path("results/replaced/runs/toy/lrtl").iterdir()]) == 2
 
 
+@pytest.mark.long
 def test_a_run_without_its_metrics_serves_and_is_kept(work):
     first = read(NETWORK)
     delete(METRICS)
@@ -204,6 +207,7 @@ def test_a_run_without_its_metrics_serves_and_is_kept(work):
     assert read(NETWORK.replace("results", "results/replaced")) == first
 
 
+@pytest.mark.long
 def test_an_unfinished_forced_run_outdates_its_table(work):
     with pytest.raises(Killed):
         work.make(force=["train"], kill=lambda job: job.rule == "train")
@@ -230,6 +234,7 @@ def test_a_changed_output_is_named_and_kept_before_it_is_replaced(work):
     assert not verify(Path("results"))["damaged"]
 
 
+@pytest.mark.long
 def test_an_edit_without_its_checksums_is_the_users_and_is_followed(work):
     Path(MASKS[0], "data").write_text("painted")
     Path(MASKS[0], "SHA256SUMS").unlink()
@@ -262,6 +267,7 @@ def test_a_file_that_keeps_its_size_and_date_is_still_hashed_again(work, monkeyp
     assert digest_of(path) != before
 
 
+@pytest.mark.long
 def test_masks_that_a_new_network_leaves_behind_are_named(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     write_archive(), write_weights()

@@ -124,6 +124,7 @@ def crowd(first):
     return (first + np.arange(384).reshape(16, 24)).repeat(2, 0).repeat(2, 1)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("to", [*FORMATS, "csv"])
 @pytest.mark.parametrize("first", [1, 65_400])
 def test_every_format_has_all_of_many_objects(tmp_path, to, first):

@@ -53,6 +53,7 @@ class Steady:
         return torch.full((1, 2, 32, 32), 12.8)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", NETWORKS)
 def test_a_published_file_is_read_and_any_size_comes_back(name, tmp_path):
     torch.manual_seed(0)

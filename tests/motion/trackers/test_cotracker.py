@@ -168,6 +168,7 @@ CLIPS = [(25, 14, 5), (40, 20, 10), (20, 0, 7), (20, 1, 3), (20, 13, 9), (20, 19
 CLIPS += [(6, 3, 5), (12, 6, 1), (9, 4, 4), (101, 3, 20), (150, 75, 20), (150, 148, 6)]
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("tracker", ["cotracker2", "cotracker3_online"])
 @pytest.mark.parametrize(("frames", "frame", "reach"), CLIPS)
 def test_tracks_are_those_of_the_released_schedule(config, tracker, frames, frame, reach):
