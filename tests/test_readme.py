@@ -74,7 +74,7 @@ def test_the_pages_show_every_figure():
         cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J, paper's protocol"],
         cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J in the paper"],
         cells["laptop", "`lrtl`", "J, paper's protocol"],
-        *(cells["published", f"Seed {seed}", "J, paper's protocol"] for seed in (0, 1)),
+        *(cells["published", f"Published losses, seed {s}", "J, paper's protocol"] for s in (0, 1)),
     ]
     assert re.findall(r"\d\d\.\d", ours) == [
         cells["laptop", "`lrtl`", "J, label-free"],
