@@ -47,6 +47,7 @@ def test_a_run_is_the_network_it_came_from(run, released_model, checkpoint, back
     assert about == [{"name": "davis_best_ckpt.pth", "sha256": sha256_of(checkpoint)}]
 
 
+@pytest.mark.long
 def test_a_run_does_not_go_on_learning(run, backbone, tmp_path):
     _, network = load_run(run / "weights.safetensors", backbone)
     with pytest.raises(ValueError, match="`adapt`"):
@@ -67,6 +68,7 @@ def test_a_run_has_as_many_components_as_its_checkpoint(checkpoint, backbone, tm
         assert loaded(torch.zeros(1, 3, 64, 96)).shape == (1, 3, 64, 96)
 
 
+@pytest.mark.long
 def test_networks_of_guess_what_moves_see_smaller_frames(checkpoint, backbone, tmp_path):
     """Both papers' are of the same layers."""
     convert(
@@ -155,6 +157,7 @@ def test_predict_needs_shares_of_its_components(run, backbone, tmp_path):
     assert Image.open(tmp_path / "out/photo/photo.png").size == (98, 60)
 
 
+@pytest.mark.long
 def test_what_is_there_is_not_replaced(checkpoint, backbone, tmp_path):
     (tmp_path / "run").mkdir()
     with pytest.raises(ValueError, match=r"/run .*exists.* -o"):
@@ -162,6 +165,7 @@ def test_what_is_there_is_not_replaced(checkpoint, backbone, tmp_path):
     assert not os.listdir(tmp_path / "run")
 
 
+@pytest.mark.long
 def test_a_run_is_whole_or_not_there(checkpoint, backbone, tmp_path, monkeypatch):
     before = sorted(os.listdir(tmp_path))
     with pytest.raises(ValueError, match=r"dino_\w+\.pth .*released .*fetch"):

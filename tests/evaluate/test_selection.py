@@ -22,6 +22,7 @@ from lrtl.train.runs import save_run, settings_text
 from tests.small import NETWORK
 
 
+@pytest.mark.long
 def test_chance_has_the_published_precision():
     """0.568 of 20 frames; and what random scores have."""
     assert chance(50) == pytest.approx(0.568, abs=5e-4)

@@ -114,6 +114,7 @@ def test_masks_are_those_of_the_decisions(
         np.testing.assert_array_equal(masks[t], large[t].numpy()[foreground].sum(0) > 0.5)
 
 
+@pytest.mark.long
 def test_proposals_are_a_part_of_what_they_choose(components, short, flow_of_short, tmp_path):
     """As large a one as is said; only where they choose."""
     proposed = np.zeros((2, *NETWORK.input_size), np.float32)

@@ -27,6 +27,7 @@ def bars_of(frames) -> Bars:
     return lit.bars()
 
 
+@pytest.mark.long
 @given(PAIRS.map(lambda pair: Bars(*pair, 1, 2)) | PAIRS.map(lambda pair: Bars(2, 0, *pair)))
 def test_bars_are_found_and_put_back(bars):
     picture = np.full((80, 90, 3), 180.0)

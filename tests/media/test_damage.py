@@ -152,6 +152,7 @@ def test_damage_to_a_frame_that_is_no_reference_does_not_spread(tmp_path):
     assert damaged_in(path) == [11]
 
 
+@pytest.mark.long
 def test_a_recording_may_begin_between_key_frames_and_restart_its_clock(tmp_path):
     path = write(tmp_path / "plain.ts")
     with av.open(path) as video:

@@ -92,12 +92,14 @@ def test_swin_from_scratch_needs_no_file():
     assert 0.01 < model.model.swin.encoder.layers[0].blocks[0].mlp.fc1.weight.std() < 0.03
 
 
+@pytest.mark.long
 def test_the_released_swin_keeps_its_patch_embedding(published):
     model = swin_tiny(published["maskformer_swin"], "released")
     frozen = {name for name, p in model.named_parameters() if not p.requires_grad}
     assert frozen == {name for name, _ in model.named_parameters() if "swin.embeddings" in name}
 
 
+@pytest.mark.long
 def test_dino_stays_outside(tiny_backbones):
     model = FrozenDino(tiny_backbones["maskformer_dino"])
     assert [m.shape for m in model(FRAMES)] == [(1, 16, 15, 23)] * 4

@@ -88,6 +88,7 @@ def test_frames_in_bytes_are_enlarged_as_others(tiny_dino):
     assert torch.equal(dino.patches(frames, 6, 9), dino.patches(frames.float(), 6, 9))
 
 
+@pytest.mark.long
 def test_tokens_of_the_second_dino_are_those_of_transformers(tiny_backbones):
     """At the size that it was trained on, where positions are not interpolated."""
     frames = 255 * torch.rand(1, 3, 518, 518, generator=torch.Generator().manual_seed(1))
@@ -186,6 +187,7 @@ def test_frozen(tiny_dino):
     assert not model(frames, (1,))[0].requires_grad
 
 
+@pytest.mark.long
 def test_another_checkpoint_is_refused(tiny_dino):
     with pytest.raises(ValueError, match=r"not fit dino_vitb8 .*expected dino_vitbase8_pretrain"):
         load_dino("dino_vitb8", tiny_dino)

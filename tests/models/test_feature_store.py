@@ -204,6 +204,7 @@ def test_a_large_object_without_attention_outvotes_a_small_salient_one(select):
     assert select(labels, labels > 0, labels == 2, "gap_proposals")[labels == 1].all()
 
 
+@pytest.mark.long
 def test_stored_keys_are_clustered_and_merged_as_in_the_paper(short, network, tmp_path):
     """Two kinds of background are alike, and so are two parts of an object."""
     labels = np.zeros((4, 6), int)
@@ -227,6 +228,7 @@ def test_stored_keys_are_clustered_and_merged_as_in_the_paper(short, network, tm
     assert np.array_equal(select(range(6))[3, ::4, ::4] > 0.5, labels > 1)
 
 
+@pytest.mark.long
 def test_a_static_region_is_left_out_only_while_another_moves(select):
     labels = np.zeros((6, 16, 24), int)
     labels[:, 4:12, 4:12] = labels[:, 4:12, 16:20] = 1

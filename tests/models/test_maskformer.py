@@ -52,6 +52,7 @@ def test_sizes_that_do_not_divide_are_refused():
         MaskFormer(Maps(), 4, "paper")(torch.rand(1, 3, 48, 64))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("decoder", UPSAMPLING)
 def test_logits_are_products_of_embeddings_and_mask_features(decoder):
     model = MaskFormer(Maps(), 3, decoder).eval()

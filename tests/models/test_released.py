@@ -8,6 +8,8 @@ from lrtl.models.maskformer import MaskFormer
 from lrtl.models.released import load_released
 from tests.models.published import K
 
+pytestmark = pytest.mark.long
+
 
 def test_every_weight_is_taken(released_model, checkpoint, tiny_backbones):
     fresh = MaskFormer(FrozenDino(tiny_backbones["maskformer_dino"]), K, "released")

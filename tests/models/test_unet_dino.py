@@ -6,6 +6,8 @@ import torch
 from lrtl.retired.unet_dino import DinoUNet, build_unet_dino
 from lrtl.settings.stages import NetworkConfig
 
+pytestmark = pytest.mark.long
+
 SIZE = (64, 128)
 
 

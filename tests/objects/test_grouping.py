@@ -57,6 +57,7 @@ def test_objects_that_slide_along_each_other_are_two():
     assert_match(*linked([[(35 + t, 23), (47, 38)] for t in range(24)]))
 
 
+@pytest.mark.long
 def test_a_walker_whose_legs_swing_is_one_object():
     swings = np.rint(5 * np.sin(np.arange(30) / 2)).astype(int)
     walker = [
@@ -79,6 +80,7 @@ def test_a_swinging_limb_of_another_colour_stays_with_its_body(reach):
     np.testing.assert_array_equal(objects, truth > 0)
 
 
+@pytest.mark.long
 def test_an_object_that_is_hidden_for_longer_than_the_gap_keeps_its_id():
     """It waits behind the other, which has no effect on its course before and after."""
     xs = [*range(20, 50, 2), *[50] * CONFIG.gap, *range(52, 82, 2)]
@@ -98,6 +100,7 @@ def test_lookalikes_that_were_clearly_apart_stay_two_though_they_move_as_one():
     assert_match(objects * (truth != 2), np.array([0, 1, 0, 2])[truth])
 
 
+@pytest.mark.long
 def test_an_object_that_passes_behind_a_pole_is_one():
     places = [[(15 + 2 * t, 30), (30 + 2 * t, 30)] for t in range(30)]
     masks = [(square(*a) | square(*b)) & (abs(np.arange(100) - 50) > 2) for a, b in places]

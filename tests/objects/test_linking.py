@@ -275,6 +275,7 @@ def test_of_too_many_objects_the_longest_are_kept(caplog, monkeypatch):
     assert (np.diff(ids[1:-1][ids[1:-1] > 0].astype(int)) == 1).all()
 
 
+@pytest.mark.long
 def test_a_clip_may_flicker_for_hours():
     """More regions come and go than 16 bits number, and a later object still gets its id."""
     linking, (of, _) = ObjectLinker(CONFIG), points_of([[(30, 30)]] * 12)
@@ -284,6 +285,7 @@ def test_a_clip_may_flicker_for_hours():
     assert np.array_equal(linking.objects()[11], square(30, 30))
 
 
+@pytest.mark.long
 def test_what_does_not_fit_is_named(duet, tmp_path):
     sequence, folder = duet
     config = ObjectsConfig(smallest=0.002, gap=11, overlap=0.1, shortest=8, touching="components")

@@ -88,6 +88,7 @@ def test_macos_runs_the_workflow_from_frames_to_a_table(python_on, tmp_path):
     assert "first" in (tmp_path / "project/results/mine_table.csv").read_text()
 
 
+@pytest.mark.long
 def test_macos_refuses_datasets_that_differ_only_in_case(monkeypatch, tmp_path):
     monkeypatch.setattr(platform, "system", lambda: "Darwin")
     (tmp_path / "config.yaml").write_text("datasets: {DAVIS: {folder: .}}")

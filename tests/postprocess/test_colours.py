@@ -182,6 +182,7 @@ def test_what_only_looks_like_what_moves_is_left_out():
         assert [found[t][20 + t, 12], found[t][at], found[t][78, 140]] == [True, True, False]
 
 
+@pytest.mark.long
 def test_what_has_stopped_stays():
     found = balls(4 * NEARBY_FRAMES, range(10))
     for t in (NEARBY_FRAMES, 4 * NEARBY_FRAMES - 1):

@@ -171,6 +171,7 @@ def test_a_long_sequence_is_refined_in_parts(
     np.testing.assert_allclose(step(window, SERIAL).foreground[7:], second, atol=1e-5)
 
 
+@pytest.mark.long
 def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, monkeypatch):
     config = merge_config(refinement="probe", refinement_weights=tiny_backbones["unet_dino"])
     frames = np.random.default_rng(0).integers(0, 255, (12, 28, 42, 3), np.uint8)

@@ -84,6 +84,7 @@ def test_augmentation_equals_filming_the_scene_mirrored_and_backwards():
     assert np.abs(mirrored(time_reversed(stored / LEVELS)) - expected).mean((0, 1)).max() < 0.06
 
 
+@pytest.mark.long
 def test_the_network_answers_alike_for_a_mirrored_or_reversed_video():
     pictures = [cv2.resize(frame, (288, 160)) for frame in film((2,), 0)[0]]
     sides = ([distant_neighbour(pictures[6], pictures[6 + t])] for t in (1, -1))

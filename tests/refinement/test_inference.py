@@ -122,6 +122,7 @@ def test_it_learns_to_say_the_same_without_masks(model):
     assert off(adaptation.adapt_corrector(model, good, 10)) < off(model)
 
 
+@pytest.mark.long
 def test_nothing_is_learnt_from_nothing(model):
     frames, masks = video(8)
     masks[2:] = 0

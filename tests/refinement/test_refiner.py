@@ -76,6 +76,7 @@ def test_what_is_to_be_told_without_masks_is_not_begun_with_them(clip):
     torch.testing.assert_close(model(frames, masks, *best, False)[1].logits, blind[1].logits)
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("network", ["refiner_dino", "refiner_dinov2"])
 def test_published_features_are_looked_at_and_not_trained(clip, tiny_dino, tiny_backbones, network):
     frames, masks = clip

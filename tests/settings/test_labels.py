@@ -40,6 +40,7 @@ def test_a_replaced_row_says_what_was_run(preset, table, first):
     assert labels[0] == first and len(set(labels)) == len(labels)
 
 
+@pytest.mark.long
 def test_the_papers_merging_has_no_post_processing_at_any_preset():
     for preset in read_config()["presets"]:
         config = layered(ROOT, overrides={"preset": preset})

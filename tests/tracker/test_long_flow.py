@@ -116,6 +116,7 @@ def test_visibility_is_mostly_right(tracked):
     assert visible[1].all() and not errors[1].any()
 
 
+@pytest.mark.long
 def test_a_track_depends_neither_on_other_points_nor_on_earlier_queries(scene, monkeypatch):
     monkeypatch.setattr(links, "KEY_STRIDE", 2)
     points, used = query_grid(SIZE, 16, 0), LongFlow.open(*scene)

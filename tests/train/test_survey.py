@@ -156,6 +156,7 @@ def test_frames_are_counted_and_said():
     assert survey_tracks(Made(*5 * [(4, 0, 6)]), samples, "exact") == (5, None)
 
 
+@pytest.mark.long
 def test_a_sequence_without_tracks_trains_on_flow(motions, tmp_path, capsys):
     quads = hidden(motions, range(48))
     train(quads, SAMPLES, NETWORK, LOSSES, replace(TRAINING, steps=3), 0, tmp_path / "run")

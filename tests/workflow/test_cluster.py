@@ -38,6 +38,7 @@ def test_training_on_masks_can_be_submitted_with_them(tmp_path):
     assert {"train", "merge", "paper_table"} <= run.jobs.keys()
 
 
+@pytest.mark.long
 def test_a_password_of_the_mirror_is_in_no_command(tmp_path, nowhere):
     (tmp_path / "config.yaml").write_text(f"mirror: {nowhere.replace('//', '//me:secret@')}\n")
     run = dry_run(tmp_path, "resources/archives/DAVIS-data.zip", "--printshellcmds")

@@ -152,6 +152,7 @@ def test_new_data_reaches_the_network_and_identical_data_does_not(work):
     assert work.plan() == {"train", *AFTER_TRAINING} and TRACKS[0] in work.said
 
 
+@pytest.mark.long
 def test_corrected_annotations_are_only_scored(work):
     write_archive(annotations=(0, 1))
     assert work.plan() == work.rules() == {"prepare", "score"} and not work.said
@@ -163,6 +164,7 @@ def test_other_frames_redo_their_own_flow_alone(work):
     assert {job.name for job in work.make()} & {*FLOW, *TRACKS} == {FLOW[1], TRACKS[1]}
 
 
+@pytest.mark.long
 def test_deleted_inputs_outdate_nothing_until_their_own_inputs_change(work):
     for path in (*SEQUENCES, *FLOW, *TRACKS, *COMPONENTS, ARCHIVE):
         delete(path)
@@ -226,6 +228,7 @@ def test_unfinished_work_is_continued_only_from_the_same_data(work):
         assert partial.exists() == is_continued
 
 
+@pytest.mark.long
 def test_a_changed_output_is_named_and_kept_before_it_is_replaced(work):
     Path(MASKS[0], "data").write_text("painted")
     assert not work.plan() and MASKS[0] in work.said

@@ -96,6 +96,7 @@ def test_gru_with_its_context_apart_is_the_published_one(small):
     torch.testing.assert_close(found, hidden, atol=1e-5, rtol=0)
 
 
+@pytest.mark.long
 @torch.inference_mode()
 def test_flow_is_the_same_whatever_is_held_or_batched(monkeypatch):
     torch.manual_seed(0)

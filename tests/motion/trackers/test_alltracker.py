@@ -40,6 +40,7 @@ def config(tmp_path):
     return tracks_config(20, 4, **about)
 
 
+@pytest.mark.long
 def test_points_are_read_from_the_flow_both_ways(config):
     model = StandIn()
     tracker = AllTracker(counted(12), config, model)

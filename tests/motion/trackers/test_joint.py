@@ -79,6 +79,7 @@ def test_smoothing_stays_on_its_device():
     assert shifts.is_meta and shifts.shape == (9, 2, 20)
 
 
+@pytest.mark.long
 def test_occluded_points_are_nearer_the_truth_than_with_chained_flow(exact_flow):
     flow, points = FlowStore.open(exact_flow), query_grid(SIZE, 6, 0)
     exact, seen = (part[:16] for part in demo.scene("comet").tracks(5, points.astype(float)))

@@ -61,6 +61,7 @@ def test_points_are_followed_both_ways_and_seen_inside_the_frame(config):
     torch.testing.assert_close(still[4, 2], torch.tensor([895.0, 511.0]))
 
 
+@pytest.mark.long
 def test_calls_have_few_enough_points_and_none_is_for_one_frame(config, monkeypatch):
     model = StandIn()
     tracker = Pips(counted(12), config(points_per_call=2), model)
