@@ -73,6 +73,8 @@ def test_the_pages_show_every_figure():
     assert re.findall(r"\d\d\.\d", as_paper) == [
         cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J, paper's protocol"],
         cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J in the paper"],
+        cells["recipe", "MaskFormer, L_f + L_t", "J, paper's protocol"],
+        cells["recipe", "MaskFormer, L_f + L_t", "J in the paper"],
         cells["laptop", "`lrtl`", "J, paper's protocol"],
         *(cells["published", f"Published losses, seed {s}", "J, paper's protocol"] for s in (0, 1)),
     ]
