@@ -13,7 +13,7 @@ from lrtl.losses.sampling import sample_segments
 from lrtl.losses.trajectory import excess_rank
 from lrtl.motion.reading import Tracks, normalise_points, read_tracks
 from lrtl.motion.store import TrackStore
-from lrtl.settings.methods import Method
+from lrtl.retired.robust_tracks import relative_distance
 from lrtl.settings.stages import LossConfig, SamplesConfig
 
 PARTITIONS = ("true", "halves", "shifted", "random")
@@ -83,7 +83,6 @@ def compare_partitions(
     visible = np.flatnonzero(found.visibility[found.query_index])
     sides, points, tracks = read(visible, 1)
     motion = points, tracks.diff(dim=0), torch.from_numpy(found.valid_steps(visible))
-    relative_distance = Method("lrtl.retired.robust_tracks:relative_distance")
     for name, side in sides.items():
         distance = relative_distance(torch.stack([side, 1 - side]), *motion)
         losses[f"robust_{name}"] = round(distance.item(), 6)

@@ -2,7 +2,7 @@
 
 import json
 import logging
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
@@ -27,15 +27,15 @@ from lrtl.motion.store import FlowStore
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene
 from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
+from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Window
 from lrtl.proposer.proposals import FlowProposer
-from lrtl.settings.methods import PROPOSERS, Method, network_entry
+from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
 
 WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
-FIND_STRETCHES = Method("lrtl.postprocess.fixed_camera.stretches:find_stretches")
 
 
 def write_foreground(
@@ -65,7 +65,7 @@ def write_foreground(
     chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()
     with job_runner() as runner, whole_folder(out) as folder:
         bar = tqdm(total=len(video.frames), desc=f"masks {video.name}")
-        for window in split_window(whole, config):
+        for window in split_window(whole, config, chain.steps.values()):
             masks = chain.postprocess(window, runner)
             names = video.frames[window.start :][window.context : len(window) - window.lookahead]
             for name, mask in zip(names, masks.frames, strict=True):
@@ -125,15 +125,19 @@ def read_window(
     )
 
 
-def split_window(whole: Window, config: MergeConfig) -> Iterator[Window]:
+def split_window(
+    whole: Window, config: MergeConfig, steps: Iterable[Step] = ()
+) -> Iterator[Window]:
     """Read a sequence in overlapping windows, so that memory does not grow with its length.
 
-    The check for a static scene needs all of a sequence in one window.
+    The check for a static scene needs all of a sequence in one window. If there are several, the
+    `steps` survey the whole sequence first.
     """
     count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
     length = count if config.still else WINDOW_FRAMES
-    if config.fixed_camera == "detect" and count > length + lookahead:
-        whole = replace(whole, numbers=range(count), stretches=FIND_STRETCHES(whole.frames))
+    if count > length + lookahead:
+        for step in steps:
+            whole = step.survey(whole)
     for start in range(0, max(count - lookahead, 1), length):
         first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
         ahead = lookahead if end < count else 0

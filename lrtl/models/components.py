@@ -2,15 +2,15 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from pkgutil import resolve_name
-from typing import Self
+from typing import Self, cast
 
 import cv2
 import numpy as np
 
-from lrtl.files.store import Store, fixed_point, quantise
+from lrtl.files.store import Store, quantise
 
 SCALE = 1 / 32767
+FAINT_BITS = 6  # significant bits of a value that is too small to have as many as an integer
 
 
 class ComponentStore(Store):
@@ -26,7 +26,9 @@ class ComponentStore(Store):
         """Open a finished store, or a folder of indexed PNGs of format version 1."""
         path = Path(path)
         if not (path / "zarr.json").exists() and any(path.glob("*.png")):
-            return resolve_name("lrtl.retired.components:LabelFolder")(path)
+            from lrtl.retired.components import LabelFolder
+
+            return cast(Self, LabelFolder(path))
         return super().open(path)
 
     @classmethod
@@ -36,17 +38,24 @@ class ComponentStore(Store):
         """Begin or continue a store of `count` = K components; `attributes` has what made it."""
         array = {
             "shape": (len(names), count, *size),
-            "dtype": "int16",
+            "dtype": "float32",
             "dimensions": ["frame", "component", "y", "x"],
-            "attributes": fixed_point(SCALE, "1"),
+            "attributes": {"scale_factor": SCALE, "units": "1"},
         }
         attributes = attributes | {"names": list(names), "size": size}
         return cls._build(path, {"components": array}, {"frame": len(names)}, attributes)
 
     def write(self, frame: int, components: np.ndarray) -> None:
-        """Store the components (K, h, w) of a frame."""
+        """Store the components (K, h, w) of a frame.
+
+        Values are rounded so that they compress well, but not to zero. The normalised cut averages
+        features over each component, however faint it is.
+        """
         where = f"components of frame {frame} for {self.path}"
-        self._put((frame,), components=quantise(components, SCALE, where))
+        rounded = quantise(components, SCALE, where)
+        mantissa, exponent = np.frexp(np.asarray(components, np.float32) / np.float32(SCALE))
+        faint = np.ldexp(np.rint(mantissa * 2**FAINT_BITS), exponent - FAINT_BITS)
+        self._put((frame,), components=np.where(exponent < FAINT_BITS, faint, rounded))
 
     def read(self, frame: int) -> np.ndarray:
         """Read the components (K, h, w) float32 of a frame."""
@@ -58,12 +67,7 @@ class ComponentStore(Store):
 
     def labels(self, name: str, size: tuple[int, int]) -> np.ndarray:
         """The largest component (H, W) uint8 of every pixel of a frame, at the frame's size."""
-        best, *others = self.enlarged(name, size)
-        labels = np.zeros(size, np.uint8)
-        for index, soft in enumerate(others, 1):  # much faster than argmax over the first axis
-            labels[soft > best] = index
-            np.maximum(best, soft, out=best)
-        return labels
+        return largest_component(self.enlarged(name, size))
 
     def enlarged(self, name: str, size: tuple[int, int]) -> np.ndarray:
         """The components (K, H, W) of a frame, at the frame's size.
@@ -76,3 +80,12 @@ class ComponentStore(Store):
             raise ValueError(f"{self.path} has no frame {name}; delete it and run its rule again")
         components = self.read(names.index(name))  # (K, h, w)
         return np.stack([cv2.resize(soft, size[::-1]) for soft in components])
+
+
+def largest_component(components: np.ndarray) -> np.ndarray:
+    """Label each pixel (H, W) uint8 with the largest of its components (K, H, W)."""
+    best, labels = components[0].copy(), np.zeros(components.shape[1:], np.uint8)
+    for index, soft in enumerate(components[1:], 1):  # much faster than argmax over the first axis
+        labels[soft > best] = index
+        np.maximum(best, soft, out=best)
+    return labels

@@ -13,11 +13,9 @@ import numpy as np
 from lrtl.postprocess.scene import match_colours
 from lrtl.postprocess.step import Step, apply_steps
 from lrtl.postprocess.window import SERIAL, Mask, Proposer, Runner, Window
-from lrtl.settings.methods import OUTLINES, Method
+from lrtl.settings.methods import OUTLINES
 from lrtl.settings.stages import MergeConfig
 from lrtl.settings.steps import STEPS, Stage, enabled_steps
-
-ADAPTER = Method("lrtl.retired.steps:EarlierStep")  # for a step that is no `Step`
 
 
 class Masks(NamedTuple):
@@ -37,7 +35,11 @@ def build_steps(config: MergeConfig, propose: Proposer, *stages: Stage) -> dict[
         if STEPS[name].stage in stages:
             parts = {"config": config, "propose": propose, "inside": _of(steps, "inside"), **steps}
             step = method(*(parts[part] for part in STEPS[name].takes))
-            steps[name] = step if isinstance(step, Step) else ADAPTER(step, name == "boundaries")
+            if not isinstance(step, Step):
+                from lrtl.retired.steps import EarlierStep
+
+                step = EarlierStep(step, name == "boundaries")
+            steps[name] = step
     return steps
 
 

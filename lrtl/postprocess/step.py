@@ -28,6 +28,10 @@ class Step:
         """Return the window with this step's result, and run heavy work through `runner`."""
         return window
 
+    def survey(self, whole: Window) -> Window:
+        """Add what this step must know of a whole sequence, before the workflow splits it."""
+        return whole
+
     def state(self) -> Any:
         """Return what the next window needs, as lists, dicts, scalars and arrays, if anything."""
 

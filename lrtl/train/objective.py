@@ -15,13 +15,10 @@ from lrtl.losses import (
 )
 from lrtl.losses.flow import equalise_flow
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
-from lrtl.settings.methods import Method
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
 RAMP_START = 0.001  # of the smoothness loss's weight, the released code's
-ROBUST_FLOW = Method("lrtl.retired.robust_flow:robust_flow_term")
-ROBUST_TRACKS = Method("lrtl.retired.robust_tracks:robust_track_loss")
 
 
 def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step: int = 0) -> dict:
@@ -44,7 +41,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         values = [flow_loss(masks, flow, losses.flow_model, losses.flow_loss) for flow in flows]
         terms["flow"] = losses.flow_weight, sum(values) / len(values)
     if losses.robust_flow_weight:
-        value = ROBUST_FLOW(masks, batch, losses)
+        from lrtl.retired.robust_flow import robust_flow_term
+
+        value = robust_flow_term(masks, batch, losses)
         terms["robust_flow"] = losses.robust_flow_weight, value
     if losses.trajectory_weight:
         value = matrices * _of_tracks(trajectory_loss, masks, ranked, losses.rank, use)
@@ -62,7 +61,9 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         value = _of_tracks(track_flow_loss, masks, batch, losses.flow_model, use)
         terms["track_flow"] = losses.track_flow_weight, value
     if losses.robust_track_weight:
-        value = _of_tracks(ROBUST_TRACKS, masks, batch, use, reads=(*TRACKS, "valid"))
+        from lrtl.retired.robust_tracks import robust_track_loss
+
+        value = _of_tracks(robust_track_loss, masks, batch, use, reads=(*TRACKS, "valid"))
         terms["robust_track"] = losses.robust_track_weight, value
     if losses.target_weight:
         left = max(1 - step / losses.target_fade, 0) if losses.target_fade else 1

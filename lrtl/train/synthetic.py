@@ -8,7 +8,7 @@ import torch
 import lrtl
 from lrtl.files.formats import FORMAT
 from lrtl.models.interface import Batch, Task
-from lrtl.settings.methods import NETWORKS, Method, network_entry
+from lrtl.settings.methods import NETWORKS, network_entry
 from lrtl.settings.stages import NetworkConfig, TrainConfig
 from lrtl.settings.types import require
 from lrtl.train.loop import fit, stop_at_sigterm
@@ -64,4 +64,9 @@ class _Tasks(dict[str, Task]):
 
 
 TASKS = _Tasks()
-__getattr__ = Method("lrtl.retired.networks:task_part")
+
+
+def __getattr__(name: str) -> object:
+    from lrtl.retired.networks import task_part
+
+    return task_part(name)

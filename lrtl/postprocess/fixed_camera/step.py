@@ -59,6 +59,10 @@ class BackgroundSubtraction(Step):
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
 
+    def survey(self, whole: Window) -> Window:
+        """Find the stretches in which the camera stands."""
+        return replace(whole, numbers=range(len(whole)), stretches=find_stretches(whole.frames))
+
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Replace the window's masks, unless its field of view is masked."""
         if window.start == 0 or window.field is not None:
