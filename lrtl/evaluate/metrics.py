@@ -11,6 +11,7 @@ BOUND = 0.008  # of the diagonal, the distance in px at which boundaries still m
 RECALL_THRESHOLD = 0.5
 DECAY_BINS = 4
 BOOTSTRAPS = 10_000
+MAX_ENUMERATED = 8  # components of which `soft_oracle_jaccard` tries all 2^K sums
 
 
 def jaccard(prediction: np.ndarray, truth: np.ndarray) -> float:
@@ -92,6 +93,38 @@ def oracle_jaccard(components: np.ndarray, truth: np.ndarray) -> float:
     if total == 0:
         return 1.0
     return float((np.cumsum(inside[order]) / (total + np.cumsum(surplus[order]))).max())
+
+
+def soft_oracle_jaccard(components: np.ndarray, truth: np.ndarray) -> float:
+    """Find the best J of a sum of soft masks that is thresholded at 0.5: the papers' oracle.
+
+    Of more than `MAX_ENUMERATED` components, only K sums are tried: those of the components that
+    lie most inside the ground truth. The result is then a lower bound.
+
+    Args:
+        components: (K, ...) soft masks that sum to one.
+        truth: (...) bool.
+    """
+    count, total = len(components), np.count_nonzero(truth)
+    if total == 0:
+        return 1.0
+    soft, truth = components.reshape(count, -1), truth.ravel()
+    if count <= MAX_ENUMERATED:
+        sums = (np.arange(1, 2**count)[:, None] >> np.arange(count)) % 2 == 1
+    else:
+        order = np.argsort(-soft[:, truth].sum(1) / soft.sum(1).clip(1e-30))
+        sums = np.argsort(order) <= np.arange(count)[:, None]
+    # A component above 0.5 decides its pixel alone, which leaves few pixels to add up.
+    decides = soft > 0.5
+    areas = sums @ [np.count_nonzero(one) for one in decides]
+    inside = sums @ [np.count_nonzero(one & truth) for one in decides]
+    undecided = np.flatnonzero(~decides.any(0))
+    soft, truth = soft.take(undecided, 1), truth[undecided]
+    for index, chosen in enumerate(sums.astype(soft.dtype)):
+        mask = chosen @ soft > 0.5
+        areas[index] += np.count_nonzero(mask)
+        inside[index] += np.count_nonzero(mask & truth)
+    return float((inside / (total + areas - inside)).max())
 
 
 def statistics(values: np.ndarray) -> dict[str, float]:

@@ -13,11 +13,11 @@ from lrtl.datasets import folder_rules
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
 from lrtl.datasets.registry import DATASETS, scored_sequences
 from lrtl.evaluate.crf import scores_after_crf
-from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard
+from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard, soft_oracle_jaccard
 from lrtl.evaluate.tables import summary
 from lrtl.files.images import read_mask
 from lrtl.files.tables import write_csv
-from lrtl.models.components import ComponentStore
+from lrtl.models.components import ComponentStore, largest_component
 
 
 def score_masks(
@@ -40,8 +40,8 @@ def score_masks(
         dataset: the name of the dataset, such as davis.
         data: the folder of prepared sequences. The default is results/datasets/DATASET.
         names: the sequences to score, separated by commas. The default is all with ground truth.
-        components: a folder with a component store for each sequence. It adds J_union, the score
-            of the union of components that best matches the ground truth.
+        components: a folder with a component store for each sequence. It adds J_union and
+            J_soft_union, the scores of the components that together best match the ground truth.
         out: or -o, a CSV file for the scores, with one row per frame. By default none is written.
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
@@ -79,7 +79,8 @@ def score(
 
     Columns: `sequence, frame, object`; `J` of the mask as predicted, `J_gt_choice` the better of
     the mask and its complement (the papers' matching), with `components` `J_union`, the best union
-    of components, which tables report as their oracle, and `J_oracle`, the best of these three;
+    of components, `J_oracle`, the best of these three, and `J_soft_union`, the best thresholded sum
+    of soft masks, which tables report as their oracle;
     `F`, the boundary measure of the mask; all per frame, 0 to 1; `benchmark` and `released`,
     whether the frame counts under the dataset's own protocol (DAVIS's leaves out first and last)
     and under the released code's: see `counts` of its module.
@@ -155,11 +156,14 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
             "J": value,
             "J_gt_choice": max(value, complement),
         }
+        last_columns = {}
         if store is not None:
-            union = oracle_jaccard(store.labels(stem, size)[seen], truth[seen])
+            soft = store.enlarged(stem, size)
+            union = oracle_jaccard(largest_component(soft)[seen], truth[seen])
+            last_columns = {"J_soft_union": soft_oracle_jaccard(soft * seen, truth)}
             row |= {"J_oracle": max(value, complement, union), "J_union": union}
         row["F"] = boundary_measure(mask, truth)
-        rows.append(row | protocols)
+        rows.append(row | protocols | last_columns)
     _say_objects(masks, sorted(found - {0}))
     return rows
 

@@ -53,7 +53,7 @@ def write_tables(
     deviation over seeds, empty for one seed; `J_frames` its mean over all frames, whatever their
     sequence; `F` the boundary measure; `_recall` and `_decay` of `J` and `F` are of each sequence's
     frames, see `metrics.statistics`, and averaged as these are; `_gt_choice` as in `score`, and
-    `_oracle` its `J_union`; `_released` under the released code's protocol. Rows of papers stand
+    `_oracle` its `J_soft_union`; `_released` under the released code's protocol. Papers' rows stand
     below, with their figure under `J_gt_choice`, since there ground truth chose each frame's
     foreground, and the checkpoint; `J` stays empty, `J_recall` and `J_decay` are of the published
     figure.
@@ -129,8 +129,8 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
 def sequence_figures(rows: pd.DataFrame) -> pd.DataFrame:
     """Figures of scores, a row per sequence: means over the frames that count, 0 to 100."""
     figures = []
-    if "J_union" in rows:  # scores of earlier releases lack it; their J_oracle may be a mask's J
-        rows = rows.assign(J_oracle=rows["J_union"])
+    for column in ("J_union", "J_soft_union"):  # scores of earlier releases lack one or both
+        rows = rows.assign(J_oracle=rows[column]) if column in rows else rows
     for sequence, frames in rows.groupby("sequence", sort=False):
         if not (frames["benchmark"].any() and frames["released"].any()):
             fault = f"{sequence} has ground truth only in its first two frames and its last"

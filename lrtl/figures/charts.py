@@ -41,7 +41,7 @@ def scores(table: pd.DataFrame, title: str) -> Figure:
     figure, panels = _panels(len(sequences), 5, (2.6, 1.9), title, sharey=True)
     for axes, (sequence, rows) in zip(panels, sequences, strict=True):
         if "J_oracle" in rows:
-            oracle = rows["J_union" if "J_union" in rows else "J_oracle"]
+            oracle = rows.get("J_soft_union", rows.get("J_union", rows["J_oracle"]))
             axes.plot(100 * oracle.to_numpy(), color="0.65", label="J, oracle")
         axes.plot(100 * rows["J"].to_numpy(), label="J")
         axes.set(title=sequence, ylim=(0, 100), xlabel="annotated frame")

@@ -18,6 +18,7 @@ from lrtl.evaluate.metrics import (
     foreground_rand,
     jaccard,
     oracle_jaccard,
+    soft_oracle_jaccard,
     statistics,
 )
 
@@ -230,3 +231,14 @@ def test_rand_index_of_the_foreground_per_frame_and_per_video():
     everything_wrong_behind = np.where(truth > 0, truth, [[[3], [4]], [[5], [6]]])
     assert foreground_rand(everything_wrong_behind, truth) == 1
     assert np.isnan(foreground_rand(labels, np.zeros_like(truth)))
+
+
+@pytest.mark.parametrize("count", [2, 4, 9])
+@pytest.mark.parametrize("softness", [0.1, 5.0])
+def test_the_soft_oracle_is_the_best_thresholded_sum(count, softness):
+    rng = np.random.default_rng(count)
+    soft = rng.dirichlet([softness] * count, (12, 15)).transpose(2, 0, 1)
+    truth = soft[: count // 2].sum(0) + rng.normal(0, 0.02, (12, 15)) > 0.5
+    sums = (some for size in range(count) for some in combinations(soft, size + 1))
+    best = max(jaccard(sum(some) > 0.5, truth) for some in sums)
+    assert soft_oracle_jaccard(soft, truth) == pytest.approx(best)
