@@ -1,8 +1,7 @@
 """Apply a trained network to frames, without their motion.
 
-Motion decides what is foreground during training only. A component's share is the fraction of its
-pixels that became foreground, averaged over the training sequences. In a new frame, a pixel is
-foreground where its soft masks, weighted by these shares, add up to more than a half.
+Motion decides what is foreground during training only. A run stores the map from its components to
+that foreground; see `lrtl.masks.shares`.
 """
 
 import hashlib
@@ -14,7 +13,6 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import numpy as np
-import torch
 import torch.nn.functional as F
 import yaml
 from torch import nn
@@ -31,7 +29,7 @@ from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.whole import sha256_of
 from lrtl.inference.components import BATCH, soft_masks
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
-from lrtl.masks.shares import find_shares, read_shares
+from lrtl.masks.shares import Foreground, find_shares, read_foreground
 from lrtl.media.bars import NO_BARS, Bars, bars_of
 from lrtl.media.decoding import frame_names, read_frames
 from lrtl.media.paths import mask_file, name_of
@@ -46,7 +44,7 @@ logger = logging.getLogger(__name__)
 
 
 class Predictor:
-    """The network of a run, and the share of each component in the foreground.
+    """The network of a run, and its map from components to the foreground.
 
     Raises:
         ValueError: the run is not finished, or is damaged.
@@ -57,7 +55,9 @@ class Predictor:
         backbone_weights = backbone_weights or _backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
         self.shares_file = find_shares(self.run)
-        self.shares = read_shares(self.shares_file, self.network.components, self.run / WEIGHTS)
+        self.combine = read_foreground(
+            self.shares_file, self.network.components, self.run / WEIGHTS
+        )
 
     @cached_property
     def checksum(self) -> str:
@@ -86,9 +86,9 @@ class Predictor:
 
 
 def foreground(
-    model: nn.Module, frames: list[np.ndarray], network: NetworkConfig, shares: np.ndarray
+    model: nn.Module, frames: list[np.ndarray], network: NetworkConfig, combine: Foreground
 ) -> np.ndarray:
-    """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8, given the shares (K,).
+    """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8.
 
     Black bars are cropped from each frame, and are background.
     """
@@ -97,8 +97,7 @@ def foreground(
         pictures = [bars.cut_off(frame) for frame in group]
         size = pictures[0].shape[:2]
         soft = soft_masks(model, pictures, undistorted(network, size))
-        soft = (soft * torch.from_numpy(shares)[:, None, None]).sum(1, keepdim=True)
-        large = F.interpolate(soft, size, mode="bilinear")[:, 0] > 0.5
+        large = F.interpolate(combine(soft)[:, None], size, mode="bilinear")[:, 0] > 0.5
         masks += map(bars.put_back, large.numpy())
     return np.stack(masks)
 
@@ -112,7 +111,7 @@ def segment_frames(
     model: nn.Module,
     clip: Path,
     network: NetworkConfig,
-    shares: np.ndarray,
+    combine: Foreground,
     masks: Path,
     selection: Selection = WHOLE,
 ) -> Iterator[np.ndarray]:
@@ -122,7 +121,7 @@ def segment_frames(
     while batch := list(islice(frames, BATCH)):
         if not any(bars) and any(bars := max(map(bars_of, batch))):
             logger.info(f"{clip}: {describe_bars(bars)}")
-        for frame, mask in zip(batch, foreground(model, batch, network, shares), strict=True):
+        for frame, mask in zip(batch, foreground(model, batch, network, combine), strict=True):
             write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
 

@@ -9,7 +9,6 @@ from pathlib import Path
 
 import numpy as np
 import pandas as pd
-import torch
 import torch.nn.functional as F
 from tqdm import tqdm
 
@@ -20,7 +19,7 @@ from lrtl.figures.stills import StillsSheet
 from lrtl.files.tables import read_csv, write_csv
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
-from lrtl.masks.shares import read_shares
+from lrtl.masks.shares import read_foreground
 from lrtl.models.inputs import undistorted
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
@@ -62,12 +61,12 @@ def score_stills(
         seed: the run's seed, which is recorded in the CSV file.
     """
     model, network = load_run(weights, backbone_weights)
-    known = torch.from_numpy(read_shares(shares, network.components, weights))[:, None, None]
+    combine = read_foreground(shares, network.components, weights)
     rows, curves, count = [], [], BENCHMARKS[benchmark].count
     stills, pictures = read_stills(benchmark, archives), StillsSheet(count)
     for index, still in enumerate(tqdm(stills, benchmark, count, unit="image")):
         fitted = undistorted(network, still.image.shape[:2])
-        soft = (soft_masks(model, [still.image], fitted)[0] * known).sum(0)  # (h, w)
+        soft = combine(soft_masks(model, [still.image], fitted))[0]  # (h, w)
         large = F.interpolate(soft[None, None], still.truth.shape, mode="bilinear")[0, 0].numpy()
         rows.append({"image": still.name} | figures(large, still.truth))
         curves.append(f_curve(large, still.truth))

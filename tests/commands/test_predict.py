@@ -23,7 +23,7 @@ from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
 from lrtl.inference.components import BATCH, predict
 from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.masks.shares import SHARES, read_shares
+from lrtl.masks.shares import SHARES, read_foreground
 from lrtl.media.decoding import decode
 from lrtl.train.segmenter import adapted, train
 from tests.clips.export.outputs import SIZE, exported
@@ -111,10 +111,10 @@ def test_a_video_a_still_image_and_one_of_odd_size(trained, tmp_path):
 def test_the_overlay_is_tinted_where_the_mask_is(trained, tmp_path):
     Image.fromarray(scene(1, 3)).save(tmp_path / "a.png")
     model, network = load_run(trained / "weights.safetensors")
-    shares = read_shares(trained / SHARES, network.components, trained / WEIGHTS)
+    combine = read_foreground(trained / SHARES, network.components, trained / WEIGHTS)
     out = tmp_path / "out"
     out.mkdir()
-    pictures = segment_frames(model, tmp_path / "a.png", network, shares, out)
+    pictures = segment_frames(model, tmp_path / "a.png", network, combine, out)
     (picture,), (frame,) = list(pictures), list(decode(tmp_path / "a.png"))
     mask = read_mask(out / "a.png") > 0
     changed = (picture != frame).any(-1)

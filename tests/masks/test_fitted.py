@@ -45,6 +45,18 @@ def test_a_wide_haze_does_not_join_a_small_object():
     assert torch.equal(fit_foreground(soft, 0.8 * truth + strength / 5)(soft) > 0.5, truth)
 
 
+@pytest.mark.parametrize(
+    ("place", "value"),
+    [(np.s_[0, 12, 12], 0.95), (np.s_[0, 10:20, 10:20], 0.95), (np.s_[:, 0, 0], 0.0)],
+)
+def test_a_confident_pixel_or_frame_does_not_erase_a_faint_object(place, value):
+    strength = torch.full((16, 30, 50), 0.2)
+    strength[:, 10:20, 10:20] = 0.4
+    strength[place] = value
+    soft, truth = torch.stack([1 - strength, strength], 1), strength > 0.3
+    assert torch.equal(fit_foreground(soft, 0.9 * truth)(soft) > 0.5, truth)
+
+
 @pytest.mark.parametrize(("contrast", "confidence"), [(0.0, 1.0), (3.0, 0.0)])
 def test_uniform_components_or_empty_proposals_give_no_foreground(contrast, confidence):
     soft, proposals, _ = scene(contrast)

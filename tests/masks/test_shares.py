@@ -5,11 +5,15 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
+import torch
 
 from lrtl.files.images import write_mask
 from lrtl.files.whole import sha256_of
-from lrtl.masks.shares import SHARES, find_shares, read_shares, write_shares
+from lrtl.masks.fitted import fit_foreground
+from lrtl.masks.shares import SHARES, find_shares, read_foreground, read_shares, write_shares
+from lrtl.models.components import ComponentStore
 from tests.conftest import write_labels
+from tests.masks.test_fitted import scene
 
 
 @pytest.fixture
@@ -52,6 +56,7 @@ def test_a_training_in_which_nothing_moved_predicts_nothing(tmp_path, network, c
     still = sequence_of(tmp_path / "still", np.zeros((4, 4)), np.zeros((4, 4)))
     write_shares([still / "masks"], [still / "components.zarr"], tmp_path / SHARES)
     assert read_shares(tmp_path / SHARES, 3, network).tolist() == [0, 0, 0]
+    assert not read_foreground(tmp_path / SHARES, 3, network)(torch.rand(1, 3, 4, 4)).any()
     assert "no component was mostly foreground; masks will be empty" in capsys.readouterr().out
 
 
@@ -79,3 +84,22 @@ def test_shares_are_found_in_the_folder_of_a_run_and_where_the_workflow_has_them
     assert find_shares(run) == run / SHARES
     with pytest.raises(ValueError, match=r"/model/foreground\.csv is missing"):
         find_shares(Path("/model"))
+
+
+@pytest.mark.parametrize("contrast", [0.3, 30.0])
+def test_prediction_finds_the_foreground_that_merging_found(tmp_path, network, contrast):
+    soft, proposals, truth = scene(contrast)
+    soft = (soft + torch.eye(4)[0, :, None, None]) / 2  # so the object's are nowhere the largest
+    store = ComponentStore.build(tmp_path / "c.zarr", [*"01234"], 4, (40, 60), {})
+    for t, mask in enumerate(fit_foreground(soft, proposals)(soft) > 0.5):
+        store.write(t, soft[t].numpy())
+        write_mask(tmp_path / f"masks/{t}.png", mask.numpy())
+    store.finish()
+    write_shares([tmp_path / "masks"], [store.path], tmp_path / SHARES)
+    assert torch.equal(read_foreground(tmp_path / SHARES, 4, network)(soft) > 0.5, truth)
+
+
+def test_a_file_without_a_fitted_map_weighs_components_by_their_shares(tmp_path, network):
+    (tmp_path / SHARES).write_text("component,share\n0,0.25\n2,1\n")
+    soft = torch.tensor([0.4, 0.5, 0.1]).view(1, 3, 1, 1)
+    assert read_foreground(tmp_path / SHARES, 3, network)(soft).item() == pytest.approx(0.2)

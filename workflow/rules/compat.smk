@@ -1,4 +1,4 @@
-# Targets of format version 1 that have moved. No other rule asks for them.
+# Targets of format version 1 that have moved.
 
 
 rule old_figure:
@@ -18,6 +18,7 @@ rule old_figure:
 
 
 use rule old_figure as old_foreground with:
+    # With this copy, a run's folder is enough to predict.
     input:
         "results/foreground/{dataset}/{experiment}/seed{seed}.csv",
     output:

@@ -9,24 +9,21 @@ from torch import Tensor, nn
 from torch.export import Dim
 
 from lrtl.inference.runs import WEIGHTS, folder_of, load_run
-from lrtl.masks.shares import find_shares, read_shares
+from lrtl.masks.shares import Foreground, find_shares, read_foreground
 
 MULTIPLE = 32  # px, of the sides of its input: what every network takes
 
 
 class Segmenter(nn.Module):
-    """Frames to their soft foreground: components, each by its share in it."""
+    """Frames to their soft foreground."""
 
-    shares: Tensor
-
-    def __init__(self, model: nn.Module, shares: Tensor) -> None:
+    def __init__(self, model: nn.Module, combine: Foreground) -> None:
         super().__init__()
-        self.model = model
-        self.register_buffer("shares", shares)
+        self.model, self.combine = model, combine
 
     def forward(self, frames: Tensor) -> Tensor:
         """Map RGB frames (B, 3, H, W) in 0..255 to foregrounds (B, H, W), 0 to 1."""
-        return (self.model(frames).softmax(1) * self.shares[:, None, None]).sum(1)
+        return self.combine(self.model(frames).softmax(1))
 
 
 def write_onnx(run: Path, out: Path) -> None:
@@ -47,14 +44,13 @@ def write_onnx(run: Path, out: Path) -> None:
     model, network = load_run(folder / WEIGHTS)
     if "flow" in network.reads:
         raise ValueError(f"{folder} takes flow as input; export a network that takes frames")
-    known = read_shares(find_shares(folder), network.components, folder / WEIGHTS)
-    shares = torch.from_numpy(known)
+    combine = read_foreground(find_shares(folder), network.components, folder / WEIGHTS)
     rows, columns = (MULTIPLE * Dim(name, min=2) for name in ("rows", "columns"))
     frames = torch.zeros(2, 3, 2 * MULTIPLE, 3 * MULTIPLE)
     try:
         with contextlib.redirect_stdout(StringIO()):  # it tells of every step
             program = torch.onnx.export(
-                Segmenter(model, shares).eval(),
+                Segmenter(model, combine).eval(),
                 (frames,),
                 input_names=["frames"],
                 output_names=["foreground"],
