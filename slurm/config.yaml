@@ -18,6 +18,7 @@ set-resources:
   features: *gpu
   refinement_sheet: *gpu
   score_selection: *gpu
+  score_snapshots: *gpu
   speed: *gpu
   stills: *gpu
   # Only some jobs of these rules use a GPU. None sends the others to the cluster's default partition.

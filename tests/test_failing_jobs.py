@@ -39,6 +39,7 @@ TARGETS = {
     "pictures": "results/pictures/demo/components_3/seed0/comet.mp4",
     "curves": "results/pictures/demo/components_5/seed0_curves.png",
     "score": "results/scores/demo/rec5/seed0.csv",
+    "score_snapshots": "results/learning/demo/rec5/seed0.csv",
     "speed": "results/speed/demo/perspective/seed0.csv",
     "table": "results/demo_table.csv",
     "landscape_table": "results/demo_landscape.csv",

@@ -66,6 +66,7 @@ def lay_out_miniature(folder, comet):
 
         torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
     torch.save(DinoKeys("dino_vitb8").state_dict(), mirror / "dino_vitbase8_pretrain.pth")
+    torch.save(DinoKeys("dino_vits8").state_dict(), mirror / "dino_deitsmall8_pretrain.pth")
     # This file has a pinned checksum, so it is put in place and not fetched.
     weights = folder / "resources/weights"
     small = Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=518, patch_size=14)
@@ -79,6 +80,8 @@ def assert_whole_table(folder):
     scores = table.set_index("experiment")["J"]
     averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
     assert scores["proposals"] > 90 and scores[averaged] > 50, scores
+    trained = table.set_index("experiment").loc["lrtl"]  # its only snapshot is its last weights
+    assert trained["J_as_paper_gt_checkpoint"] == pytest.approx(trained["J_as_paper"], abs=0.5)
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
     tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0

@@ -23,7 +23,8 @@ clips: []
 
 flow:
   # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
-  # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights).
+  # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights). imported reads
+  # your own .flo files.
   estimator: raft_large
   # Sizes are height and width in pixels.
   size: [480, 854]
@@ -37,7 +38,7 @@ tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
   # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
   # multi_flow and joint_flow follow the optical flow and need no weights. long_flow also matches
-  # key frames, with DINOv2's features.
+  # key frames, with DINOv2's features. imported reads the files of the authors' script.
   tracker: cotracker2
   size: [480, 854]
   # Points are tracked this many frames in each direction. The radius covers samples.context, one
@@ -198,8 +199,9 @@ training:
   decay_steps: 160000
   decay_power: 0.9
   gradient_clip: 0.01
-  # The EMA decay is 1 - (1 + steps after ema_warmup) ^ -ema_power.
+  # The EMA decay is 1 - (1 + steps after ema_warmup) ^ -ema_power, and at most ema_cap.
   ema_power: 0.6667
+  ema_cap: 0.9999
   ema_warmup: 1500
   # The EMA weights are updated this often. 0 keeps the last weights (released).
   ema_every: 10
@@ -329,7 +331,8 @@ stills: [cub, duts, ecssd, omron]
 
 presets:
   # The papers' setting. With `gpu: true`, jobs that run a network ask for a GPU.
-  paper: {seeds: [0, 1, 2], gpu: true}
+  # The cap of the EMA is that of the authors' training command.
+  paper: {seeds: [0, 1, 2], gpu: true, training: {ema_cap: 0.99}}
 
   # The same networks for one GPU in a day: one seed, sparser shared tracks, and half precision.
   # Neighbouring frames hold the same shared tracks, so `neighbours` would only repeat them.
@@ -339,7 +342,7 @@ presets:
     like: paper
     tracks: {queries: shared, stride: 8, coverage: 0.8, radius: 25, precision: bfloat16}
     samples: {track_count: 5000, neighbours: 0}
-    training: {precision: auto}
+    training: {precision: auto, ema_cap: 0.99}
 
   # A small U-Net for two CPU cores.
   cpu:
@@ -416,6 +419,7 @@ presets:
         gradient_clip: 5.0
         warmup_steps: 50
         ema_warmup: 100
+        ema_cap: 0.9999
         ema_every: 1
         workers: 0
         precision: auto

@@ -28,6 +28,7 @@ experiments:
       decay_power: 1.0
       gradient_clip: 5.0
       ema_power: 0.6667
+      ema_cap: 0.9999
       ema_warmup: 100
       ema_every: 1
       precision: auto

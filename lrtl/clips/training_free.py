@@ -32,9 +32,18 @@ from lrtl.objects.linking import ObjectLinker
 from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import Scene
-from lrtl.settings.methods import ESTIMATORS, OUTLINES, REFINEMENTS, TRACKING, WEIGHTS, Method
+from lrtl.settings.methods import (
+    ESTIMATORS,
+    IMPORTED,
+    OUTLINES,
+    REFINEMENTS,
+    TRACKING,
+    WEIGHTS,
+    Method,
+)
 from lrtl.settings.pretrained import PRETRAINED_WEIGHTS, is_allowed
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
+from lrtl.settings.types import require
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
@@ -62,6 +71,8 @@ class TrainingFree:
             FlowConfig(**options.settings["flow"]),
             MergeConfig(**options.settings["merge"]),
         )
+        expected = "an estimator, because only the workflow imports flow"
+        require(flow.estimator != IMPORTED, "flow.estimator", flow.estimator, expected)
         if OUTLINES[merge.outlines].weights:  # fail before a large download
             optional("transformers", TRANSFORMERS)
         if TRACKING[merge.tracking].weights:

@@ -22,6 +22,7 @@ WORKFLOW_STEPS = {
     "foreground": "Record which components of a run are foreground.",
     "objects": "Link the masks of a sequence into objects.",
     "speed": "Measure the frames per second of a network.",
+    "score-snapshots": "Score the snapshots of a run for its learning curve.",
     "score-objects": "Score each object with J and F.",
     "score-selection": "Score the choice of exemplar frames.",
     "objects-table": "Average the scores of objects into a table.",

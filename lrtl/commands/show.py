@@ -10,6 +10,7 @@ from matplotlib.figure import Figure
 from lrtl.datasets.layout import Sequence
 from lrtl.figures import charts
 from lrtl.figures.features import feature_sheet
+from lrtl.figures.learning import learning_curve
 from lrtl.figures.motion import flow_sheet, track_sheet
 from lrtl.figures.recording import (
     component_layers,
@@ -32,6 +33,7 @@ from lrtl.settings.types import require
 # The columns by which a CSV file is known, and its chart; the first that fits.
 CHARTS = [
     ({"step", "loss", "gradient_norm"}, charts.curves),
+    ({"step", "J_as_paper", "J_oracle"}, learning_curve),
     ({"sequence", "frame", "J"}, charts.scores),
     ({"experiment", "sequence", "J", "J_gt_choice", "source"}, charts.sequences),
     ({"experiment", "network", "J", "J_gt_choice", "J_oracle", "source"}, charts.table),

@@ -8,6 +8,7 @@ from lrtl.evaluate.metrics import difference_interval
 from lrtl.settings.resolve import AS_PAPER
 
 KEYS = ["experiment", "seed", "sequence"]
+BEST_CHECKPOINT = "J_as_paper_gt_checkpoint"
 
 
 def with_paper_protocol(runs: pd.DataFrame, merged: pd.DataFrame) -> pd.DataFrame:
@@ -22,6 +23,21 @@ def with_paper_protocol(runs: pd.DataFrame, merged: pd.DataFrame) -> pd.DataFram
     if not both["J_as_paper"].count() == len(merged) == both["experiment"].isin(names).sum():
         raise ValueError("--as-paper has other runs or sequences than --scores; score both again")
     return both
+
+
+def with_best_checkpoint(runs: pd.DataFrame, curves: pd.DataFrame) -> pd.DataFrame:
+    """Add the scores per sequence of each run's best snapshot, which ground truth chooses.
+
+    The column is empty for an experiment unless all its seeds have a learning curve.
+    """
+    if curves.empty:
+        return runs.assign(**{BEST_CHECKPOINT: float("nan")})
+    means = curves.groupby([*KEYS[:2], "step"])["J_as_paper"].mean().reset_index()
+    best = means.loc[means.groupby(KEYS[:2])["J_as_paper"].idxmax(), [*KEYS[:2], "step"]]
+    scores = curves.merge(best).rename(columns={"J_as_paper": BEST_CHECKPOINT})
+    both = runs.merge(scores[[*KEYS, BEST_CHECKPOINT]], "left", KEYS)
+    is_complete = both[BEST_CHECKPOINT].notna().groupby(both["experiment"]).transform("all")
+    return both.assign(**{BEST_CHECKPOINT: both[BEST_CHECKPOINT].where(is_complete).astype(float)})
 
 
 def with_reported(table: pd.DataFrame, dataset: str) -> pd.DataFrame:

@@ -7,7 +7,13 @@ from pathlib import Path
 import pandas as pd
 
 from lrtl.evaluate.metrics import difference_interval, statistics
-from lrtl.evaluate.protocols import with_paper_protocol, with_protocol_differences, with_reported
+from lrtl.evaluate.protocols import (
+    BEST_CHECKPOINT,
+    with_best_checkpoint,
+    with_paper_protocol,
+    with_protocol_differences,
+    with_reported,
+)
 from lrtl.evaluate.summary import write_summary
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
@@ -45,6 +51,7 @@ def write_tables(
     differences: Path,
     origins: list[str] | None = None,
     as_paper: list[Path] | None = None,
+    learning: list[Path] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -71,6 +78,8 @@ def write_tables(
         origins: EXPERIMENT=TEXT for the column `origin`, which marks our additions.
         as_paper: the CSV files of the runs EXPERIMENT_as_paper. They add the columns `J_as_paper`,
             under the paper's protocol, and `J_paper`, from LRTL's Table 4, and more differences.
+        learning: the CSV files from `lrtl score-snapshots`. They add `J_as_paper_gt_checkpoint`, of
+            the snapshot that ground truth chooses in each run, as the authors do.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
@@ -85,6 +94,9 @@ def write_tables(
     measured = read_runs(scores)
     if as_paper:
         measured = with_paper_protocol(measured, read_runs(as_paper))
+    if learning:
+        curves = pd.concat(read_csv(path, dtype=_NAMES) for path in learning).infer_objects()
+        measured = with_best_checkpoint(measured, curves)
     by_experiment = over_seeds(over_sequences(measured), ["experiment"])
     if as_paper:
         by_experiment = with_reported(by_experiment, dataset)
@@ -223,7 +235,8 @@ def _with_published(measured: pd.DataFrame, name: str, dataset: str, columns) ->
     published = pd.read_csv(str(files("lrtl.published") / name))
     published = published[published["dataset"] == dataset].rename(columns={"J": "J_gt_choice"})
     table = whole_numbers(pd.concat([measured, published], ignore_index=True))
-    return table[[*columns, *table.columns.intersection(["J_crf", "J_as_paper", "J_paper"])]]
+    optional = ["J_crf", "J_as_paper", "J_paper", BEST_CHECKPOINT]
+    return table[[*columns, *(column for column in optional if column in table)]]
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:

@@ -19,6 +19,7 @@ from lrtl.settings.stages import NetworkConfig
 from lrtl.settings.types import explain
 
 WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
+SNAPSHOTS = "snapshots"  # a folder of the run, and the key of its settings that lists their steps
 UNREADABLE = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError, SafetensorError)
 
 
@@ -87,3 +88,8 @@ def predict_components(
 def folder_of(run: Path) -> Path:
     """Return the folder of a run, given the folder or its weights."""
     return run.parent if run.name == WEIGHTS else run
+
+
+def snapshot_name(step: int) -> str:
+    """Name the file in `SNAPSHOTS` with the averaged weights after so many steps."""
+    return f"step{step:06d}.safetensors"

@@ -184,16 +184,19 @@ def by_stored_features(
     if config.features is None:
         raise ValueError("merging by dinov2 needs the feature store; pass --features")
     store = FeatureStore.open(config.features)
+    return lambda masks, frames: compare_stored(masks, frames, store, config.affinity_floor)
 
-    def compare(masks: Tensor, frames: range) -> tuple[Tensor, ...]:
-        affinities = []
-        for soft, t in zip(masks.split(1), frames, strict=True):
-            keys = torch.tensor(store.read(t, "keys")[0])[None].float()
-            per_patch = F.interpolate(soft, keys.shape[-2:], mode="area")
-            affinities.append(appearance_affinity(per_patch, keys, config.affinity_floor))
-        return torch.cat(affinities), *extents(masks)
 
-    return compare
+def compare_stored(
+    masks: Tensor, frames: Iterable[int], store: FeatureStore, floor: float
+) -> tuple[Tensor, ...]:
+    """Compute the affinity (F, K, K) of masks (F, K, h, w) by stored features, and `extents`."""
+    affinities = []
+    for soft, t in zip(masks.split(1), frames, strict=True):
+        keys = torch.tensor(store.read(t, "keys")[0])[None].float()
+        per_patch = F.interpolate(soft, keys.shape[-2:], mode="area")
+        affinities.append(appearance_affinity(per_patch, keys, floor))
+    return torch.cat(affinities), *extents(masks)
 
 
 def compare_motion(masks: Tensor, flows: Tensor, config: MergeConfig) -> tuple[Tensor, ...]:

@@ -43,10 +43,6 @@ class MaskFormer(nn.Module):
         """Map RGB frames (B, 3, H, W) in 0..255, sides multiples of 32, to logits (B, K, H, W).
 
         Over `StoredKeys`, the inputs and the size of the logits are those of `DinoDecoder`.
-
-        Mask features are a 3x3 convolution of the pixels, multiplied by the embeddings. Here the
-        embeddings multiply its kernels first: the same, with 9 K products a pixel, summed over
-        neighbours, in place of 256 channels.
         """
         size = tuple(frames.shape[-2:])
         if isinstance(self.backbone, StoredKeys):
@@ -56,6 +52,15 @@ class MaskFormer(nn.Module):
             raise ValueError(f"H and W must be multiples of {MULTIPLE}, not {size}")
         else:
             maps = self.backbone(frames)
+        return self.decode(maps, size)
+
+    def decode(self, maps: list[Tensor], size: tuple[int, ...]) -> Tensor:
+        """Turn the backbone's maps into logits (B, K, H, W) of a size (H, W).
+
+        Mask features are a 3x3 convolution of the pixels, multiplied by the embeddings. Here the
+        embeddings multiply its kernels first: the same, with 9 K products a pixel, summed over
+        neighbours, in place of 256 channels.
+        """
         embeddings = self.transformer(maps[-1])  # (B, K, C)
         weight, bias = self.mask_features.weight.flip(2, 3), self.mask_features.bias
         upsampling, stride = self.upsampling, 1

@@ -16,6 +16,7 @@ from lrtl.files.sources import checked_sha256
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
+from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
 
 
@@ -25,6 +26,8 @@ def estimate_flow(
     config: FlowConfig,
     part: str = "1/1",
     threads: Annotated[PositiveInt, Parameter(show=False)] = 1,
+    *,
+    folder: Path | None = None,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
@@ -35,11 +38,14 @@ def estimate_flow(
         part: INDEX/COUNT, to process only one of COUNT parts of the frames. The store then stays
             incomplete until a final call without this option.
         threads: the number of CPU cores to use.
+        folder: for the estimator `imported`, the folder that holds Flows_gap1 and the like.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
     """
     frames, share = Sequence.open(sequence), Part.parse(part)
+    if config.estimator == IMPORTED:
+        return ESTIMATORS[IMPORTED](frames, folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
     with open_workers(config, threads) as workers:
         made_by = {

@@ -10,17 +10,20 @@ from pathlib import Path
 from tqdm import tqdm
 
 import lrtl
+from lrtl.datasets.layout import Sequence
 from lrtl.motion.grids import query_grid
 from lrtl.motion.parts import Part
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import Tracker, reflected_window, track_queries
 from lrtl.settings.comparing import DEFAULTS
-from lrtl.settings.methods import TRACKERS
+from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
 
 
-def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1/1") -> None:
+def track_sequence(
+    source: Path, out: Path, config: TracksConfig, part: str = "1/1", *, folder: Path | None = None
+) -> None:
     """Track the query grid of every frame of a sequence into a Zarr store.
 
     Args:
@@ -31,7 +34,10 @@ def track_sequence(source: Path, out: Path, config: TracksConfig, part: str = "1
         part: INDEX/COUNT, to process only one of COUNT parts of the query frames. The store then
             stays incomplete until a final call without this option. Shared tracks depend on each
             other, so the first part computes all of them.
+        folder: for the tracker `imported`, the folder that holds Tracks.
     """
+    if config.tracker == IMPORTED:
+        return TRACKERS[IMPORTED](Sequence.open(source), folder, out, config, Part.parse(part))
     tracker, share = TRACKERS[config.tracker](source, config), Part.parse(part)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]

@@ -52,10 +52,13 @@ def changed_settings(
 
 
 def unread_settings(run: Record) -> tuple[str, ...]:
-    """Name the settings without effect on a stored run: of inference, and of unread tracks."""
+    """Name the settings without effect on a stored run: of inference, and of unused parts."""
     losses = run.get("losses") or {}
     weighted = {key for key, value in losses.items() if key.endswith("_weight") and value}
-    return ("encoded_fraction", *(() if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS))
+    unread = ["encoded_fraction", *(() if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS)]
+    if canonical((run.get("training") or {}).get("ema_every")) == ("0",):
+        unread.append("ema_cap")
+    return tuple(unread)
 
 
 def same_run(stored: Record, wanted: Record) -> bool:

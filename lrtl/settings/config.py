@@ -93,6 +93,8 @@ class Dataset(Sections):
     seeds: Seeds | None = None
     folder: str | None = None
     """The folder of a dataset of your own, with videos or `JPEGImages/`, and any `Annotations/`."""
+    motion: str | None = None
+    """The folder with `Flows_gapN/` and `Tracks/` for `imported` motion; by default `folder`."""
 
 
 class AtPreset(Learnt):

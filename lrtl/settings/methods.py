@@ -60,6 +60,7 @@ class Network(NamedTuple):
         return bool(self.task or {"flow", "masks"} & {*self.reads})
 
 
+IMPORTED = "imported"  # the estimator and the tracker that fill a store from a user's files
 _PYRAMIDS = "lrtl.motion.estimators.pyramids:PyramidFlow"
 
 # Called with FlowConfig; see the classes of lrtl/motion/estimators.
@@ -71,6 +72,7 @@ ESTIMATORS = {
     "pwc_net": Method(_PYRAMIDS, "pwc_net.pth.tar"),
     "dis_fast": Method("lrtl.motion.estimators.dis:DisFlow"),
     "dis": Method("lrtl.motion.estimators.dis:DisFlow"),
+    IMPORTED: Method("lrtl.motion.importing:import_flow"),
 }
 
 _COTRACKER, _TAPIR = (
@@ -86,6 +88,7 @@ TRACKERS = {
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
+    IMPORTED: Method("lrtl.motion.importing:import_tracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
     "cotracker3_online": Method(_COTRACKER, "scaled_online.pth", "cotracker"),

@@ -200,23 +200,26 @@ class Paths:
         """Input: `every` store of features that a job's network, or its `merging`, reads."""
 
         def of(wildcards: Any) -> list[str]:
-            run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-            network = resolve(self.config, *run)["network"]
-            if "features" not in network_entry(network["network"]).reads:
-                affinity = self.settings(wildcards)["merge"]["affinity"]
-                if not (merging and affinity in ON_STORED_FEATURES):
-                    return []
-                name = features_for(self.settings(wildcards)["flow"]["size"])
-                return self.every(pattern.replace("{features}", name))(wildcards)
-            trained = NetworkConfig(**network)
-            size = (trained if learnt else trained.at_inference).frame_size
-            name = "dinov2-{}x{}".format(*size)
-            is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
-            if size != trained.frame_size and is_large and trained.encoded_fraction < 1:
-                name += f"-{trained.encoded_fraction:g}"
+            affinity = merging and self.settings(wildcards)["merge"]["affinity"]
+            if not (name := self.features_name(wildcards, learnt, affinity in ON_STORED_FEATURES)):
+                return []
             return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
 
         return of
+
+    def features_name(self, wildcards: Any, learnt: bool, is_compared: bool) -> str | None:
+        """Name the store of features that a job's network reads, or else that the job compares."""
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        network = resolve(self.config, *run)["network"]
+        if "features" not in network_entry(network["network"]).reads:
+            return features_for(self.settings(wildcards)["flow"]["size"]) if is_compared else None
+        trained = NetworkConfig(**network)
+        size = (trained if learnt else trained.at_inference).frame_size
+        name = "dinov2-{}x{}".format(*size)
+        is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
+        if size != trained.frame_size and is_large and trained.encoded_fraction < 1:
+            name += f"-{trained.encoded_fraction:g}"
+        return name
 
     def targets(self, pattern: str) -> PerJob:
         """Input: the masks that a training learns from, of the first seed or of a `consensus`."""

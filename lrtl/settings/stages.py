@@ -350,6 +350,8 @@ class TrainConfig:
     """Processes that load batches; with 0 the training process loads them."""
     optimizer: Literal["adamw", "muon"] = "adamw"
     """Optimiser of matrices and kernels. Norms, biases and embeddings always use AdamW."""
+    ema_cap: Annotated[float, Field(ge=0, lt=1)] = 0.9999
+    """Largest decay of the EMA weights per update."""
 
     def __post_init__(self) -> None:
         require(self.decay_steps >= self.steps, "decay_steps", self.decay_steps, "at least steps")

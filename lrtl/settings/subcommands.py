@@ -34,6 +34,7 @@ RULES = {
     "foreground": "lrtl.masks.shares:write_shares",
     "objects": "lrtl.inference.objects:write_objects",
     "speed": "lrtl.evaluate.speed:measure_speed",
+    "score-snapshots": "lrtl.evaluate.learning:score_snapshots",
     "score-objects": "lrtl.evaluate.objects:score_objects",
     "score-selection": "lrtl.evaluate.selection:score_selection",
     "objects-table": "lrtl.evaluate.objects:write_objects_table",

@@ -48,29 +48,34 @@ class Tables:
         return [as_paper(self.config, experiment) for experiment in rows]
 
     def table4_as_paper(self, pattern: str) -> PerJob:
-        """Build an input function for Table 4's rows in a main table, with the paper's merging.
+        """Build an input function for `rows_of_table4`, with the paper's merging."""
+        return lambda job: expand(
+            pattern,
+            dataset=job.dataset,
+            experiment=[as_paper(self.config, name) for name in self.rows_of_table4(job)],
+            seed=run_seeds(self.config, job.dataset),
+        )
 
-        A row is left out if that merging would need another backbone than its network has.
+    def rows_of_table4(self, job: Any) -> list[str]:
+        """List the rows of a main table that are also scored under the paper's protocol.
+
+        A row is left out if that needs another kind of backbone than its network has.
         """
 
-        def has_features(dataset: str, name: str) -> bool:
-            settings = resolve(self.config, dataset, name)
+        def has_features(name: str) -> bool:
+            settings = resolve(self.config, "davis", name)
             network = network_entry(settings["network"]["network"])
             if (affinity := settings["merge"]["affinity"]) == "dinov2":
                 return "features" in network.reads
-            return affinity in PAPER_AFFINITIES and AFFINITIES[affinity].weights == network.weights
+            dino = {AFFINITIES[one].weights for one in PAPER_AFFINITIES} - {None}
+            return affinity in PAPER_AFFINITIES and network.weights in dino
 
-        def of(job: Any) -> list[str]:
-            table = self.config["paper_tables"].get("lrtl_table4")
-            if not table or job.dataset != "davis":
-                return []
-            rows = [name for name in self.order(job) if name in table["rows"].values()]
-            merged = (as_paper(self.config, name) for name in rows)
-            names = [name for name in merged if name not in rows and has_features("davis", name)]
-            seeds = run_seeds(self.config, "davis")
-            return expand(pattern, dataset="davis", experiment=names, seed=seeds)
-
-        return of
+        table = self.config["paper_tables"].get("lrtl_table4")
+        if not table or job.dataset != "davis":
+            return []
+        rows = [name for name in self.order(job) if name in table["rows"].values()]
+        merged = {name: as_paper(self.config, name) for name in rows}
+        return [name for name in rows if merged[name] != name and has_features(merged[name])]
 
     def labels(self, wildcards: Any) -> str:
         """Build the flags that label each row of a paper's table, and name its paper's merging."""

@@ -2,6 +2,7 @@
 
 import math
 import signal
+import sys
 from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
 from copy import deepcopy
@@ -18,17 +19,19 @@ from tqdm import tqdm
 
 from lrtl.files.code import code_of
 from lrtl.files.tables import write_csv
+from lrtl.inference.runs import SNAPSHOTS
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, is_fast, resolve_precision
 from lrtl.models.interface import Batch, Objective
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
+from lrtl.train.collapse import find_collapse
 from lrtl.train.loader import Steps, read_ahead
 from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
+from lrtl.train.snapshots import Snapshots
 
-EMA_CAP = 0.9999
 WARMUP_START = 1e-6  # of the learning rate
 REMEDY = "lower training.learning_rate"
 READ_EVERY = 25  # steps between readings of losses, for which a GPU is waited for
@@ -44,6 +47,7 @@ def fit(
     settings: str,
     out: Path,
     stop: Event | None = None,
+    keeps_snapshots: bool = False,
 ) -> None:
     """Train a model and save its averaged weights.
 
@@ -66,6 +70,7 @@ def fit(
         settings: text of all that the weights depend on, by which a checkpoint is told.
         out: the run's folder.
         stop: once it is set, the running step is finished, a checkpoint is saved and the run ends.
+        keeps_snapshots: whether the run also gets its averaged weights at intervals.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
@@ -93,6 +98,8 @@ def fit(
         start, metrics, precisions = state["step"], state["metrics"], state["precisions"]
     precisions = list(dict.fromkeys([*precisions, precision]))
     print(f"Training in {precision}")
+    snapshots = Snapshots(out, average, training.steps, settings, (state or {}).get(SNAPSHOTS))
+    collapse = None
 
     outputs: list[Any] = []  # of the current step
 
@@ -104,6 +111,7 @@ def fit(
     def save(step: int) -> None:
         state = {name: part.state_dict() for name, part in parts.items()}
         about = {"metrics": metrics, "precisions": precisions, "step": step, "code": code}
+        about[SNAPSHOTS] = snapshots.state
         save_checkpoint(checkpoint, {**state, **about, "settings": settings})
 
     step, steps = start, range(start, training.steps)  # `step` is the next one to take
@@ -130,11 +138,18 @@ def fit(
             unread.append({"step": step, **terms, **taken})
             step += 1
             bar.update()
+            if keeps_snapshots:
+                snapshots.take(step)
             saving = step % training.checkpoint_every == 0 and step < steps.stop
             if saving or step == steps.stop or len(unread) == READ_EVERY:
                 metrics += read_metrics(unread, out)
                 unread = []
                 bar.set_postfix({n: f"{metrics[-1][n]:.3g}" for n in terms}, refresh=False)
+                known, collapse = collapse, find_collapse(metrics, training)
+                if collapse and not known:
+                    bar.write(
+                        f"Warning: {out} has collapsed by step {step}: {collapse}", sys.stderr
+                    )
             if stop is not None and stop.is_set():
                 break
             if saving:
@@ -145,8 +160,12 @@ def fit(
             raise InterruptedError(f"stopped; run again, it goes on from step {step}")
 
     write_csv(pd.DataFrame(metrics), out / "metrics.csv")
-    save_run(out, average, settings + settings_text({"computed_in": precisions}))
+    outcome: dict[str, Any] = {"computed_in": precisions}
+    outcome |= {SNAPSHOTS: snapshots.publish()} if keeps_snapshots else {}
+    outcome |= {"collapse": collapse} if collapse else {}
+    save_run(out, average, settings + settings_text(outcome))
     checkpoint.unlink(missing_ok=True)
+    snapshots.discard()
 
 
 def _precision(wanted: str, where: torch.device, state: dict | None) -> str:
@@ -283,7 +302,7 @@ def ema_decay(step: int, training: TrainConfig) -> float:
     """
     after = step - training.ema_warmup
     first = after <= training.ema_every
-    return 0.0 if first else min(1 - (1 + after) ** -training.ema_power, EMA_CAP)
+    return 0.0 if first else min(1 - (1 + after) ** -training.ema_power, training.ema_cap)
 
 
 @torch.no_grad()

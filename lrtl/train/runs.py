@@ -19,7 +19,12 @@ def save_run(run: Path, model: nn.Module, settings: str) -> None:
         stale.unlink()
     with whole_file(run / CONFIG) as path:
         path.write_text(settings)
-    with whole_file(run / WEIGHTS) as path:
+    save_weights(run / WEIGHTS, model)
+
+
+def save_weights(file: Path, model: nn.Module) -> None:
+    """Write a network's weights as safetensors, with their checksum."""
+    with whole_file(file) as path:
         weights = {k: v.contiguous().cpu() for k, v in model.state_dict().items()}
         path.write_bytes(save(weights))  # save_file would hide that a disk is full
 

@@ -24,6 +24,7 @@ from lrtl.models.interface import Batch, Forward
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.train.collapse import mask_statistics
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
@@ -147,15 +148,16 @@ def train(
         (frames, *keys), count = inputs.values(), len(batch["frames"])
         masks = forward(frames.float(), *keys).float().softmax(1)  # (B, K, h, w)
         if not views:
-            return loss_terms(masks, batch, losses, step)
-        terms = loss_terms(masks[:count], batch, losses, step)
+            return loss_terms(masks, batch, losses, step) | mask_statistics(masks)
+        terms = loss_terms(masks[:count], batch, losses, step) | mask_statistics(masks)
         of_views = target_loss(masks[count:], batch["view_targets"] / 255)
         return terms | {"loss": terms["loss"] + losses.target_weight * of_views, "views": of_views}
 
     def draw(seed: int, step: int) -> Batch:
         return quads.batch(seed, step) | (views.batch(seed, step) if views else {})
 
-    fit(model, draw, objective, training, seed, settings_text(settings), out, stop)
+    text = settings_text(settings)
+    fit(model, draw, objective, training, seed, text, out, stop, keeps_snapshots=True)
 
 
 def adapted(

@@ -93,6 +93,11 @@ def on_success(workflow: Any) -> None:
         raise _unsupported("has finished jobs without lrtl recording them")
 
 
+def jobs_of(workflow: Any) -> list[Job]:
+    """List the jobs that a call's targets depend on, whether or not they had to run."""
+    return [*workflow.lrtl_adapter.cache.verdicts.jobs.values()]
+
+
 class Adapter:
     """The wrappers. Each takes the method that it wraps as its first argument.
 

@@ -69,6 +69,8 @@ def objections(
     moved = {path: place for path in job.inputs if (place := place_of(path)) != path}
     if job.command.verb not in SELF_DESCRIBING:
         return [f"{path} has changed" for path in moved] or _command_changes(job, history(job))
+    if "folder" in job.command.flags:
+        return ["nothing tells which files it was imported from"]
     flags = {flag: [moved.get(v, v) for v in values] for flag, values in job.command.flags.items()}
     command = Command(job.command.verb, flags | {"out": [str(home)]})
     if moved:

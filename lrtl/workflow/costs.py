@@ -33,7 +33,7 @@ METHOD_FLAGS = {
     "merge": "affinity",
 }
 PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare")
-PER_FRAME += ("score", "score-selection")
+PER_FRAME += ("score", "score-selection", "score-snapshots")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.

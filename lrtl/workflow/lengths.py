@@ -60,6 +60,8 @@ def describe_guesses(jobs: Iterable[Job], folder: Path) -> list[str]:
 
 
 def _sequences(job: Job) -> list[str]:
+    if job.command.verb == "score-snapshots":
+        return [Path(path).name for path in job.command.flags["sequences"]]
     names = job.command.value("names")
     return names.split(",") if names else [job.wildcards.get("sequence", "")]
 

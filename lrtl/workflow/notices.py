@@ -2,10 +2,12 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
+from contextlib import suppress
 from functools import cache as memoised
 from pathlib import Path
 
 from lrtl.files.code import code_of, edited_files
+from lrtl.settings.layers import read_yaml
 from lrtl.workflow import adoption
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.edits import modules_of
@@ -131,3 +133,11 @@ def print_new_tables(since: float) -> None:
             print(
                 f"\n{path.with_suffix('.csv')} in short:\n\n{path.read_text('utf-8')}", flush=True
             )
+
+
+def warn_of_collapses(jobs: Iterable[Job]) -> None:
+    """Name the runs of some jobs that had collapsed when their training ended."""
+    for run in sorted(job.home for job in jobs if job.command.verb == "train"):
+        with suppress(OSError, ValueError):  # a run may be deleted once it is scored
+            if collapse := read_yaml(run / "config.yaml").get("collapse"):
+                print(f"Warning: {run} has collapsed: {collapse}", flush=True)

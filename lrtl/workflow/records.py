@@ -17,7 +17,7 @@ from lrtl.files.digests import hash_values
 from lrtl.files.formats import FORMAT, check_format
 from lrtl.files.whole import RECORD, whole_file
 from lrtl.settings.comparing import canonical, unread_settings
-from lrtl.settings.methods import FOLLOW_FLOW
+from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
 
 Settings = dict[str, str]
@@ -100,7 +100,9 @@ def ignored_flags(command: Command) -> list[str]:
     """Name the flags that the chosen estimator, tracker or losses do not read."""
     ignored = ["coverage"] if command.value("queries") == "every_frame" else []
     if command.verb == "flow" and "weights" not in command.flags:
-        ignored += ["updates", "precision"]
+        ignored += ["updates", "precision", "folder"]
+    elif command.value("tracker") == IMPORTED:  # only the radius and the files count
+        ignored += [name for name in command.flags if name not in ("tracker", "radius")]
     elif command.value("tracker") in FOLLOW_FLOW:
         ignored += ["size", "auxiliary", "points_per_call", "precision"]
     elif command.value("tracker") == "rendered":  # these tracks have the size of their scene
@@ -108,7 +110,7 @@ def ignored_flags(command: Command) -> list[str]:
     elif command.verb in TRAINING:
         weights = [name for name in command.flags if name.endswith("_weight")]
         losses = {name: canonical(command.flags[name]) != ("0",) for name in weights}
-        ignored += unread_settings({"losses": losses})
+        ignored += unread_settings({"losses": losses, "training": command.flags})
     return ignored
 
 

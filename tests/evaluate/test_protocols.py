@@ -51,7 +51,7 @@ def test_scores_of_other_sequences_are_refused(tmp_path, other_count):
     ("settings", "runs"),
     [({}, 12), ({"preset": "laptop"}, 4), ({"preset": "cpu"}, 0), ({"paper_merge": None}, 0)],
 )
-def test_the_protocol_is_scored_where_it_needs_no_further_weights(settings, runs):
+def test_the_protocol_is_scored_where_the_network_has_a_like_backbone(settings, runs):
     config = layered(ROOT, overrides=settings)
     config["experiments"] |= merged_as_papers(config)
     inputs = Tables(Paths(config)).table4_as_paper("{experiment}/{seed}")

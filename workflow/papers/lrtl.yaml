@@ -86,8 +86,9 @@ experiments:
 # At the preset laptop, the affinity is dinov2 unless your own config states one.
 # null skips that score, and needs no DINO weights.
 paper_merge:
-  affinity: dino_vitb8
-  affinity_floor: 1.0e-12
+  # These two are as in the authors' evaluation. GWM's text has dino_vitb8 and 1.0e-12.
+  affinity: dino_vits8
+  affinity_floor: 1.0e-6
   grouping: normalised_cut
   decision: frame
   steady: 0

@@ -22,6 +22,7 @@ experiments:
           decay_steps: 600000
           decay_power: 1.0
           gradient_clip: 5.0
+          ema_cap: 0.9999
           checkpoint_every: 1000
       cpu: &brief
         # Many short clips train better than a few long ones.
@@ -56,6 +57,7 @@ experiments:
           decay_steps: 240000
           decay_power: 1.0
           gradient_clip: 5.0
+          ema_cap: 0.9999
           checkpoint_every: 1000
       cpu: &small
         network: &narrow {width: 16, input_size: [64, 112], exemplars: 4}

@@ -9,13 +9,14 @@ from itertools import chain
 from lrtl.commands.jobs import own_paths
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.machine.cores import CHOSEN_DEVICE
+from lrtl.settings.learning import LearningCurves
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.params import device_flag, each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
 from lrtl.workflow import adapter
 from lrtl.workflow.costs import time_limit
-from lrtl.workflow.notices import print_new_tables
+from lrtl.workflow.notices import print_new_tables, warn_of_collapses
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()
@@ -37,6 +38,7 @@ MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs bett
 
 paths = Paths(config)
 tables = Tables(paths)
+learning = LearningCurves(tables)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 
 
@@ -81,3 +83,4 @@ onstart:
 onsuccess:
     adapter.on_success(workflow)
     print_new_tables(STARTED)
+    warn_of_collapses(adapter.jobs_of(workflow))

@@ -46,6 +46,57 @@ rule score:
         """
 
 
+rule score_snapshots:
+    """Score the snapshots of one run under the paper's protocol, and plot its learning curve."""
+    input:
+        unpack(paths.network),
+        unpack(learning.features),
+        sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
+        backbone_weights=paths.weights("network"),
+    output:
+        scores="results/learning/{dataset}/{experiment}/seed{seed}.csv",
+        plot=report(
+            "results/learning/{dataset}/{experiment}/seed{seed}.png",
+            caption="../report/learning.rst",
+            category="Training",
+            subcategory="{dataset}",
+            labels={
+                "product": "learning curve",
+                "experiment": "{experiment}",
+                "seed": "{seed}",
+            },
+        ),
+    log:
+        "logs/score_snapshots/{dataset}/{experiment}/seed{seed}.log",
+    benchmark:
+        "benchmarks/score_snapshots/{dataset}/{experiment}/seed{seed}.tsv"
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        gpu=int(ON_GPU),
+        mem_mb=memory(8000 if ON_GPU else 3000),
+        runtime="3h",
+    params:
+        device=device_flag,
+        settings=learning.flags,
+        read=given("backbone_weights", "affinity_weights", "features"),
+    shell:
+        r"""
+        lrtl score-snapshots \
+            --weights {input.weights:q} \
+            --sequences {input.sequences:q} \
+            --out {output.scores:q} \
+            --plot {output.plot:q} \
+            --experiment {wildcards.experiment} \
+            --seed {wildcards.seed} \
+            --threads {threads} \
+            {params.settings} \
+            {params.read} \
+            {params.device} \
+            2>&1 | tee {log:q}
+        """
+
+
 rule speed:
     """Measure the frames per second of one run's network, on one sequence."""
     input:

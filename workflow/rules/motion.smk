@@ -1,6 +1,8 @@
 # Frames -> flow at several gaps and point tracks, one Zarr store per sequence. Both may be shared
 # between workflows with `--cache flow tracks`, which a `benchmark` would forbid.
+from lrtl.settings.imported import Imported
 
+own_flow, own_tracks = Imported(paths, "flow"), Imported(paths, "tracks")
 tracker_of = partial(paths.method, "tracks")
 flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
 tracks_gpu = lambda job: int(
@@ -16,6 +18,7 @@ rule flow:
     input:
         sequence="results/datasets/{dataset}/{sequence}",
         weights=paths.weights("flow"),
+        imported=own_flow.files,
         parts=paths.parts("results/flow/{dataset}/{sequence}/{flow}.part{part}"),
     output:
         directory("results/flow/{dataset}/{sequence}/{flow}.zarr"),
@@ -32,6 +35,7 @@ rule flow:
     params:
         device=device_flag,
         settings=paths.flags("flow"),
+        folder=own_flow.folder,
         weights=given("weights"),
         store=lambda wildcards, output: output[0],
         part="",
@@ -43,6 +47,7 @@ rule flow:
             --threads {threads} \
             {params.settings} \
             {params.weights} \
+            {params.folder} \
             {params.device} \
             2>&1 | tee {log:q}
         """
@@ -53,6 +58,7 @@ use rule flow as flow_part with:
     input:
         sequence="results/datasets/{dataset}/{sequence}",
         weights=paths.weights("flow"),
+        imported=own_flow.files,
     output:
         temp(touch("results/flow/{dataset}/{sequence}/{flow}.part{part}")),
     log:
@@ -62,6 +68,7 @@ use rule flow as flow_part with:
     params:
         device=device_flag,
         settings=paths.flags("flow"),
+        folder=own_flow.folder,
         weights=given("weights"),
         store="results/flow/{dataset}/{sequence}/{flow}.zarr",
         part=lambda wildcards: f"--part {wildcards.part}/{config['split']}",
@@ -73,6 +80,7 @@ rule tracks:
         unpack(paths.matched),
         source=paths.tracked,
         weights=paths.weights("tracks"),
+        imported=own_tracks.files,
         parts=paths.parts("results/tracks/{dataset}/{sequence}/{tracks}.part{part}"),
     output:
         directory("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
@@ -88,6 +96,7 @@ rule tracks:
     params:
         device=device_flag,
         settings=paths.flags("tracks"),
+        folder=own_tracks.folder,
         read=given("weights", "sequence", "features"),
         store=lambda wildcards, output: output[0],
         part="",
@@ -99,6 +108,7 @@ rule tracks:
             --threads {threads} \
             {params.settings} \
             {params.read} \
+            {params.folder} \
             {params.device} \
             2>&1 | tee {log:q}
         """
@@ -110,6 +120,7 @@ use rule tracks as tracks_part with:
         unpack(paths.matched),
         source=paths.tracked,
         weights=paths.weights("tracks"),
+        imported=own_tracks.files,
     output:
         temp(touch("results/tracks/{dataset}/{sequence}/{tracks}.part{part}")),
     log:
@@ -119,6 +130,7 @@ use rule tracks as tracks_part with:
     params:
         device=device_flag,
         settings=paths.flags("tracks"),
+        folder=own_tracks.folder,
         read=given("weights", "sequence", "features"),
         store="results/tracks/{dataset}/{sequence}/{tracks}.zarr",
         part=lambda wildcards: f"--part {wildcards.part}/{config['split']}",

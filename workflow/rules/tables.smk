@@ -17,6 +17,7 @@ rule table:
         as_paper=tables.table4_as_paper(
             "results/scores/{dataset}/{experiment}/seed{seed}.csv"
         ),
+        learning=learning.of_table,
     output:
         table="results/{dataset}_table.csv",
         summary="results/{dataset}_table.md",
@@ -56,7 +57,7 @@ rule table:
         dataset=tables.of_dataset,
         order=tables.order,
         origins=tables.origins,
-        read=given("as_paper"),
+        read=given("as_paper", "learning"),
     shell:
         r"""
         lrtl table \

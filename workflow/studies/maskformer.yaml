@@ -20,6 +20,7 @@ experiments:
       gradient_clip: 0.01
       ema_warmup: 1500
       ema_every: 10
+      ema_cap: 0.99
       precision: float32
   maskformer_dinov2_flow_only:
     <<: *recipe

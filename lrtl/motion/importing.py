@@ -1,0 +1,136 @@
+"""Fill flow and track stores from a user's files, one frame at a time.
+
+`lrtl.datasets.own_motion` describes where the files are.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+import torch
+from tqdm import tqdm
+
+import lrtl
+from lrtl.datasets.layout import Sequence
+from lrtl.datasets.own_motion import flow_folder, tracks_folder
+from lrtl.files.digests import hash_values
+from lrtl.files.whole import sha256_of
+from lrtl.motion.formats import AGAIN, TrackFile, flo_size, read_flo, read_track_file
+from lrtl.motion.parts import Part
+from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.motion.windows import reflected_window
+from lrtl.settings.methods import IMPORTED
+from lrtl.settings.stages import FlowConfig, TracksConfig
+
+NO_FOLDER = "imported motion needs its dataset's folder; pass --folder"
+
+
+def import_flow(
+    video: Sequence, root: Path | None, out: Path, config: FlowConfig, part: Part
+) -> None:
+    """Import a sequence's flow at `config.gaps`, and resize it to `config.size`.
+
+    As in the authors' code, each pixel takes the nearest vector, so boundaries stay sharp.
+
+    Raises:
+        ValueError: a file is missing, damaged, or of another size than the others.
+    """
+    if root is None:
+        raise ValueError(NO_FOLDER)
+    count, (height, width) = len(video.frames), config.size
+    files: dict[tuple[int, int], Path] = {}
+    for index, gap in enumerate(config.gaps):
+        folder = flow_folder(root, video.name, gap)
+        for frame in range(max(-gap, 0), count - max(gap, 0)):
+            files[index, frame] = folder / f"{video.frames[frame]}.flo"
+    about = _describe(video, files.values()) | {"estimator": IMPORTED, "gaps": [*config.gaps]}
+    _check_sizes({path: flo_size(path) for path in files.values()}, video, config.size)
+    store = FlowStore.build(out, count, (height, width), about | {"updates": config.updates})
+    todo = [unit for unit in files if unit[1] in part.of(count) and not store.is_done(*unit)]
+    for unit in tqdm(todo, f"flow {video.name}", unit="file"):
+        flow = read_flo(files[unit])
+        scale = np.divide((width, height), flow.shape[1::-1])
+        resized = cv2.resize(flow, (width, height), interpolation=cv2.INTER_NEAREST_EXACT)
+        store.write(*unit, (resized * scale).transpose(2, 0, 1))
+    if part.is_all:
+        store.finish()
+
+
+def import_tracks(
+    video: Sequence, root: Path | None, out: Path, config: TracksConfig, part: Part
+) -> None:
+    """Import a sequence's tracks within `config.radius`. The files decide their size and grid.
+
+    Raises:
+        ValueError: a file is missing or damaged, or does not fit the sequence or the radius.
+    """
+    if root is None:
+        raise ValueError(NO_FOLDER)
+    folder, count, radius = tracks_folder(root), len(video.frames), config.radius
+    files = [folder / f"{video.name}-{name}.pt" for name in video.frames]
+    about = _describe(video, files) | {"tracker": IMPORTED, "radius": radius}
+    sizes, points = {}, 0
+    for frame, path in enumerate(files):
+        stored = read_track_file(path)
+        _check_reach(path, stored, frame, count, radius)
+        sizes[path], points = stored.size, max(points, stored.visibility[0].numel())
+    _check_sizes(sizes, video, config.size)
+    height, width = sizes[files[0]]
+    stride = max(round((height * width / points) ** 0.5), 1)
+    about |= {"height": height, "width": width, "stride": stride, "queries": "every_frame"}
+    store = TrackStore.build(out, count, 2 * radius + 1, points, about)
+    todo = [frame for frame in part.of(count) if not store.is_done(frame)]
+    for frame in tqdm(todo, f"tracks {video.name}", unit="file"):
+        stored = read_track_file(files[frame])
+        window, query_index = reflected_window(frame, radius, count)
+        rows = torch.from_numpy(window - frame + stored.query_index)
+        positions = stored.tracks[rows].flatten(1, 2).mT.float()
+        if not positions.isfinite().all():
+            raise ValueError(f"{files[frame]} has positions that are not finite; {AGAIN}")
+        visibility = stored.visibility[rows].flatten(1) > 0.5
+        store.write(frame, positions.numpy(), visibility.numpy(), window, query_index)
+    if part.is_all:
+        store.finish()
+
+
+def _describe(video: Sequence, files: Collection[Path]) -> dict[str, Any]:
+    """Collect the attributes by which a partial store is told from one of other files."""
+    if missing := [path for path in files if not path.is_file()]:
+        more = f", like {len(missing) - 1} more" if len(missing) > 1 else ""
+        remedy = "add it, under the name of the frame in which its motion starts"
+        raise ValueError(f"{missing[0]} is missing{more}; {remedy}")
+    return {
+        "files_sha256": hash_values([*map(sha256_of, files)]),
+        "weights_sha256": None,
+        "content": video.content,
+        "version": lrtl.__version__,
+    }
+
+
+def _check_sizes(
+    sizes: Mapping[Path, tuple[int, int]], video: Sequence, stated: tuple[int, int]
+) -> None:
+    """Refuse a file whose size (H, W) is unusual, or turned against the frames and the config."""
+    counts = Counter(sizes.values())
+    for path, (height, width) in sizes.items():
+        found = f"{path} is for frames of {width} x {height}"
+        rows, columns = counts.most_common(1)[0][0]
+        if (height, width) != (rows, columns):
+            raise ValueError(f"{found}, and the other files for {columns} x {rows}; {AGAIN}")
+        if all((width - height) * (size[1] - size[0]) < 0 for size in (video.size, stated)):
+            frames = f"{video.name} has {video.size[1]} x {video.size[0]}"
+            raise ValueError(f"{found}, and {frames}; compute it on the upright frames")
+
+
+def _check_reach(path: Path, stored: TrackFile, frame: int, count: int, radius: int) -> None:
+    first = frame - stored.query_index
+    last = first + len(stored.tracks) - 1
+    covers = f"{path} covers the frames {first} to {last}"
+    if first < 0 or last >= count:
+        raise ValueError(f"{covers} of a sequence of {count}; compute it on the same frames")
+    if first > max(frame - radius, 0) or last < min(frame + radius, count - 1):
+        remedy = "lower tracks.radius and samples.context, or track more frames"
+        raise ValueError(f"{covers}, and {radius} are needed on each side of {frame}; {remedy}")

@@ -1,0 +1,62 @@
+"""Inputs and params of the jobs that import a user's flow or tracks."""
+
+import logging
+from os.path import expanduser
+from pathlib import Path
+from typing import Any
+
+from lrtl.datasets.folder_rules import LayoutError
+from lrtl.datasets.own_motion import flow_folder, motion_folders, track_files
+from lrtl.settings.flags import flag
+from lrtl.settings.methods import IMPORTED
+from lrtl.settings.paths import Paths
+from lrtl.settings.resolve import METHODS, stores_of
+
+logger = logging.getLogger(__name__)
+
+
+class Imported:
+    """The files of one kind of motion, `flow` or `tracks`, for the jobs of its rule."""
+
+    def __init__(self, paths: Paths, kind: str) -> None:
+        self.paths, self.kind, self.key = paths, kind, METHODS[kind][0]
+        self.mentioned: set[str] = set()  # datasets
+
+    def files(self, job: Any) -> list[str]:
+        """Input: the folders of a sequence's flow, or its track files, if the job imports them."""
+        settings, root = self.paths.settings(job)[self.kind], self._root(job.dataset)
+        if settings[self.key] != IMPORTED:
+            if root and job.dataset not in self.mentioned:
+                self._mention_unused(job.dataset, root)
+            return []
+        if not (root and root.is_dir()):
+            problem = f"{root} is not a folder" if root else "no folder is named"
+            remedy = f"set `datasets: {{{job.dataset}: {{motion: FOLDER}}}}`"
+            raise LayoutError(f"{self.kind}.{self.key} is {IMPORTED}, but {problem}; {remedy}")
+        if self.kind == "flow":
+            return [str(flow_folder(root, job.sequence, gap)) for gap in settings["gaps"]]
+        sequences = self.paths.datasets[job.dataset].SEQUENCES
+        return [*map(str, track_files(root, job.sequence, sequences))]
+
+    def folder(self, job: Any) -> str:
+        """Params: the flag of the dataset's folder, if the job imports from it."""
+        is_imported = self.paths.settings(job)[self.kind][self.key] == IMPORTED
+        return flag("folder", str(self._root(job.dataset))) if is_imported else ""
+
+    def _root(self, dataset: str) -> Path | None:
+        stated = self.paths.config["datasets"].get(dataset) or {}
+        folder = stated.get("motion") or stated.get("folder")
+        return Path(expanduser(folder)) if folder else None
+
+    def _mention_unused(self, dataset: str, root: Path) -> None:
+        self.mentioned.add(dataset)
+        config = self.paths.config
+        rows = [None, *config["tables"].get(dataset, [])]
+        if any(stores_of(config, dataset, row)[self.kind] == IMPORTED for row in rows):
+            return
+        if folders := motion_folders(root, self.kind):
+            logger.warning(
+                f"Not used: {', '.join(map(str, folders))}. To import your {self.kind}, set "
+                f"`{self.kind}: {{{self.key}: {IMPORTED}}}` under datasets.{dataset}; "
+                "docs/reproduce.md describes the formats."
+            )

@@ -1,0 +1,44 @@
+"""The warning about a collapsed run."""
+
+from dataclasses import replace
+
+import pytest
+import torch
+
+from lrtl.train.collapse import find_collapse, mask_statistics
+from lrtl.train.segmenter import train
+from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.notices import warn_of_collapses
+from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
+
+SCHEDULE = replace(TRAINING, steps=100, warmup_steps=40)
+
+
+def history(background, foreground, side, steps):
+    masks = torch.tensor(background)[None, :, None, None].repeat(2, 1, 80, 144)
+    masks[:, :, :side, :side] = torch.tensor(foreground)[:, None, None]
+    row = {name: float(value) for name, value in mask_statistics(masks).items()}
+    return [row | {"step": step} for step in range(steps)]
+
+
+@pytest.mark.parametrize(("level", "kind"), [(0.5, "uniform"), (0.99, "one component")])
+def test_a_collapse_is_named_once_the_warm_up_is_over(level, kind):
+    rows = history([level, 1 - level], [level - 0.01, 1.01 - level], 30, 60)
+    assert find_collapse(rows[:-1], SCHEDULE) is None
+    assert kind in find_collapse(rows, SCHEDULE)
+
+
+@pytest.mark.parametrize("masks", [([1.0, 0.0], [0.0, 1.0], 3), ([0.55, 0.45], [0.45, 0.55], 30)])
+def test_a_tiny_or_faint_object_is_no_collapse(masks):
+    assert find_collapse(history(*masks, 100), SCHEDULE) is None
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("collapses", [False, True])
+def test_the_log_and_the_workflow_name_a_collapsed_run(motions, tmp_path, capsys, collapses):
+    losses = replace(LOSSES, smoothness_weight=1e6) if collapses else LOSSES
+    training = replace(TRAINING, steps=30, learning_rate=1.0 if collapses else 1e-3)
+    train(motions, SAMPLES, NETWORK, losses, training, 0, run := tmp_path / "seed0")
+    assert capsys.readouterr().err.count(f"{run} has collapsed") == collapses
+    warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+    assert (f"{run} has collapsed" in capsys.readouterr().out) == collapses
