@@ -127,6 +127,8 @@ def _call(words: Sequence[str], threads: int | None) -> int:
         function, given = parse(words)
     except CycloptsError as error:
         print(f"{name}: {error} See {name} --help", file=sys.stderr)
+        if name == "lrtl tracks":
+            print("To track points in a video, run lrtl track VIDEO -o FOLDER", file=sys.stderr)
         return 2
     except ValueError as error:
         print(f"{name}: {error}", file=sys.stderr)

@@ -2,7 +2,7 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, product
 from typing import TypeVar
 
 import cv2
@@ -16,6 +16,12 @@ CUT_FACTOR = 2.0  # a cut changes the picture this many times as much as nearby 
 MIN_CUT_CHANGE = 6.0  # mean difference, of 255
 MIN_CORRELATION = 0.7  # of the details of two pictures with one layout
 MIN_CHROMA = 3.0  # mean spread of the channels, of 255; infrared pictures have less
+MATCHED, BLOCK, MAX_SHIFT = (128, 72), 16, 32  # px: the pictures, their blocks, and a block's move
+MIN_BLOCK_CORRELATION = 0.5  # of the details of a block that is found again
+STATIC_LEAD = 0.2  # by which another place must correlate better than the block's own
+MAX_SHEAR = 3  # px between the moves of two adjacent blocks that confirm each other
+MIN_CONFIRMED = 0.25  # fraction of the blocks, in two pictures of one scene
+STATIC_WEIGHT = 0.4  # in that fraction, of a block that has not moved
 
 
 def mark_cuts(
@@ -24,19 +30,22 @@ def mark_cuts(
     """Yield each item, a few frames late, and whether a new shot begins with its picture.
 
     At a cut the picture changes suddenly, in one step or in two. A flash also changes it twice, but
-    back to the same picture. A change of exposure, or to or from infrared, keeps the layout.
+    back to the same picture. A change of exposure, or to or from infrared, keeps the layout. A bump
+    of the camera or a few dropped frames only move the parts of the picture.
     """
     waiting: deque[Item] = deque()
     fine: deque[np.ndarray] = deque(maxlen=2 * MIN_SHOT_FRAMES)
     coarse: deque[np.ndarray] = deque(maxlen=2 * MIN_SHOT_FRAMES)
+    pictures: deque[np.ndarray] = deque(maxlen=2 * MIN_SHOT_FRAMES)
     for item in items:
         waiting.append(item)
-        fine.append(cv2.resize(picture_of(item), FINE, interpolation=cv2.INTER_AREA))
+        pictures.append(picture_of(item))
+        fine.append(cv2.resize(pictures[-1], FINE, interpolation=cv2.INTER_AREA))
         coarse.append(cv2.resize(fine[-1], COARSE, interpolation=cv2.INTER_AREA))
         if len(waiting) == MIN_SHOT_FRAMES:
             is_cut = len(coarse) == coarse.maxlen and _jumps(coarse)
             is_cut = is_cut and not _is_same_view(fine[MIN_SHOT_FRAMES - 1], fine[MIN_SHOT_FRAMES])
-            yield waiting.popleft(), is_cut
+            yield waiting.popleft(), is_cut and not _scene_continues(pictures)
     yield from ((item, False) for item in waiting)
 
 
@@ -55,14 +64,62 @@ def _jumps(small: Sequence[np.ndarray]) -> bool:
 
 
 def _is_same_view(before: np.ndarray, after: np.ndarray) -> bool:
-    """Tell whether two pictures have the same details, in each colour unless one is grey."""
-    pictures = [picture.astype(np.float32) for picture in (before, after)]
+    """Tell whether two pictures have the same details in the same places."""
+    one, other = _details(before, after)
+    return bool(np.vdot(one, other) > MIN_CORRELATION * np.linalg.norm(one) * np.linalg.norm(other))
+
+
+def _scene_continues(pictures: Sequence[np.ndarray]) -> bool:
+    """Tell whether the two halves of some frames show one scene.
+
+    A frame beside the change may be blurred, lit by a flash, or a blend of two scenes. So no single
+    pair with such a frame decides.
+    """
+    t = len(pictures) // 2
+
+    def match(first: int, second: int) -> bool:
+        return _is_same_scene(pictures[t + first], pictures[t + second])
+
+    across = (-2, 1), (-2, 3), (-4, 1), (-2, t - 1), (-t, 1)
+    return (match(-2, 0) and match(-1, 1)) or any(match(*pair) for pair in across)
+
+
+def _is_same_scene(before: np.ndarray, after: np.ndarray) -> bool:
+    """Tell whether many blocks of a picture are in another, and have moved as their neighbours."""
+    small = (cv2.resize(one, MATCHED, interpolation=cv2.INTER_AREA) for one in (before, after))
+    one, other = _details(*small)
+    tops, lefts = (range(side % BLOCK // 2, side - BLOCK + 1, BLOCK) for side in one.shape[:2])
+    moves = np.full((len(tops), len(lefts), 2), np.nan)
+    for (row, top), (column, left) in product(enumerate(tops), enumerate(lefts)):
+        block = one[top : top + BLOCK, left : left + BLOCK]
+        if min(block.std(0).mean(), block.std(1).mean()) < 0.3:  # plain, or a letterbox's edge
+            continue
+        y, x = max(top - MAX_SHIFT, 0), max(left - MAX_SHIFT, 0)
+        window = other[y : top + BLOCK + MAX_SHIFT, x : left + BLOCK + MAX_SHIFT]
+        scores = cv2.matchTemplate(window, block, cv2.TM_CCORR_NORMED)
+        scores[top - y, left - x] += STATIC_LEAD  # or a block would slide along a letterbox's edge
+        place = cv2.minMaxLoc(scores)[3]
+        scores[top - y, left - x] -= STATIC_LEAD
+        if scores[place[::-1]] > MIN_BLOCK_CORRELATION:
+            moves[row, column] = x + place[0] - left, y + place[1] - top
+    padded = np.pad(moves, ((1, 1), (1, 1), (0, 0)), constant_values=np.nan)
+    neighbours = np.stack(
+        [padded[:-2, 1:-1], padded[2:, 1:-1], padded[1:-1, :-2], padded[1:-1, 2:]]
+    )
+    confirmed = (np.abs(neighbours - moves).max(3) <= MAX_SHEAR).any(0)
+    # Captions and logos outlast a cut without moving, so such blocks count for less.
+    weights = np.where(moves.any(2), 1, STATIC_WEIGHT)
+    return bool(np.mean(confirmed * weights) >= MIN_CONFIRMED)
+
+
+def _details(*pair: np.ndarray) -> list[np.ndarray]:
+    """Filter two pictures for their details, in each colour unless one is grey."""
+    pictures = [picture.astype(np.float32) for picture in pair]
     if min(np.ptp(picture, axis=2).mean() for picture in pictures) < MIN_CHROMA:
         pictures = [picture.mean(2) for picture in pictures]
-    one, other = (picture - cv2.blur(picture, (5, 5)) for picture in pictures)
+    details = (picture - cv2.blur(picture, (5, 5)) for picture in pictures)
     # The root keeps a few strong edges, as of a letterbox or a logo, from deciding.
-    one, other = (np.sign(details) * np.sqrt(np.abs(details)) for details in (one, other))
-    return bool(np.vdot(one, other) > MIN_CORRELATION * np.linalg.norm(one) * np.linalg.norm(other))
+    return [np.sign(one) * np.sqrt(np.abs(one)) for one in details]
 
 
 def _difference(first: np.ndarray, second: np.ndarray) -> float:

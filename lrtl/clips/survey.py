@@ -49,6 +49,7 @@ class Selection(NamedTuple):
     every: int = 1
     skip_damaged: bool = False
     ignored: Ignored | None = None
+    no_cuts: bool = False  # whether each clip is one shot
 
     def check_count(self, clip: object, count: int) -> None:
         """Raise ValueError if fewer than two frames of a clip are selected."""
@@ -162,11 +163,11 @@ class Surveys:
         return self.folder / f"{hashlib.sha256(os.fsencode(clip)).hexdigest()[:32]}.survey"
 
     def _about(self, content: str) -> list:
-        *frames, ignored = self.selection
-        return [lrtl.__version__, content, *frames, ignored and ignored.digest]
+        *frames, ignored, no_cuts = self.selection
+        return [lrtl.__version__, content, *frames, ignored and ignored.digest, no_cuts]
 
     def _read(self, clip: Path, journal: Journal | None) -> list[Shot]:
-        first, end, every, skip_damaged, ignored = self.selection
+        first, end, every, skip_damaged, ignored, _ = self.selection
         damaged: list[int] = []
         frames = read_frames(
             clip, first, end, every, skip_damaged=skip_damaged, damaged=damaged, say=logger.info
@@ -186,8 +187,9 @@ class Surveys:
 
         A shot also spans the frames after it whose numbers are added to `damaged` meanwhile.
         """
-        (first, _, every, _, ignored), builders = self.selection, list[_ShotBuilder]()
+        (first, _, every, _, ignored, no_cuts), builders = self.selection, list[_ShotBuilder]()
         for one, is_cut in mark_cuts(_reduce(frames, ignored), lambda one: one.thumbnail):
+            is_cut = is_cut and not no_cuts
             if is_cut:
                 builders[-1].close()
             if is_cut or not builders:

@@ -88,6 +88,7 @@ def segment(
     fps: float | str | None = None,
     every: int = 1,
     device: str | torch.device | None = None,
+    no_cuts: bool = False,
 ) -> Segmented:
     """Segment the moving objects in a clip, as `lrtl segment` does.
 
@@ -112,6 +113,7 @@ def segment(
             stream, a folder of frames or an array.
         every: use one of this many frames.
         device: such as `cpu` or `cuda:1`; by default a usable GPU, else the CPU.
+        no_cuts: take the clip for one shot, however suddenly its picture changes.
 
     Raises:
         ValueError: the frames have another shape or type, or the file cannot be read.
@@ -124,7 +126,9 @@ def segment(
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
     if options.experiment:
         require_unix(f"quality {quality}")
-    selection = Selection(*parse_frames(span, timing, "the range of frames"), int(every))
+    selection = Selection(
+        *parse_frames(span, timing, "the range of frames"), int(every), no_cuts=no_cuts
+    )
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:
         with using_device(device):
@@ -137,7 +141,7 @@ def segment(
         given |= {"drop_parallax": drop_parallax, "mirror": mirror and without_login(mirror)}
         if selection != Selection():
             given |= {"frames": f"{selection.first}:{selection.end or ''}", "every": every}
-        given = given | {"times": timing.selects and timing.range, "fps": fps}
+        given = given | {"times": timing.selects and timing.range, "fps": fps, "no_cuts": no_cuts}
         flags = to_flags({name: value for name, value in given.items() if value})
         command = f"lrtl segment {shlex.join([shots[0].clip, '-o', str(folder / 'out')])} {flags}"
         kept = f"The work so far is kept in {folder}. To continue, run: {command}"

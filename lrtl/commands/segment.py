@@ -64,6 +64,7 @@ def segment_clips(
     ignore: Path | None = None,
     fps: Annotated[float | str | None, OTHER] = None,
     skip_damaged: Annotated[bool, OTHER] = False,
+    no_cuts: Annotated[bool, OTHER] = False,
     drop_parallax: Annotated[bool, OTHER] = False,
     each: Annotated[bool, TRAINING] = False,
     components: Annotated[int | None, TRAINING] = None,
@@ -91,6 +92,7 @@ def segment_clips(
         fps: the frames per second, such as 25 or 30000/1001, of clips without timestamps: raw
             streams such as .h264 and .mjpeg, and folders of frames.
         skip_damaged: continue past damaged frames. They are reported, and get no masks.
+        no_cuts: take each clip for one shot, however suddenly its picture changes.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
         each: train one network per clip instead of one for all.
@@ -112,7 +114,7 @@ def segment_clips(
     )
     if not unread and (path := user_config(Path.cwd())):
         options.report_overridden(path)
-    segment_paths(clips, out, options, first, end, every, skip_damaged)
+    segment_paths(clips, out, options, first, end, every, skip_damaged, no_cuts)
 
 
 def segment_paths(
@@ -123,11 +125,12 @@ def segment_paths(
     end: int | None = None,
     every: int = 1,
     skip_damaged: bool = False,
+    no_cuts: bool = False,
 ) -> list[Shot]:
     """Segment the clips at some paths into an output folder, and return their shots.
 
     Shots that an earlier call finished in the same way are kept, and so are the finished windows of
-    others. `Selection` explains the last four arguments.
+    others. `Selection` explains the last five arguments.
 
     Raises:
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
@@ -139,7 +142,7 @@ def segment_paths(
     if not clips:
         failures.raise_any()
     folder, is_new = OutputFolder(out), not out.exists()
-    selection = Selection(first, end, every, skip_damaged, options.ignored)
+    selection = Selection(first, end, every, skip_damaged, options.ignored, no_cuts)
     surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
     with (
         alone(folder.work / STREAMING) if surveys.folder else nullcontext(),

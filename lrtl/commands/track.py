@@ -24,6 +24,7 @@ from lrtl.clips.qualities import read_user_config
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import Frames, Times, Timing, at_rate, parse_frames
+from lrtl.clips.tracking.lost import describe_lost
 from lrtl.clips.tracking.outputs import TrackFiles
 from lrtl.clips.tracking.points_file import read_points
 from lrtl.clips.tracking.queries import Queries, check_amount, grid_axes, grid_queries
@@ -42,6 +43,9 @@ from lrtl.settings.methods import WEIGHTS
 from lrtl.settings.types import require
 from lrtl.tracker.sources import WEIGHT_FILES
 
+MIN_PEAK = 8  # a video from 0 to 1, or a standardised one, stays below this value
+MAX_OVERSHOOT = 0.45  # beyond 0 and 255, relative to the peak; bicubic resizing stays below it
+
 logger = logging.getLogger(__name__)
 
 
@@ -56,6 +60,7 @@ def track_clip(
     every: PositiveInt = 1,
     fps: float | str | None = None,
     skip_damaged: bool = False,
+    no_cuts: bool = False,
     threads: Annotated[int | None, Parameter(show=False)] = None,  # every subcommand lists it
 ) -> None:
     """Track points forward and backward through a video, up to its cuts.
@@ -68,17 +73,19 @@ def track_clip(
         video: a video or a folder of frames.
         out: or -o, the output folder.
         points: a table with the columns x and y in pixels, and optionally frame and name. Exports
-            of ImageJ and napari work too. The default is a grid in the first frame of each shot.
+            of DeepLabCut, SLEAP, ImageJ and napari work too. The default is a grid in the first
+            frame of each shot.
         spacing: pixels between the points of that grid; by default 1/24 of the longer side.
         frames: use only the frames FIRST:END, such as 0:100. END is exclusive.
         times: use only the times START-END, such as 10-25.5 in seconds, or 1:30-2:00.
         every: use only every Nth frame.
         fps: the frames per second of a clip without timestamps.
         skip_damaged: continue past damaged frames. They are reported, and get no rows.
+        no_cuts: take the clip for one shot, however suddenly its picture changes.
         threads: cores to use; by default all that this process may use.
     """
     timing, clip = Timing.parse(times, fps), find_one_clip(video)
-    selection = Selection(*parse_frames(frames, timing), every, skip_damaged)
+    selection = Selection(*parse_frames(frames, timing), every, skip_damaged, no_cuts=no_cuts)
     if out.is_file() or out.resolve() == clip.resolve():
         raise ValueError(f"{out} is a file or the clip itself; name another folder with -o")
     files, given = TrackFiles(out, clip), read_points(points) if points else None
@@ -100,8 +107,10 @@ def track_clip(
                 journal.clear()
                 journal.put("about", 0, [lrtl.__version__, about])
             with using_device(), open_pool(threads or usable_cores(), Clock()) as runner:
-                tracker = ShotTracker(reader.pictures, weights, journal, runner, True)
-                tracks = tracker.track(shots, queries)
+                tracker = ShotTracker(
+                    reader.pictures, weights, journal, runner, shows_progress=True
+                )
+                tracks = tracker.track(shots, queries, are_chosen=bool(given))
             shown = (frame for shot in shots for frame in reader.frames(shot))
             shown = tqdm(
                 at_rate(shown, rate) if rate else shown, "writing", tracks[0].shape[1], False
@@ -109,6 +118,7 @@ def track_clip(
             pace = rate / every if rate else shots[0].rate, shots[0].aspect
             files.write(tracks, queries, names, shown, pace, about)
         shutil.rmtree(files.work)
+    logger.info(describe_lost(files.paths[1], names))
     logger.info("The table is {}, the arrays are in {}, and the overlay is {}".format(*files.paths))
 
 
@@ -121,6 +131,7 @@ def track(
     times: Times | None = None,
     every: int = 1,
     fps: float | str | None = None,
+    no_cuts: bool = False,
 ) -> Tracks:
     """Track points forward and backward through a video, as `lrtl track` does.
 
@@ -137,6 +148,7 @@ def track(
         times: use only the times START-END, such as `"1:30-2:00"` or `(90, 120)` in seconds.
         every: use one of this many frames.
         fps: the frames per second by which `times` is read, for a video without timestamps.
+        no_cuts: take the clip for one shot, however suddenly its picture changes.
 
     Returns:
         The selected frames' tracks, as tensors if `video` is a tensor, and otherwise as arrays.
@@ -148,7 +160,7 @@ def track(
     for name, value in {"every": every, "spacing": 1 if spacing is None else spacing}.items():
         require(isinstance(value, Integral) and value > 0, name, value, "a whole number above 0")
     timing, given = Timing.parse(times, fps, ""), None if queries is None else _as_queries(queries)
-    selection = Selection(*parse_frames(frames, timing, "frames"), int(every))
+    selection = Selection(*parse_frames(frames, timing, "frames"), int(every), no_cuts=no_cuts)
     if isinstance(video, str | Path):
         shots = _shots_of_file(find_one_clip(Path(video)), selection, timing, given, spacing)
         pictures = ShotReader().pictures
@@ -164,7 +176,8 @@ def track(
         using_device(),
         open_pool(usable_cores(), Clock()) as runner,
     ):
-        found = ShotTracker(pictures, _weights(None), journal, runner, False).track(shots, queries)
+        tracker = ShotTracker(pictures, _weights(None), journal, runner, shows_progress=False)
+        found = tracker.track(shots, queries, are_chosen=bool(given))
     if isinstance(video, torch.Tensor):
         return Tracks(*(torch.from_numpy(part).to(video.device) for part in found))
     return found
@@ -202,7 +215,13 @@ def _queries_in(shots: list[Shot], given: Queries | None, spacing: int | None) -
     numbers = [number for shot in shots for number in shot.numbers]
     check_amount(clip, len(queries.points), len(numbers))
     if cuts := [shot.first for shot in shots[1:]]:
-        logger.warning(f"{clip} has a cut before {name_frames(cuts)}. Tracks end at a cut.")
+        remedy = "Tracks end at a cut, unless you pass --no-cuts."
+        logger.warning(f"{clip} has a cut before {name_frames(cuts)}. {remedy}")
+    if given and np.abs(given.points).max() <= 1:
+        logger.warning(
+            "All coordinates lie between 0 and 1, and are read as pixels. If they are fractions, "
+            f"multiply x by {shots[0].width} and y by {shots[0].height}."
+        )
     return np.column_stack([queries.indices(numbers), queries.points])
 
 
@@ -231,9 +250,22 @@ def _as_queries(queries: Any) -> Queries:
 def _as_frames(video: Any) -> np.ndarray:
     """Convert frames, or CoTracker's input, to RGB (T, H, W, 3) uint8."""
     if isinstance(video := _as_array(video), np.ndarray) and video.ndim == 5:
-        require(video.shape[:3:2] == (1, 3), "the video's shape", video.shape, "(1, T, 3, H, W)")
-        require(1 < video.max() < 256, "the video's largest value", video.max(), "2 to 255")
+        batch, frames, channels = video.shape[:3]
+        fits = batch == 1 and frames > 0 and channels == 3
+        require(fits, "the video's shape", video.shape, "(1, T, 3, H, W)")
+        _check_range(video)
         video = [
             one.transpose(1, 2, 0).clip(0, 255).round().astype(np.uint8, "C") for one in video[0]
         ]
     return as_frames(video)
+
+
+def _check_range(video: np.ndarray) -> None:
+    """Refuse values that are not grey levels. Those that resizing has pushed beyond them pass."""
+    low, high = float(video.min()), float(video.max())
+    is_scaled = high < MIN_PEAK and not (high > 1 and all(np.all(f % 1 == 0) for f in video[0]))
+    is_centred = low < 0 and video.mean() < 0.01 * -low
+    fits = -MAX_OVERSHOOT * high <= low and high <= 255 * (1 + MAX_OVERSHOOT)
+    expected = "0 to 255; undo any scaling or standardisation"
+    is_valid = fits and not (is_scaled or is_centred)
+    require(is_valid, "the range of the video's values", f"{low:.4g} to {high:.4g}", expected)

@@ -23,6 +23,14 @@ IN_FRAMES = {  # 0 and 4
     "ImageJ hyperstack": " \tX\tY\tCh\tFrame\n1\t12.500\t30.000\t1\t1\n2\t1040.000\t7.250\t1\t5\n",
     "Manual Tracking": " ,Track n°,Slice n°,X,Y\n1,1,1,12.5,30\n2,2,5,1040,7.25\n",
     "napari": "index,axis-0,axis-1,axis-2\n0.0,0.0,30.0,12.5\n1.0,4.0,7.25,1040.0\n",
+    "DeepLabCut": "scorer,,,me,me,me,me\nbodyparts,,,nose,nose,tail,tail\ncoords,,,x,y,x,y\n"
+    "labeled-data,m1,img000.png,12.5,30,,\nlabeled-data,m1,img004.png,,,1040,7.25\n",
+    "DeepLabCut with animals": "scorer;me;me\nindividuals;a;a\nbodyparts;nose;nose\ncoords;x;y\n"
+    "labeled-data\\m1\\img00.png;12,5;30\nlabeled-data\\m1\\img04.png;1040;7,25\n",
+    "DeepLabCut's predictions": "scorer,net,net,net\nbodyparts,a,a,a\ncoords,x,y,likelihood\n"
+    "0,12.5,30,0.9\n4,1040,7.25,1\n",
+    "SLEAP": "track,frame_idx,instance.score,a.score,a.x,a.y,b.1.x,b.1.y\n"
+    ",0,,,12.5,30,,\nfly,4,0.9,,NaN,NaN,1040,7.25\n",
     "lrtl track": "point,frame,time,x,y,visibility\n0,0,,12.5,30,1\n1,4,,1040,7.25,1\n",
 }
 WITHOUT_FRAMES = [
@@ -65,6 +73,13 @@ def test_names_stay_text(tmp_path, header):
     [
         ("", "p.csv"),
         ("x,y\n", "no points"),
+        (",0,1\n0,40.5,30.5\n", "row 1 .*pandas"),
+        ("0,1,2\n0,40.5,30.5\n", "row 1 .*pandas"),
+        (",5,6\n7,40.5,30.5\n", "row 2 fills other columns"),
+        ("scorer,a,a\nbodyparts,b,b\ncoords,x,y\ncam2_left.png,1,2", "row 4: .*frame"),
+        ("scorer,a,a\nbodyparts,b,b\ncoords,x,y\na/img1.png,1,2\nb/img2.png,1,2", "row 5 .*video"),
+        ("frame_idx,a.x,a.y\n0,1,\n", "row 2: y"),
+        ("frame_idx,a.x,b.y\n0,1,2\n", "row 1: 'a'"),
         ("PK\3\4\0\0", "as CSV"),
         ("x,y\n1,2\n\n3,\n", "row 4: y"),
         (" ,Label,X,Y\n1,,2,3\n2,Mean,2,3\n", "row 3 .*summary"),
@@ -81,6 +96,19 @@ def test_names_stay_text(tmp_path, header):
 def test_what_is_ambiguous_is_refused_with_its_row(tmp_path, text, named):
     with pytest.raises(ValueError, match=named):
         read(tmp_path, text)
+
+
+@pytest.mark.parametrize(
+    ("text", "names"),
+    [
+        ('point,label,x,y,name\n0,a,1,2,nose\n1,b,1,2,"\'=tail"', ["nose", "=tail"]),
+        ("name,x,y\nnose,1,2\n# 2,3,4\n# tail,5,6\n", ["nose", "# 2"]),
+        (IN_FRAMES["DeepLabCut with animals"], ["a nose", "a nose"]),
+        (IN_FRAMES["SLEAP"], ["a", "fly b.1"]),
+    ],
+)
+def test_names_are_read_as_meant(tmp_path, text, names):
+    assert read(tmp_path, text).names == names
 
 
 def test_a_point_outside_the_frame_or_the_clip_is_refused_with_its_row(tmp_path):

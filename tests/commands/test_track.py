@@ -90,7 +90,8 @@ def test_it_takes_and_returns_the_tensors_of_cotracker(flows):
     )
     np.testing.assert_array_equal(tracks, lrtl.track(pan(3), queries).tracks)
     for wrong, given, named in (
-        (video / 255, queries, "255"),
+        *((wrong, queries, "255") for wrong in (video / 255, video / 57 - 1, video - 115)),
+        *((wrong, queries, "255") for wrong in (video * 257, video * np.nan)),
         (video.repeat(2, 1, 1, 1, 1), queries, "shape"),
         (video, [[50, 40]], "shape of queries"),
         (video, [*queries, [3, 50, 40]], "row 1"),
@@ -105,6 +106,25 @@ def test_a_cut_ends_a_track_and_starts_a_grid(flows):
     (tracks,), (visible,) = lrtl.track(np.concatenate([pan(9), pan(9, 1)]), spacing=48)
     in_shot = np.kron(np.eye(2), np.ones((9, 6))) > 0
     assert np.array_equal(np.isfinite(tracks[..., 0]), in_shot) and np.array_equal(visible, in_shot)
+
+
+def test_values_that_resizing_has_pushed_out_of_range_are_clipped(flows):
+    video = torch.from_numpy(pan(2)).permute(0, 3, 1, 2)[None].float()
+    video[..., 0, :2] = torch.tensor([-20, 280])
+    beyond, within = (lrtl.track(one, [(0, 50, 40)]) for one in (video, video.clamp(0, 255)))
+    assert torch.equal(beyond.tracks, within.tracks)
+
+
+def test_cuts_can_be_turned_off(flows):
+    joined = np.concatenate([pan(9), pan(9, 1)])
+    assert np.isfinite(lrtl.track(joined, [(0, 50, 40)], no_cuts=True).tracks).all()
+
+
+def test_fractions_and_lost_points_are_reported(clip, caplog):
+    Path("p.csv").write_text("name,x,y\ncorner,0.5,0.5\n")
+    track_clip(clip, out=OUT, points=Path("p.csv"), frames="2:5")
+    assert "between 0 and 1" in caplog.text
+    assert "'corner' is not visible after frame 2 (0.08 s)" in caplog.text
 
 
 def test_places_are_those_of_the_frame_with_its_black_bars(flows):

@@ -16,10 +16,14 @@ from lrtl.files.journal import Journal
 from lrtl.machine.threads import PoolRunner
 from lrtl.media.bars import NO_BARS
 from lrtl.motion.grids import resized_points
+from lrtl.tracker.detail import follow_in_detail
 from lrtl.tracker.fields import is_inside
 from lrtl.tracker.links import Links
-from lrtl.tracker.sources import LiveSource
+from lrtl.tracker.sources import SIZE, LiveSource
 from lrtl.tracker.sweep import DISTANCES, Sweep
+
+MAX_IN_DETAIL = 1000  # points; each takes about a millisecond a frame
+REVERSED_BYTES = 2**28  # of the frames that are held to pass them backward
 
 logger = logging.getLogger(__name__)
 
@@ -42,8 +46,14 @@ class ShotTracker(NamedTuple):
     runner: PoolRunner
     shows_progress: bool
 
-    def track(self, shots: list[Shot], queries: np.ndarray) -> Tracks:
-        """Track queries (N, 3) of t, x and y, where t counts through the frames of all shots."""
+    def track(self, shots: list[Shot], queries: np.ndarray, are_chosen: bool) -> Tracks:
+        """Track queries (N, 3) of t, x and y, where t counts through the frames of all shots.
+
+        Points that the user has chosen are also followed at full resolution.
+        """
+        in_detail = are_chosen and len(queries) <= MAX_IN_DETAIL
+        if are_chosen and not in_detail:
+            logger.warning(f"Over {MAX_IN_DETAIL:,} points are tracked only at a reduced size")
         indices, points = queries[:, 0].astype(int), queries[:, 1:]
         shape = sum(shot.length for shot in shots), len(points)
         places, visible, start = np.full((*shape, 2), np.nan, np.float32), np.zeros(shape, bool), 0
@@ -54,8 +64,32 @@ class ShotTracker(NamedTuple):
             pieces = self._shot(shot, indices[rows] - start, points[rows]) if len(rows) else ()
             for frame, some, found, seen in pieces:
                 places[start + frame, rows[some]], visible[start + frame, rows[some]] = found, seen
+            if in_detail and len(rows):
+                span = slice(start, start + shot.length)
+                self._in_detail(shot, indices - start, places[span], visible[span])
             start += shot.length
         return Tracks(places[None], visible[None])
+
+    def _in_detail(
+        self, shot: Shot, starts: np.ndarray, places: np.ndarray, visible: np.ndarray
+    ) -> None:
+        """Correct a shot's tracks in place. `starts` (N,) count from its first frame."""
+        own, numbers = starts[(starts >= 0) & (starts < shot.length)], shot.numbers
+        scale = float(np.sqrt(np.prod(shot.picture_size) / np.prod(SIZE)))
+        block = max(REVERSED_BYTES // (3 * shot.height * shot.width), 1)
+
+        def read(indices: range) -> Iterator[tuple[int, np.ndarray]]:
+            return zip(indices, self.pictures(shot, (numbers[t] for t in indices)), strict=True)
+
+        def backward() -> Iterator[tuple[int, np.ndarray]]:
+            for end in range(own.max() + 1, 0, -block):
+                yield from reversed([*read(range(max(end - block, 0), end))])
+
+        title, total = f"refining {shot.name}", int(shot.length + np.ptp(own) + 1)
+        with tqdm(None, title, total, disable=not self.shows_progress, unit=" frames") as bar:
+            for frames in (backward(), read(range(own.min(), shot.length))):
+                for _ in follow_in_detail(frames, starts, places, visible, scale):
+                    bar.update()
 
     def _shot(self, shot: Shot, frames: np.ndarray, points: np.ndarray) -> Iterator[tuple]:
         """Yield the fields of each `Piece` of a shot, with places (n, 2) in the clip's pixels."""
