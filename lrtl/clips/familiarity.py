@@ -21,7 +21,7 @@ from lrtl.postprocess.probe import Probe
 from lrtl.postprocess.window import SERIAL, spread_over
 from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.methods import REFINEMENTS
-from lrtl.settings.pretrained import KEY, PRETRAINED_WEIGHTS
+from lrtl.settings.pretrained import PRETRAINED_WEIGHTS
 from lrtl.settings.stages import MergeConfig
 
 FRAMES = 3  # frames checked per excerpt
@@ -43,7 +43,7 @@ def choose_start(shots: list[Shot], work: Path, options: Options) -> Options:
         for shot in (shots[index] for index in spread_over(len(shots), MAX_SHOTS)):
             if recognised(choose_excerpts([shot], FINE_TUNING_FRAMES)[0], probe) < MIN_RECOGNISED:
                 logger.info(f"Training from scratch, because {shot.name} has unfamiliar objects")
-                return replace(options, user_config=options.user_config | {KEY: False})
+                return replace(options, from_scratch=True)
     return options
 
 

@@ -39,6 +39,7 @@ from lrtl.motion.flow import estimate_flow
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_entry
 from lrtl.settings.stages import FlowConfig, NetworkConfig
+from lrtl.settings.user import find_mirror
 
 logger = logging.getLogger(__name__)
 
@@ -142,7 +143,7 @@ def _backbone_of(run: Path) -> Path | None:
     if name not in SOURCES or SOURCES[name].sha256 not in (None, wanted):
         return None  # the run has a backbone of the user's own
     try:
-        return cached_weights(name, SOURCES[name])
+        return cached_weights(name, SOURCES[name], find_mirror())
     except OSError as error:
         remedy = f"lrtl predict also takes the file {name} as --backbone-weights"
         raise ValueError(f"{run} needs its pretrained backbone. {error}\n{remedy}") from error

@@ -1,26 +1,22 @@
 """The qualities of `lrtl segment`, and the settings that the arguments of a call come to."""
 
 import logging
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from functools import cache, cached_property
+from functools import cached_property
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
-from lrtl.datasets.registry import folders_of
-from lrtl.settings.layers import is_template, layered, overlay, read_yaml
-from lrtl.settings.loading import ROOT, load_config, user_config
+from lrtl.settings.layers import overlay
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
 from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
 from lrtl.settings.types import require
-
-Config = dict[str, Any]
+from lrtl.settings.user import STREAMING_SECTIONS, Config, shipped_config
 
 logger = logging.getLogger(__name__)
 
@@ -65,7 +61,6 @@ QUALITIES = {
 }
 RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
 APPLIED_SECTIONS = ("merge", "objects")  # those of `Quality.applied_by`
-STREAMING_SECTIONS = ("flow", *APPLIED_SECTIONS)
 TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
 
 
@@ -90,6 +85,7 @@ class Options:
     ignored: Ignored | None = None  # the region that is left out
     unread_config: str | None = None  # why a config.yaml was ignored, if it may be meant for lrtl
     timing: Timing = NO_TIMING  # --times and --fps
+    from_scratch: bool = False  # whether the clips are too unfamiliar for fine-tuning
 
     @property
     def experiment(self) -> str | None:
@@ -110,7 +106,8 @@ class Options:
     def fine_tuning(self) -> Config:
         """The defaults that differ because training starts from the bundled network, if it does."""
         network = self._with_own(shipped_config()).get("network", {})
-        return FINE_TUNING if fine_tunes(self.user_config, self.experiment, network) else {}
+        can_fine_tune = fine_tunes(self.user_config, self.experiment, network)
+        return FINE_TUNING if can_fine_tune and not self.from_scratch else {}
 
     @cached_property
     def chosen(self) -> list[str]:
@@ -153,12 +150,6 @@ class Options:
         sections["training"] = {k: v for k, v in sections["training"].items() if k not in PACE}
         used = TRAINED_SECTIONS if self.experiment else STREAMING_SECTIONS
         return {name: sections[name] for name in used}
-
-
-@cache
-def shipped_config() -> Config:
-    """Load the shipped defaults; the result must not be changed."""
-    return layered(ROOT)
 
 
 def flatten(sections: Mapping[str, Config]) -> Config:
@@ -214,96 +205,3 @@ def choose_quality(
     overrides["merge"] |= {"refinement": "probe"} if refine else {}
     overrides["merge"] |= {"parallax": "background"} if drop_parallax else {}
     return quality, overrides
-
-
-def read_user_config(folder: Path) -> tuple[Config, str | None]:
-    """Read the settings in which a folder's `config.yaml` differs from the defaults.
-
-    Many programs call their config file so. An invalid file is therefore ignored with a warning,
-    unless it is evidently meant for lrtl.
-
-    Returns:
-        The settings, and the reason if a file was ignored.
-
-    Raises:
-        ValueError: the file is meant for lrtl and is not valid.
-    """
-    if not (path := user_config(folder)):
-        return {}, None
-    if is_template(path):  # the current folder may hold anybody's files
-        logger.warning(f"Ignoring {path}, because reading a template would run its code")
-        return {}, f"{path} is a template"
-    try:
-        config = load_config(folder)
-    except (ValueError, OSError) as error:
-        if _is_for_lrtl(path):
-            raise
-        logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
-        return {}, str(error)
-    logger.info(f"Read settings from {path}")
-    for name, dataset in folders_of(config).items():  # training runs in another folder
-        config["datasets"][name]["folder"] = str((folder / dataset).absolute())
-    return overlay(_changes(config, load_config()), _within(read_yaml(path), FINE_TUNING)), None
-
-
-def _is_for_lrtl(path: Path) -> bool:
-    """Tell whether a config file lies in a project of lrtl, or has mostly lrtl's settings."""
-    try:
-        snakefile = path.with_name("Snakefile")
-        if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
-            return True
-        stated = read_yaml(path)
-    except ValueError:
-        stated = _keys_in(path.read_bytes())
-    except OSError:
-        return False
-    shipped = shipped_config()
-    known = [
-        isinstance(shipped.get(name), dict) and key in shipped[name]
-        for name, section in stated.items()
-        for key in (section if isinstance(section, dict) else ())
-    ]
-    return KEY in stated or (stated.keys() <= shipped.keys() and sum(known) > len(known) / 2)
-
-
-def _keys_in(data: bytes) -> dict[str, Config]:
-    """Find the sections of a config file with a syntax error, and the keys at their first level."""
-    text = re.sub(r"[^\n!-~]", " ", data.replace(b"\0", b"").decode("utf-8-sig", "replace"))
-    lines = re.findall(r"^( *)(\w+) *(?:[:=](.*)|$)", text, re.MULTILINE)
-    sections, keys, depth = {}, {}, None
-    for indent, key, rest in lines:
-        if (is_top := len(indent) <= len(lines[0][0])) and (
-            key not in _setting_names() or not sections
-        ):
-            keys = sections.setdefault(key, {})
-            keys |= dict.fromkeys(re.findall(r"(\w+) *:", rest)[:1])
-            depth = None
-        elif is_top or len(indent) <= (depth := depth or len(indent)):  # an indent may be lost
-            keys[key] = None
-    return sections
-
-
-def _setting_names() -> set[str]:
-    """List the keys inside the sections of `lrtl segment` that name no section themselves."""
-    shipped = shipped_config()
-    return {key for name in STREAMING_SECTIONS for key in shipped.get(name, ())} - shipped.keys()
-
-
-def _within(stated: Config, layer: Config) -> Config:
-    """Select the stated values that a layer has too. They count even if they repeat a default."""
-    both = {
-        key: _within(stated[key], own) if isinstance(own, dict) else stated[key]
-        for key, own in layer.items()
-        if stated.get(key) is not None
-    }
-    return {key: value for key, value in both.items() if value != {}}
-
-
-def _changes(config: Config, defaults: Config) -> Config:
-    return {
-        key: _changes(value, default)
-        if isinstance(value, dict) and isinstance(default, dict)
-        else value
-        for key, value in config.items()
-        if value != (default := defaults.get(key))
-    }

@@ -1,6 +1,7 @@
 """Records of what outputs were made from, which tell whether a call has to make them again."""
 
 import json
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -25,6 +26,11 @@ class Record(NamedTuple):
 
     settings: dict[str, Any]  # JSON values
     chosen: list[str]  # keys of the input, and of settings that are not at their default
+
+    def with_outcome(self, used: Mapping[str, Any]) -> "Record":
+        """Replace the defaults by the settings that were really used."""
+        defaults = {key: value for key, value in used.items() if key not in self.chosen}
+        return self._replace(settings=self.settings | defaults)
 
     def difference(self, wanted: "Record") -> str | None:
         """Say why an output of this record is not the wanted one; None if it is."""

@@ -23,3 +23,4 @@ class Segmentation(NamedTuple):
     notes: Mapping[str, bytes] = {}  # files that go beside the masks
     scene: Mapping[str, Any] = {}  # see `lrtl.postprocess.scene`
     journal: Journal | None = None  # from which the masks are read, until they are delivered
+    settings: Mapping[str, Any] = {}  # with which a network was really trained, for the record

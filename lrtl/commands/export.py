@@ -30,8 +30,8 @@ def export(
             indexed masks {clip}/{frame}.png. For onnx, the folder of a training run.
         to: csv (a row per object and frame, with time, centre, box and area), coco or youtube-vis
             (a JSON file), mots (a text file per clip), yolo (a dataset with frames), cvat (an XML
-            file per shot), colmap (a mask per frame), alpha (a transparent video per shot), or
-            onnx (the network).
+            file per shot), colmap (a mask per frame), alpha (a transparent video per shot, and a
+            PNG of a photo), or onnx (the network).
         out: or -o, the file or folder to create.
         with_frames: write a dataset folder that also holds the frames.
         polygons: for coco, write polygons instead of run lengths.

@@ -28,7 +28,7 @@ from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of, is_image
 from lrtl.settings.methods import PRETRAINED
-from lrtl.settings.pretrained import bundled_run
+from lrtl.settings.user import bundled_run
 
 logger = logging.getLogger(__name__)
 

@@ -42,8 +42,8 @@ from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
-from lrtl.settings.pretrained import bundled_run, read_refusal
 from lrtl.settings.types import require
+from lrtl.settings.user import bundled_run, find_mirror, read_refusal
 
 Frames = np.ndarray | Sequence[np.ndarray]
 
@@ -92,7 +92,7 @@ def segment(
 ) -> Segmented:
     """Segment the moving objects in a clip, as `lrtl segment` does.
 
-    Of a `config.yaml` in the current folder, only the key `pretrained_lrtl` is read.
+    Of a `config.yaml` in the current folder, only `mirror` and `pretrained_lrtl` are read.
     Random generators, thread counts and the TF32 setting are left as they were.
 
     Args:
@@ -122,7 +122,9 @@ def segment(
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax)
     timing = Timing.parse(times, fps, prefix="")
     config = read_refusal(Path.cwd())
-    options = Options(quality, overrides, config, cores or usable_cores(), mirror, timing=timing)
+    options = Options(
+        quality, overrides, config, cores or usable_cores(), find_mirror(mirror), timing=timing
+    )
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
     if options.experiment:
         require_unix(f"quality {quality}")

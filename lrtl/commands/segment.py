@@ -25,7 +25,6 @@ from lrtl.clips.qualities import (
     RECOMMENDED,
     Options,
     choose_quality,
-    read_user_config,
 )
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
@@ -38,6 +37,7 @@ from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
 from lrtl.machine.system import require_unix
 from lrtl.settings.loading import user_config
+from lrtl.settings.user import find_mirror, read_user_config
 
 TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
@@ -106,7 +106,7 @@ def segment_clips(
     first, end = parse_frames(frames, timing)
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax, each)
     config, unread = read_user_config(Path.cwd())
-    mirror, cores = mirror or config.get("mirror"), threads or usable_cores()
+    mirror, cores = find_mirror(mirror or config.get("mirror")), threads or usable_cores()
     ignored = Ignored.read(Path(ignore)) if ignore else None
     keep = not keep_nothing
     options = Options(
@@ -186,7 +186,7 @@ def _segment(
             frames, shown = at_rate(frames, fps), replace(shot, rate=fps / shot.every)
         with tqdm(frames, title, shot.length, False, unit=" frames") as bar:
             write_shot(shown, result, bar, folder, options.cores)
-        folder.record(shot, pending[shot])
+        folder.record(shot, pending[shot].with_outcome(result.settings))
         done.add(shot)
 
     source = Source(surveys.of, first_pass.pictures, lambda s: f"{numbers[s]} segmenting {s.name}")

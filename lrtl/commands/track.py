@@ -3,7 +3,6 @@
 import hashlib
 import logging
 import math
-import os
 import shutil
 from collections.abc import Sequence
 from contextlib import closing
@@ -20,7 +19,6 @@ from tqdm import tqdm
 
 import lrtl
 from lrtl.clips.finding import find_one_clip
-from lrtl.clips.qualities import read_user_config
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import Frames, Times, Timing, at_rate, parse_frames
@@ -34,13 +32,14 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.cache import cached_weights
 from lrtl.files.journal import Journal
 from lrtl.machine.clock import Clock
-from lrtl.machine.cores import FETCH_MIRROR, usable_cores
+from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device
 from lrtl.machine.threads import open_pool
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import length_of, name_frames, read_frames
 from lrtl.settings.methods import WEIGHTS
 from lrtl.settings.types import require
+from lrtl.settings.user import find_mirror
 from lrtl.tracker.sources import WEIGHT_FILES
 
 MIN_PEAK = 8  # a video from 0 to 1, or a standardised one, stays below this value
@@ -89,7 +88,6 @@ def track_clip(
     if out.is_file() or out.resolve() == clip.resolve():
         raise ValueError(f"{out} is a file or the clip itself; name another folder with -o")
     files, given = TrackFiles(out, clip), read_points(points) if points else None
-    mirror = read_user_config(Path.cwd())[0].get("mirror")
     shots = _shots_of_file(clip, selection, timing, given, spacing)
     queries, names = _queries_in(shots, given, spacing), given.names if given else ()
     about = {
@@ -101,7 +99,7 @@ def track_clip(
     if files.are_current(about):
         logger.info("Kept the tracks of an earlier call")
     else:
-        weights, reader = _weights(mirror), ShotReader()
+        weights, reader = _weights(find_mirror()), ShotReader()
         with alone(files.work), closing(Journal(files.work / "journal")) as journal:
             if journal.get("about") != [lrtl.__version__, about]:
                 journal.clear()
@@ -136,7 +134,7 @@ def track(
     """Track points forward and backward through a video, as `lrtl track` does.
 
     `tracks, visibility = lrtl.track(video, queries)` can replace a call of CoTracker's predictor
-    with `backward_tracking=True`. No `config.yaml` is read.
+    with `backward_tracking=True`. Of a `config.yaml`, only `mirror` is read.
 
     Args:
         video: a video, a folder of frames, RGB frames (T, H, W, 3) uint8, or CoTracker's input
@@ -176,7 +174,9 @@ def track(
         using_device(),
         open_pool(usable_cores(), Clock()) as runner,
     ):
-        tracker = ShotTracker(pictures, _weights(None), journal, runner, shows_progress=False)
+        tracker = ShotTracker(
+            pictures, _weights(find_mirror()), journal, runner, shows_progress=False
+        )
         found = tracker.track(shots, queries, are_chosen=bool(given))
     if isinstance(video, torch.Tensor):
         return Tracks(*(torch.from_numpy(part).to(video.device) for part in found))
@@ -226,11 +226,7 @@ def _queries_in(shots: list[Shot], given: Queries | None, spacing: int | None) -
 
 
 def _weights(mirror: str | None) -> list[Path]:
-    mirror = mirror or os.environ.get(FETCH_MIRROR)
-    try:
-        return [cached_weights(name, WEIGHTS[name], mirror) for name in WEIGHT_FILES]
-    except OSError as error:
-        raise OSError(f"{error}\nFor tracking, name the mirror in {FETCH_MIRROR}.") from error
+    return [cached_weights(name, WEIGHTS[name], mirror) for name in WEIGHT_FILES]
 
 
 def _as_array(values: Any) -> Any:

@@ -37,6 +37,7 @@ from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
 from lrtl.settings.layers import CONFIG, overlay
+from lrtl.settings.pretrained import KEY
 from lrtl.workflow.preflight import HEADING
 from lrtl.workflow.replacing import RESULTS
 
@@ -50,6 +51,7 @@ class Training(NamedTuple):
 
     arguments: list[str]  # of Snakemake
     plan: pd.DataFrame  # see `tabulate`
+    settings: Config  # as they are once the initial weights are chosen
 
 
 def choose_gpus(quality: str) -> int:
@@ -79,7 +81,8 @@ def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) ->
     Raises:
         Failed: this machine lacks something that the jobs need.
     """
-    arguments = snakemake_arguments(shots, work, choose_start(shots, work, options), gpus)
+    options = choose_start(shots, work, options)
+    arguments = snakemake_arguments(shots, work, options, gpus)
     jobs, notices = read_dry_run(arguments, work)
     for notice in (one for one in notices if one.startswith(HEADING)):
         lines = [line.rstrip(",") for line in notice.splitlines()[1:] if "`--" not in line]
@@ -87,7 +90,8 @@ def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) ->
             raise Failed("\n".join(["training cannot start:", *lines]))
         logger.warning("\n".join(lines))
     machine = ["--cores", str(options.cores), "--resources", f"gpu={gpus}"]
-    return Training([*arguments, *machine], tabulate(jobs, work))
+    settings = options.flat_settings | {"fine-tuned": bool(options.fine_tuning)}
+    return Training([*arguments, *machine], tabulate(jobs, work), settings)
 
 
 def announce(trainings: Collection[Training]) -> None:
@@ -132,7 +136,12 @@ def train_on(
             clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
     name = f"clips/{options.applied_by or options.experiment}/seed0"
     copy_shares(work / RESULTS / f"foreground/{name}.csv", network)
-    return lambda shot: read_result(shot, work / RESULTS, name, options.ignored)
+
+    def result_of(shot: Shot) -> Segmentation:
+        result = read_result(shot, work / RESULTS, name, options.ignored)
+        return result._replace(settings=training.settings)
+
+    return result_of
 
 
 def snakemake_arguments(
@@ -152,7 +161,7 @@ def snakemake_arguments(
         turned = {s: {key: sorted(options.settings[s][key], reverse=True)} for s, key in SIZES}
         overrides = overlay(overrides, turned)
         stores = {"flow": {"instant": {"size": QUICK_FLOW.size[::-1]}}} if excerpts else {}
-    call = {
+    call: Config = {
         "preset": str(options.quality),
         "presets": {str(options.quality): {"gpu": gpus > 0}},
         "clips": [shot.name for shot in (*shots, *excerpts)],
@@ -162,6 +171,8 @@ def snakemake_arguments(
         "seeds": [0],
         "sequences": None,
     }
+    if options.from_scratch:  # no job of the workflow may then use the bundled network
+        call[KEY] = False
     # The mirror may hold a password, and is passed in the environment.
     own = {key: value for key, value in options.user_config.items() if key != "mirror"}
     _write_yaml(work / CONFIG, overlay(options.fine_tuning, own))

@@ -125,8 +125,9 @@ def unavailable(name: str, published: Source, mirror: str | None, reason: object
     hint = f"{without_login(mirror)} has no {name}" if mirror else "no mirror is set"
     return OSError(
         f"cannot download {name} from {without_login(published.url)} ({reason}); {hint}: put "
-        f"{name} into a folder and name that: --config mirror=FOLDER, or --mirror FOLDER for "
-        "lrtl segment"
+        f"{name} into a folder and name that: `mirror: FOLDER` in config.yaml, or "
+        "LRTL_FETCH_MIRROR=FOLDER. lrtl segment also takes --mirror, and Snakemake "
+        "--config mirror=FOLDER"
     )
 
 

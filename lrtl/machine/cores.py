@@ -6,7 +6,7 @@ from pathlib import Path, PurePosixPath
 
 GROUPS, OWN_GROUPS = Path("/sys/fs/cgroup"), Path("/proc/self/cgroup")
 CHOSEN_DEVICE = "LRTL_DEVICE"  # a variable: `--device` sets it, the jobs of a workflow inherit it
-FETCH_MIRROR = "LRTL_FETCH_MIRROR"  # the mirror of `lrtl fetch`, which keeps a login out of logs
+FETCH_MIRROR = "LRTL_FETCH_MIRROR"  # the default mirror, which keeps a login out of logs
 GPU_REQUIRED = "LRTL_GPU_REQUIRED"  # the workflow sets it in a cluster job that asked for a GPU
 GPU_FOUND = "LRTL_GPU_FOUND"  # the workflow sets it if its local jobs ask for a GPU that works
 SLURM = ("SLURM_CPUS_PER_TASK", "SLURM_CPUS_ON_NODE")  # the first that is set is what a task has

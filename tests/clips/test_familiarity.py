@@ -6,6 +6,7 @@ import pytest
 
 from lrtl.clips import familiarity
 from lrtl.clips.qualities import Options
+from lrtl.clips.records import Record
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import CHOSEN_DEVICE
 
@@ -21,3 +22,7 @@ def test_one_unfamiliar_shot_means_training_from_scratch(second, steps, tmp_path
     options = familiarity.choose_start(shots, tmp_path, Options("lrtl"))
     assert options.settings["training"]["steps"] == steps
     assert CHOSEN_DEVICE not in os.environ  # the jobs may still use a GPU
+    asked = Record(Options("lrtl").flat_settings, Options("lrtl").chosen)
+    record = asked.with_outcome(options.flat_settings)
+    assert record.settings["training.steps"] == steps and not record.difference(asked)
+    assert "pretrained_lrtl" not in record.settings

@@ -200,6 +200,15 @@ def test_a_clip_may_be_called_as_its_objects_would_be(masks, tmp_path):
     assert [clip.name for clip in find_clips(masks / "dog_objects")] == ["dog_objects"]
 
 
+def test_the_cut_out_of_a_photo_is_a_png(tmp_path):
+    write_mask(tmp_path / "out/cat/cat.png", ids(0) > 0)
+    Image.new("RGB", SIZE[::-1], (200, 40, 40)).save(photo := tmp_path / "cat.png")
+    export(tmp_path / "out", to="alpha", out=tmp_path / "alpha", clip=[photo])
+    picture = np.asarray(Image.open(tmp_path / "alpha/cat.png"))
+    assert np.array_equal(picture[..., 3], 255 * (ids(0) > 0))
+    assert (picture[..., :3] == (200, 40, 40)).all()
+
+
 def test_alpha_shows_nothing_but_objects(masks, tmp_path):
     """Of the second shot of a clip."""
     for kind in ("cat_objects", "cat"):

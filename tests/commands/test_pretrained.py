@@ -10,7 +10,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.__main__ import parse
-from lrtl.clips.qualities import Options, read_user_config
+from lrtl.clips.qualities import Options
 from lrtl.commands import predict, python_api
 from lrtl.datasets import davis
 from lrtl.evaluate.metrics import jaccard
@@ -19,6 +19,7 @@ from lrtl.settings.comparing import TRAINED_BY, changed_settings
 from lrtl.settings.layers import ROOT, layered, read_yaml
 from lrtl.settings.methods import PRETRAINED
 from lrtl.settings.resolve import resolve
+from lrtl.settings.user import read_user_config
 
 
 def call(line):

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from lrtl.clips.qualities import Options, read_user_config
+from lrtl.clips.qualities import Options
 from lrtl.commands.segment import segment_clips
+from lrtl.settings.user import read_user_config
 from tests.clips.fakes import clip_at, segmented  # noqa: F401
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run

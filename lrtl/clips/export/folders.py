@@ -192,7 +192,10 @@ def _usable_images(video: Video) -> Path | None:
 
 
 def write_alpha(request: Request, folder: Path) -> str:
-    """Write a video per shot in which everything but the objects is transparent."""
+    """Write a video per shot in which everything but the objects is transparent.
+
+    A single image also gets a PNG.
+    """
     folder.mkdir()
     for video in request.videos:
         frames = read_frames(video, video.frames)
@@ -201,9 +204,14 @@ def write_alpha(request: Request, folder: Path) -> str:
             pairs = zip(shot.masks.read(), islice(frames, len(shot.frames)), strict=True)
             pictures = (np.dstack([rgb, np.uint8(255) * (ids > 0)]) for (ids, _), rgb in pairs)
             path, times = folder / f"{shot.masks.name}.webm", video.times(shot)
+            if len(shot.frames) == 1:
+                pictures = [*pictures]
+                Image.fromarray(pictures[0]).save(path.with_suffix(".png"))
             write_video(pictures, path, _rate(video, shot), aspect, times=times)
             if times[0]:
                 print(f"{path.name} begins at {times[0]:.3f} s of its clip")
+    if all(len(video.frames) == 1 for video in request.videos):
+        return "Each cut-out is a PNG with a transparent background."
     first = request.shell(f"{request.videos[0].shots[0].masks.name}.webm")
     return f"Chrome and Firefox play it. FFmpeg needs its other decoder: -c:v libvpx-vp9 -i {first}"
 

@@ -1,0 +1,170 @@
+"""Read the user's settings for the commands that run outside the workflow."""
+
+import logging
+import os
+import re
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+from lrtl.datasets.registry import folders_of
+from lrtl.machine.cores import FETCH_MIRROR
+from lrtl.settings.layers import CONFIG, ROOT, decode_text, is_template, layered, overlay, read_yaml
+from lrtl.settings.loading import load_config, user_config
+from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.pretrained import FINE_TUNING, KEY, is_allowed
+
+Config = dict[str, Any]
+
+STREAMING_SECTIONS = ("flow", "merge", "objects")  # those that a training-free quality reads
+
+logger = logging.getLogger(__name__)
+
+
+@cache
+def shipped_config() -> Config:
+    """Load the shipped defaults; the result must not be changed."""
+    return layered(ROOT)
+
+
+def find_mirror(given: str | None = None) -> str | None:
+    """Find the mirror: the given one, that of the current folder's config, or the environment's."""
+    stated: Config = {}
+    with suppress(ValueError):  # the file may belong to another program
+        stated = {} if given else _read_if_it_has(Path.cwd() / CONFIG, "mirror")
+    if isinstance(stated.get("mirror"), str) and stated.keys() <= shipped_config().keys():
+        mirror = os.path.expanduser(stated["mirror"])
+        if "://" in mirror or Path(mirror).is_dir():
+            return mirror
+        logger.warning(f"Ignoring the mirror in {CONFIG}, because there is no folder {mirror}")
+    return given or os.environ.get(FETCH_MIRROR) or None
+
+
+def read_refusal(folder: Path) -> dict[str, bool]:
+    """Read only `KEY` from a folder's config file, for the calls that take no settings from it.
+
+    Raises:
+        ValueError: the file has the key, but not with a truth value.
+    """
+    stated = _read_if_it_has(folder / CONFIG, KEY)
+    try:
+        return {} if is_allowed(stated) else {KEY: False}
+    except ValueError:
+        raise ValueError(
+            f"{folder / CONFIG}: {KEY} is {stated[KEY]!r}; write true or false"
+        ) from None
+
+
+def bundled_run(folder: Path) -> Path:
+    """Return the run of the bundled network.
+
+    Raises:
+        ValueError: the folder's config file rules it out.
+    """
+    if read_refusal(folder):
+        raise ValueError(
+            f"{folder / CONFIG} has {KEY}: false; name a network that you trained, "
+            "or remove that line to use the bundled one"
+        )
+    return PRETRAINED
+
+
+def _read_if_it_has(path: Path, key: str) -> Config:
+    has_key = False
+    with suppress(ValueError, OSError):
+        has_key = key in decode_text(path.read_bytes()) and not is_template(path)
+    return read_yaml(path) if has_key else {}
+
+
+def read_user_config(folder: Path) -> tuple[Config, str | None]:
+    """Read the settings in which a folder's `config.yaml` differs from the defaults.
+
+    Many programs call their config file so. An invalid file is therefore ignored with a warning,
+    unless it is evidently meant for lrtl.
+
+    Returns:
+        The settings, and the reason if a file was ignored.
+
+    Raises:
+        ValueError: the file is meant for lrtl and is not valid.
+    """
+    if not (path := user_config(folder)):
+        return {}, None
+    if is_template(path):  # the current folder may hold anybody's files
+        logger.warning(f"Ignoring {path}, because reading a template would run its code")
+        return {}, f"{path} is a template"
+    try:
+        config = load_config(folder)
+    except (ValueError, OSError) as error:
+        if _is_for_lrtl(path):
+            raise
+        logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
+        return {}, str(error)
+    logger.info(f"Read settings from {path}")
+    for name, dataset in folders_of(config).items():  # training runs in another folder
+        config["datasets"][name]["folder"] = str((folder / dataset).absolute())
+    return overlay(_changes(config, load_config()), _within(read_yaml(path), FINE_TUNING)), None
+
+
+def _is_for_lrtl(path: Path) -> bool:
+    """Tell whether a config file lies in a project of lrtl, or has mostly lrtl's settings."""
+    try:
+        snakefile = path.with_name("Snakefile")
+        if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
+            return True
+        stated = read_yaml(path)
+    except ValueError:
+        stated = _keys_in(path.read_bytes())
+    except OSError:
+        return False
+    shipped = shipped_config()
+    known = [
+        isinstance(shipped.get(name), dict) and key in shipped[name]
+        for name, section in stated.items()
+        for key in (section if isinstance(section, dict) else ())
+    ]
+    return KEY in stated or (stated.keys() <= shipped.keys() and sum(known) > len(known) / 2)
+
+
+def _keys_in(data: bytes) -> dict[str, Config]:
+    """Find the sections of a config file with a syntax error, and the keys at their first level."""
+    text = re.sub(r"[^\n!-~]", " ", data.replace(b"\0", b"").decode("utf-8-sig", "replace"))
+    lines = re.findall(r"^( *)(\w+) *(?:[:=](.*)|$)", text, re.MULTILINE)
+    sections, keys, depth = {}, {}, None
+    for indent, key, rest in lines:
+        if (is_top := len(indent) <= len(lines[0][0])) and (
+            key not in _setting_names() or not sections
+        ):
+            keys = sections.setdefault(key, {})
+            keys |= dict.fromkeys(re.findall(r"(\w+) *:", rest)[:1])
+            depth = None
+        elif is_top or len(indent) <= (depth := depth or len(indent)):  # an indent may be lost
+            keys[key] = None
+    return sections
+
+
+def _setting_names() -> set[str]:
+    """List the keys inside the sections of `lrtl segment` that name no section themselves."""
+    shipped = shipped_config()
+    return {key for name in STREAMING_SECTIONS for key in shipped.get(name, ())} - shipped.keys()
+
+
+def _within(stated: Config, layer: Config) -> Config:
+    """Select the stated values that a layer has too. They count even if they repeat a default."""
+    both = {
+        key: _within(stated[key], own) if isinstance(own, dict) else stated[key]
+        for key, own in layer.items()
+        if stated.get(key) is not None
+    }
+    return {key: value for key, value in both.items() if value != {}}
+
+
+def _changes(config: Config, defaults: Config) -> Config:
+    return {
+        key: _changes(value, default)
+        if isinstance(value, dict) and isinstance(default, dict)
+        else value
+        for key, value in config.items()
+        if value != (default := defaults.get(key))
+    }
