@@ -23,8 +23,8 @@ clips: []
 
 flow:
   # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
-  # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights). imported reads
-  # your own .flo files.
+  # arflow, pwc_net (non-commercial licence), dis and dis_fast (OpenCV, no weights). imported_flow
+  # reads your own .flo files.
   estimator: raft_large
   # Sizes are height and width in pixels.
   size: [480, 854]
@@ -38,7 +38,7 @@ tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
   # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
   # multi_flow and joint_flow follow the optical flow and need no weights. long_flow also matches
-  # key frames, with DINOv2's features. imported reads the files of the authors' script.
+  # key frames, with DINOv2's features. imported_tracks reads the files of the authors' script.
   tracker: cotracker2
   size: [480, 854]
   # Points are tracked this many frames in each direction. The radius covers samples.context, one
@@ -124,6 +124,8 @@ network:
   # For dino_decoder's inference, DINOv2 encodes at least this fraction of a frame's patches, and more
   # where much moves. The features of the others follow the flow. With 1, all patches are encoded.
   encoded_fraction: 1.0
+  # In training, dino_decoder adds one Gaussian vector of this deviation to all keys of an image.
+  key_noise: 0.0
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
   # The remaining keys are for refiners. These count exemplars per object and background queries.
@@ -217,7 +219,8 @@ merge:
   # Components are compared by motion, colour or DINO features, or with the masks of a proposer:
   # `proposals`, or `gap_proposals`, which also finds slow objects. fitted_proposals uses the latter,
   # and also suits faint components.
-  # dinov2 compares stored features. attention chooses the components that DINOv2 attends to most.
+  # dinov2 compares stored keys, and dinov2_salience also how much DINOv2 attends to them.
+  # attention chooses the components that DINOv2 attends to most.
   affinity: fitted_proposals
   # Feature similarities are at least this large (released: 1.0e-6).
   affinity_floor: 1.0e-12
@@ -384,16 +387,17 @@ presets:
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: {tracker: long_flow, size: [320, 568], radius: 25, stride: 8}
-    # These tracks suit the paper's windows. Eq. 4 only gets a scale, as the flow loss does.
+    # These tracks suit the paper's windows.
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
-    losses: &scaled {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
-    network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
+    # The losses are the published ones. The ramp gets as far in 600 steps as theirs in 5000.
+    losses: {smoothness_ramp: 19200}
+    network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0}
     training: &decoding
       steps: 600
       decay_steps: 600
       optimizer: muon
       learning_rate: 1.0e-2
-      weight_decay: 0.05
+      weight_decay: 2.0
       gradient_clip: 5.0
       warmup_steps: 20
       ema_warmup: 0
@@ -447,11 +451,12 @@ presets:
     <<: *light
     flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
     merge: *any_camera
-  # `laptop` with half the steps, which are enough for a few clips.
+  # The experiment lrtl_rescaled of `laptop` with half the steps, which are enough for a few clips.
   lrtl:
     <<: *laptop
-    losses: {<<: *scaled, smoothness_ramp: 300}
-    training: {<<: *decoding, steps: 300, decay_steps: 300}
+    network: {<<: *decoder, key_noise: 0.0}
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
+    training: {<<: *decoding, steps: 300, decay_steps: 300, weight_decay: 0.05}
     merge: {<<: *chosen, affinity: gap_proposals, fixed_camera: detect}
   # Trains a U-Net with DINOv2 features on the flow of the clips.
   dino:

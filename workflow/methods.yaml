@@ -37,6 +37,15 @@ experiments:
       workers: 1
     merge: &proposed {affinity: proposals, steady: 5, outlines: appearance}
 
+  # LRTL's network is applied again, to a crop around the object.
+  lrtl_second_look: {of: lrtl, second_look: true}
+  # Each image's motion is rescaled, so that slow and fast videos count equally. GWM's flow loss makes
+  # the masks hard.
+  lrtl_rescaled:
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0}
+    presets:
+      laptop: {network: {key_noise: 0.0}, losses: {smoothness_ramp: 600}, training: {weight_decay: 0.05}}
+
   # A linear probe on DINOv2 features corrects the masks.
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}

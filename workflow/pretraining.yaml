@@ -11,8 +11,13 @@ sequences: [
   rhino, rollerblade, scooter-gray, soccerball, stroller, surf, swing, tennis, train,
 ]
 
-# The bundled weights were trained on pseudo-labels of this choice of foreground.
-presets: {laptop: {merge: {affinity: gap_proposals}}}
+# The bundled weights have the recipe of lrtl_rescaled, and pseudo-labels of this choice of foreground.
+presets:
+  laptop:
+    network: {key_noise: 0.0}
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    training: {weight_decay: 0.05}
+    merge: {affinity: gap_proposals}
 
 experiments:
   # LRTL from scratch. Its post-processed masks are the pseudo-labels of the next run.

@@ -72,7 +72,7 @@ class TrainingFree:
             MergeConfig(**options.settings["merge"]),
         )
         expected = "an estimator, because only the workflow imports flow"
-        require(flow.estimator != IMPORTED, "flow.estimator", flow.estimator, expected)
+        require(flow.estimator != IMPORTED["flow"], "flow.estimator", flow.estimator, expected)
         if OUTLINES[merge.outlines].weights:  # fail before a large download
             optional("transformers", TRANSFORMERS)
         if TRACKING[merge.tracking].weights:

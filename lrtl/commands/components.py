@@ -8,6 +8,7 @@ import lrtl
 from lrtl.datasets import layout
 from lrtl.files.whole import sha256_of, sha256_of_folder
 from lrtl.inference.runs import load_run, predict_components
+from lrtl.inference.second_look import look_again
 from lrtl.models.components import ComponentStore
 from lrtl.models.inputs import input_size
 from lrtl.models.interface import Inputs
@@ -25,6 +26,8 @@ def write_components(
     masks: Path | None = None,
     mirrored: bool = False,
     features: Path | None = None,
+    *,
+    second_look: bool = False,
 ) -> None:
     """Predict the components of a sequence, once for all ways of merging them.
 
@@ -41,6 +44,7 @@ def write_components(
         mirrored: average the predictions for each frame and its mirror image; RGB networks only.
         features: the sequence's feature store at the size of inference, which saves running the
             backbone.
+        second_look: apply the network again, to a crop around the object that it finds.
 
     Raises:
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
@@ -53,8 +57,10 @@ def write_components(
         raise ValueError(f"{weights} needs flow as input or for adaptation; pass --flow")
     if refines and masks is None:
         raise ValueError(f"{weights} refines masks; pass --masks")
-    if mirrored and (takes_flow or masks):
-        raise ValueError(f"{weights} takes flow or masks as input; omit `mirrored`")
+    if (mirrored or second_look) and (takes_flow or masks):
+        raise ValueError(
+            f"{weights} takes flow or masks as input; omit `mirrored` and `second_look`"
+        )
     if features and network.reads == ("frames",) and not mirrored:
         raise ValueError(f"{network.network} does not read features such as {features}; omit them")
     about = {
@@ -68,6 +74,7 @@ def write_components(
         "masks": sha256_of_folder(masks) if masks else None,
         "version": lrtl.__version__,
     }
+    about |= {"second_look": True} if second_look else {}
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import
 
@@ -77,5 +84,7 @@ def write_components(
     inputs = Inputs(frames, flow, gap, masks, features, adapt, mirrored)
     predicted = predict_components(model, network, inputs, todo)
     for frame, components in zip(todo, predicted, strict=True):
+        if second_look:
+            components = look_again(model, network, frames.frame(frame), components)
         store.write(frame, components.numpy())
     store.finish()

@@ -26,6 +26,7 @@ from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.postprocess.window import spread_over
+from lrtl.settings.methods import DINOV2_AFFINITIES
 
 SCORES = ["J_as_paper", "J_oracle"]
 MAX_EXAMPLES = 4  # sequences whose middle frame is drawn
@@ -40,7 +41,7 @@ def score_snapshots(
     out: Path,
     plot: Path,
     *,
-    affinity: Literal["dino_vits8", "dino_vitb8", "dinov2", "colour"],
+    affinity: Literal["dino_vits8", "dino_vitb8", "dinov2", "dinov2_salience", "colour"],
     affinity_floor: Annotated[float, Field(gt=0, lt=1)],
     affinity_weights: Path | None = None,
     backbone_weights: Path | None = None,
@@ -66,7 +67,7 @@ def score_snapshots(
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
     """
-    if (features or affinity == "dinov2") and len(features or ()) != len(sequences):
+    if (features or affinity in DINOV2_AFFINITIES) and len(features or ()) != len(sequences):
         raise ValueError(f"pass --features with a store for each of the {len(sequences)} sequences")
     snapshots, rows, examples = SnapshotModels(weights, backbone_weights), [], []
     if not snapshots.models:
@@ -90,14 +91,14 @@ def score_snapshots(
 
 
 def _comparison(affinity: str, floor: float, weights: Path | None, resize: str) -> Compare:
-    encode = None if affinity == "dinov2" else features_of(affinity, weights)
+    encode = None if affinity in DINOV2_AFFINITIES else features_of(affinity, weights)
 
     def compare(
         masks: Tensor, video: Sequence, frame: int, store: FeatureStore | None
     ) -> tuple[Tensor, ...]:
         if encode is None:
             assert store is not None
-            return compare_stored(masks, [frame], store, floor)
+            return compare_stored(masks, [frame], store, affinity, floor)
         image = network_input([video.frame(frame)], (masks.shape[2], masks.shape[3]), resize)
         return compare_looks(masks, [image], encode, floor)
 

@@ -10,7 +10,7 @@ from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
-from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity
+from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity, with_salience
 from lrtl.masks.fitted import MAX_FRAMES, STRIDE, fit_foreground
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
 from lrtl.masks.static_regions import drop_static_regions, is_still_scene
@@ -184,16 +184,19 @@ def by_stored_features(
     if config.features is None:
         raise ValueError("merging by dinov2 needs the feature store; pass --features")
     store = FeatureStore.open(config.features)
-    return lambda masks, frames: compare_stored(masks, frames, store, config.affinity_floor)
+    return lambda masks, frames: compare_stored(
+        masks, frames, store, config.affinity, config.affinity_floor
+    )
 
 
 def compare_stored(
-    masks: Tensor, frames: Iterable[int], store: FeatureStore, floor: float
+    masks: Tensor, frames: Iterable[int], store: FeatureStore, affinity: str, floor: float
 ) -> tuple[Tensor, ...]:
     """Compute the affinity (F, K, K) of masks (F, K, h, w) by stored features, and `extents`."""
     affinities = []
     for soft, t in zip(masks.split(1), frames, strict=True):
-        keys = torch.tensor(store.read(t, "keys")[0])[None].float()
+        keys, attention = (torch.tensor(x)[None] for x in store.read(t, "keys", "attention"))
+        keys = with_salience(keys, attention) if affinity == "dinov2_salience" else keys.float()
         per_patch = F.interpolate(soft, keys.shape[-2:], mode="area")
         affinities.append(appearance_affinity(per_patch, keys, floor))
     return torch.cat(affinities), *extents(masks)

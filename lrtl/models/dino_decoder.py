@@ -28,6 +28,7 @@ class DinoDecoder(nn.Module):
         self.key_head = _perceptron(self.features.channels, 4 * config.width, config.components)
         self.embed = _perceptron(3 * 2 * 2, config.width, GUIDE_CHANNELS)
         self.log_locality = nn.Parameter(torch.zeros(()))
+        self.key_noise = config.key_noise
 
     def forward(self, frames: Tensor, keys: Tensor | None = None) -> Tensor:
         """Predict logits (B, K, 4h, 4w) from frames, or from their stored features.
@@ -39,7 +40,10 @@ class DinoDecoder(nn.Module):
         if keys is None:
             frames, _, keys, _ = self.features(frames)
         guide = self.embed(F.pixel_unshuffle(frames / 64 - 2, 2))
-        logits = self.key_head(INT8_STEP * keys.to(guide.dtype))
+        keys = INT8_STEP * keys.to(guide.dtype)
+        if self.training and self.key_noise:  # hides the mean key, which tells videos apart
+            keys = keys + self.key_noise * torch.randn_like(keys[..., :1, :1])
+        logits = self.key_head(keys)
         with autocast(logits.device, "float32"):
             return bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
 

@@ -38,14 +38,14 @@ def estimate_flow(
         part: INDEX/COUNT, to process only one of COUNT parts of the frames. The store then stays
             incomplete until a final call without this option.
         threads: the number of CPU cores to use.
-        folder: for the estimator `imported`, the folder that holds Flows_gap1 and the like.
+        folder: for the estimator `imported_flow`, the folder that holds Flows_gap1 and the like.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
     """
     frames, share = Sequence.open(sequence), Part.parse(part)
-    if config.estimator == IMPORTED:
-        return ESTIMATORS[IMPORTED](frames, folder, out, config, share)
+    if config.estimator == IMPORTED["flow"]:
+        return ESTIMATORS[config.estimator](frames, folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
     with open_workers(config, threads) as workers:
         made_by = {

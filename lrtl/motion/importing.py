@@ -22,7 +22,6 @@ from lrtl.motion.formats import AGAIN, TrackFile, flo_size, read_flo, read_track
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.windows import reflected_window
-from lrtl.settings.methods import IMPORTED
 from lrtl.settings.stages import FlowConfig, TracksConfig
 
 NO_FOLDER = "imported motion needs its dataset's folder; pass --folder"
@@ -46,7 +45,10 @@ def import_flow(
         folder = flow_folder(root, video.name, gap)
         for frame in range(max(-gap, 0), count - max(gap, 0)):
             files[index, frame] = folder / f"{video.frames[frame]}.flo"
-    about = _describe(video, files.values()) | {"estimator": IMPORTED, "gaps": [*config.gaps]}
+    about = _describe(video, files.values()) | {
+        "estimator": config.estimator,
+        "gaps": [*config.gaps],
+    }
     _check_sizes({path: flo_size(path) for path in files.values()}, video, config.size)
     store = FlowStore.build(out, count, (height, width), about | {"updates": config.updates})
     todo = [unit for unit in files if unit[1] in part.of(count) and not store.is_done(*unit)]
@@ -71,7 +73,7 @@ def import_tracks(
         raise ValueError(NO_FOLDER)
     folder, count, radius = tracks_folder(root), len(video.frames), config.radius
     files = [folder / f"{video.name}-{name}.pt" for name in video.frames]
-    about = _describe(video, files) | {"tracker": IMPORTED, "radius": radius}
+    about = _describe(video, files) | {"tracker": config.tracker, "radius": radius}
     sizes, points = {}, 0
     for frame, path in enumerate(files):
         stored = read_track_file(path)

@@ -34,10 +34,12 @@ def track_sequence(
         part: INDEX/COUNT, to process only one of COUNT parts of the query frames. The store then
             stays incomplete until a final call without this option. Shared tracks depend on each
             other, so the first part computes all of them.
-        folder: for the tracker `imported`, the folder that holds Tracks.
+        folder: for the tracker `imported_tracks`, the folder that holds Tracks.
     """
-    if config.tracker == IMPORTED:
-        return TRACKERS[IMPORTED](Sequence.open(source), folder, out, config, Part.parse(part))
+    if config.tracker == IMPORTED["tracks"]:
+        return TRACKERS[config.tracker](
+            Sequence.open(source), folder, out, config, Part.parse(part)
+        )
     tracker, share = TRACKERS[config.tracker](source, config), Part.parse(part)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]

@@ -58,6 +58,8 @@ def unread_settings(run: Record) -> tuple[str, ...]:
     unread = ["encoded_fraction", *(() if weighted - {*OF_FLOW, "target_weight"} else OF_TRACKS)]
     if canonical((run.get("training") or {}).get("ema_every")) == ("0",):
         unread.append("ema_cap")
+    if canonical((run.get("network") or {}).get("network")) != ("dino_decoder",):
+        unread.append("key_noise")
     return tuple(unread)
 
 

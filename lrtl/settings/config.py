@@ -94,7 +94,7 @@ class Dataset(Sections):
     folder: str | None = None
     """The folder of a dataset of your own, with videos or `JPEGImages/`, and any `Annotations/`."""
     motion: str | None = None
-    """The folder with `Flows_gapN/` and `Tracks/` for `imported` motion; by default `folder`."""
+    """The folder with `Flows_gapN/` and `Tracks/` for imported motion; by default `folder`."""
 
 
 class AtPreset(Learnt):
@@ -122,6 +122,8 @@ class Experiment(Learnt):
     """The seeds of `targets` whose masks are averaged; by default only the first seed."""
     mirrored: bool = False
     """Whether components are the mean of those of a frame and of its mirror image."""
+    second_look: bool = False
+    """Whether the network is applied again, to a crop that its own components give."""
     start: str | None = None
     """The experiment whose weights initialise its network."""
     refines: str | None = None

@@ -20,19 +20,20 @@ class Imported:
 
     def __init__(self, paths: Paths, kind: str) -> None:
         self.paths, self.kind, self.key = paths, kind, METHODS[kind][0]
+        self.method = IMPORTED[kind]
         self.mentioned: set[str] = set()  # datasets
 
     def files(self, job: Any) -> list[str]:
         """Input: the folders of a sequence's flow, or its track files, if the job imports them."""
         settings, root = self.paths.settings(job)[self.kind], self._root(job.dataset)
-        if settings[self.key] != IMPORTED:
+        if settings[self.key] != self.method:
             if root and job.dataset not in self.mentioned:
                 self._mention_unused(job.dataset, root)
             return []
         if not (root and root.is_dir()):
             problem = f"{root} is not a folder" if root else "no folder is named"
             remedy = f"set `datasets: {{{job.dataset}: {{motion: FOLDER}}}}`"
-            raise LayoutError(f"{self.kind}.{self.key} is {IMPORTED}, but {problem}; {remedy}")
+            raise LayoutError(f"{self.kind}.{self.key} is {self.method}, but {problem}; {remedy}")
         if self.kind == "flow":
             return [str(flow_folder(root, job.sequence, gap)) for gap in settings["gaps"]]
         sequences = self.paths.datasets[job.dataset].SEQUENCES
@@ -40,7 +41,7 @@ class Imported:
 
     def folder(self, job: Any) -> str:
         """Params: the flag of the dataset's folder, if the job imports from it."""
-        is_imported = self.paths.settings(job)[self.kind][self.key] == IMPORTED
+        is_imported = self.paths.settings(job)[self.kind][self.key] == self.method
         return flag("folder", str(self._root(job.dataset))) if is_imported else ""
 
     def _root(self, dataset: str) -> Path | None:
@@ -52,11 +53,11 @@ class Imported:
         self.mentioned.add(dataset)
         config = self.paths.config
         rows = [None, *config["tables"].get(dataset, [])]
-        if any(stores_of(config, dataset, row)[self.kind] == IMPORTED for row in rows):
+        if any(stores_of(config, dataset, row)[self.kind] == self.method for row in rows):
             return
         if folders := motion_folders(root, self.kind):
             logger.warning(
                 f"Not used: {', '.join(map(str, folders))}. To import your {self.kind}, set "
-                f"`{self.kind}: {{{self.key}: {IMPORTED}}}` under datasets.{dataset}; "
+                f"`{self.kind}: {{{self.key}: {self.method}}}` under datasets.{dataset}; "
                 "docs/reproduce.md describes the formats."
             )

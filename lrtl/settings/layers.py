@@ -125,8 +125,8 @@ def layered(
     layers = [(str(path), read_yaml(path)) for path in files]
     layers.append(("--config", overlay({}, overrides or {})))
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
-    if preset == "laptop" and config.get("paper_merge"):  # its DINOv2 features are stored anyway
-        config = overlay(config, {"paper_merge": {"affinity": "dinov2"}})
+    for path in (root / "workflow/presets").glob("*.yaml"):
+        config = overlay(config, read_yaml(path)) if path.stem == preset else config
     for source, stated in layers:
         layer, old_keys = migrate(stated, preset)
         if old_keys:

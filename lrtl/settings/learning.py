@@ -3,8 +3,8 @@
 from typing import Any
 
 from lrtl.settings.flags import to_flags
-from lrtl.settings.methods import AFFINITIES, PAPER_AFFINITIES
-from lrtl.settings.resolve import run_seeds
+from lrtl.settings.methods import AFFINITIES, DINOV2_AFFINITIES, PAPER_AFFINITIES
+from lrtl.settings.resolve import run_of, run_seeds
 from lrtl.settings.tables import Tables
 from lrtl.settings.types import require
 
@@ -23,7 +23,8 @@ class LearningCurves:
             return []
         return [
             f"results/learning/{job.dataset}/{name}/seed{seed}.csv"
-            for name in self.tables.rows_of_table4(job)
+            for name in self.tables.rows_under_protocol(job)
+            if run_of(self.config, job.dataset, name) == (job.dataset, name)
             for seed in run_seeds(self.config, job.dataset)
         ]
 
@@ -31,7 +32,9 @@ class LearningCurves:
         """Inputs: the weights or the stored features that the network and the cut read."""
         affinity = self._cut(job)["affinity"]
         weights = AFFINITIES[affinity].weights
-        name = self.paths.features_name(job, learnt=False, is_compared=affinity == "dinov2")
+        name = self.paths.features_name(
+            job, learnt=False, is_compared=affinity in DINOV2_AFFINITIES
+        )
         stores = f"results/features/{{dataset}}/{{sequence}}/{name}.zarr"
         return {
             "affinity_weights": [f"resources/weights/{weights}"] if weights else [],

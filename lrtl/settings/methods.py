@@ -60,7 +60,8 @@ class Network(NamedTuple):
         return bool(self.task or {"flow", "masks"} & {*self.reads})
 
 
-IMPORTED = "imported"  # the estimator and the tracker that fill a store from a user's files
+# These two fill a whole store from a user's files; see lrtl/motion/importing.py.
+IMPORTED = {"flow": "imported_flow", "tracks": "imported_tracks"}
 _PYRAMIDS = "lrtl.motion.estimators.pyramids:PyramidFlow"
 
 # Called with FlowConfig; see the classes of lrtl/motion/estimators.
@@ -70,9 +71,9 @@ ESTIMATORS = {
     "raft_refined": Method("lrtl.motion.estimators.refined:RefinedFlow", "raft-small.pth"),
     "arflow": Method(_PYRAMIDS, "arflow_sintel_pwclite_ar.tar"),
     "pwc_net": Method(_PYRAMIDS, "pwc_net.pth.tar"),
+    "imported_flow": Method("lrtl.motion.importing:import_flow"),
     "dis_fast": Method("lrtl.motion.estimators.dis:DisFlow"),
     "dis": Method("lrtl.motion.estimators.dis:DisFlow"),
-    IMPORTED: Method("lrtl.motion.importing:import_flow"),
 }
 
 _COTRACKER, _TAPIR = (
@@ -88,7 +89,7 @@ TRACKERS = {
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
-    IMPORTED: Method("lrtl.motion.importing:import_tracks"),
+    "imported_tracks": Method("lrtl.motion.importing:import_tracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
     "cotracker3_online": Method(_COTRACKER, "scaled_online.pth", "cotracker"),
@@ -209,6 +210,7 @@ AFFINITIES = {
     "dino_vits8": Method(_FEATURES, "dino_deitsmall8_pretrain.pth"),
     "dino_vitb8": Method(_FEATURES, "dino_vitbase8_pretrain.pth"),
     "dinov2": Method("lrtl.masks.foreground:by_stored_features"),
+    "dinov2_salience": Method("lrtl.masks.foreground:by_stored_features"),
     "colour": Method(_FEATURES),
 }
 # The affinities that read a proposer's components, and the experiment that predicts those.
@@ -217,8 +219,9 @@ PROPOSERS = {
     "gap_proposals": "gap_proposals",
     "fitted_proposals": "gap_proposals",
 }
-ON_STORED_FEATURES = ("dinov2", "fitted_proposals")  # affinities that read them for any network
-PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", "dinov2")  # the papers' features, and a substitute
+DINOV2_AFFINITIES = ("dinov2", "dinov2_salience")  # our substitutes for the papers' features
+ON_STORED_FEATURES = (*DINOV2_AFFINITIES, "fitted_proposals")  # they read them for any network
+PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", *DINOV2_AFFINITIES)
 
 # Refinement steps, built from a MergeConfig; see lrtl/postprocess/probe.py.
 REFINEMENTS = {

@@ -3,7 +3,7 @@
 from typing import Any
 
 from lrtl.settings.methods import network_entry
-from lrtl.settings.resolve import resolve
+from lrtl.settings.resolve import components_of, resolve
 from lrtl.settings.stages import LossConfig, MergeConfig
 
 PAPERS, MODIFIED, OURS = "papers' losses", "papers' losses (modified)", "our addition"
@@ -20,6 +20,8 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
     losses, merge = LossConfig(**settings["losses"]), MergeConfig(**settings["merge"])
     is_proposer = "flow" in network.reads and not network.per_object
     if is_proposer or merge.proposed or {merge.refinement, merge.tracking} != {"none"}:
+        return OURS
+    if config["experiments"][components_of(config, dataset, experiment)].get("second_look"):
         return OURS
     if network.per_object:
         return MODIFIED if "features" in network.reads else PAPERS

@@ -293,6 +293,11 @@ class Paths:
         stated = self.config["experiments"][wildcards.experiment]
         return "--mirrored" if stated.get("mirrored") else ""
 
+    def second_look(self, wildcards: Any) -> str:
+        """Params: whether a network is also applied to a crop of each frame."""
+        stated = self.config["experiments"][wildcards.experiment]
+        return "--second-look" if stated.get("second_look") else ""
+
     def gap(self, wildcards: Any) -> str:
         """Params: of which gap flow is looked at, the smallest that a data set is trained on."""
         return flag("gap", min(self.settings(wildcards)["samples"]["quad_gaps"]))

@@ -24,7 +24,8 @@ METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
 # These train networks of their own, which the decoder's losses and optimiser were not tuned for.
 WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
 AS_PAPER = "_as_paper"
-OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored")  # keys that change them
+# The keys of an experiment that give it components of its own.
+OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_look")
 
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
 

@@ -208,6 +208,8 @@ class NetworkConfig:
     Below 1, the features of the other patches follow the flow from the previous frame. Training,
     and frames of fewer than 256 patches, always have exact features.
     """
+    key_noise: NonNegativeFloat = 0.0
+    """Deviation of a random vector that `dino_decoder` adds to all keys of a training image."""
 
     def __post_init__(self) -> None:
         multiple = network_entry(self.network).multiple

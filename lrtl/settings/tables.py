@@ -5,7 +5,14 @@ from typing import Any
 from snakemake.io import expand
 
 from lrtl.settings.labels import row_labels, with_paper_merging
-from lrtl.settings.methods import AFFINITIES, PAPER_AFFINITIES, RIGID, SYNTHETIC, network_entry
+from lrtl.settings.methods import (
+    AFFINITIES,
+    DINOV2_AFFINITIES,
+    PAPER_AFFINITIES,
+    RIGID,
+    SYNTHETIC,
+    network_entry,
+)
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
@@ -48,15 +55,15 @@ class Tables:
         return [as_paper(self.config, experiment) for experiment in rows]
 
     def table4_as_paper(self, pattern: str) -> PerJob:
-        """Build an input function for `rows_of_table4`, with the paper's merging."""
+        """Build an input function for `rows_under_protocol`, with the paper's merging."""
         return lambda job: expand(
             pattern,
             dataset=job.dataset,
-            experiment=[as_paper(self.config, name) for name in self.rows_of_table4(job)],
+            experiment=[as_paper(self.config, name) for name in self.rows_under_protocol(job)],
             seed=run_seeds(self.config, job.dataset),
         )
 
-    def rows_of_table4(self, job: Any) -> list[str]:
+    def rows_under_protocol(self, job: Any) -> list[str]:
         """List the rows of a main table that are also scored under the paper's protocol.
 
         A row is left out if that needs another kind of backbone than its network has.
@@ -65,15 +72,16 @@ class Tables:
         def has_features(name: str) -> bool:
             settings = resolve(self.config, "davis", name)
             network = network_entry(settings["network"]["network"])
-            if (affinity := settings["merge"]["affinity"]) == "dinov2":
+            if (affinity := settings["merge"]["affinity"]) in DINOV2_AFFINITIES:
                 return "features" in network.reads
             dino = {AFFINITIES[one].weights for one in PAPER_AFFINITIES} - {None}
             return affinity in PAPER_AFFINITIES and network.weights in dino
 
-        table = self.config["paper_tables"].get("lrtl_table4")
-        if not table or job.dataset != "davis":
+        if job.dataset != "davis":
             return []
-        rows = [name for name in self.order(job) if name in table["rows"].values()]
+        tables = filter(None, map(self.config["paper_tables"].get, ("lrtl_table4", "additions")))
+        scored = {name for table in tables for name in table["rows"].values()}
+        rows = [name for name in self.order(job) if name in scored]
         merged = {name: as_paper(self.config, name) for name in rows}
         return [name for name in rows if merged[name] != name and has_features(merged[name])]
 

@@ -152,6 +152,8 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
         parts.append((command.number("adapt"), costs["adapt", "any", device]))
+    if "second_look" in command.flags:
+        parts.append((work, costs.get(("components", "second_look", device), main)))
     for step in map(command.value, ("refinement", "outlines", "tracking")):  # on top of merging
         if cost := costs.get(("merge", step, device)) or costs.get(("merge", step, "CPU")):
             parts.append((work, cost))

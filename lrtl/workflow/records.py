@@ -101,7 +101,7 @@ def ignored_flags(command: Command) -> list[str]:
     ignored = ["coverage"] if command.value("queries") == "every_frame" else []
     if command.verb == "flow" and "weights" not in command.flags:
         ignored += ["updates", "precision", "folder"]
-    elif command.value("tracker") == IMPORTED:  # only the radius and the files count
+    elif command.value("tracker") == IMPORTED["tracks"]:  # only the radius and the files count
         ignored += [name for name in command.flags if name not in ("tracker", "radius")]
     elif command.value("tracker") in FOLLOW_FLOW:
         ignored += ["size", "auxiliary", "points_per_call", "precision"]
@@ -110,7 +110,9 @@ def ignored_flags(command: Command) -> list[str]:
     elif command.verb in TRAINING:
         weights = [name for name in command.flags if name.endswith("_weight")]
         losses = {name: canonical(command.flags[name]) != ("0",) for name in weights}
-        ignored += unread_settings({"losses": losses, "training": command.flags})
+        ignored += unread_settings(
+            {"losses": losses, "training": command.flags, "network": command.flags}
+        )
     return ignored
 
 

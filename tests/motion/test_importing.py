@@ -23,8 +23,8 @@ from tests.small import LOSSES, NETWORK, SAMPLES
 pytestmark = pytest.mark.long
 
 SIZE, RADIUS = (90, 160), 7
-FLOW = FlowConfig("imported", SIZE, (-1, 1), 1, "float32")
-TRACKS = tracks_config(RADIUS, 4, tracker="imported")
+FLOW = FlowConfig("imported_flow", SIZE, (-1, 1), 1, "float32")
+TRACKS = tracks_config(RADIUS, 4, tracker="imported_tracks")
 FLO, PT = "Flows_gap-1/1080p/comet/00003.flo", f"Tracks/{AUTHORS_TRACKS}/comet-00003.pt"
 
 
@@ -141,8 +141,8 @@ def test_the_workflow_mentions_imports_and_follows_the_files(checkout, comet, ro
     mine, metrics = {"folder": str(root)}, "results/runs/mine/lrtl/seed0/metrics.csv"
     assert "Flows_gap-1" in (said := call("-n")) and "Tracks" in said
     mine |= {
-        "flow": {"estimator": "imported", "size": [*SIZE]},
-        "tracks": {"tracker": "imported", "radius": RADIUS},
+        "flow": {"estimator": "imported_flow", "size": [*SIZE]},
+        "tracks": {"tracker": "imported_tracks", "radius": RADIUS},
         "samples": {"context": 6, "track_filter": 3, "track_least": 16},
         "objects": {"gap": 4},
         "training": {"steps": 1},

@@ -79,7 +79,7 @@ def test_the_demo_is_the_same_at_any_preset(config):
 def test_an_experiment_merged_otherwise_is_the_same_but_for_that(config):
     usual, other = (resolve(config, "davis", name) for name in ("lrtl", "lrtl_published"))
     assert usual.pop("merge")["decision"] == "video"
-    merge = {"affinity": "dino_vits8", "grouping": "normalised_cut", "decision": "frame"}
+    merge = {"affinity": "dino_vitb8", "grouping": "normalised_cut", "decision": "frame"}
     assert other.pop("merge").items() >= merge.items()
     assert usual == other
     assert run_of(config, "davis", "lrtl_published") == ("davis", "lrtl")

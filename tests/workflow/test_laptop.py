@@ -62,7 +62,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     annotation = data / "Annotations" / next(iter(SIZES)) / "3.png"
     write_mask(annotation, comet.mask(3))
     scores = table()
-    assert scores["origin"].to_dict() == {"proposals": OURS, "lrtl": MODIFIED}
+    assert scores["origin"].to_dict() == {"proposals": OURS, "lrtl": PAPERS}
     assert scores.loc["proposals", "J"] > 80
     cv2.imwrite(annotation, 1 - comet.mask(3))  # in place, so its folder keeps its date
     assert table().loc["proposals", "J"] < 5
@@ -122,13 +122,14 @@ def test_only_a_network_with_stored_features_is_merged_by_attention():
         check_run(config | {"experiments": config["experiments"] | wrong}, "davis", "wrong")
 
 
-@pytest.mark.parametrize(("preset", "trained"), [("paper", PAPERS), ("laptop", MODIFIED)])
-def test_the_table_marks_our_additions(preset, trained):
+@pytest.mark.parametrize("preset", ["paper", "laptop"])
+def test_the_table_marks_our_additions(preset):
     config = read_config(preset=preset)
-    for name in (*config["tables"]["davis"], "taught"):
+    for name in (*config["tables"]["davis"], "taught", "lrtl_second_look"):
         of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
-        assert origin(config, "davis", name) == (trained if of_paper else OURS)
+        assert origin(config, "davis", name) == (PAPERS if of_paper else OURS)
     assert origin(config, "davis", "kmeans_4") == BASELINE
+    assert origin(config, "davis", "lrtl_rescaled") == MODIFIED
 
 
 @pytest.mark.parametrize("row", ["flow_only", "tracks_only", "flow_and_tracks", "lrtl"])
@@ -137,6 +138,13 @@ def test_the_recipe_on_stored_features_is_that_of_the_preset_paper(row):
     name = f"maskformer_dinov2_{row}".removesuffix("_lrtl")
     recipe = resolve(read_config(preset="laptop"), "davis", name)
     assert recipe["losses"] == paper["losses"]
+    laptop = resolve(read_config(preset="laptop"), "davis", row)
+    ramp = (
+        paper["losses"]["smoothness_ramp"]
+        * laptop["training"]["steps"]
+        / paper["training"]["steps"]
+    )
+    assert laptop["losses"] == paper["losses"] | {"smoothness_ramp": ramp}
     assert recipe["training"] == paper["training"] | {"workers": 0}
 
 

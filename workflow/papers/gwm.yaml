@@ -84,7 +84,7 @@ experiments:
       short: *colours
       laptop:
         network: {network: kmeans_dinov2, input_size: [160, 288]}
-        merge: {affinity: dinov2}
+        merge: {affinity: dinov2_salience}
   kmeans_2: {<<: *clusters, network: {network: kmeans_dino, components: 2, input_size: [128, 224]}}
   spectral_2:
     <<: *clusters
@@ -93,7 +93,7 @@ experiments:
       cpu: &graph {network: {network: spectral_colour}, merge: {affinity: colour}}
       fast: *graph
       short: *graph
-      laptop: {network: {network: spectral_dinov2, input_size: [160, 288]}, merge: {affinity: dinov2}}
+      laptop: {network: {network: spectral_dinov2, input_size: [160, 288]}, merge: {affinity: dinov2_salience}}
 
 paper_tables:
   gwm_table1:

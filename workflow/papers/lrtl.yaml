@@ -83,7 +83,7 @@ experiments:
     training: *maskformer
 
 # Every row of a paper's table is also scored with the paper's merging, and without post-processing.
-# At the preset laptop, the affinity is dinov2 unless your own config states one.
+# presets/laptop.yaml has another affinity.
 # null skips that score, and needs no DINO weights.
 paper_merge:
   # These two are as in the authors' evaluation. GWM's text has dino_vitb8 and 1.0e-12.

@@ -35,6 +35,7 @@ rule components:
         gap=paths.gap,
         adapt=paths.adapt,
         mirrored=paths.mirrored,
+        second_look=paths.second_look,
     shell:
         r"""
         lrtl components \
@@ -46,6 +47,7 @@ rule components:
             {params.gap} \
             {params.adapt} \
             {params.mirrored} \
+            {params.second_look} \
             {params.device} \
             2>&1 | tee {log:q}
         """
