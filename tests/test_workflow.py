@@ -276,13 +276,13 @@ def test_sequences_of_one_dataset_come_from_two_archives(checkout):
 
 
 def best_union(project, experiment):
-    """Try every union of components in each frame of the demo that counts."""
+    """Try every sum of soft masks in each frame of the demo that counts."""
     video = Sequence.open(project / "results/datasets/demo/comet")
     store = ComponentStore.open(project / f"results/components/demo/{experiment}/seed0/comet.zarr")
     best = []
     for t in range(1, len(video.frames) - 1):
         soft, truth = store.enlarged(video.frames[t], video.size), video.mask(t) > 0
-        unions = np.array([*product((False, True), repeat=len(soft))])[:, soft.argmax(0)]
+        unions = np.tensordot([*product((0, 1), repeat=len(soft))], soft, 1) > 0.5
         best.append(np.max((unions & truth).sum((1, 2)) / (unions | truth).sum((1, 2))))
     return 100 * np.mean(best)
 

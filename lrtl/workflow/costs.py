@@ -3,7 +3,8 @@
 `costs.csv` has the cost of one unit of work per subcommand, method and device, with its source. Its
 FLOPs and GPU memory are traced on meta tensors by `python -m bench.device.costs`. The method
 `start` is the time until a job begins its work, `update` is that of one of RAFT's updates, and
-`tracks` is that of the losses on tracks. `calibration.py` adapts CPU times to a processor.
+`tracks` is that of the losses on tracks. `second_look` is added to that of components.
+`calibration.py` adapts CPU times to a processor.
 """
 
 import csv

@@ -24,6 +24,7 @@ STEMS = [f"{t:05d}" for t in range(LENGTH)]
 TABLES = {
     "scores/test/lrtl/seed0.csv": {"sequence": "grass", "frame": "00000", "J": 0.5},
     "runs/test/lrtl/seed0/metrics.csv": {"step": 0, "loss": 1.0, "rate": 1.0, "gradient_norm": 1.0},
+    "learning/test/lrtl/seed0.csv": {"step": 50, "J_as_paper": 50.0, "J_oracle": 60.0},
     "test_sequences.csv": {
         **{"experiment": "lrtl", "sequence": "grass", "network": "unet", "source": "measured"},
         **{"J": 50.0, "J_std": None, "J_gt_choice": 50.0, "J_oracle": 60.0},

@@ -28,6 +28,7 @@ COLUMNS = [
     "F",
     "benchmark",
     "released",
+    "J_soft_union",
 ]
 
 

@@ -71,7 +71,6 @@ def test_a_run_is_trained_on_and_segments_what_its_settings_say(comet, motions, 
 
     model.to = lambda device: model
     Image.fromarray(comet.frame(7)).save(tmp_path / "a.png")
-    shares = np.array([1.0, 0.0, 0.0], np.float32)
     (masks := tmp_path / "masks").mkdir()
-    list(segment_frames(model, tmp_path / "a.png", RELEASED, shares, masks))
+    list(segment_frames(model, tmp_path / "a.png", RELEASED, lambda soft: soft[:, 0], masks))
     torch.testing.assert_close(seen[0], network_input([comet.frame(7)], (48, 80), "released"))

@@ -257,6 +257,7 @@ def test_costs_are_of_what_there_is():
         "any",
         "start",
         "update",
+        "second_look",
         "tracks",
     }
     assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())
