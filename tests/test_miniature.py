@@ -80,8 +80,11 @@ def assert_whole_table(folder):
     scores = table.set_index("experiment")["J"]
     averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
     assert scores["proposals"] > 90 and scores[averaged] > 50, scores
-    trained = table.set_index("experiment").loc["lrtl"]  # its only snapshot is its last weights
-    assert trained["J_as_paper_gt_checkpoint"] == pytest.approx(trained["J_as_paper"], abs=0.5)
+    # The only snapshot is the last one. Its masks are so uniform that rounding decides their cut.
+    trained = table.set_index("experiment").loc["lrtl"]
+    (curve,) = pd.read_csv(folder / "results/learning/davis/lrtl/seed0.csv").itertuples()
+    assert trained["J_as_paper_gt_checkpoint"] == pytest.approx(curve.J_as_paper, abs=0.01)
+    assert trained["J_oracle_released"] == pytest.approx(curve.J_oracle, abs=0.5)
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
     tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0

@@ -41,7 +41,7 @@ def exported(comet, motions, tmp_path_factory):
         positions, visibility, window, _ = motion.tracks.read(t)
         frames, rows = np.unique(window, return_index=True)
         stored = {
-            "tracks": torch.tensor(positions[rows]).mT.unflatten(1, (-1, 20)).half(),
+            "tracks": torch.tensor(positions[rows]).mT.unflatten(1, (-1, 20)),
             "vis": torch.tensor(visibility[rows]).unflatten(1, (-1, 20)),
             **{"seq": "comet", "fid": int(t - frames[0]), "offset": (t % 8, t // 8 % 8)},
             **{"height": SIZE[0], "width": SIZE[1]},
@@ -68,12 +68,15 @@ def test_imported_motion_gives_the_losses_of_its_origin(comet, motions, exported
             loss_terms(masks, {k: torch.tensor(v) for k, v in batch.items()}, LOSSES)
             for batch in batches
         )
-        assert own["flow"] == other["flow"]
-        assert other["smoothness"].item() == pytest.approx(own["smoothness"].item(), rel=0.01)
-        assert other["trajectory"].item() == pytest.approx(own["trajectory"].item(), rel=0.05)
-    for t in (0, 3, 20, len(comet.frames) - 1):
-        for own, other in zip(motions[0].tracks.read(t), imported.tracks.read(t), strict=True):
-            np.testing.assert_allclose(other, own, atol=1 / 16)
+        assert own == other and min(own.values()) > 0
+
+
+def test_tracks_in_half_precision_keep_their_places(comet, motions, root, tmp_path):
+    changing("tracks", torch.Tensor.half)(root / PT)
+    track_sequence(comet.folder, tmp_path / "tracks.zarr", TRACKS, folder=root)
+    imported = TrackStore.open(tmp_path / "tracks.zarr").read(3)
+    for own, other in zip(motions[0].tracks.read(3), imported, strict=True):
+        np.testing.assert_allclose(other, own, atol=1 / 16)
 
 
 class Code:
