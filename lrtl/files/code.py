@@ -19,6 +19,8 @@ UNWATCHED = tuple(
 )
 # It lists all datasets, of which a job uses one. Only its functions count, and no import.
 REGISTRY = "lrtl/datasets/registry.py"
+# Current code imports it only for options of earlier releases. A job that has one names the module.
+RETIRED = "lrtl.retired."
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 Code = Mapping[str, Any]  # "version" of lrtl, and "files" with the digest of each
@@ -42,7 +44,7 @@ def code_of(modules: Iterable[str]) -> dict[str, Any]:
             continue
         stamp = stamp_of([str(ROOT / name)])
         files[name], imported = remembered(f"code {name}", stamp, lambda n=name: _read(ROOT / n))
-        waiting += imported
+        waiting += [one for one in imported if RETIRED in module or RETIRED not in one]
     return {"version": lrtl.__version__, "files": dict(sorted(files.items()))}
 
 

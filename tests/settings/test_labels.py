@@ -49,7 +49,7 @@ def test_the_papers_merging_has_no_post_processing_at_any_preset():
         merge = MergeConfig(**resolve(config, "davis", name)["merge"])
         affinity = "dinov2_salience" if preset == "laptop" else "dino_vits8"
         steps = "none", "components", 0, 0.0, 0.0
-        assert merge == MergeConfig(affinity, 1e-12, "normalised_cut", "frame", *steps)
+        assert merge == MergeConfig(affinity, 1e-6, "normalised_cut", "frame", *steps)
 
 
 def test_a_stated_affinity_is_kept_at_laptop():
