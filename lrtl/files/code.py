@@ -19,7 +19,7 @@ UNWATCHED = tuple(
 )
 # It lists all datasets, of which a job uses one. Only its functions count, and no import.
 REGISTRY = "lrtl/datasets/registry.py"
-# Current code imports it only for options of earlier releases. A job that has one names the module.
+# Functions import it only for options of earlier releases. A job that has one names the module.
 RETIRED = "lrtl.retired."
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
@@ -44,7 +44,7 @@ def code_of(modules: Iterable[str]) -> dict[str, Any]:
             continue
         stamp = stamp_of([str(ROOT / name)])
         files[name], imported = remembered(f"code {name}", stamp, lambda n=name: _read(ROOT / n))
-        waiting += [one for one in imported if RETIRED in module or RETIRED not in one]
+        waiting += imported
     return {"version": lrtl.__version__, "files": dict(sorted(files.items()))}
 
 
@@ -71,6 +71,8 @@ def _read(path: Path) -> tuple[str, list[str]]:
         elif isinstance(node, ast.Import):
             imported += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
+            if node.module.startswith(RETIRED) and node not in tree.body:
+                continue
             imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
     imported = [] if path == ROOT / REGISTRY else imported
     return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith("lrtl.")]

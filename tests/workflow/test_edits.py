@@ -88,6 +88,10 @@ def test_other_edits_are_not(source, line, name, text):
     assert reported(source, line, [name], text) == []
 
 
+def test_retired_code_that_a_job_always_runs_is_watched():
+    assert "lrtl/retired/robust_tracks.py" in code_of_job(job_of("landscape"))["files"]
+
+
 def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
     now = code_of_job(job_of("flow --estimator=dis"))
     fewer = {name: one for name, one in now["files"].items() if name.startswith("lrtl/motion/")}
