@@ -37,6 +37,7 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
         masks: one folder of foreground masks per sequence.
         components: one component store per sequence, in the same order.
         out: the CSV file to write, `results/foreground/{dataset}/{experiment}/seed{seed}.csv`.
+            The run of that name gets a copy.
     """
     shares, weights = [], None  # (256,) of each sequence, nan where a component is not present
     samples, sampled = [], min(max(MAX_SAMPLED // len(masks), 1), MAX_FRAMES)
@@ -64,6 +65,9 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
         table = table.assign(**{k: np.asarray(v, float) for k, v in fitted._asdict().items()})
     table.insert(2, "weights", weights)
     write_csv(table.reset_index().round(6), out)
+    # No rule declares the copy: it would outdate the runs of earlier releases, which lack it.
+    for results in out.parents[3:4]:
+        copy_shares(out, results.joinpath("runs", *out.with_suffix("").parts[-3:]))
 
 
 def _sample(store: ComponentStore, mask: Path) -> np.ndarray:

@@ -176,15 +176,12 @@ class Tables:
 
     def shares(self, job: Any) -> list[str]:
         """Input: the files that complete the runs on a user's folder for `lrtl predict`."""
-        return self._foregrounds(job.dataset) if self.paths.is_folder(job) else []
-
-    def _foregrounds(self, dataset: str) -> list[str]:
-        """Name `foreground.csv` in each run that the rows of a dataset's table train."""
+        dataset = job.dataset
+        rows = self.config["tables"].get(dataset, []) if self.paths.is_folder(job) else []
+        trained = [name for name in rows if run_of(self.config, dataset, name) == (dataset, name)]
+        seeds = run_seeds(self.config, dataset)
         return [
-            f"results/runs/{dataset}/{name}/seed{seed}/foreground.csv"
-            for name in self.config["tables"].get(dataset, [])
-            if run_of(self.config, dataset, name) == (dataset, name)
-            for seed in run_seeds(self.config, dataset)
+            f"results/foreground/{dataset}/{n}/seed{seed}.csv" for n in trained for seed in seeds
         ]
 
     def products(self, dataset: str, _job: Any = None) -> list[str]:
@@ -197,7 +194,7 @@ class Tables:
             return []
         named = {"dataset": dataset, "experiment": experiments, "seed": seeds}
         runs = "{dataset}/{experiment}/seed{seed}"
-        products = expand(f"results/foreground/{runs}.csv", **named) + self._foregrounds(dataset)
+        products = expand(f"results/foreground/{runs}.csv", **named)
         for kind, suffix in (("masks", ""), ("objects", ""), ("pictures", ".mp4")):
             products += expand(
                 f"results/{kind}/{runs}/{{sequence}}{suffix}", sequence=sequences, **named

@@ -1,4 +1,4 @@
-# Targets of format version 1 that have moved.
+# Targets of format version 1 that have moved. No other rule asks for them.
 
 
 rule old_figure:
@@ -18,7 +18,6 @@ rule old_figure:
 
 
 use rule old_figure as old_foreground with:
-    # With this copy, a run's folder is enough to predict.
     input:
         "results/foreground/{dataset}/{experiment}/seed{seed}.csv",
     output:
