@@ -37,6 +37,7 @@ nav:
       - upgrading.md
   - how-it-works.md
   - results.md
+  - studies.md
   - limitations.md
   - Reference:
       - Overview: reference/index.md

@@ -47,6 +47,7 @@ def test_lrtl_takes_these_flags(command):
 def test_snakemake_plans_these_targets(tmp_path, command):
     # Two sequences have the same rules as fifty, and take less time to plan.
     (tmp_path / "config.yaml").write_text("sequences: [dog, goat, birdfall, cars1]\n")
+    (tmp_path / "slurm").symlink_to(ROOT / "slurm")
     run = dry_run(tmp_path, *arguments(command))
     assert run.jobs, run.text
 
@@ -65,24 +66,15 @@ def test_the_reference_and_the_figures_are_current():
 
 def test_the_pages_show_every_figure():
     figures = results.read_figures(ROOT / "docs/results.csv")
-    places = results.PLACE.findall((ROOT / "docs/results.md").read_text())
-    assert {place[1] for place in places} == {figure["table"] for figure in figures}
-    readme = (ROOT / "README.md").read_text()
-    as_paper, ours = [line for line in readme.splitlines() if line.startswith("Mean IoU")]
-    cells = {(one["table"], one["row"], one["column"]): one["value"].split()[0] for one in figures}
-    assert re.findall(r"\d\d\.\d", as_paper) == [
-        cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J, paper's protocol"],
-        cells["recipe", "MaskFormer, L_f + L_t + L_τ", "J in the paper"],
-        cells["recipe", "MaskFormer, L_f + L_t", "J, paper's protocol"],
-        cells["recipe", "MaskFormer, L_f + L_t", "J in the paper"],
-        cells["laptop", "`lrtl`", "J, paper's protocol"],
-        *(cells["published", f"Published losses, seed {s}", "J, paper's protocol"] for s in (0, 1)),
-    ]
-    assert re.findall(r"\d\d\.\d", ours) == [
-        cells["laptop", "`lrtl`", "J, label-free"],
-        cells["segment", "`lrtl segment`", "J"],
-        cells["segment", "`lrtl segment --refine`", "J"],
-    ]
+    text = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("results", "studies"))
+    shown = [place[1] for place in results.PLACE.findall(text)]
+    assert sorted(shown) == sorted({figure["table"] for figure in figures})
+
+
+def test_the_readme_has_only_generated_scores():
+    figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
+    scores = re.findall(r"\b\d\d\.\d\b", (ROOT / "README.md").read_text())
+    assert scores == [figure["value"] for figure in figures]
 
 
 def test_a_changed_figure_replaces_the_old_one(tmp_path):

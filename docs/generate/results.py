@@ -11,6 +11,15 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+AS_PAPER, LABEL_FREE = "J, paper's protocol", "J, label-free"
+# The README's table repeats these cells: (table, row, column) -> its own (row, column).
+HEADLINE = {
+    ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
+    ("main", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
+    ("main", "`lrtl`", LABEL_FREE): ("LRTL at `preset=laptop`", LABEL_FREE),
+    ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
+    ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
+}
 
 
 def read_figures(path: Path) -> list[Figure]:
@@ -30,6 +39,15 @@ def read_figures(path: Path) -> list[Figure]:
             raise ValueError(f"{path}, line {line}: {cell} has a figure already; keep one")
         cells.add(cell)
     return figures
+
+
+def headline(figures: list[Figure]) -> list[Figure]:
+    """Copy the figures of the README's table from the tables that explain them."""
+    cells = {(figure["table"], figure["row"], figure["column"]): figure for figure in figures}
+    return [
+        cells[cell] | {"table": "headline", "row": row, "column": column}
+        for cell, (row, column) in HEADLINE.items()
+    ]
 
 
 def fill(page: str, figures: list[Figure]) -> str:
