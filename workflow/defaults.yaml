@@ -124,7 +124,7 @@ network:
   # For dino_decoder's inference, DINOv2 encodes at least this fraction of a frame's patches, and more
   # where much moves. The features of the others follow the flow. With 1, all patches are encoded.
   encoded_fraction: 1.0
-  # In training, dino_decoder adds one Gaussian vector of this deviation to all keys of an image.
+  # In training, dino_decoder adds one Gaussian vector of this standard deviation to all keys of an image.
   key_noise: 0.0
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7

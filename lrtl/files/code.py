@@ -19,7 +19,7 @@ UNWATCHED = tuple(
 )
 # It lists all datasets, of which a job uses one. Only its functions count, and no import.
 REGISTRY = "lrtl/datasets/registry.py"
-# Functions import it only for options of earlier releases. A job that has one names the module.
+# An import of it inside a function is not followed, because only an old option reaches that line.
 RETIRED = "lrtl.retired."
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 

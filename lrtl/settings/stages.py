@@ -209,7 +209,7 @@ class NetworkConfig:
     and frames of fewer than 256 patches, always have exact features.
     """
     key_noise: NonNegativeFloat = 0.0
-    """Deviation of a random vector that `dino_decoder` adds to all keys of a training image."""
+    """Standard deviation of the noise that `dino_decoder` adds to its keys during training."""
 
     def __post_init__(self) -> None:
         multiple = network_entry(self.network).multiple
