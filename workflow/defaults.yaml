@@ -126,6 +126,8 @@ network:
   encoded_fraction: 1.0
   # In training, dino_decoder adds one Gaussian vector of this standard deviation to all keys of an image.
   key_noise: 0.0
+  # At inference, dino_decoder scales up a frame's faint logits until those of some pixel span this range.
+  logit_range: 0.0
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
   # The remaining keys are for refiners. These count exemplars per object and background queries.
@@ -391,7 +393,7 @@ presets:
     samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
     # The losses are the published ones. The ramp gets as far in 600 steps as theirs in 5000.
     losses: {smoothness_ramp: 19200}
-    network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0}
+    network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0, logit_range: 4.0}
     training: &decoding
       steps: 600
       decay_steps: 600
@@ -454,7 +456,7 @@ presets:
   # The experiment lrtl_rescaled of `laptop` with half the steps, which are enough for a few clips.
   lrtl:
     <<: *laptop
-    network: {<<: *decoder, key_noise: 0.0}
+    network: {<<: *decoder, key_noise: 0.0, logit_range: 0.0}
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
     training: {<<: *decoding, steps: 300, decay_steps: 300, weight_decay: 0.05}
     merge: {<<: *chosen, affinity: gap_proposals, fixed_camera: detect}

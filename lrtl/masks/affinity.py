@@ -12,6 +12,7 @@ from lrtl.losses.flow import normal_equations, quadratic_basis
 ALIKE = 0.2  # affinity of two motions that are two standard deviations of the noise apart
 SEEN = 0.01  # share of a frame from which on a component has its full say
 SALIENT_ATTENTION = 2.0  # times the mean of a frame
+KEY_LENGTH = 0.5  # beside the salience, which has unit length
 
 
 def motion_affinity(masks: Tensor, flow: Tensor) -> Tensor:
@@ -59,10 +60,10 @@ def with_salience(keys: Tensor, attention: Tensor) -> Tensor:
     """Extend DINOv2's keys (F, C, h, w) by whether its class token attends (F, 1, h, w) to them.
 
     By keys alone, sky and ground often differ more than an object and its surroundings, so a cut
-    separates those. Both parts of the result (F, C + 2, h, w) have unit length.
+    separates those. The result is (F, C + 2, h, w).
     """
     is_salient = attention > SALIENT_ATTENTION
-    return torch.cat([F.normalize(keys.float(), dim=1), is_salient, ~is_salient], 1)
+    return torch.cat([KEY_LENGTH * F.normalize(keys.float(), dim=1), is_salient, ~is_salient], 1)
 
 
 def heard(affinity: Tensor, area: Tensor) -> Tensor:

@@ -13,6 +13,7 @@ from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder
 from lrtl.settings.stages import NetworkConfig
 
 GUIDE_CHANNELS = 8  # of the learned embedding of colours
+MAX_SHARPENING = 4.0  # so that the noise of a frame without an object does not become one
 
 
 class DinoDecoder(nn.Module):
@@ -28,7 +29,7 @@ class DinoDecoder(nn.Module):
         self.key_head = _perceptron(self.features.channels, 4 * config.width, config.components)
         self.embed = _perceptron(3 * 2 * 2, config.width, GUIDE_CHANNELS)
         self.log_locality = nn.Parameter(torch.zeros(()))
-        self.key_noise = config.key_noise
+        self.key_noise, self.logit_range = config.key_noise, config.logit_range
 
     def forward(self, frames: Tensor, keys: Tensor | None = None) -> Tensor:
         """Predict logits (B, K, 4h, 4w) from frames, or from their stored features.
@@ -45,7 +46,16 @@ class DinoDecoder(nn.Module):
             keys = keys + self.key_noise * torch.randn_like(keys[..., :1, :1])
         logits = self.key_head(keys)
         with autocast(logits.device, "float32"):
-            return bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
+            logits = bilateral_upsample(logits.float(), guide.float(), self.log_locality.exp())
+        if self.training or not self.logit_range:
+            return logits
+        return sharpen(logits, self.logit_range)
+
+
+def sharpen(logits: Tensor, least: float) -> Tensor:
+    """Scale up each image's logits (B, K, h, w) until those of some pixel span a range."""
+    spans = logits.amax(1, keepdim=True) - logits.amin(1, keepdim=True)
+    return logits * (least / spans.amax((2, 3), keepdim=True)).clamp(1, MAX_SHARPENING)
 
 
 def bilateral_upsample(values: Tensor, guide: Tensor, locality: Tensor) -> Tensor:

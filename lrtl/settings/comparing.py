@@ -59,7 +59,7 @@ def unread_settings(run: Record) -> tuple[str, ...]:
     if canonical((run.get("training") or {}).get("ema_every")) == ("0",):
         unread.append("ema_cap")
     if canonical((run.get("network") or {}).get("network")) != ("dino_decoder",):
-        unread.append("key_noise")
+        unread += ["key_noise", "logit_range"]
     return tuple(unread)
 
 

@@ -210,6 +210,11 @@ class NetworkConfig:
     """
     key_noise: NonNegativeFloat = 0.0
     """Standard deviation of the noise that `dino_decoder` adds to its keys during training."""
+    logit_range: NonNegativeFloat = 0.0
+    """At inference, `dino_decoder` scales up a frame's logits until some pixel's span this range.
+
+    Eq. 4 alone leaves masks so faint that no component passes 0.5. Confident masks do not change.
+    """
 
     def __post_init__(self) -> None:
         multiple = network_entry(self.network).multiple
