@@ -39,6 +39,13 @@ def region_means(mask: np.ndarray, values: np.ndarray) -> np.ndarray:
     return means[regions].reshape(mask.shape).astype(np.float32) * mask
 
 
+def at_border(mask: np.ndarray) -> np.ndarray:
+    """Keep the regions of a mask (h, w) bool that touch its border."""
+    border = np.ones(mask.shape)
+    border[1:-1, 1:-1] = 0
+    return region_means(mask, border) > 0
+
+
 def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, np.ndarray]:
     """Label the connected regions of a mask (H, W) that have at least `min_area` pixels.
 

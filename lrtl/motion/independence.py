@@ -6,7 +6,7 @@ its distance from that model relative to the background's, so the speed of other
 matter. A static object in front of that scene follows the camera's motion too, but faster.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import cv2
@@ -20,6 +20,7 @@ MIN_FITTED, MAX_FITTED = 50, 1000  # tracks of the background
 NOISE_QUANTILE = 0.6  # of the background's distances
 MIN_NOISE = 1e-4  # of the square root of the frame's area
 MIN_SPAN, SPAN = 4, 10  # frames that a track must cover, and that it covers if it can
+SPEED_SPAN = 3  # frames; a longer track is often cut off by something that passes
 MOVING_RATIO = 6.0  # median ratio from which a region moves, over `MIN_SPAN` frames
 FIRST_RATIO, CERTAIN_RATIO = 1.7, 5.5  # between them, a pixel's evidence rises from 0 to 1
 MAX_PARALLAX = 2.0  # times the motion of the camera; a fixed camera has none
@@ -101,32 +102,71 @@ def _is_near_parallax(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray)
     return is_clear & (excess > NEAR_EXCESS[0]) & (error < MAX_NEAR_ERROR * distance)
 
 
+class Evidence(NamedTuple):
+    """What tracks show of pixels, each as a map from 0 to 1. All are 0 where tracks are lost."""
+
+    moving: np.ndarray  # they move differently from the background
+    near: np.ndarray  # they move like a near static object
+    independent: np.ndarray  # they are moving, but neither near nor in the halo of an object
+
+
 def motion_evidence(
     soft: np.ndarray, t: int, forward: Sequence[np.ndarray], backward: Sequence[np.ndarray]
-) -> np.ndarray:
-    """Rate from 0 to 1 how surely the pixels (h, w) of frame `t` move independently.
+) -> Evidence:
+    """Rate the motion of the pixels (h, w) of frame `t`.
 
-    A pixel that moves like a near static object gets -1. Either verdict must hold in every
-    direction of time in which the pixel can be tracked.
+    A pixel counts as moving or near only if it is so in every direction of time in which it can be
+    tracked. Something that passes it drags its track along in one direction.
 
     Args:
         soft: (h, w) foreground probabilities of that frame.
         t: its index.
         forward, backward: flows (2, h, w) from each frame to the next, and back.
     """
-    grid, ahead, behind = pixel_grid(soft.shape), slice(t, t + SPAN), slice(max(t - SPAN, 0), t)
-    halo = np.ones((2 * round(HALO * max(soft.shape)) + 1,) * 2, np.uint8)
-    background, least = cv2.dilate(soft, halo).ravel() < 0.3, np.full((2, soft.size), np.nan)
-    sides = (forward[ahead], backward[ahead]), (backward[behind][::-1], forward[behind][::-1])
-    for flows, opposites in (side for side in sides if len(side[0]) >= MIN_SPAN):
-        positions, visible = zip(*chain_flow(grid, flows, opposites), strict=True)
-        tracks, seen = np.stack([grid, *positions]).reshape(-1, 2, soft.size), visible[-1].ravel()
-        own = compare_with_background(tracks, background & seen, soft.size**0.5, MAX_PARALLAX)
+    least = np.full((2, soft.size), np.nan)
+    for own, seen in _both_ways(soft, t, forward, backward, (MIN_SPAN, SPAN), MAX_PARALLAX):
         least = np.fmin(least, np.where(seen, own[:2], np.nan))
     ratios, is_near = np.nan_to_num(least).astype(np.float32).reshape(2, *soft.shape)
-    lowest = np.float32(FIRST_RATIO)
-    ratios = cv2.erode(ratios, halo).clip(lowest, CERTAIN_RATIO)
-    return np.where(is_near, -1, np.log(ratios / lowest) / np.log(CERTAIN_RATIO / lowest))
+    scale = np.log([FIRST_RATIO, CERTAIN_RATIO])
+    moving = np.interp(np.log(ratios.clip(1)), scale, (0, 1)).astype(np.float32)
+    return Evidence(moving, is_near, cv2.erode(moving, _halo(soft)) * (1 - is_near))
+
+
+def relative_speed(
+    soft: np.ndarray, t: int, forward: Sequence[np.ndarray], backward: Sequence[np.ndarray]
+) -> np.ndarray:
+    """Measure how fast pixels (h, w) move against the background, in the slower direction of time.
+
+    The unit is the frame's mean side per frame, and an unknown speed is 1. The arguments are those
+    of `motion_evidence`.
+    """
+    least = np.ones(soft.size)
+    for own, _ in _both_ways(soft, t, forward, backward, (SPEED_SPAN, SPEED_SPAN)):
+        least = np.fmin(least, own.distances / SPEED_SPAN / soft.size**0.5)
+    return least.astype(np.float32).reshape(soft.shape)
+
+
+def _both_ways(
+    soft: np.ndarray,
+    t: int,
+    forward: Sequence[np.ndarray],
+    backward: Sequence[np.ndarray],
+    spans: tuple[int, int],
+    parallax: float = 0.0,
+) -> Iterator[tuple[Residuals, np.ndarray]]:
+    """Track all pixels ahead and back. Yield their residuals, and which of them stay visible."""
+    shortest, longest = spans
+    ahead, behind = slice(t, t + longest), slice(max(t - longest, 0), t)
+    grid, background = pixel_grid(soft.shape), cv2.dilate(soft, _halo(soft)).ravel() < 0.3
+    sides = (forward[ahead], backward[ahead]), (backward[behind][::-1], forward[behind][::-1])
+    for flows, opposites in (side for side in sides if len(side[0]) >= shortest):
+        positions, visible = zip(*chain_flow(grid, flows, opposites), strict=True)
+        tracks, seen = np.stack([grid, *positions]).reshape(-1, 2, soft.size), visible[-1].ravel()
+        yield compare_with_background(tracks, background & seen, soft.size**0.5, parallax), seen
+
+
+def _halo(soft: np.ndarray) -> np.ndarray:
+    return np.ones((2 * round(HALO * max(soft.shape)) + 1,) * 2, np.uint8)
 
 
 def rate_points(foreground: np.ndarray, points: Points) -> tuple[np.ndarray, np.ndarray]:

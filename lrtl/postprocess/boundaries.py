@@ -90,6 +90,8 @@ class ColourBoundaries(BilinearBoundaries):
         self.fitted = window.start + len(window)
         self.earlier = [*self.earlier, *soft[:count]][-NEARBY_FRAMES:]
         masks = self._refine(window.crop(0, count), runner)
+        if window.ruled_out is not None:
+            masks = map(_without, masks, window.ruled_out)
         return map(runner.timed("outlines", model.drop_lookalikes), masks, soft, support)
 
     def _refine(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
@@ -157,6 +159,10 @@ class LearnedBoundaries(ColourBoundaries):
     def _functions(self, seen: np.ndarray) -> np.ndarray:
         inputs = torch.from_numpy(seen[None]).permute(0, 3, 1, 2).to(device())
         return self.network.functions(inputs)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+def _without(mask: np.ndarray, ruled_out: np.ndarray) -> np.ndarray:
+    return mask * cv2.resize(1 - ruled_out, mask.shape[::-1]) if ruled_out.any() else mask
 
 
 def _box_around(mask: np.ndarray) -> tuple[slice, ...]:

@@ -8,7 +8,7 @@ most such errors. It is self-trained. The labels of a round combine the previous
 - appearance: the bundled LRTL network, and the attention of DINOv2's class token.
 
 Frames are weighted by how well their masks agree with the probe, so good frames correct bad ones,
-as in "Appearance-based refinement".
+as in "Appearance-based refinement". Clear motion then overrules the probe; see `clear_motion`.
 
 Only key frames go through DINOv2. The flow propagates the probe's masks to the frames between.
 With a feature store, every frame is a key frame.
@@ -32,11 +32,13 @@ from lrtl.models.feature_encoder import INT8_STEP
 from lrtl.models.inputs import network_input
 from lrtl.models.object_prior import load_prior
 from lrtl.models.regression import principal_components, regress
-from lrtl.motion.independence import motion_evidence
+from lrtl.motion.independence import Evidence, motion_evidence, relative_speed
+from lrtl.postprocess.clear_motion import FAINT, never_moves, plainly_moves
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.temporal import carry, downweight_inconsistent, mix, smooth_along_flow
 from lrtl.postprocess.window import Runner, Window
 from lrtl.settings.stages import MergeConfig
+from lrtl.settings.steps import looks_again
 
 KEY_STRIDE = 6  # frames from one key frame to the next
 DENSE_FRAMES = 24  # the first frames get twice the key frames, so that a short clip has enough
@@ -67,6 +69,13 @@ class Patches(NamedTuple):
     objectness: Tensor = torch.zeros(())  # (h, w) logits of the bundled network, if it is used
 
 
+class Refined(NamedTuple):
+    """The result for F frames."""
+
+    soft: np.ndarray  # (F, h, w) probabilities
+    ruled_out: np.ndarray  # (F, h, w), see `Window`
+
+
 class Probe(Step):
     """The refinement step that fits a probe to the features of DINOv2's ViT-S/14."""
 
@@ -78,8 +87,10 @@ class Probe(Step):
 
             self.store = FeatureStore.open(config.features)
             backbone = self.store.attributes["weights_sha256"]
-        else:
-            self.dino = load_dino("dinov2_vits14", backbone, stride=14).to(device())
+        if not config.features or looks_again(config):
+            self.dino = load_dino("dinov2_vits14", config.refinement_weights, stride=14).to(
+                device()
+            )
         self.precision = resolve_precision("auto", device())
         self.prior = load_prior(config.prior_weights, backbone)
 
@@ -88,8 +99,12 @@ class Probe(Step):
         if self.store:
             keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
             return self._patches(INT8_STEP * keys, attention[0])
-        size = with_aspect(INPUT_SIZE, frame.shape[:2], self.dino.patch)
-        images = network_input([frame], size, "area").to(device())
+        return self.describe(frame, INPUT_SIZE)
+
+    def describe(self, picture: np.ndarray, area: tuple[int, int]) -> Patches:
+        """Run DINOv2 on a picture (H, W, 3) uint8, which keeps its aspect ratio."""
+        size = with_aspect(area, picture.shape[:2], self.dino.patch)
+        images = network_input([picture], size, "area").to(device())
         with autocast(images.device, self.precision):
             keys, attention = self.dino.attended(images)
         return self._patches(keys[0], attention[0])
@@ -106,9 +121,10 @@ class Probe(Step):
         known, self.ahead = self.ahead if window.start else {}, {}
         crops = (window.crop(int(part[0]), int(part[-1]) + 1) for part in parts)
         refined = [self._refine(crop, known, runner) for crop in crops]
-        return replace(window, foreground=np.concatenate(refined))
+        soft, ruled_out = map(np.concatenate, zip(*refined, strict=True))
+        return replace(window, foreground=soft, ruled_out=ruled_out)
 
-    def _refine(self, part: Window, known: dict[int, Patches], runner: Runner) -> np.ndarray:
+    def _refine(self, part: Window, known: dict[int, Patches], runner: Runner) -> Refined:
         """Encode the key frames that are not `known` yet, and fit one probe."""
         encode = runner.on_device(self.encode)
 
@@ -168,7 +184,7 @@ def refine_by_probe(
     patches: Mapping[int, Patches],
     forward: Sequence[np.ndarray],
     backward: Sequence[np.ndarray],
-) -> np.ndarray:
+) -> Refined:
     """Refine the probabilities of consecutive frames.
 
     Args:
@@ -178,7 +194,7 @@ def refine_by_probe(
         backward: F - 1 flows from the next frame to each frame.
 
     Returns:
-        Probabilities (F, h, w). They are unchanged if no patch, or every patch, is foreground.
+        The probabilities are unchanged if no patch, or every patch, is foreground.
     """
     filled = (
         (one.keys, *torch.broadcast_tensors(one.attention, one.objectness))
@@ -188,25 +204,38 @@ def refine_by_probe(
     given = torch.from_numpy(soft)
     masks = _resized(given[[*patches]], attention, "bilinear")
     if not masks.min() < 0.5 < masks.max():
-        return soft
-    evidence = np.stack([motion_evidence(soft[t], t, forward, backward) for t in patches])
+        return Refined(soft, np.zeros_like(soft))
+    own_keys = soft[[*patches]]
+    each = (motion_evidence(soft[t], t, forward, backward) for t in patches)
+    evidence = Evidence(*map(np.stack, zip(*each, strict=True)))
     salient = (objectness > 0) | (attention.exp() > attention.exp().mean((1, 2), keepdim=True))
-    moving = evidence.clip(0) * _resized(salient.float(), given, "bilinear").numpy()  # not water
+    not_water = _resized(salient.float(), given, "bilinear").numpy()
+    moving = evidence.independent * not_water
     # An oncoming car outruns the background too, so a confident mask outweighs that verdict.
-    static = (evidence < 0) * (1 - soft[[*patches]] ** CONFIDENCE_POWER)
+    static = evidence.near * (1 - own_keys**CONFIDENCE_POWER)
     by_tracks = torch.tensor(MOVING_LOGIT * moving - STATIC_LOGIT * static)
     prior = masks.logit(MASK_EPS) + _resized(by_tracks, masks, "bilinear")
-    tracked = _resized(torch.tensor(evidence.clip(0)), masks, "bilinear")
+    tracked = _resized(torch.tensor(evidence.independent), masks, "bilinear")
     prior += confirmed_by_motion(objectness, masks, tracked)
     logits = self_train(keys, attention, masks, prior)
-    of_keys = _resized(logits, given, "bicubic").sigmoid().numpy()
+    probed = _resized(logits, given, "bicubic").sigmoid().numpy()
+
+    either = zip(np.maximum(probed, own_keys), patches, strict=True)
+    speeds = np.stack([relative_speed(one, t, forward, backward) for one, t in either])
+    still = never_moves(probed, own_keys, speeds, keys)
+    moves = np.stack([*map(plainly_moves, probed, own_keys, evidence.moving, evidence.near)])
+    undone = np.where(probed > own_keys, still, moves)
+    of_keys = (probed + undone * (own_keys - probed)).clip(0, 1)
+
     of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)
     predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
     own = agreement(predicted, given) * given.logit(MASK_EPS)
     motion = soft.copy()
-    motion[[*patches]] = np.maximum(soft[[*patches]], moving)
-    return keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
+    motion[[*patches]] = np.maximum(own_keys, moving)
+    refined = keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
+    still = propagate(dict(zip(patches, still, strict=True)), forward, backward)
+    return Refined(refined, still * (np.maximum(soft, refined) < FAINT))
 
 
 def confirmed_by_motion(objectness: Tensor, masks: Tensor, moving: Tensor) -> Tensor:

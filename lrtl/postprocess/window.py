@@ -87,6 +87,8 @@ class Window:
     """(F, h, w) the probabilities before the refinement step."""
     masks: Iterable[Mask] = ()
     """From the boundary step on, one for each frame before the lookahead, computed on demand."""
+    ruled_out: np.ndarray | None = None
+    """(F, h, w) from 0 to 1, lookalikes that never move, which colour must not bring back."""
 
     def __len__(self) -> int:
         return len(self.foreground)
@@ -111,6 +113,7 @@ class Window:
             proposals=None if self.proposals is None else self.proposals[frames],
             reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
             from_motion=None if self.from_motion is None else self.from_motion[frames],
+            ruled_out=None if self.ruled_out is None else self.ruled_out[frames],
             numbers=None if self.numbers is None else self.numbers[frames],
         )
 

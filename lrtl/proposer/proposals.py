@@ -105,6 +105,13 @@ class FlowProposer:
         """Return the window of a whole clip."""
         return as_window([], [*self.stream(iter(frames), runner, correct)], 0, 0, runner)
 
+    def flows(self, frames: Sequence[np.ndarray], runner: Runner) -> tuple[list[np.ndarray], ...]:
+        """Estimate only the forward and the backward flows of a clip's window, on the CPU."""
+        estimator = self._estimator(frames[0].shape[:2], None)
+        encoded = runner.map("flow", estimator.encode, frames)
+        pairs = [*runner.map("flow", estimator.pair, pairwise(encoded))]
+        return [one.forward.flow for one in pairs], [one.backward.flow for one in pairs]
+
     def at(self, runner: Runner, frames: Sequence[np.ndarray], t: int) -> np.ndarray:
         """Predict rough probabilities (h, w) of one frame for a background model, by two flows."""
         estimator = self._estimator(frames[t].shape[:2], None)

@@ -25,6 +25,12 @@ class Entry(NamedTuple):
     """Its arguments, among `config`, `propose`, `inside` and the names of earlier steps."""
 
 
+def looks_again(config: Any) -> bool:
+    """Tell whether a probe takes a second look at small objects. SAM 2.1 has its own crops."""
+    steps = config.refinement, config.outlines, config.tracking
+    return steps == ("probe", "learned", "none") and bool(config.refinement_weights)
+
+
 STEPS = {
     "probe_proposals": Entry(
         "inside",
@@ -46,6 +52,12 @@ STEPS = {
     "still": Entry("motion", "lrtl.postprocess.static_scene:RemoveStatic", lambda c: c.still),
     "refinement": Entry("draw", REFINEMENTS, lambda c: c.refinement),
     "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
+    "second_look": Entry(
+        "masks",
+        "lrtl.postprocess.second_look:SecondLook",
+        looks_again,
+        takes=("config", "refinement"),
+    ),
     "background": Entry(
         "masks",
         "lrtl.postprocess.fixed_camera.step:BackgroundSubtraction",

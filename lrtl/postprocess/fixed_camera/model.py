@@ -62,14 +62,16 @@ class Model(NamedTuple):
         changed = (difference(frame, image) > self.background.tolerance) & ~self.background.unknown
         return View(frame, motion, _gain(frame, given), changed)
 
-    def segment(self, view: View, moving: np.ndarray, min_overlap: float) -> np.ndarray:
+    def segment(
+        self, view: View, moving: np.ndarray, min_overlap: float, only_shadows: bool = False
+    ) -> np.ndarray:
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
         (frame, motion, gain, changed), background = view, self.background
         if (least := int(MIN_TOLERANCE * gain**0.5)) > MIN_TOLERANCE:
             background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
         mask = to_reference(moving, motion) > 127
         objects = subtract(frame, background, mask)
-        objects = redraw(frame, background.image, objects, mask, min_overlap)
+        objects = redraw(frame, background.image, objects, mask, min_overlap, only_shadows)
         objects = drop_untrusted(objects, mask, changed)
         if self.resting.any():
             objects |= (

@@ -54,7 +54,8 @@ class BackgroundSubtraction(Step):
     def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
         self.propose, self.boundaries = propose, boundaries
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
-        self.min_overlap = unrefined if config.refinement == "none" else REFINED_OVERLAP
+        self.is_refined = config.refinement != "none"
+        self.min_overlap = REFINED_OVERLAP if self.is_refined else unrefined
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
@@ -229,14 +230,14 @@ class BackgroundSubtraction(Step):
 
         def segment(given: tuple[int, View, np.ndarray, np.ndarray]) -> Mask:
             t, view, mask, earlier = given
-            soft = model.segment(view, mask, overlap)
+            soft = model.segment(view, mask, overlap, self.is_refined)
             # The proposer can miss an object in one frame, and find it in the next.
             for near in (n for n in (t, t - 1, t + 1) if 0 <= n < len(window)):
                 if not (propose and is_overlooked(view.changed, earlier, soft > 0.5)):
                     break
                 found = cv2.resize(propose(near), mask.shape[::-1]) > 0.5
                 mask = mask | 255 * (found & view.changed).view(np.uint8)
-                soft = model.segment(view, mask, overlap)
+                soft = model.segment(view, mask, overlap, self.is_refined)
             return Mask(cv2.resize(soft, size), fixed_camera=True)
 
         (views, later), seen = tee(views), seen | model.background.misleading

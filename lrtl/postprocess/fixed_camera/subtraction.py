@@ -34,6 +34,7 @@ BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the lon
 MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
 MIN_EXPLAINED = 0.8  # fraction of a region's variance that the empty scene explains in any light
 SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
+SURE_BRIGHTENING = 1.15  # factor on the brightness that is no shadow
 
 
 def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> np.ndarray:
@@ -72,11 +73,13 @@ def redraw(
     objects: np.ndarray,
     moving: np.ndarray,
     min_overlap: float,
+    only_shadows: bool = False,
 ) -> np.ndarray:
     """Give the large blobs of `subtract` the shape of their motion masks, which lack most shadows.
 
     A blob stays as it is unless the IoU of the two masks (h, w) bool there exceeds `min_overlap`.
-    So do pixels whose hue in the frame is far from that in the background image.
+    So do pixels whose hue in the frame is far from that in the background image, and with
+    `only_shadows`, those that are brighter than it.
     """
     if not moving.any():
         return objects
@@ -90,7 +93,9 @@ def redraw(
     removed = objects & ~redrawn
     now, before = (one[removed] + np.float32(4) for one in (frame, image))
     kept = redrawn.copy()
-    kept[removed] = _tint(now, before)[1] > SURE_TINT * np.maximum(now, before).mean(1)
+    factor, tint = _tint(now, before)
+    is_tinted = tint > SURE_TINT * np.maximum(now, before).mean(1)
+    kept[removed] = is_tinted | (only_shadows & (factor > SURE_BRIGHTENING))
     return redrawn | kept & cv2.medianBlur(kept.view(np.uint8), 5).view(bool)
 
 
