@@ -43,6 +43,7 @@ from lrtl.settings.methods import (
 )
 from lrtl.settings.pretrained import PRETRAINED_WEIGHTS, is_allowed
 from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
+from lrtl.settings.steps import looks_again
 from lrtl.settings.types import require
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
@@ -90,7 +91,9 @@ class TrainingFree:
             merge = replace(merge, prior_weights=PRETRAINED_WEIGHTS)
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
-        self.may_reduce = merge.fixed_camera == "detect" and not has_networks
+        self.may_reduce = merge.fixed_camera == "detect" and not (
+            has_networks or looks_again(merge)
+        )
 
     def segment(
         self, shot: Shot, survey: Survey, pictures: Pictures, title: str | None = None
@@ -186,7 +189,8 @@ class _Linked:
         """Link and store an active frame, which also stands for the idle frames after it."""
         view, active, linker = self.results.view, self.results.active, self.linker
         mask, unrefined = view.visible(one.mask), view.visible(one.unrefined)
-        findings = {"tracked": mask.tracked, "fixed_camera": mask.fixed_camera, "frame": one.frame}
+        by_position = mask.fixed_camera or mask.only_specks
+        findings = {"tracked": mask.tracked, "fixed_camera": by_position, "frame": one.frame}
         linker.add(mask.soft > 0.5, one.points, **findings)
         soft = mask.soft if self.keep_soft else None
         self.results.put(one.index, unrefined, soft)

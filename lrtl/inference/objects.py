@@ -62,7 +62,7 @@ def write_objects(
     predicted = ComponentStore.open(components) if components else None
     is_cue = bool(predicted and network_entry(predicted.attributes.get("network")).hints_objects)
     scene, tracked = _read_scene(folder)
-    fixed = frames_of(scene, "fixed_camera")
+    fixed = frames_of(scene, "fixed_camera") | frames_of(scene, "only_specks")
     for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):
         foreground, identities = read_mask(folder / f"{name}.png", size) > 0, None
         if predicted and not is_cue:

@@ -29,6 +29,8 @@ def find_doubts(
         frames: their number.
         area: the median fraction of the frame that is foreground.
     """
+    if 2 * len(frames_of(scene, "only_specks")) > frames:  # the measures below need their flow
+        return ["the objects are very small, so some may be missing"]
     doubts, agreement = [], scene.get("agreement", 1)
     # A few frames show all of the background too, if no object covers a place twice.
     leaps = scene.get("continuity", 1) < MIN_CONTINUITY

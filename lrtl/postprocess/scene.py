@@ -12,7 +12,7 @@ from lrtl.postprocess.window import Mask, Window
 
 SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
-FINDINGS = ("fixed_camera", "masked_view", "fell_back")  # fields of `Mask`
+FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks")  # fields of `Mask`
 MEASURES = ("agreement", "continuity", "matched", "retained")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
@@ -38,7 +38,7 @@ class Scene:
     def add(self, mask: Mask) -> None:
         """Add the next frame."""
         for finding in (name for name in FINDINGS if getattr(mask, name)):
-            self.spans[finding] = spans([self.count], self.spans[finding])
+            self.spans[finding] = spans([self.count], self.spans.get(finding, ()))
         self.count += 1
         if mask.given is None:
             return

@@ -19,7 +19,7 @@ from lrtl.masks.crops import Crop, follow_groups, zoom_weight
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.probe import KEY_STRIDE, Probe, refine_by_probe
-from lrtl.postprocess.specks import find_specks, propose_closely, shows_object
+from lrtl.postprocess.specks import MAX_AREA, find_specks, propose_closely, shows_object
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, Runner, Window, spread_over
 from lrtl.proposer.proposals import FlowProposer
@@ -47,6 +47,14 @@ class Look(NamedTuple):
     is_speck: bool = False
 
 
+class CloseUp(NamedTuple):
+    """The result for one crop, at its size."""
+
+    frame: int
+    soft: np.ndarray
+    ceiling: np.ndarray  # the most that may be added to the first look's mask
+
+
 class SecondLook(Step):
     """Blend the masks of crops into those of whole frames. It needs no state between windows."""
 
@@ -67,14 +75,17 @@ class SecondLook(Step):
                 (look, self._segment(part, look, step, runner))
                 for step, look in zip(self.boundaries, self.choose(part, runner), strict=False)
             ]
+            largest = MAX_AREA * part.frames[0][..., 0].size
             for t, mask in enumerate(islice(masks, len(part))):
-                soft = mask.soft
                 for look, results in looks:
-                    if crop := look.crops.get(t):
-                        close, ceiling = next(results)
-                        close = close.clip(max=np.maximum(ceiling, crop.cut(soft)))
-                        (soft,) = crop.blend(soft[None], close[None], look.weight)
-                yield mask._replace(soft=soft)
+                    # A background model already has enough detail for all but specks.
+                    if t in look.crops and (look.is_speck or not mask.fixed_camera):
+                        close = next(one for one in results if one.frame == t)
+                        mask = mask._replace(soft=_blend(mask.soft, close, look))
+                has_specks = any(look.is_speck for look, _ in looks)
+                yield mask._replace(
+                    only_specks=has_specks and bool(np.sum(mask.soft > 0.5) < largest)
+                )
 
     def choose(self, part: Window, runner: Runner) -> Iterator[Look]:
         """Yield the looks at some frames: at their objects by size, and then at their specks."""
@@ -88,8 +99,8 @@ class SecondLook(Step):
 
     def _segment(
         self, part: Window, look: Look, boundaries: LearnedBoundaries, runner: Runner
-    ) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Yield the soft mask of each crop, and the most that motion allows there."""
+    ) -> Iterator[CloseUp]:
+        """Yield the result for each crop of a look."""
         clip = self._as_clip(part, look, runner)
         keys = spread_over(len(clip), ceil(len(clip) / KEY_STRIDE) + 1)
         describe = runner.on_device(partial(self.probe.describe, area=INPUT_SIZE))
@@ -99,8 +110,8 @@ class SecondLook(Step):
         soft = refine(clip.foreground, patches, clip.forward, clip.backward).soft
         ceilings = MAX_GROWTH * clip.foreground
         masks = boundaries.draw(replace(clip, foreground=soft.clip(max=ceilings)), runner)
-        for mask, ceiling in zip(masks, ceilings, strict=True):
-            yield mask, cv2.resize(cv2.dilate(ceiling, disc(REACH)), mask.shape[::-1])
+        for t, mask, ceiling in zip(look.crops, masks, ceilings, strict=True):
+            yield CloseUp(t, mask, cv2.resize(cv2.dilate(ceiling, disc(REACH)), mask.shape[::-1]))
 
     def _as_clip(self, part: Window, look: Look, runner: Runner) -> Window:
         """Give the crops of a look their own flow, and probabilities to start from."""
@@ -114,6 +125,13 @@ class SecondLook(Step):
             return replace(clip, foreground=soft)
         forward, backward = self.proposer.flows(look.pictures, runner)
         return Window(look.pictures, first_look(forward[0].shape[1:]), forward, backward)
+
+
+def _blend(soft: np.ndarray, close: CloseUp, look: Look) -> np.ndarray:
+    """Mix a crop's result into a soft mask (H, W). A crop that lost its object changes nothing."""
+    crop = look.crops[close.frame]
+    allowed = close.soft.clip(max=np.maximum(close.ceiling, crop.cut(soft)))
+    return crop.blend(soft[None], allowed[None], look.weight * allowed.max())[0]
 
 
 def _looks(masks: np.ndarray, frames: Sequence[np.ndarray], least_pixels: int) -> Iterator[Look]:

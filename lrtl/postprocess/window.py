@@ -43,6 +43,8 @@ class Mask(NamedTuple):
     """(h, w) the probabilities before post-processing."""
     matched: np.ndarray | None = None
     """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
+    only_specks: bool = False
+    """Whether the objects are too small for the frame's flow, so that position must link them."""
 
 
 @dataclass(frozen=True)

@@ -52,17 +52,17 @@ STEPS = {
     "still": Entry("motion", "lrtl.postprocess.static_scene:RemoveStatic", lambda c: c.still),
     "refinement": Entry("draw", REFINEMENTS, lambda c: c.refinement),
     "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
-    "second_look": Entry(
-        "masks",
-        "lrtl.postprocess.second_look:SecondLook",
-        looks_again,
-        takes=("config", "refinement"),
-    ),
     "background": Entry(
         "masks",
         "lrtl.postprocess.fixed_camera.step:BackgroundSubtraction",
         lambda c: c.fixed_camera == "detect",
         takes=("config", "propose", "boundaries"),
+    ),
+    "second_look": Entry(
+        "masks",
+        "lrtl.postprocess.second_look:SecondLook",
+        looks_again,
+        takes=("config", "refinement"),
     ),
     "surround": Entry(
         "masks", "lrtl.postprocess.field_of_view:CutSurround", lambda c: c.field_of_view == "detect"
