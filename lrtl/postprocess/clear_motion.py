@@ -28,6 +28,7 @@ RESTING = (7e-8, 1.5e-8)  # `_activity` of the matches, in the median frame
 UNMOVED = (0.37, 0.24)  # their mean probability, in the frame in which it is largest
 TRACKED = (0.2, 0.7)  # fraction of a region that has moving tracks
 CONFIDENT = (0.82, 0.9)  # mean probability of a region, plus `TRACKS_BONUS` if it has such tracks
+SWIFT = (1e-4, 3e-4)  # a region's mean `relative_speed`
 NOT_NEAR = (0.3, 0.1)  # fraction of a region at the border whose tracks suggest parallax
 DROPPED = (0.9, 0.7)  # fraction of that probability that the probe keeps
 
@@ -42,7 +43,7 @@ def never_moves(
 
     Args:
         looks: (n, h, w) probabilities by appearance.
-        soft: (n, h, w) those of the motion masks.
+        soft: (n, h, w) those by motion.
         speeds: (n, h, w) see `relative_speed`.
         keys: (n, h', w', C) DINOv2's keys.
     """
@@ -80,8 +81,8 @@ def _activity(soft: np.ndarray, speeds: np.ndarray) -> np.ndarray:
 
     None suffices. A slow bus has no mask, and the wing of a turning aircraft is as slow as noise.
     """
-    speeds = speeds + MIN_SPEED
-    return (soft + MIN_SOFT) * speeds * (speeds / np.median(speeds[soft > 0.5]))
+    of_masks, speeds = np.median(speeds[soft > 0.5]) + 1e-9, speeds + MIN_SPEED
+    return (soft + MIN_SOFT) * speeds * (speeds / of_masks)
 
 
 def match_patches(own: Tensor, other: Tensor, chosen: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
@@ -103,7 +104,7 @@ def match_patches(own: Tensor, other: Tensor, chosen: np.ndarray) -> tuple[np.nd
 
 
 def plainly_moves(
-    probed: np.ndarray, soft: np.ndarray, moving: np.ndarray, near: np.ndarray
+    probed: np.ndarray, soft: np.ndarray, speed: np.ndarray, moving: np.ndarray, near: np.ndarray
 ) -> np.ndarray:
     """Rate (h, w) how surely a region of a motion mask is an object that the probe dropped.
 
@@ -111,11 +112,11 @@ def plainly_moves(
     shadow is the lesser part of its region, so the probe may still remove it.
     """
     mask = soft > 0.5
-    kept, confidence, tracked, near = (
-        region_means(mask, one) for one in (probed, soft, moving**2, near)
+    kept, confidence, speed, tracked, near = (
+        region_means(mask, one) for one in (probed, soft, speed, moving**2, near)
     )
     is_object = _ramp(confidence + TRACKS_BONUS * _ramp(tracked, TRACKED), CONFIDENT)
-    is_object *= _ramp(near * at_border(mask), NOT_NEAR)
+    is_object *= _ramp(speed, SWIFT) * _ramp(near * at_border(mask), NOT_NEAR)
     return is_object * _ramp(kept / confidence.clip(0.5), DROPPED)
 
 

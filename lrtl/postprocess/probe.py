@@ -220,10 +220,15 @@ def refine_by_probe(
     logits = self_train(keys, attention, masks, prior)
     probed = _resized(logits, given, "bicubic").sigmoid().numpy()
 
+    motion = soft.copy()
+    motion[[*patches]] = np.maximum(own_keys, moving)
     either = zip(np.maximum(probed, own_keys), patches, strict=True)
     speeds = np.stack([relative_speed(one, t, forward, backward) for one, t in either])
-    still = never_moves(probed, own_keys, speeds, keys)
-    moves = np.stack([*map(plainly_moves, probed, own_keys, evidence.moving, evidence.near)])
+    still = never_moves(probed, motion[[*patches]], speeds, keys)
+    still *= 1 - F.max_pool2d(torch.from_numpy(moving), 3, 1, 1).numpy()  # it lacks its rim
+    moves = np.stack(
+        [*map(plainly_moves, probed, own_keys, speeds, evidence.moving, evidence.near)]
+    )
     undone = np.where(probed > own_keys, still, moves)
     of_keys = (probed + undone * (own_keys - probed)).clip(0, 1)
 
@@ -231,8 +236,6 @@ def refine_by_probe(
     predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
     own = agreement(predicted, given) * given.logit(MASK_EPS)
-    motion = soft.copy()
-    motion[[*patches]] = np.maximum(own_keys, moving)
     refined = keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
     still = propagate(dict(zip(patches, still, strict=True)), forward, backward)
     return Refined(refined, still * (np.maximum(soft, refined) < FAINT))

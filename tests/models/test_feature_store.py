@@ -252,3 +252,17 @@ def test_merging_refuses_missing_features_and_those_of_other_frames(comet, store
 
 def test_features_have_a_picture(stored, tmp_path):
     assert read_image(show(stored, tmp_path / "sheet.png")).std() > 10
+
+
+def test_only_faint_logits_are_sharpened_and_noise_stays_faint():
+    logits = torch.tensor([0.01, 2.0, 7.0])[:, None, None, None] * torch.eye(4)[None, :, None]
+    assert dino_decoder.sharpen(logits, 4.0).amax((1, 2, 3)) == pytest.approx([0.04, 4, 7])
+
+
+def test_a_decoder_sharpens_only_at_inference_and_only_if_its_settings_say_so(network):
+    torch.manual_seed(0)
+    inputs = 255 * torch.rand(2, 3, *network.frame_size)
+    plain, sharp = (dino_decoder.DinoDecoder(replace(network, logit_range=r)) for r in (0.0, 99.0))
+    sharp.load_state_dict(plain.state_dict())
+    torch.testing.assert_close(sharp(inputs), plain(inputs))
+    torch.testing.assert_close(sharp.eval()(inputs), 4 * plain.eval()(inputs))

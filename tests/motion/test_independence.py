@@ -35,10 +35,10 @@ def test_a_slow_region_has_evidence_and_the_background_none():
     soft = np.zeros((40, 72), np.float32)
     soft[4:12, 4:12] = 1
     for t in (0, 6, 12):
-        evidence = motion_evidence(soft, t, *two_speeds(12))
+        evidence = motion_evidence(soft, t, *two_speeds(12)).independent
         assert evidence[18:30, 44:56].min() > 0.9
         assert evidence[:, 16:36].max() == evidence[36:].max() == 0
-    assert not motion_evidence(soft, 1, *two_speeds(3)).any()
+    assert not np.any(motion_evidence(soft, 1, *two_speeds(3)))
 
 
 def test_the_probe_finds_a_slow_object_that_no_mask_has():

@@ -43,7 +43,7 @@ def refined(kinds: torch.Tensor, masks: torch.Tensor, flows=None, objects=None) 
     if objects is not None:
         patches = {t: one._replace(objectness=10.0 * objects[t] - 5) for t, one in patches.items()}
     flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
-    soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow))
+    soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow)).soft
     assert soft.min() >= 0 and soft.max() <= 1
     return torch.from_numpy(soft > 0.5)
 
@@ -166,7 +166,7 @@ def test_a_long_sequence_is_refined_in_parts(
     patches = {t - 7: step.encode(t, video.frame(t)) for t in (9, 12)}
     second = refine_by_probe(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
-    )
+    ).soft
     assert second.max() > 0.5 and not np.array_equal(second, window.foreground[7:])
     np.testing.assert_allclose(step(window, SERIAL).foreground[7:], second, atol=1e-5)
 

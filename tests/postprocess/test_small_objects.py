@@ -1,0 +1,97 @@
+"""The second look of `--refine`: its crops, and its masks with colours in place of DINOv2."""
+
+from dataclasses import replace
+
+import cv2
+import numpy as np
+import pytest
+import torch
+import torch.nn.functional as F
+
+from lrtl.evaluate.metrics import jaccard
+from lrtl.masks.crops import Crop, follow_groups
+from lrtl.postprocess.boundaries import BilinearBoundaries
+from lrtl.postprocess.probe import Patches
+from lrtl.postprocess.second_look import MAX_CROPS, SecondLook
+from lrtl.postprocess.window import SERIAL, Window
+from tests.conftest import merge_config
+
+
+class Colours:
+    calls = 0
+
+    def describe(self, picture, area):
+        self.calls += 1
+        small = torch.tensor(cv2.resize(picture, (20, 20), interpolation=cv2.INTER_AREA))
+        return Patches(F.normalize(small.float(), dim=2).half(), torch.zeros(20, 20))
+
+
+def crosses(places, side, rows=720, length=6):
+    """Film red crosses against a pan. Return the window of their coarse masks, and the truth."""
+    noise = np.random.default_rng(0).integers(60, 180, (rows // 6, rows // 3, 1), np.uint8)
+    scene = cv2.resize(noise.repeat(3, 2), (2 * rows, rows), interpolation=cv2.INTER_CUBIC)
+    frames = np.stack([scene[:, 3 * t :][:, : rows * 16 // 9] for t in range(length)])
+    truth = np.zeros(frames.shape[:3], np.uint8)
+    for t, mask in enumerate(truth):
+        for x, y in places:
+            cv2.drawMarker(mask, (x + 2 * t, y + t), 1, cv2.MARKER_CROSS, side, side // 4)
+    frames[truth > 0] = 230, 30, 30
+    blurred = (cv2.blur(one.astype(np.float32), (side // 2,) * 2) for one in truth)
+    soft = np.stack([cv2.resize(2 * one, (144, 80)).clip(0, 1) for one in blurred])
+    return Window(frames, soft, [], []), truth > 0
+
+
+def looked(window, probe=None):
+    first = [*BilinearBoundaries()(window, SERIAL).masks]
+    step = SecondLook(merge_config(refinement="probe"), probe or Colours())
+    return first, [*step(replace(window, masks=first), SERIAL).masks]
+
+
+def score(masks, truth):
+    return jaccard(np.stack([one.soft for one in masks]) > 0.5, truth)
+
+
+def test_nearby_objects_share_a_crop_that_follows_them_across_a_gap():
+    masks = np.zeros((12, 80, 144), bool)
+    for t in {*range(12)} - {5, 6}:
+        masks[t, 30:36, 10 + 2 * t : 14 + 2 * t] = masks[t, 39:43, 10 + 2 * t : 14 + 2 * t] = True
+    pair = masks.copy()
+    masks[:, 60:63, 140:] = True
+    for crops, own in zip(follow_groups(masks, (800, 1440)), (pair, masks & ~pair), strict=True):
+        assert [*crops] == [*range(12)] and len({crop.shape for crop in crops.values()}) == 1
+        assert all(crop.cut(masks[t]).sum() == own[t].sum() for t, crop in crops.items())
+
+
+def test_sampling_a_coarse_map_is_enlarging_and_cutting_it():
+    coarse, crop = np.random.default_rng(0).random((8, 12)), Crop(3, 50, 44, 120, (80, 120))
+    expected = crop.cut(cv2.resize(coarse, (120, 80)))
+    np.testing.assert_allclose(crop.sample(coarse, crop.shape), expected, atol=1e-5)
+
+
+def test_a_small_object_gets_a_finer_mask_and_the_rest_stays():
+    window, truth = crosses([(300, 300)], 48)
+    first, second = looked(replace(window, lookahead=2))
+    assert score(first, truth[:4]) < 0.75 and score(second, truth[:4]) > 0.9
+    np.testing.assert_array_equal(first[0].soft[:, 400:], second[0].soft[:, 400:])
+
+
+@pytest.mark.parametrize(("rows", "side"), [(180, 24), (720, 600)], ids=["small frame", "large"])
+def test_a_crop_that_shows_no_more_detail_is_not_encoded(rows, side):
+    window, _ = crosses([(rows, rows // 2)], side, rows, 2)
+    first, second = looked(window, probe := Colours())
+    assert not probe.calls and first[0].soft is second[0].soft
+
+
+def test_objects_beyond_the_last_crop_keep_their_masks():
+    places = [(x, 300) for x in range(100, 1200, 200)]
+    (first, _), (second, _) = looked(crosses(places, 48, length=2)[0])
+    changed = (first.soft != second.soft).any(0)
+    assert sum(changed[x] for x, _ in places) == MAX_CROPS
+
+
+def test_a_faint_speck_becomes_an_object_only_if_it_moves():
+    window, truth = crosses([(300, 300)], 28)
+    faint = 0.2 * (window.foreground + window.foreground[..., ::-1])
+    first, second = looked(replace(window, foreground=faint, from_motion=faint))
+    assert score(first, truth) == 0 and score(second, truth) > 0.85
+    assert all(mask.only_specks for mask in second)
