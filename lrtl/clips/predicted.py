@@ -60,7 +60,13 @@ def write_prediction(
     model = predictor.model_for(clip, adapt, selection)
     with whole_file(overlay, record=False) as file, whole_folder(masks) as folder:
         pictures = segment_frames(
-            model, clip, predictor.network, predictor.combine, folder, selection
+            model,
+            clip,
+            predictor.network,
+            predictor.combine,
+            folder,
+            selection,
+            predictor.second_look,
         )
         # This gives a better error for a bad file than asking for its rate does.
         if (first := next(pictures, None)) is None:

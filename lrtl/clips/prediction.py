@@ -7,7 +7,7 @@ that foreground; see `lrtl.masks.shares`.
 import hashlib
 import logging
 from collections.abc import Iterator
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import groupby, islice
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -29,6 +29,7 @@ from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.whole import sha256_of
 from lrtl.inference.components import BATCH, soft_masks
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
+from lrtl.inference.second_look import foreground_in_detail
 from lrtl.masks.shares import Foreground, find_shares, read_foreground
 from lrtl.media.bars import NO_BARS, Bars, bars_of
 from lrtl.media.decoding import frame_names, read_frames
@@ -38,6 +39,7 @@ from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_entry
+from lrtl.settings.pretrained import PRETRAINED_WEIGHTS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.settings.user import find_mirror
 
@@ -55,6 +57,8 @@ class Predictor:
         self.run = folder_of(run)
         backbone_weights = backbone_weights or _backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
+        # Only the bundled network was trained on close-ups.
+        self.second_look = sha256_of(self.run / WEIGHTS) == sha256_of(PRETRAINED_WEIGHTS)
         self.shares_file = find_shares(self.run)
         self.combine = read_foreground(
             self.shares_file, self.network.components, self.run / WEIGHTS
@@ -87,7 +91,11 @@ class Predictor:
 
 
 def foreground(
-    model: nn.Module, frames: list[np.ndarray], network: NetworkConfig, combine: Foreground
+    model: nn.Module,
+    frames: list[np.ndarray],
+    network: NetworkConfig,
+    combine: Foreground,
+    second_look: bool = False,
 ) -> np.ndarray:
     """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8.
 
@@ -97,9 +105,12 @@ def foreground(
     for bars, group in groupby(frames, bars_of):
         pictures = [bars.cut_off(frame) for frame in group]
         size = pictures[0].shape[:2]
-        soft = soft_masks(model, pictures, undistorted(network, size))
-        large = F.interpolate(combine(soft)[:, None], size, mode="bilinear")[:, 0] > 0.5
-        masks += map(bars.put_back, large.numpy())
+        soft = combine(soft_masks(model, pictures, undistorted(network, size)))
+        if second_look:
+            large = map(partial(foreground_in_detail, model, network, combine), pictures, soft)
+        else:
+            large = F.interpolate(soft[:, None], size, mode="bilinear")[:, 0]
+        masks += (bars.put_back(one.numpy() > 0.5) for one in large)
     return np.stack(masks)
 
 
@@ -115,6 +126,7 @@ def segment_frames(
     combine: Foreground,
     masks: Path,
     selection: Selection = WHOLE,
+    second_look: bool = False,
 ) -> Iterator[np.ndarray]:
     """Write the mask of each selected frame to a folder, and yield its overlay (H, W, 3)."""
     frames = iter(tqdm(read_pictures(clip, selection, logger.info), clip.name, unit=" frames"))
@@ -122,7 +134,8 @@ def segment_frames(
     while batch := list(islice(frames, BATCH)):
         if not any(bars) and any(bars := max(map(bars_of, batch))):
             logger.info(f"{clip}: {describe_bars(bars)}")
-        for frame, mask in zip(batch, foreground(model, batch, network, combine), strict=True):
+        found = foreground(model, batch, network, combine, second_look)
+        for frame, mask in zip(batch, found, strict=True):
             write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
 

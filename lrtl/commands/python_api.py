@@ -191,7 +191,7 @@ def predict(
         folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
         one = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
         while batch := [*islice(pictures, BATCH)]:
-            masks.append(foreground(one.model, batch, one.network, one.combine))
+            masks.append(foreground(one.model, batch, one.network, one.combine, one.second_look))
     return np.concatenate(masks)
 
 

@@ -1,13 +1,17 @@
 """Apply a segmenter again, to an enlarged crop that its own components give (our addition)."""
 
+from itertools import islice
+
+import cv2
 import numpy as np
 import torch
 from torch import Tensor, nn
 
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
-from lrtl.masks.crops import Crop
+from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups
 from lrtl.masks.merge import extents
+from lrtl.masks.shares import Foreground
 from lrtl.models.inputs import network_input
 from lrtl.settings.stages import PATCH, NetworkConfig
 
@@ -23,17 +27,38 @@ def look_again(
 
     The crop gets as many pixels as a frame of training.
     """
-    size = network.frame_size
-    budget = float(np.prod(size) / np.prod(network.at_inference.frame_size))
     crop = Crop.around(_object_in(components))
-    if crop is None or not (weight := crop.weight(budget)):
+    if crop is None or not (weight := _weight(crop, network)):
         return components
-    picture = crop.cut(frame)
+    close = _predict(model, network, crop.cut(frame))[0].numpy()
+    return torch.from_numpy(crop.blend(components.numpy(), close, weight))
+
+
+@torch.inference_mode()
+def foreground_in_detail(
+    model: nn.Module, network: NetworkConfig, combine: Foreground, frame: np.ndarray, soft: Tensor
+) -> Tensor:
+    """Enlarge a frame's foreground (h, w) to (H, W), with a crop for each group of objects."""
+    size = frame.shape[:2]
+    large = cv2.resize(soft.numpy(), size[::-1])[None]
+    for crops in islice(follow_groups(soft[None].numpy() > 0.5, size), MAX_CROPS):
+        if weight := _weight(crop := crops[0], network):
+            close = combine(_predict(model, network, crop.cut(frame)))[0].numpy()
+            large = crop.blend(large, cv2.resize(close, crop.shape[::-1])[None], weight)
+    return torch.from_numpy(large[0])
+
+
+def _weight(crop: Crop, network: NetworkConfig) -> float:
+    budget = np.prod(network.frame_size) / np.prod(network.at_inference.frame_size)
+    return WEIGHT * crop.weight(float(budget))
+
+
+def _predict(model: nn.Module, network: NetworkConfig, picture: np.ndarray) -> Tensor:
+    """Predict the components (1, K, h, w) of a crop, at the size of training."""
+    size = network.frame_size
     if "features" in network.reads:  # such a network takes any aspect ratio
         size = with_aspect(size, picture.shape[:2], PATCH)
-    logits = model.to(device())(network_input([picture], size, "area").to(device()))
-    close = logits[0].softmax(0).cpu().numpy()
-    return torch.from_numpy(crop.blend(components.numpy(), close, WEIGHT * weight))
+    return model.to(device())(network_input([picture], size, "area").to(device())).softmax(1).cpu()
 
 
 def _object_in(components: Tensor) -> np.ndarray:

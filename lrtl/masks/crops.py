@@ -13,6 +13,7 @@ MIN_SIDE = 0.25  # of a crop, relative to the frame's mean side; a smaller one l
 FULL_ZOOM = 1.3  # enlargement at which a crop has its full weight; at 1 it has none
 FEATHER = 0.08  # fraction of a crop's side over which its weight rises from an edge
 MIN_FOLLOWING_SIDE = 0.1  # in place of `MIN_SIDE`, where motion has already shown the object
+MAX_CROPS = 3  # in one frame, which bounds the cost
 NEARBY = 0.03  # of the frame's mean side; objects within twice this share a crop
 MAX_GAP = 2  # frames by which a crop outlasts its objects
 PATH_BLUR = 1.0  # frames, the standard deviation by which a crop's path is smoothed

@@ -15,7 +15,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.masks.crops import Crop, follow_groups, zoom_weight
+from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups, zoom_weight
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.probe import KEY_STRIDE, Probe, refine_by_probe
@@ -26,7 +26,7 @@ from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.stages import MergeConfig
 
 PART_FRAMES = 32  # after which crops are chosen again, because objects grow, meet and part
-MAX_CROPS, MAX_SPECKS = 3, 6  # that are segmented in one such part, and that are screened
+MAX_SPECKS = 6  # that are screened in one such part
 MIN_PRESENCE = 0.25  # fraction of its frames that a crop must last; briefer masks are mostly noise
 INPUT_SIZE = (280, 280)  # DINOv2 takes crops at this area, in their own aspect ratio
 BUDGET = 0.6  # detail of a crop relative to a frame: DINOv2 has 0.4, and the other steps have 1

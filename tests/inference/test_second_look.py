@@ -8,7 +8,7 @@ import torch.nn.functional as F
 
 from lrtl.evaluate.metrics import jaccard
 from lrtl.inference.components import soft_masks
-from lrtl.inference.second_look import look_again
+from lrtl.inference.second_look import foreground_in_detail, look_again
 from lrtl.masks.crops import Crop
 from tests.small import NETWORK
 
@@ -44,3 +44,13 @@ def test_the_weight_fades_with_the_enlargement_and_towards_inner_edges():
     (blended,) = Crop(0, 30, 60, 90, (80, 100)).blend(np.zeros((1, 80, 100)), np.ones((1, 9, 9)), 1)
     assert blended[0, 60] == pytest.approx(1) and not blended[60:].any()
     assert max(np.abs(np.diff(blended, axis=axis)).max() for axis in (0, 1)) < 0.25
+
+
+def test_distant_objects_of_a_photo_each_get_a_crop():
+    frame = np.zeros((480, 800, 3), np.uint8)
+    for centre in ((90, 100), (690, 380)):
+        cv2.circle(frame, centre, 30, (255,) * 3, cv2.FILLED)
+    coarse, truth = soft_masks(Coarse(), [frame], NETWORK)[0, 1], frame[..., 0] > 0
+    fine = foreground_in_detail(Coarse(), NETWORK, lambda soft: soft[:, 1], frame, coarse)
+    assert jaccard(cv2.resize(coarse.numpy(), (800, 480)) > 0.5, truth) < 0.5
+    assert jaccard(fine.numpy() > 0.5, truth) > 0.7
