@@ -9,6 +9,8 @@ import os
 import shutil
 import subprocess
 import sys
+from functools import partial
+from itertools import islice
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -17,6 +19,8 @@ import pytest
 import yaml
 from PIL import Image
 
+import lrtl
+from bench.cut_outs import Actor, box, cut_out, empty_scene, film
 from lrtl.commands.predict import find_run
 from lrtl.datasets import davis
 from tests.conftest import ROOT, environment
@@ -130,6 +134,19 @@ def test_lrtl_segment(archive, tmp_path):
 def test_lrtl_segment_with_refinement(archive, tmp_path):
     unpack(archive, EXPECTED["refine"], FRAMES["refine"], tmp_path)
     assert_j_is_held("refine", by_command(tmp_path, "--refine"), tmp_path)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_refinement_keeps_a_moving_box_and_leaves_out_a_still_dancer(archive):
+    dancer = Actor(partial(cut_out, archive, "dance-jump"), 0.5, (1, 0.35))
+    horse = Actor(partial(cut_out, archive, "horsejump-low"), 0.4, (0.6, 0.45), (0.03, 0))
+    crate = Actor(partial(box, archive, "swing"), 0.18, (1.5, 0.86), (-0.018, 0))
+    clip = film(empty_scene(archive, "stroller"), 0.01, [dancer, horse, crate], rows=216)
+    frames, ids = map(np.stack, zip(*islice(clip, 12), strict=True))
+    masks = np.asarray(lrtl.segment(frames, refine=True, cores=1).masks)
+    print(added := masks[ids == 0].sum() / np.count_nonzero(ids), kept := masks[ids == 3].mean())
+    assert added < 0.2 and kept > 0.85
 
 
 @pytest.mark.long

@@ -26,6 +26,8 @@ MAX_FAR_ERROR = 0.5  # of a match that neither the tracker nor the point's speed
 MAX_STEP_ERROR = 0.75  # the same within a step, while its speed is unknown or it moves on its own
 RIVAL_MARGIN = 0.3  # by which a lookalike's error may differ between two frames
 CONFIRMATIONS = 3  # matches after which a track that has left the point is ignored for good
+CRISP_ERROR = 0.1  # of matches whose sudden end means an occlusion, and not a change of look
+PATIENCE = 24  # frames for which such a look is sought before the long-range track counts again
 OFFSET_DECAY = 0.8  # per frame without a match, of the last correction
 EQUAL_ERROR = 0.2  # of a match that is as exact as that tracker would be at full resolution
 MAX_COLOUR_CHANGE = 55.0  # grey levels, beyond which a place is another surface
@@ -60,6 +62,7 @@ class Follower:
         self.is_apart = False  # whether the two disagreed
         self.is_alone = False  # whether that track had plainly left the point's surface
         self.confirmed = 0  # consecutive matches for which it had
+        self.crisp = 0  # rises with each nearly perfect match, and falls with any other
 
     def step(
         self, frames: tuple[np.ndarray, np.ndarray], gain: float, coarse: np.ndarray, is_seen: bool
@@ -83,12 +86,13 @@ class Follower:
             is_far = math.dist(place, coarse) > FAR * self.scale
             self.is_alone = self.is_apart and (is_far or not self._has_colour(frame, coarse))
             self.confirmed = self.confirmed + 1 if self.is_alone else 0
+            change = 1 if match.error < CRISP_ERROR else -1
+            self.crisp = min(max(self.crisp + change, 0), CONFIRMATIONS + 1)
             is_exact = self.is_alone or isinstance(self.look, Blob)
             doubt = 0 if is_exact else (match.error / (EQUAL_ERROR * self.scale)) ** 2
             self.trust, self.missed, is_seen = 1 / (1 + doubt), 0, True
-        elif self.is_alone and (
-            self.confirmed >= CONFIRMATIONS or not self._has_colour(frame, coarse)
-        ):
+        elif self._is_hidden(frame, coarse):
+            self.is_apart = self.is_alone = True
             # The last matches before an occlusion may show part of the occluder.
             _, self.look, self.speed = min(self.recent, key=lambda one: one[0])
             place, is_seen, self.missed = self.place + self.speed, False, self.missed + 1
@@ -102,6 +106,13 @@ class Follower:
         self.place, self.coarse = place, coarse
         blended = coarse + self.trust * (place - coarse)
         return blended, is_seen and bool(is_inside(blended[0], blended[1], frame.shape))
+
+    def _is_hidden(self, frame: np.ndarray, coarse: np.ndarray) -> bool:
+        """Tell whether a point without a match is hidden, wherever the long-range track goes."""
+        if self.crisp >= CONFIRMATIONS and self.missed < PATIENCE:  # it may stick to the occluder
+            return True
+        has_left = self.confirmed >= CONFIRMATIONS or not self._has_colour(frame, coarse)
+        return self.is_alone and has_left
 
     def _search(
         self, frames: tuple[np.ndarray, np.ndarray], coarse: np.ndarray, carried: np.ndarray
