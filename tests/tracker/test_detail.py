@@ -12,7 +12,7 @@ PATH = np.c_[30.3 + 13.4 * TIMES, 60 + 15 * np.sin(TIMES / 4)]
 WALL = (150, 230)
 
 
-def follow(kind, diameter, paths, followed=1):
+def follow(kind, diameter, paths, followed=1, coarse=None):
     """Return the errors and the visibility (T, n) of the first markers on paths (N, T, 2)."""
     scene = scenes.texture(0, 70, 170, (180, 400), 5).astype(np.uint8)
     frames, truth = [scene.copy() for _ in TIMES], np.stack(paths, 1)
@@ -20,7 +20,7 @@ def follow(kind, diameter, paths, followed=1):
         for place in truth[t]:
             draw_marker(frame, place, kind, diameter, angle=0.03 * t)
         frame[:, slice(*WALL)] = 90
-    places = truth[:1, :followed].repeat(len(TIMES), 0)
+    places = truth[:1, :followed].repeat(len(TIMES), 0) if coarse is None else coarse[:, None]
     visible = np.ones(places.shape[:2], bool)
     [*follow_in_detail(enumerate(frames), np.zeros(followed), places, visible, scale=3.4)]
     return np.linalg.norm(places - truth[:, :followed], axis=2), visible
@@ -53,3 +53,9 @@ def test_like_markers_that_come_back_in_turn_keep_their_points():
 def test_a_point_whose_marker_vanishes_is_not_visible():
     _, visible = follow("ball", 16, [np.where(TIMES[:, None], (190, 60), PATH)])
     assert not visible[1:].any()
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_marker_leaves_a_long_range_track_that_sticks_to_the_wall(kind):
+    errors, visible = follow(kind, 40, [PATH], coarse=PATH.clip(max=WALL[0]))
+    assert errors[visible].max() < 2 and visible[clearance(PATH) > 20].all()
