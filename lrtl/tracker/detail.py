@@ -121,7 +121,8 @@ class Follower:
         if (look := self.look) is None:
             return None
         frame, ballistic, tried = frames[1], self.place + self.speed, []
-        for centre in (ballistic, carried, coarse) if self.is_apart else (carried, coarse):
+        centres = [ballistic, carried] if self.is_apart else [carried]
+        for centre in centres if self.confirmed >= CONFIRMATIONS else [*centres, coarse]:
             if not any(self._agree(centre, other) for other in tried):
                 tried.append(centre)
                 matches = look.find(frame, centre, AGREEMENT * self.scale)

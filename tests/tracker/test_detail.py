@@ -59,3 +59,9 @@ def test_a_point_whose_marker_vanishes_is_not_visible():
 def test_a_marker_leaves_a_long_range_track_that_sticks_to_the_wall(kind):
     errors, visible = follow(kind, 40, [PATH], coarse=PATH.clip(max=WALL[0]))
     assert errors[visible].max() < 2 and visible[clearance(PATH) > 20].all()
+
+
+def test_a_hidden_marker_does_not_return_to_a_lookalike_on_its_abandoned_track():
+    twin = np.broadcast_to((60.0, 140.0), PATH.shape)
+    errors, visible = follow("ball", 16, [PATH, twin], coarse=np.r_[[PATH[0]] * 6, twin[6:]])
+    assert errors[visible].max() < 2 and visible[-1].all()
