@@ -60,7 +60,7 @@ STEPS = {
     ),
     "second_look": Entry(
         "masks",
-        "lrtl.postprocess.second_look:SecondLook",
+        "lrtl.inference.small_objects:SecondLook",
         looks_again,
         takes=("config", "refinement"),
     ),

@@ -15,11 +15,11 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.inference.specks import MAX_AREA, find_specks, propose_closely, shows_object
 from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups, zoom_weight
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.probe import KEY_STRIDE, Probe, refine_by_probe
-from lrtl.postprocess.specks import MAX_AREA, find_specks, propose_closely, shows_object
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Mask, Runner, Window, spread_over
 from lrtl.proposer.proposals import FlowProposer

@@ -9,10 +9,10 @@ import torch
 import torch.nn.functional as F
 
 from lrtl.evaluate.metrics import jaccard
+from lrtl.inference.small_objects import MAX_CROPS, SecondLook
 from lrtl.masks.crops import Crop, follow_groups
 from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.probe import Patches
-from lrtl.postprocess.second_look import MAX_CROPS, SecondLook
 from lrtl.postprocess.window import SERIAL, Window
 from tests.conftest import merge_config
 
