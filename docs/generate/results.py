@@ -17,6 +17,7 @@ HEADLINE = {
     ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
     ("main", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
     ("main", "`lrtl`", LABEL_FREE): ("LRTL at `preset=laptop`", LABEL_FREE),
+    ("main", "`lrtl_rescaled`", LABEL_FREE): ("The same with our rescaled losses", LABEL_FREE),
     ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
     ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
 }
@@ -43,7 +44,8 @@ def read_figures(path: Path) -> list[Figure]:
 
 def headline(figures: list[Figure]) -> list[Figure]:
     """Copy the figures of the README's table from the tables that explain them."""
-    cells = {(figure["table"], figure["row"], figure["column"]): figure for figure in figures}
+    means = (figure | {"value": figure["value"].partition(" (")[0]} for figure in figures)
+    cells = {(figure["table"], figure["row"], figure["column"]): figure for figure in means}
     return [
         cells[cell] | {"table": "headline", "row": row, "column": column}
         for cell, (row, column) in HEADLINE.items()
