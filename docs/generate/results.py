@@ -17,7 +17,8 @@ HEADLINE = {
     ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
     ("main", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
     ("main", "`lrtl`", LABEL_FREE): ("LRTL at `preset=laptop`", LABEL_FREE),
-    ("main", "`lrtl_rescaled`", LABEL_FREE): ("The same with our rescaled losses", LABEL_FREE),
+    ("main", "`lrtl_second_look`", AS_PAPER): ("The same with our second look", AS_PAPER),
+    ("main", "`lrtl_rescaled`", LABEL_FREE): ("LRTL with our rescaled losses", LABEL_FREE),
     ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
     ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
 }
