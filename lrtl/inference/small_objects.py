@@ -31,7 +31,7 @@ MIN_PRESENCE = 0.25  # fraction of its frames that a crop must last; briefer mas
 INPUT_SIZE = (280, 280)  # DINOv2 takes crops at this area, in their own aspect ratio
 BUDGET = 0.6  # detail of a crop relative to a frame: DINOv2 has 0.4, and the other steps have 1
 FIRST_PIXELS = 240 * 424  # a frame of this area has no detail that the first look misses
-SPECK_PIXELS = 480 * 854  # and in one of this area, a speck has too few pixels
+SPECK_PIXELS = 480 * 854  # in a frame of this area or less, specks get no second look
 WEIGHT = 0.8  # of a crop's masks, where it is enlarged enough
 # A crop shows too little to tell what never moves, so it may not add what the first look ruled out.
 MAX_GROWTH = 4.0  # factor by which it may raise a probability

@@ -103,7 +103,7 @@ def _is_near_parallax(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray)
 
 
 class Evidence(NamedTuple):
-    """What tracks show of pixels, each as a map from 0 to 1. All are 0 where tracks are lost."""
+    """Motion cues for pixels, as maps from 0 to 1. All are 0 where tracks are lost."""
 
     moving: np.ndarray  # they move differently from the background
     near: np.ndarray  # they move like a near static object

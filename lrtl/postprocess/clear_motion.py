@@ -21,8 +21,8 @@ MIN_SOFT, MIN_SPEED = 1e-4, 1e-5  # added before their logarithms are taken
 MIN_SIMILARITY = 0.8  # cosine between the centred keys of a match
 POOLING = 2.0  # patches, the standard deviation of the Gaussian over which matches vote
 QUORUM = 0.3  # fraction of the nearby patches that a frame must show to count fully
-RIM = 3  # pixels by which a still thing may exceed what appearance shows of it
-TRACKS_BONUS = 0.18
+RIM = 3  # pixels by which a still thing may exceed the probe's mask
+TRACKS_BONUS = 0.18  # added to the mean probability of a region whose tracks move
 # Each verdict rises from 0 to 1 between two values.
 RESTING = (7e-8, 1.5e-8)  # `_activity` of the matches, in the median frame
 UNMOVED = (0.37, 0.24)  # their mean probability, in the frame in which it is largest
@@ -34,7 +34,7 @@ DROPPED = (0.9, 0.7)  # fraction of that probability that the probe keeps
 
 
 def never_moves(
-    looks: np.ndarray, soft: np.ndarray, speeds: np.ndarray, keys: Tensor
+    probed: np.ndarray, soft: np.ndarray, speeds: np.ndarray, keys: Tensor
 ) -> np.ndarray:
     """Rate (n, h, w) how surely what looks like an object rests in all n key frames that show it.
 
@@ -42,7 +42,7 @@ def never_moves(
     man who stands and then leaves have matches that move.
 
     Args:
-        looks: (n, h, w) probabilities by appearance.
+        probed: (n, h, w) probabilities by appearance.
         soft: (n, h, w) those by motion.
         speeds: (n, h, w) see `relative_speed`.
         keys: (n, h', w', C) DINOv2's keys.
@@ -56,7 +56,7 @@ def never_moves(
         return F.normalize(keys[index].flatten(0, 1) - mean, dim=1)
 
     compared, verdicts = [*map(features, others)], np.zeros_like(motion)
-    for index, added in enumerate(_resize(looks - soft, grid) * (_resize(soft, grid) < FAINT)):
+    for index, added in enumerate(_resize(probed - soft, grid) * (_resize(soft, grid) < FAINT)):
         if added.max() <= FAINT:
             continue
         own, asked = features(index), _thin_out(added > FAINT)
@@ -72,7 +72,7 @@ def never_moves(
         in_frames = np.ma.masked_where(found < quorum, active / found.clip(1e-6))
         typical = np.exp(np.ma.median(in_frames, 0).filled(0))
         verdicts[index] = _ramp(most, UNMOVED) * _ramp(typical, RESTING)
-    around = np.stack([cv2.dilate(one, disc(RIM)) for one in looks]) > FAINT
+    around = np.stack([cv2.dilate(one, disc(RIM)) for one in probed]) > FAINT
     return _resize(verdicts, soft.shape[1:]) * around
 
 

@@ -225,7 +225,8 @@ def refine_by_probe(
     either = zip(np.maximum(probed, own_keys), patches, strict=True)
     speeds = np.stack([relative_speed(one, t, forward, backward) for one, t in either])
     still = never_moves(probed, motion[[*patches]], speeds, keys)
-    still *= 1 - F.max_pool2d(torch.from_numpy(moving), 3, 1, 1).numpy()  # it lacks its rim
+    # Moving tracks exempt a pixel. `moving` was eroded, so it is dilated here.
+    still *= 1 - F.max_pool2d(torch.from_numpy(moving), 3, 1, 1).numpy()
     moves = np.stack(
         [*map(plainly_moves, probed, own_keys, speeds, evidence.moving, evidence.near)]
     )
