@@ -17,6 +17,7 @@ MIN_CUT_CHANGE = 6.0  # mean difference, of 255
 MIN_CORRELATION = 0.7  # of the details of two pictures with one layout
 MIN_CHROMA = 3.0  # mean spread of the channels, of 255; infrared pictures have less
 MATCHED, BLOCK, MAX_SHIFT = (128, 72), 16, 32  # px: the pictures, their blocks, and a block's move
+MIN_MATCHED_PIXELS = 96 * 54  # the blocks of a smaller picture have so few that they match anything
 MIN_BLOCK_CORRELATION = 0.5  # of the details of a block that is found again
 STATIC_LEAD = 0.2  # by which another place must correlate better than the block's own
 MAX_SHEAR = 3  # px between the moves of two adjacent blocks that confirm each other
@@ -86,6 +87,8 @@ def _scene_continues(pictures: Sequence[np.ndarray]) -> bool:
 
 def _is_same_scene(before: np.ndarray, after: np.ndarray) -> bool:
     """Tell whether many blocks of a picture are in another, and have moved as their neighbours."""
+    if before.shape[0] * before.shape[1] < MIN_MATCHED_PIXELS:
+        return False
     small = (cv2.resize(one, MATCHED, interpolation=cv2.INTER_AREA) for one in (before, after))
     one, other = _details(*small)
     tops, lefts = (range(side % BLOCK // 2, side - BLOCK + 1, BLOCK) for side in one.shape[:2])
