@@ -5,7 +5,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import NamedTuple
 
-from lrtl.files.digests import digest_of
+from lrtl.files.digests import digest_of, remembered, stamp_of
 from lrtl.files.whole import sha256_of
 
 
@@ -73,7 +73,8 @@ def checked_sha256(path: Path | None) -> str | None:
     """
     if path is None:
         return None
-    digest, expected = sha256_of(path), recorded(path).get("sha256")
+    digest = remembered(f"sha256 {path}", stamp_of([str(path)]), lambda: sha256_of(path))
+    expected = recorded(path).get("sha256")
     if expected not in (None, digest):
         raise ValueError(
             f"{path} is damaged: its sha256 is {digest}, recorded is {expected}; delete it and "
