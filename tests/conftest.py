@@ -191,15 +191,18 @@ def mirror() -> Path:
     return Path(folder)
 
 
-@pytest.fixture(scope="session")
-def dinov2_weights(tmp_path_factory) -> Path:
-    """DINOv2's pretrained weights, which then are also in the cache that commands read."""
-    path = tmp_path_factory.mktemp("weights") / "dinov2_small.safetensors"
+def fetch_or_skip(path: Path) -> Path:
+    """Fetch pretrained weights, which then are also in the cache that commands read."""
     try:
         fetch(path.name, path, os.environ.get("LRTL_MIRROR"))
     except (OSError, ValueError) as error:
         pytest.skip(f"{path.name} is not in LRTL_MIRROR, and cannot be downloaded: {error}")
     return path
+
+
+@pytest.fixture(scope="session")
+def dinov2_weights(tmp_path_factory) -> Path:
+    return fetch_or_skip(tmp_path_factory.mktemp("weights") / "dinov2_small.safetensors")
 
 
 @pytest.fixture(scope="session")

@@ -1,10 +1,11 @@
 """J on the first frames of some DAVIS training sequences, by the commands that users run.
 
 Each expected J was measured in float32, and is the lower one of two copies of the frames: the
-official archive, and one encoded again at JPEG quality 78. `lrtl` was measured on the latter alone.
-A higher J passes.
+official archive, and one encoded again at JPEG quality 78. `lrtl` and `sam2` were measured on the
+latter alone. A higher J passes.
 """
 
+import json
 import os
 import shutil
 import subprocess
@@ -23,16 +24,17 @@ import lrtl
 from bench.cut_outs import Actor, box, cut_out, empty_scene, film
 from lrtl.commands.predict import find_run
 from lrtl.datasets import davis
-from tests.conftest import ROOT, environment
+from tests.conftest import ROOT, environment, fetch_or_skip
 
 EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
     "laptop": {"bus": 93.5, "horsejump-low": 80.5},
     "lrtl": {"stroller": 83.3},
+    "sam2": {"horsejump-low": 90.7},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
-FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12}
+FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12, "sam2": 10}
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
 # The published recipe on a twenty-fifth of its schedule, with half its batch.
 RECIPE = {
@@ -123,10 +125,26 @@ def assert_j_is_held(method, masks, folder):
     assert max(losses) <= CLIP_MARGIN and np.mean(losses) <= MEAN_MARGIN, report
 
 
+@pytest.fixture(scope="module")
+def default_masks(archive, tmp_path_factory):
+    """The output folder of `lrtl segment`, beside its clips."""
+    folder = tmp_path_factory.mktemp("segment")
+    return by_command(unpack(archive, EXPECTED["segment"], FRAMES["segment"], folder))
+
+
 @pytest.mark.long
-def test_lrtl_segment(archive, tmp_path):
-    unpack(archive, EXPECTED["segment"], FRAMES["segment"], tmp_path)
-    assert_j_is_held("segment", by_command(tmp_path), tmp_path)
+def test_lrtl_segment(default_masks):
+    assert_j_is_held("segment", default_masks, default_masks.parent)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_the_quality_sam2(archive, tmp_path):
+    fetch_or_skip(tmp_path / "sam2.1_hiera_tiny.safetensors")
+    unpack(archive, EXPECTED["sam2"], FRAMES["sam2"], tmp_path)
+    assert_j_is_held("sam2", out := by_command(tmp_path, "--quality=sam2"), tmp_path)
+    for summary in out.glob("*_objects/objects.json"):  # `--refine` alone scores nearly as well
+        assert not json.loads(summary.read_text())["scene"].get("fell_back")
 
 
 @pytest.mark.long
@@ -182,10 +200,12 @@ def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
 
 
 @pytest.mark.long
-def test_the_experiment_segment_has_the_masks_of_the_command(archive, mirror, tmp_path):
+def test_the_experiment_segment_has_the_masks_of_the_command(
+    default_masks, archive, mirror, tmp_path
+):
     """The reported scores of `lrtl segment` are those of this experiment."""
     unpack(archive, [clip := "horsejump-low"], FRAMES["segment"], tmp_path)
-    command, workflow = by_command(tmp_path) / clip, by_workflow(tmp_path, "segment", mirror) / clip
+    command, workflow = default_masks / clip, by_workflow(tmp_path, "segment", mirror) / clip
     scores = [mean_j(masks, tmp_path / "truth" / clip) for masks in (command, workflow)]
     assert mean_j(command, workflow) > 95
     assert scores[0] == pytest.approx(scores[1], abs=1.5)

@@ -27,6 +27,7 @@ def serve(listener):
     import gc
     import pkgutil
 
+    import sklearn.cluster  # noqa: F401  (the normalised cut imports it)
     import torch._dynamo  # noqa: F401  (optimisers import it)
 
     from lrtl.__main__ import RULES, THREADS, USER_COMMANDS

@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from functools import partial
 from itertools import count
 from pathlib import Path
 
@@ -11,8 +12,12 @@ import pytest
 from lrtl.clips import training_free
 from lrtl.clips.folder import UNFINISHED
 from lrtl.commands.segment import segment_clips
-from lrtl.inference import streaming
+from lrtl.evaluate.metrics import jaccard
+from lrtl.files.images import read_mask
+from lrtl.inference import small_objects, streaming
+from lrtl.postprocess.probe import Probe
 from tests.datasets.test_clips import write_video
+from tests.inference.test_small_objects import Colours, crosses
 from tests.recordings import CAR, GREEN, RED, WALKER, record, turned, yard
 
 SMALL_WINDOWS = {"WINDOW_BYTES": 0, "LOOKAHEAD": 6, "MIN_STEP": 12, "MIN_FLOWLESS_FRAMES": 40}
@@ -90,6 +95,32 @@ def test_a_run_that_is_stopped_after_every_window_repeats_no_frame(
             assert not (tmp_path / "a").exists()
     assert calls > 6 and linked == sorted({*linked}) and len(linked) < 115
     assert outputs(tmp_path) == unbroken and not (tmp_path / "pipeline" / UNFINISHED).exists()
+
+
+@pytest.mark.usefixtures("dinov2_weights")
+def test_the_second_look_resumes_with_the_same_masks_and_one_id(linked, monkeypatch, tmp_path):
+    """Colours stand in for DINOv2's features."""
+    areas = []
+
+    def describe(_probe, picture, area=None):
+        areas.append(area)
+        return Colours().describe(picture, area)
+
+    monkeypatch.setattr(Probe, "describe", describe)
+    window, truth = crosses([(300, 200)], 80, rows=480, length=26)
+    write_video(clip := tmp_path / "a.mp4", window.frames[:, :, :852])
+    segment = partial(segment_clips, [clip], threads=1, refine=True)
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        stop_after_a_window(patch)
+        segment(out=tmp_path / "resumed")
+    assert 0 < len(linked) < len(truth)
+    areas.clear()
+    segment(out=tmp_path / "resumed")
+    assert linked == [*range(len(truth))] and small_objects.INPUT_SIZE in areas
+    segment(out=tmp_path / "whole")
+    assert outputs(tmp_path / "resumed") == outputs(tmp_path / "whole")
+    ids = np.stack([*map(read_mask, sorted(tmp_path.glob("resumed/a_objects/*.png")))])
+    assert jaccard(ids == 1, truth[:, :, :852]) > 0.8
 
 
 def test_a_killed_process_loses_only_its_last_window(recording, linked, tmp_path):

@@ -16,6 +16,8 @@ from tests import scenes
     [
         (0.9, {"agreement": 0.8}, 0.1, []),
         (None, {}, 0.0, []),
+        (0.2, {"agreement": 0.0, "only_specks": [[0, 8]]}, 0.001, ["very small"]),
+        (0.2, {"agreement": 0.8, "only_specks": [[0, 2]]}, 0.1, ["stability"]),
         (0.9, {"agreement": 0.3, "confirmed": 0.7}, 0.1, []),
         (0.9, {"agreement": 0.3, "confirmed": 0.2}, 0.1, ["water"]),
         (0.9, {"agreement": 0.8, "missed": 0.7}, 0.1, ["missing"]),
