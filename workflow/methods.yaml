@@ -44,12 +44,7 @@ experiments:
   lrtl_rescaled:
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0}
     presets:
-      laptop:
-        network: {key_noise: 0.0, logit_range: 0.0}
-        losses: {smoothness_ramp: 600}
-        training: {weight_decay: 0.05}
-        # Below a half, the proposer decides only where the segmenter is unsure.
-        merge: {proposed: 0.4}
+      laptop: {network: {key_noise: 0.0, logit_range: 0.0}, losses: {smoothness_ramp: 600}, training: {weight_decay: 0.05}}
 
   # A linear probe on DINOv2 features corrects the masks.
   probed: {of: proposals, merge: {refinement: probe}}
