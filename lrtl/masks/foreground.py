@@ -13,7 +13,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity, with_salience
 from lrtl.masks.fitted import MAX_FRAMES, STRIDE, fit_foreground
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
-from lrtl.masks.static_regions import drop_static_regions, is_still_scene
+from lrtl.masks.static_regions import drop_static_regions, is_still_scene, weaken_static_pixels
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
@@ -42,7 +42,8 @@ def select_foreground(
     features, static regions of the selected components are left out.
     """
     is_fitted = config.affinity == "fitted_proposals" and config.decision == "video"
-    if is_fitted and not network_entry(components.attributes.get("network")).is_pretrained:
+    is_fitted &= not network_entry(components.attributes.get("network")).is_pretrained
+    if is_fitted:
         combine = _fit_to_proposals(components, config)
     else:
         combine = _choose_union(components, sequence, flow, gap, config)
@@ -52,7 +53,10 @@ def select_foreground(
         if _uses_salient_motion(components, config):
             motions = read_salient_motion(config, block, tuple(components.attributes["size"]))
             for t, motion in enumerate(motions.numpy()):
-                soft[t] = torch.from_numpy(drop_static_regions(soft[t].numpy(), motion))
+                kept = drop_static_regions(soft[t].numpy(), motion)
+                if is_fitted:
+                    kept = weaken_static_pixels(kept, motion)
+                soft[t] = torch.from_numpy(kept)
         return soft
 
     return lambda frames: torch.cat([*map(of_block, blocks(frames))])

@@ -11,6 +11,7 @@ import numpy as np
 
 STATIC_FRACTION = 0.2  # of the mean motion of the foreground, below which a region is static
 MOTION_MARGIN = 0.02  # so that no region is static in a frame where all of them rest
+MAX_WEAKENING = 0.4  # below a half, so that a confident pixel stays in the mask
 MIN_MOVING_AREA, MIN_MOVING_FRAMES = 2e-4, 4  # fraction of a frame, and frames of a clip
 
 
@@ -29,3 +30,14 @@ def drop_static_regions(soft: np.ndarray, motion: np.ndarray) -> np.ndarray:
     totals, areas = np.bincount(regions[mask], motion[mask]), np.bincount(regions[mask])
     limit = STATIC_FRACTION * totals.sum() / areas.sum() - MOTION_MARGIN
     return np.where((totals < limit * areas)[regions], 0, soft)
+
+
+def weaken_static_pixels(soft: np.ndarray, motion: np.ndarray) -> np.ndarray:
+    """Lower a soft mask (h, w) where it has less `motion`, 0 to 1, than it has on average.
+
+    This thins the halo around an object. A foreground that rests as a whole does not change.
+    """
+    mask = soft > 0.5
+    if not mask.any():
+        return soft
+    return soft * (1 - np.clip(motion[mask].mean() - motion, 0, MAX_WEAKENING))

@@ -5,6 +5,7 @@ import pytest
 import torch
 
 from lrtl.masks.fitted import fit_foreground
+from lrtl.masks.static_regions import weaken_static_pixels
 from lrtl.models.components import ComponentStore
 from tests.conftest import merge_config, write_exact_flow, write_labels
 from tests.inference.test_sequences import merged
@@ -76,3 +77,11 @@ def test_only_the_fit_merges_faint_components(affinity, short, tmp_path):
     config = merge_config(affinity=affinity, proposals=proposals.path, outlines="components")
     masks = merged(store, short, tmp_path / "f.zarr", config, tmp_path / "masks")
     np.testing.assert_array_equal(masks > 0, truth & (affinity == "fitted_proposals"))
+
+
+def test_a_static_halo_goes_and_a_resting_part_or_object_stays():
+    soft = np.array([[0.0, 0.7, 0.95, 0.7, 0.95, 0.95]])
+    motion = np.array([[1.0, 0.0, 1.0, 1.0, 1.0, 0.0]])
+    assert (weaken_static_pixels(soft, motion) > 0.5).tolist() == [[0, 0, 1, 1, 1, 1]]
+    np.testing.assert_array_equal(weaken_static_pixels(soft, 0 * motion), soft)
+    assert not weaken_static_pixels(0 * soft, motion).any()
