@@ -143,8 +143,8 @@ def test_the_quality_sam2(archive, tmp_path):
     fetch_or_skip(tmp_path / "sam2.1_hiera_tiny.safetensors")
     unpack(archive, EXPECTED["sam2"], FRAMES["sam2"], tmp_path)
     assert_j_is_held("sam2", out := by_command(tmp_path, "--quality=sam2"), tmp_path)
-    for summary in out.glob("*_objects/objects.json"):  # `--refine` alone scores nearly as well
-        assert not json.loads(summary.read_text())["scene"].get("fell_back")
+    (summary,) = out.glob("*_objects/objects.json")
+    assert not json.loads(summary.read_text())["scene"].get("fell_back"), "SAM 2.1 lost the object"
 
 
 @pytest.mark.long
