@@ -8,6 +8,8 @@ from torch import Tensor
 from lrtl.settings.stages import TrainConfig
 
 MIN_CONTRAST = 0.02  # a hard mask of 0.02 % of each image has this much
+# Before its end, a healthy run of the trajectory loss alone can fall to 0.009 and recover.
+MIN_INTERIM_CONTRAST = 0.007
 DOMINANT = 0.9  # fraction of all pixels, above which a collapse is one into a single component
 WINDOW_STEPS = 20  # steps that are judged together
 GRACE_FRACTION = 0.1  # of a run without a longer warm-up; an untrained network may be uniform
@@ -31,7 +33,11 @@ def find_collapse(metrics: Sequence[Mapping[str, float]], training: TrainConfig)
     """Describe a collapse in the latest steps' `mask_statistics` with a remedy, if there is one."""
     first = max(training.warmup_steps, GRACE_FRACTION * training.steps)
     rows = [row for row in metrics[-WINDOW_STEPS:] if row["step"] >= first and "contrast" in row]
-    if len(rows) < WINDOW_STEPS or median(row["contrast"] for row in rows) >= MIN_CONTRAST:
+    if len(rows) < WINDOW_STEPS:
+        return None
+    has_ended = rows[-1]["step"] + 1 >= training.steps
+    limit = MIN_CONTRAST if has_ended else MIN_INTERIM_CONTRAST
+    if median(row["contrast"] for row in rows) >= limit:
         return None
     if median(row["largest"] for row in rows) > DOMINANT:
         remedy = "lower training.learning_rate or losses.smoothness_weight, or try another seed"

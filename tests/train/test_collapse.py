@@ -33,6 +33,12 @@ def test_a_tiny_or_faint_object_is_no_collapse(masks):
     assert find_collapse(history(*masks, 100), SCHEDULE) is None
 
 
+def test_very_faint_masks_may_recover_until_the_run_ends():
+    rows = history([0.515, 0.485], [0.485, 0.515], 30, 100)
+    assert find_collapse(rows[:-1], SCHEDULE) is None
+    assert "uniform" in find_collapse(rows, SCHEDULE)
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("collapses", [False, True])
 def test_the_log_and_the_workflow_name_a_collapsed_run(motions, tmp_path, capsys, collapses):
