@@ -6,6 +6,7 @@ transformers takes seconds to import, so that it is imported where a network of 
 from pathlib import Path
 from typing import Any, cast
 
+import torch
 from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights, renamed
@@ -75,6 +76,7 @@ class StoredKeys(nn.Module):
     def forward(self, frames: Tensor, keys: Tensor | None = None) -> list[Tensor]:
         """Return maps (B, 384, h, w) of stored int8 `keys`, or of frames (B, 3, 14h, 14w)."""
         keys = self.features(frames).keys if keys is None else keys
+        keys = keys.contiguous(memory_format=torch.channels_last)  # or each convolution copies them
         return [INT8_STEP * keys.float()] * len(self.channels)
 
 
