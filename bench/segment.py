@@ -3,7 +3,7 @@
     python -m bench.segment CLIP... --older CHECKOUT --cases default refine start-up
 
 Each call is a new process, so start-up, decoding and writing count. The checkouts take turns. A
-clip is scored if it has annotations as for `footage annotated`. The cases `start-up` and `memory`
+clip is scored if it has annotations as for `footage annotated`. The cases of `LOOPS`
 use the frames of the first clip. Wall times need an idle machine.
 """
 
@@ -33,6 +33,7 @@ FLAGS = {"default": [], "refine": ["--refine"], "sam2": ["--quality=sam2"]}
 LOOPS = {  # frames, and their width and height
     "start-up": [(10, (320, 180))],
     "memory": [(400, (320, 180)), (4000, (320, 180))],
+    "refine-memory": [(400, (640, 360)), (4000, (640, 360))],
     "4K": [(70, (3840, 2160))],
 }
 # A child inherits its parent's peak memory, so a small process starts the command and measures it.
@@ -116,7 +117,8 @@ def measure(given):
                 path = Path(folder, "clip.mp4")
                 write_video((resize_frame(frame, size[::-1]) for frame in looped), path, 25)
                 title = f"{count} frames of {size[0]} x {size[1]}"
-                yield from compare(title, checkouts, [path], threads, given.repeats)
+                flags = FLAGS["refine" if case == "refine-memory" else "default"] + threads
+                yield from compare(title, checkouts, [path], flags, given.repeats)
     yield subtraction(clips)
 
 
