@@ -55,7 +55,7 @@ bench: .venv/installed  ## speed and error figures into results/benchmarks.csv
 site: .venv/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
-GALLERY = demo/box demo/duet demo/pause sprites/sprites02 sprites/sprites01
+GALLERY = sprites/sprites01
 gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 	snakemake --cores 2 --config preset=cpu -- \
 		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))gap_proposals/seed0/$(notdir $(clip)).png)
