@@ -4,7 +4,6 @@ import atexit
 import math
 import os
 import random
-import shlex
 import shutil
 import socket
 import subprocess
@@ -35,11 +34,8 @@ from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
 from tests.models.published import PUBLISHED, K, as_released, dinov2, lrtl_checkpoint
 from tests.small import NETWORK
-from tests.tiers import (  # noqa: F401
-    pytest_collection_modifyitems,
-    pytest_runtest_protocol,
-    pytest_runtest_setup,
-)
+
+pytest_plugins = ["tests.tiers", "tests.durations", "tests.warm"]
 
 ROOT = Path(__file__).parents[1]
 BROWSERS = ("chromium-headless-shell", "chromium", "chromium-browser", "google-chrome")
@@ -129,35 +125,11 @@ def make_demo(folder: Path) -> Path:
     own += "paper_merge: {affinity: motion, grouping: correlation_clustering, decision: frame}\n"
     edit(folder, "presets:\n", f"{own}\npresets:\n")
     tables = (f"results/{name}.csv" for name in ("demo_table", "demo_landscape", "tables/own"))
-    run = snakemake(folder, *tables, "demo")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.delenv("LRTL_TEST_SERVER", raising=False)  # its jobs start as a user's do
+        run = snakemake(folder, *tables, "demo")
     assert run.returncode == 0, run.stdout + run.stderr
     return folder
-
-
-@pytest.fixture(scope="session")
-def job_server():
-    """A shell script that sends calls of `lrtl` to a running server; see warm_jobs.py."""
-    program = str(ROOT / "tests/warm_jobs.py")
-    with (
-        tempfile.TemporaryDirectory() as folder,  # the path of a socket must be short
-        socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener,
-    ):
-        listener.bind(f"{folder}/socket")
-        listener.listen()
-        client = shlex.join([sys.executable, "-IS", program, "call", f"{folder}/socket"])
-        (script := Path(folder, "lrtl.sh")).write_text(f'lrtl() {{ {client} "$@"; }}\n')
-        command = [sys.executable, "-P", program, "serve", str(listener.fileno())]
-        with subprocess.Popen(command, pass_fds=[listener.fileno()]) as server:
-            listener.close()  # so that clients fail if the server has
-            yield script
-            server.kill()
-
-
-@pytest.fixture
-def warm_jobs(request, monkeypatch):
-    """Spare the workflow's jobs their imports, on Linux."""
-    if sys.platform == "linux":
-        monkeypatch.setenv("BASH_ENV", str(request.getfixturevalue("job_server")))
 
 
 @pytest.fixture(scope="module")

@@ -42,7 +42,6 @@ RECIPE = {
     "samples": {"quads": 1},
 }
 LEARNED = 55  # J; the recipe scores 81 and 70, and a mask of the whole frame under 25
-pytestmark = pytest.mark.usefixtures("warm_jobs")
 
 
 @pytest.fixture(scope="module")

@@ -24,6 +24,7 @@ def lrtl(*arguments):
 
 
 @pytest.mark.long
+@pytest.mark.fresh_processes
 def test_errors_are_one_line_with_the_verb(tmp_path):
     run = lrtl("flow", "--sequence", tmp_path, "--out", tmp_path / "dis.zarr", *FLOW)
     assert run.returncode == 1
@@ -154,6 +155,7 @@ def test_a_gpu_job_of_a_cluster_stops_at_once_without_a_gpu(monkeypatch, capsys)
 
 
 @pytest.mark.long
+@pytest.mark.fresh_processes
 def test_a_device_is_chosen_for_all_that_computes(comet, untrained, tmp_path):
     given = ("--weights", untrained, "--sequence", comet.folder, "--out", tmp_path / "store.zarr")
     run = lrtl("components", *given, "--device", "cuda:7")

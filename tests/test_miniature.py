@@ -94,7 +94,6 @@ def assert_whole_table(folder):
     assert logs and all("Device: " in log.read_text() for log in logs)
 
 
-@pytest.mark.usefixtures("warm_jobs")
 def test_the_default_preset_reaches_its_table(checkout, comet):
     lay_out_miniature(checkout, comet)
     run = snakemake(checkout, TABLE, "--resources=gpu=1", config=["preset=paper"])

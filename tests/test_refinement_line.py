@@ -30,7 +30,6 @@ def settings(window: int) -> str:
     return yaml.safe_dump(overlay)
 
 
-@pytest.mark.usefixtures("warm_jobs")
 def test_all_stages_reach_a_table_and_another_window_spares_the_proposer(checkout):
     def run(*flags: str, window: int) -> str:
         (checkout / "brief.yaml").write_text(settings(window))

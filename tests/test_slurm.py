@@ -56,7 +56,7 @@ GRES_CONF = "AutoDetect=off\nName=gpu File=/dev/null\nName=gpu File=/dev/zero\n"
 ETC = Path("/etc/slurm")
 NODE = socket.gethostname().split(".")[0]
 THROUGH_SLURM = "--profile=slurm", "--latency-wait=2"
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 
 # Whether jobs have ended is asked ever less often otherwise, which made half of these tests' time.
 EVERY_SECOND = """

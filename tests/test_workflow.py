@@ -68,6 +68,7 @@ HOSTILE = "Tom & Co; $HOME 'x' \"y\" {z}"
 
 
 @pytest.mark.long
+@pytest.mark.fresh_processes
 def test_folders_of_any_name_are_searched(checkout, monkeypatch):
     """By jobs, with `lrtl` found beside the Python that runs Snakemake, and by plans."""
     (checkout / HOSTILE).mkdir()

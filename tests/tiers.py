@@ -13,11 +13,6 @@ import pytest
 TESTS = Path(__file__).parent
 SLOW_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
 TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
-# Files that take longest come first, so that all processes end together.
-LONGEST = (
-    *("test_slurm.py", "test_miniature.py", "test_faults.py", "test_workflow.py"),
-    *("test_accuracy.py", "test_segment_whole.py", "test_extending.py", "test_device.py"),
-)
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects by the markers
@@ -30,8 +25,6 @@ def pytest_collection_modifyitems(items):
             item.add_marker("real_data")
         if item.get_closest_marker("long"):
             item.add_marker(TIER_OF_FILE.get(file, "integration"))
-    rank = {name: place for place, name in enumerate(LONGEST)}
-    items.sort(key=lambda item: rank.get(item.path.name, len(rank)))
 
 
 def pytest_runtest_setup(item):

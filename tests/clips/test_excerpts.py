@@ -80,7 +80,6 @@ def test_only_the_sample_gets_raft_and_long_tracks(tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("warm_jobs")
 def test_the_network_finds_the_object_in_its_clip_and_in_a_photo(mirror, tmp_path):
     frames, truth = passing(24, 0, 24)
     write_video(tmp_path / "a.mp4", [*frames])

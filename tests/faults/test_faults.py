@@ -5,7 +5,7 @@ import pytest
 from tests.faults.__main__ import FAULTS, inject
 from tests.faults.undisturbed import Undisturbed
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 
 
 @pytest.fixture(scope="module")

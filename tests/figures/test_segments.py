@@ -88,6 +88,7 @@ def test_the_overlay_tints_the_foreground_alone(made, tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.fresh_processes
 def test_pictures_are_the_same_whatever_memory_holds(made, tmp_path):
     sequence, masks, components, objects = made
     for fill in ("0", "1", "170"):

@@ -132,7 +132,6 @@ def test_a_sequence_has_only_its_own_track_files(tmp_path):
     assert not motion_folders(tmp_path, "flow")
 
 
-@pytest.mark.usefixtures("warm_jobs")
 def test_the_workflow_mentions_imports_and_follows_the_files(checkout, comet, root):
     def call(*flags):
         (checkout / "config.yaml").write_text(yaml.safe_dump({"datasets": {"mine": mine}}))

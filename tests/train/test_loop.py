@@ -110,6 +110,7 @@ def test_a_run_told_to_stop_loses_no_step(motions, undisturbed, tmp_path, monkey
 
 
 @pytest.mark.long
+@pytest.mark.fresh_processes
 def test_sigterm_to_every_process_of_a_job(motions, comet, tmp_path):
     """As a scheduler sends it, to bash, `tee` and the process that reads batches, too."""
     training = replace(TRAINING, steps=20, checkpoint_every=2, workers=1)

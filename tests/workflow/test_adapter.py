@@ -17,7 +17,6 @@ from lrtl.workflow.rules import SOLE_CALL
 from tests.compat.fixtures import RUN, TARGETS, change_config, unpack
 from tests.dry_runs import dry_run
 
-pytestmark = pytest.mark.usefixtures("warm_jobs")
 MASKS = "results/masks/demo/lrtl/seed0/comet"
 TRACKS = "results/tracks/demo/comet/chained_flow.zarr"
 ARCHIVE = "resources/archives/DAVIS-data.zip"

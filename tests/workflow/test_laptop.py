@@ -34,7 +34,6 @@ def save_random_dinov2(project):
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("warm_jobs")
 def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_path):
     def table():
         targets = "results/mine_table.csv", "results/foreground/mine/lrtl/seed0.csv"
@@ -73,7 +72,6 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
 
 
 @pytest.mark.long
-@pytest.mark.usefixtures("warm_jobs")
 def test_the_refiner_is_pretrained_and_reads_the_stored_features(checkout):
     small = {"network": {"input_size": [64, 96]}, "training": {"steps": 20, "warmup_steps": 0}}
     config = {"experiments": {"refined_dinov2": {"presets": {"laptop": small}}}}

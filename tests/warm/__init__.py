@@ -1,0 +1,48 @@
+"""Fork `lrtl` and Snakemake from a server that has imported them, which saves seconds a call.
+
+On Linux, this applies to every such process that a long test starts, directly or not. A fork has
+one thread, and gets no signals. So tests of signals, resources or start-up have the marker
+`fresh_processes`. A process with its own Python or PYTHONPATH is never forked.
+"""
+
+import atexit
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+HERE = Path(__file__).parent
+ADDRESS = "LRTL_TEST_SERVER"  # the variable that startup/sitecustomize.py reads
+
+
+@cache
+def start_server():
+    """Start the server of this process, and return its address."""
+    folder = tempfile.mkdtemp()  # the path of a socket must be short
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
+        listener.bind(address := f"{folder}/socket")
+        listener.listen()
+        command = [sys.executable, "-P", HERE / "server.py", str(listener.fileno())]
+        server = subprocess.Popen(command, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
+    atexit.register(server.kill)
+    return address
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    """Let a long test and its fixtures use the server."""
+    markers = {marker.name for marker in item.iter_markers()}
+    with pytest.MonkeyPatch.context() as patch:
+        if "fresh_processes" in markers:
+            patch.delenv("GLIBC_TUNABLES", raising=False)  # .ci/run trades memory for speed
+        elif "long" in markers and sys.platform == "linux":
+            patch.setenv(ADDRESS, f"{start_server()}:{sys.prefix}")
+            patch.setenv("PYTHONPATH", str(HERE / "startup"), prepend=os.pathsep)
+        return (yield)
