@@ -24,8 +24,13 @@ experiments:
   pretrained_teacher: {}
   # LRTL's losses again, with those pseudo-labels on the frames and on augmented views of them. The
   # pseudo-labels also make the last two components the foreground in every video.
-  pretrained:
+  pretrained: &student
     targets: pretrained_teacher
     samples: {augment: true}
     losses: {target_weight: 2.0, smoothness_ramp: 400}
     training: {steps: 400, decay_steps: 400}
+  # The network of lrtl predict. It segments single images better, but is a weaker prior for the probe.
+  pretrained_regularised:
+    <<: *student
+    network: {key_noise: 1.0}
+    training: {steps: 400, decay_steps: 400, weight_decay: 2.0}

@@ -37,9 +37,8 @@ from lrtl.media.paths import mask_file, name_of
 from lrtl.media.streams import Say, quiet
 from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
+from lrtl.settings.methods import PHOTO_NETWORK, PRETRAINED, network_entry
 from lrtl.settings.methods import WEIGHTS as SOURCES
-from lrtl.settings.methods import network_entry
-from lrtl.settings.pretrained import PRETRAINED_WEIGHTS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.settings.user import find_mirror
 
@@ -57,8 +56,9 @@ class Predictor:
         self.run = folder_of(run)
         backbone_weights = backbone_weights or _backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
-        # Only the bundled network was trained on close-ups.
-        self.second_look = sha256_of(self.run / WEIGHTS) == sha256_of(PRETRAINED_WEIGHTS)
+        # Only the bundled networks were trained on close-ups.
+        bundled = {sha256_of(one / WEIGHTS) for one in (PRETRAINED, PHOTO_NETWORK)}
+        self.second_look = sha256_of(self.run / WEIGHTS) in bundled
         self.shares_file = find_shares(self.run)
         self.combine = read_foreground(
             self.shares_file, self.network.components, self.run / WEIGHTS

@@ -27,7 +27,7 @@ from lrtl.machine.device import using_device
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of, is_image
-from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.methods import PHOTO_NETWORK
 from lrtl.settings.user import bundled_run
 
 logger = logging.getLogger(__name__)
@@ -76,7 +76,7 @@ def predict_paths(
             check_there(Path(run))
         missing = "the output folder" if paths else "an image or a video"
         raise ValueError(f"{missing} is missing; the call is lrtl predict [RUN] PATHS -o FOLDER")
-    if run == PRETRAINED:
+    if run == PHOTO_NETWORK:
         logger.info("Using the bundled network, which marks what can move, even if it stands still")
     timing = Timing.parse(times, fps)
     selection = Selection(*parse_frames(frames, timing), every)

@@ -194,6 +194,7 @@ def network_entry(name: str | None) -> Network:
 SYNTHETIC = "synthetic"  # the dataset of runs on synthetic videos
 SHIPPED = Path(__file__).parents[1] / "models/shipped"  # the runs that come with lrtl
 PRETRAINED = SHIPPED / "pretrained/seed0"  # LRTL, trained on DAVIS by workflow/pretraining.yaml
+PHOTO_NETWORK = SHIPPED / "pretrained_regularised/seed0"  # its variant for `lrtl predict`
 
 RIGID = ("movi", "movi_mini")  # data sets of videos with exact trajectories, see lrtl/exact
 

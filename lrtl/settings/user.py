@@ -12,7 +12,7 @@ from lrtl.datasets.registry import folders_of
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.layers import CONFIG, ROOT, decode_text, is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import load_config, user_config
-from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.methods import PHOTO_NETWORK
 from lrtl.settings.pretrained import FINE_TUNING, KEY, is_allowed
 
 Config = dict[str, Any]
@@ -57,7 +57,7 @@ def read_refusal(folder: Path) -> dict[str, bool]:
 
 
 def bundled_run(folder: Path) -> Path:
-    """Return the run of the bundled network.
+    """Return the run of the bundled network that segments single images.
 
     Raises:
         ValueError: the folder's config file rules it out.
@@ -67,7 +67,7 @@ def bundled_run(folder: Path) -> Path:
             f"{folder / CONFIG} has {KEY}: false; name a network that you trained, "
             "or remove that line to use the bundled one"
         )
-    return PRETRAINED
+    return PHOTO_NETWORK
 
 
 def _read_if_it_has(path: Path, key: str) -> Config:

@@ -17,7 +17,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_mask
 from lrtl.settings.comparing import TRAINED_BY, changed_settings
 from lrtl.settings.layers import ROOT, layered, read_yaml
-from lrtl.settings.methods import PRETRAINED
+from lrtl.settings.methods import PHOTO_NETWORK, PRETRAINED
 from lrtl.settings.resolve import resolve
 from lrtl.settings.user import read_user_config
 
@@ -27,15 +27,16 @@ def call(line):
     function(*given.args, **given.kwargs)
 
 
-def test_the_recipe_is_that_of_the_weights():
+@pytest.mark.parametrize("folder", [PRETRAINED, PHOTO_NETWORK])
+def test_the_recipe_is_that_of_the_weights(folder):
     recipe = layered(ROOT, [ROOT / "workflow/pretraining.yaml"])
-    run, wanted = read_yaml(PRETRAINED / "config.yaml"), resolve(recipe, "davis", "pretrained")
+    run, wanted = read_yaml(folder / "config.yaml"), resolve(recipe, "davis", folder.parent.name)
     for section in TRAINED_BY:
         assert not changed_settings(section, run[section], wanted[section])
     credited_to_others = {"dog-agility", "drift-turn", "motocross-bumps"}
     allowed = {*davis.SEQUENCES} - {*davis.SCORED} - credited_to_others
     assert {*run["sequences"]} == {*recipe["sequences"]} == allowed
-    assert sum(path.stat().st_size for path in PRETRAINED.iterdir()) < 2e6
+    assert sum(path.stat().st_size for path in folder.iterdir()) < 2e6
 
 
 @pytest.fixture
@@ -52,10 +53,10 @@ def files(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("line", "run", "inputs"),
     [
-        ("a.JPG", PRETRAINED, 1),
-        ("a.JPG b.png", PRETRAINED, 2),
-        ("photos b.png", PRETRAINED, 2),
-        ("--paths b.png", PRETRAINED, 1),
+        ("a.JPG", PHOTO_NETWORK, 1),
+        ("a.JPG b.png", PHOTO_NETWORK, 2),
+        ("photos b.png", PHOTO_NETWORK, 2),
+        ("--paths b.png", PHOTO_NETWORK, 1),
         ("run b.png", "run", 1),
         ("run/weights.safetensors b.png", "run", 1),
         ("unfinished b.png", "unfinished", 1),

@@ -1,0 +1,172 @@
+network:
+  network: dino_decoder
+  width: 16
+  components: 4
+  input_size:
+  - 160
+  - 288
+  resize: area
+  decoder: paper
+  backbone_weights: ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1
+  window: 7
+  exemplars: 10
+  background: 4
+  draws_by: maps
+  judges_by: errors
+  composes: true
+  encoded_fraction: 0.12
+  key_noise: 1.0
+  logit_range: 0.0
+samples:
+  quads: 2
+  quad_gaps:
+  - 1
+  quad_offset: 5
+  batches: independent
+  flip: 0.5
+  flow_size:
+  - 80
+  - 144
+  flow_clip: 20.0
+  flow_centre: median
+  track_count: 1024
+  track_visibility: 0.1
+  track_floor: 0.05
+  track_least: 128
+  track_filter: 11
+  context: 20
+  boundary: paper
+  neighbours: 0
+  augment: true
+  filter_in_window: false
+  flows_per_image: 1
+  window_survival: 0.0
+  window_sides: both
+  moving_share: 0.0
+losses:
+  flow_weight: 0.03
+  trajectory_weight: 5.0e-05
+  smoothness_weight: 0.1
+  reconstruction_weight: 0.0
+  perspective_weight: 0.0
+  track_flow_weight: 0.0
+  robust_track_weight: 0.0
+  target_weight: 2.0
+  flow_loss: gwm_paper
+  flow_model: quadratic
+  over_components: mean
+  smoothness: paper
+  smoothness_ramp: 400
+  rank: 5
+  track_use: exact
+  robust_flow_weight: 0.0
+  trust_inconsistent: 1.0
+  trust_interior: 1.0
+  dropped_pairs: 0.0
+  target_confidence: 0.0
+  target_fade: 0
+  track_scale: 12000.0
+  polynomial_basis: false
+  flow_scale: 16.0
+training:
+  steps: 400
+  learning_rate: 0.01
+  weight_decay: 2.0
+  warmup_steps: 20
+  decay_steps: 400
+  decay_power: 0.9
+  gradient_clip: 5.0
+  ema_power: 0.6667
+  ema_warmup: 0
+  ema_every: 1
+  precision: auto
+  optimizer: muon
+  ema_cap: 0.9999
+seed: 0
+start: null
+version: 0.6.0
+format: 2
+data: 7083165f35881437c8f99da67221042f69d07a6f8037f4678fd4a58388001502
+sequences:
+- bear
+- bmx-bumps
+- boat
+- breakdance-flare
+- bus
+- car-turn
+- dance-jump
+- elephant
+- flamingo
+- hike
+- hockey
+- horsejump-low
+- kite-walk
+- lucia
+- mallard-fly
+- mallard-water
+- motorbike
+- paragliding
+- rhino
+- rollerblade
+- scooter-gray
+- soccerball
+- stroller
+- surf
+- swing
+- tennis
+- train
+content: d40a3cfd6739f626f8d1767caf382efbb48552913ea0c649c2a642920939599f
+flow:
+  estimator: raft_small
+  weights_sha256: c7d41b9cc88442bb8aa911dbb33086dac55a226394b142937ff22d5578717332
+  updates: 5
+  precision: auto
+  gaps:
+  - -1
+  - 1
+  content: 51dc73e779170d5a8514de4b297b7841b6e792372f07255ba0be843838576ba2
+  version: 0.5.0
+  frames: 82
+  height: 320
+  width: 568
+  format: 2
+tracks:
+  tracker: long_flow
+  radius: 25
+  stride: 8
+  queries: every_frame
+  coverage: 0.95
+  auxiliary: paper
+  points_per_call: 32768
+  precision: float32
+  height: 320
+  width: 568
+  flow:
+    estimator: raft_small
+    weights_sha256: c7d41b9cc88442bb8aa911dbb33086dac55a226394b142937ff22d5578717332
+    updates: 5
+    precision: auto
+    gaps:
+    - -1
+    - 1
+    content: 51dc73e779170d5a8514de4b297b7841b6e792372f07255ba0be843838576ba2
+  features:
+    weights_sha256: ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1
+    height: 280
+    width: 504
+  version: 0.5.0
+  frames: 82
+  window: 51
+  points: 2840
+  format: 2
+targets: 59b0e31522da375e0de4b1e36a0aa63d10dbccd24c33e75a4d444f3a9a4b1f02
+computed_in:
+- float32
+snapshots:
+- 50
+- 100
+- 150
+- 200
+- 250
+- 300
+- 350
