@@ -55,12 +55,10 @@ bench: .venv/installed  ## speed and error figures into results/benchmarks.csv
 site: .venv/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
-GALLERY = sprites/sprites01
+SPRITES = results/pictures/sprites/gap_proposals/seed0/sprites01.png
 gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
-	snakemake --cores 2 --config preset=cpu -- \
-		$(foreach clip,$(GALLERY),results/pictures/$(dir $(clip))gap_proposals/seed0/$(notdir $(clip)).png)
-	for clip in $(GALLERY); do python -c "import cv2, sys; cv2.imwrite(sys.argv[2], cv2.imread(sys.argv[1]), [1, 75])" \
-		results/pictures/$${clip%/*}/gap_proposals/seed0/$${clip#*/}.png docs/gallery/$${clip#*/}.jpg; done
+	snakemake --cores 2 $(SPRITES) --config preset=cpu
+	python -c "import PIL.Image; PIL.Image.open('$(SPRITES)').convert('RGB').save('docs/gallery/sprites01.jpg')"
 	python -m bench.footage gallery docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
 	python -m bench.readme results/readme docs/gallery/readme.jpg

@@ -5,6 +5,7 @@ import pytest
 import yaml
 
 from tests.conftest import snakemake
+from tests.short_dataset import write_short_dataset
 from tests.test_workflow import jobs
 
 pytestmark = pytest.mark.long
@@ -13,7 +14,7 @@ TABLE = "results/tables/ar_table14.csv"
 STAGES = ["ar", "ar_corrector", "ar_flow", "ar_sequence"]
 
 
-def settings(window: int) -> str:
+def settings(window: int, dataset: dict) -> str:
     """Few steps of narrow networks, on a video of the demo."""
     brief = {"steps": 2, "workers": 0}
     small = {"network": {"width": 8, "input_size": [32, 48]}, "training": brief}
@@ -25,14 +26,16 @@ def settings(window: int) -> str:
         "layered_adapted": {"training": brief},
         "ar_sequence": {"presets": {"fast": {"adapt": 2}}},
     }
-    tables = {"ar_table14": {"datasets": ["demo"]}}
+    tables = {"ar_table14": {"datasets": ["short"]}}
     overlay = {"preset": "fast", "experiments": experiments, "paper_tables": tables}
-    return yaml.safe_dump(overlay)
+    return yaml.safe_dump(overlay | {"datasets": {"short": dataset}})
 
 
-def test_all_stages_reach_a_table_and_another_window_spares_the_proposer(checkout):
+def test_all_stages_reach_a_table_and_another_window_spares_the_proposer(checkout, comet):
+    dataset = write_short_dataset(checkout, comet)
+
     def run(*flags: str, window: int) -> str:
-        (checkout / "brief.yaml").write_text(settings(window))
+        (checkout / "brief.yaml").write_text(settings(window, dataset))
         done = snakemake(
             checkout, TABLE, "--configfile=brief.yaml", *flags, config=["sequences=comet"]
         )

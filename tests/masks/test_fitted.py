@@ -4,6 +4,7 @@ import numpy as np
 import pytest
 import torch
 
+from lrtl.masks import foreground
 from lrtl.masks.fitted import fit_foreground
 from lrtl.masks.static_regions import weaken_static_pixels
 from lrtl.models.components import ComponentStore
@@ -85,3 +86,14 @@ def test_a_static_halo_goes_and_a_resting_part_or_object_stays():
     assert (weaken_static_pixels(soft, motion) > 0.5).tolist() == [[0, 0, 1, 1, 1, 1]]
     np.testing.assert_array_equal(weaken_static_pixels(soft, 0 * motion), soft)
     assert not weaken_static_pixels(0 * soft, motion).any()
+
+
+def test_merging_removes_a_halo_that_touches_its_object(short, tmp_path, monkeypatch):
+    soft = torch.tensor([[[0.0, 0.7, 0.95, 0.95, 0.95]]])
+    motion = (soft > 0.9).float()
+    monkeypatch.setattr(foreground, "_fit_to_proposals", lambda *_: lambda _: soft.clone())
+    monkeypatch.setattr(foreground, "read_salient_motion", lambda *_: motion)
+    store = write_labels(tmp_path / "c.zarr", short.frames[:1], motion.int().numpy())
+    config = merge_config(affinity="fitted_proposals", features=tmp_path, proposals=store.path)
+    selected = foreground.select_foreground(store, short, None, 1, config)
+    assert torch.equal(selected(range(1)) > 0.5, motion > 0)

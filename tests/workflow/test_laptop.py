@@ -17,6 +17,7 @@ from lrtl.settings.resolve import resolve
 from lrtl.workflow.costs import read_costs
 from tests.conftest import snakemake
 from tests.models.published import dinov2
+from tests.short_dataset import write_short_dataset
 from tests.small import read_config
 
 SIZES = {"Tom's cat (1)": (180, 320), "007": (150, 100)}
@@ -72,17 +73,18 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
 
 
 @pytest.mark.long
-def test_the_refiner_is_pretrained_and_reads_the_stored_features(checkout):
+def test_the_refiner_is_pretrained_and_reads_the_stored_features(checkout, comet):
     small = {"network": {"input_size": [64, 96]}, "training": {"steps": 20, "warmup_steps": 0}}
     config = {"experiments": {"refined_dinov2": {"presets": {"laptop": small}}}}
+    config["datasets"] = {"short": write_short_dataset(checkout, comet)}
     (checkout / "brief.yaml").write_text(yaml.safe_dump(config))
     save_random_dinov2(checkout)
-    run = "demo/refined_dinov2_adapted/seed0"
+    run = "short/refined_dinov2_adapted/seed0"
     targets = f"results/object_scores/{run}.csv", f"results/selection/{run}.csv"
     settings = ["preset=laptop", "sequences=comet"]
     done = snakemake(checkout, *targets, "--configfile=brief.yaml", "-p", config=settings)
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "--features results/features/demo/comet/" in done.stdout + done.stderr
+    assert "--features results/features/short/comet/" in done.stdout + done.stderr
     assert read_csv(checkout / targets[0])["J"].min() > 0.6
     assert len(read_csv(checkout / targets[1])) == 1
 
