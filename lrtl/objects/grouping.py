@@ -33,6 +33,9 @@ END_FRAMES = 6  # frames that give the velocity of a group that appears or disap
 MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
 MAX_DETOUR = 1.0  # an occluded object's deviation from its course, in square roots of its area
 MIN_LIKENESS = 0.4  # Bhattacharyya coefficient of its colours before and after
+# Both limits for groups that show at once, as on the two sides of a pole. Their centres are those
+# of an object's rear and front, which lie further apart.
+SPLIT_DETOUR, SPLIT_LIKENESS = 2.0, 0.7
 COURSE_OVERLAP = 0.1  # up to this `objects.overlap`, a matching course needs no overlap
 
 
@@ -215,7 +218,8 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfi
     detours = abs(p1 - p0 - (t1 - t0) * (v0 + v1) / 2)
     detours += (abs(t1 - t0) + END_FRAMES) * abs(v1 - v0) / 4
     detours /= np.maximum.outer(sides, sides).clip(1)
-    possible = (detours < MAX_DETOUR) & (t1 - t0 > -MAX_OVERLAP) & (t1 > t1[:, None])
+    limits = np.where(groups.areas @ groups.areas.T > 0, SPLIT_DETOUR, MAX_DETOUR)
+    possible = (detours < limits) & (t1 - t0 > -MAX_OVERLAP) & (t1 > t1[:, None])
     for end in (p0 + frames * v0, p1 - frames * v1):
         possible &= (end.real > 0) & (end.real < width) & (end.imag > 0) & (end.imag < height)
     for one, other in np.argwhere(possible):
@@ -225,7 +229,8 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfi
             not (groups.areas[[one, other], t].any() or values_at(regions[t], at))
             for t, at in zip(times, np.column_stack([course.real, course.imag]), strict=True)
         )
-        fits = missed < config.gap and groups.likeness(one, other) > MIN_LIKENESS
+        needed = MIN_LIKENESS if detours[one, other] < MAX_DETOUR else SPLIT_LIKENESS
+        fits = missed < config.gap and groups.likeness(one, other) > needed
         if fits and config.overlap > COURSE_OVERLAP:
             start, end = t0[one, 0], t1[other]
             moved = groups.cells(one, start) + (end - start) * (v0[one] + v1[other]) / 2
