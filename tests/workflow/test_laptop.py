@@ -1,6 +1,7 @@
 """The preset `laptop` on a user's folder, in a project of `lrtl init`."""
 
 import cv2
+import numpy as np
 import pytest
 import yaml
 from snakemake.iocontainers import Wildcards
@@ -137,7 +138,9 @@ def test_the_recipe_on_stored_features_is_that_of_the_preset_paper(row):
     paper = resolve(read_config(preset="paper"), "davis", row)
     name = f"maskformer_dinov2_{row}".removesuffix("_lrtl")
     recipe = resolve(read_config(preset="laptop"), "davis", name)
-    assert recipe["losses"] == paper["losses"]
+    theirs, ours = (np.square(one["samples"]["quad_gaps"]).mean() for one in (paper, recipe))
+    same_strength = pytest.approx(paper["losses"]["flow_weight"] * theirs / ours)
+    assert recipe["losses"] == paper["losses"] | {"flow_weight": same_strength}
     laptop = resolve(read_config(preset="laptop"), "davis", row)
     ramp = (
         paper["losses"]["smoothness_ramp"]

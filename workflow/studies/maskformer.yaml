@@ -4,7 +4,11 @@
 experiments:
   maskformer_dinov2: &recipe
     network: {network: maskformer_dinov2}
+    # The flow loss is quadratic in the motion. The authors' gaps of 1 and 2 make it 2.5 times as
+    # large as a gap of 1, which is all that laptop has. The weight makes up for that.
+    samples: {quad_gaps: [1]}
     losses: &published
+      flow_weight: 0.075
       flow_loss: released
       flow_scale: 0.0
       track_scale: 0.0
