@@ -33,8 +33,8 @@ END_FRAMES = 6  # frames that give the velocity of a group that appears or disap
 MAX_OVERLAP = 10  # frames in which an object shows well on both sides of an occluder
 MAX_DETOUR = 1.0  # an occluded object's deviation from its course, in square roots of its area
 MIN_LIKENESS = 0.4  # Bhattacharyya coefficient of its colours before and after
-# Both limits for groups that show at once, as on the two sides of a pole. Their centres are those
-# of an object's rear and front, which lie further apart.
+# Groups that are visible in the same frame may be an object's rear and front, on the two sides of a
+# pole. They may have a longer detour if their colours are more alike.
 SPLIT_DETOUR, SPLIT_LIKENESS = 2.0, 0.7
 COURSE_OVERLAP = 0.1  # up to this `objects.overlap`, a matching course needs no overlap
 

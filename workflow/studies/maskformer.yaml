@@ -1,5 +1,5 @@
 # LRTL's Table 4 with the network class, losses and optimisation of the preset paper, on stored DINOv2
-# features. The preset gives the motion, the samples and the width, which is a quarter at laptop.
+# features. The preset gives the flow, the tracks and the width, which is a quarter at laptop.
 
 experiments:
   maskformer_dinov2: &recipe
