@@ -97,19 +97,21 @@ def encode(tree: Tree) -> bytes:
     {1: [array([0, 1]), None], 'a': 0.5}
     """
     data = bytearray()
+    line = json.dumps(_plain(tree, data))
+    return b"\n".join([line.encode(), data])
 
-    def plain(node: Tree) -> Any:
-        if isinstance(node, np.ndarray):
-            start = len(data)
-            data.extend(node.tobytes())
-            return {"array": [node.dtype.str, node.shape, start]}
-        if isinstance(node, dict):
-            return {"items": plain([*node.items()])}
-        if isinstance(node, list | tuple):
-            return [*map(plain, node)]
-        return node.item() if isinstance(node, np.generic) else node
 
-    return json.dumps(plain(tree)).encode() + b"\n" + data
+def _plain(node: Tree, data: bytearray) -> Any:
+    """Convert a tree to what JSON can hold, and append its arrays to `data`."""
+    if isinstance(node, np.ndarray):
+        start = len(data)
+        data.extend(node.tobytes())
+        return {"array": [node.dtype.str, node.shape, start]}
+    if isinstance(node, dict):
+        return {"items": _plain([*node.items()], data)}
+    if isinstance(node, list | tuple):
+        return [_plain(item, data) for item in node]
+    return node.item() if isinstance(node, np.generic) else node
 
 
 def decode(encoded: bytes) -> Tree:

@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 
 from lrtl.inference.specks import MAX_AREA, find_specks, propose_closely, shows_object
+from lrtl.machine.system import release_memory
 from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups, zoom_weight
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.boundaries import LearnedBoundaries
@@ -69,6 +70,7 @@ class SecondLook(Step):
     def _masks(self, window: Window, runner: Runner) -> Iterator[Mask]:
         masks, count = iter(window.masks), len(window) - window.lookahead
         for indices in np.array_split(np.arange(count), ceil(count / PART_FRAMES)):
+            release_memory()  # crops of ever new shapes fragment the heap
             part = window.crop(int(indices[0]), int(indices[-1]) + 1)
             part = replace(part, frames=[*part.frames])  # the workflow decodes them at each access
             looks = [

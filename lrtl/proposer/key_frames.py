@@ -38,18 +38,8 @@ def propose_on_key_frames(
     def carried(t: int, *keys: Key) -> list[Carried]:
         return [carry(soft, key, t, forward, backward) for key, soft in keys]
 
-    def between(first: Key, last: Key) -> list[np.ndarray]:
-        frames, middle = range(first[0] + 1, last[0]), (first[0] + last[0]) // 2
-        if not frames:
-            return []
-        halfway = carried(middle, first, last)
-        if _agreement(*(one.values for one in halfway)) < MIN_AGREEMENT:
-            key = middle, propose(middle)
-            return [*between(first, key), key[1], *between(key, last)]
-        return [_mean(halfway if t == middle else carried(t, first, last)) for t in frames]
-
     def up_to(keys: tuple[Key, Key]) -> list[np.ndarray]:
-        return [*between(*keys), keys[1][1]]
+        return [*_between(*keys, propose, carried), keys[1][1]]
 
     indices = key_frames(len(forward) + 1, KEY_STRIDE, start)
     keys = zip(indices, runner.map("proposals", propose, indices), strict=True)
@@ -57,6 +47,28 @@ def propose_on_key_frames(
     yield first[1]
     for block in runner.map("proposals", up_to, pairwise(chain([first], keys))):
         yield from block
+
+
+def _between(
+    first: Key,
+    last: Key,
+    propose: Callable[[int], np.ndarray],
+    carried: Callable[[int, Key, Key], list[Carried]],
+) -> list[np.ndarray]:
+    """Fill in the frames between two key frames.
+
+    As a closure that calls itself, this would keep a window's frames until a garbage collection.
+    """
+    frames, middle = range(first[0] + 1, last[0]), (first[0] + last[0]) // 2
+    if not frames:
+        return []
+    halfway = carried(middle, first, last)
+    if _agreement(*(one.values for one in halfway)) < MIN_AGREEMENT:
+        key = middle, propose(middle)
+        before = _between(first, key, propose, carried)
+        after = _between(key, last, propose, carried)
+        return [*before, key[1], *after]
+    return [_mean(halfway if t == middle else carried(t, first, last)) for t in frames]
 
 
 def _agreement(one: np.ndarray, other: np.ndarray) -> float:

@@ -1,7 +1,9 @@
 """The streaming driver: its windows, the settings it refuses, and agreement with the workflow."""
 
+import gc
 import subprocess
 import sys
+import weakref
 from concurrent.futures import wait
 from dataclasses import replace
 from threading import get_ident
@@ -119,6 +121,15 @@ def test_flow_has_the_aspect_ratio_of_the_frames(frames, monkeypatch):
     for clip in (frames[:2], frames[:2].swapaxes(1, 2)):
         masks_of(stream(clip))
     assert sizes == [(120, 216), (216, 120)]
+
+
+def test_finished_windows_are_freed_without_the_garbage_collector(frames, short_windows, request):
+    """Full collections are so rare that a reference cycle would keep whole windows in memory."""
+    request.addfinalizer(gc.enable)
+    gc.disable()
+    results = stream(frames[:20], cores=1)
+    first = weakref.ref(next(results).flows)
+    assert [first() is None for _ in results][-1]
 
 
 def test_one_frame_is_refused(frames):
