@@ -75,7 +75,8 @@ def score_stills(
     best = int(np.mean(curves, 0).argmax())
     table["F_best"] = [curve[best] for curve in curves]
     about = {"benchmark": benchmark, "dataset": dataset, "experiment": experiment, "seed": seed}
-    pictures.write(f"{benchmark} by {experiment}: examples, then the worst images, with J", sheet)
+    title = f"{benchmark} by {experiment}" if experiment else benchmark
+    pictures.write(f"{title}: examples, then the worst images, with J", sheet)
     write_csv(table.round(6).assign(**about)[[*about, *table]], out)
 
 
