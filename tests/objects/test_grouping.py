@@ -107,15 +107,16 @@ def test_an_object_that_passes_behind_a_pole_is_one():
     assert found(places, masks)[0].max() == 1
 
 
-@pytest.mark.parametrize(("colour", "count"), [(RED, 1), (DARK, 2)])
-def test_a_long_object_keeps_its_id_where_no_track_crosses_a_pole(colour, count):
+@pytest.mark.parametrize(("first_dark_row", "count"), [(99, 1), (28, 2), (0, 2)])
+def test_a_long_object_keeps_its_id_where_no_track_crosses_a_pole(first_dark_row, count):
     """The camera follows the object, so the pole sweeps over it. Another colour is a newcomer."""
     of, layers = points_of([[(35, 30), (50, 30), (65, 30)]] * 26)
     linker = ObjectLinker(CONFIG)
     for t, layer in enumerate(layers):
         from_pole = np.arange(100) - (50 + 7 * (13 - t))
         mask = (layer > 0) & (abs(from_pole) > 6)
-        frame = np.uint8(np.where(from_pole[:, None] > 0, colour, RED) * mask[..., None])
+        is_dark = (from_pole > 0) & (np.arange(len(mask))[:, None] >= first_dark_row)
+        frame = np.uint8(np.where(is_dark[..., None], DARK, RED) * mask[..., None])
         points = of(t)
         points[1][1:, abs(points[0][0, 0] - (57 + 7 * (13 - t))) < 14] = False
         linker.add(mask, points, frame=frame)
