@@ -39,7 +39,7 @@ def learning_curve(table: pd.DataFrame, title: str, examples: Sequence[Example] 
     axes.plot(steps, scores, ".-", label=f"paper's protocol, last {scores[-1]:.1f}")
     label = f"chosen by ground truth, {scores[best]:.1f}"
     axes.plot(steps[best], scores[best], "o", label=label)
-    axes.legend(loc="best")
+    axes.legend(loc="best", frameon=True)  # without a frame, its dot looks like a score
     if examples:
         _draw_examples(figure.add_subfigure(grid[1]), examples, steps, best)
     return figure
