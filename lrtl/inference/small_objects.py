@@ -70,7 +70,7 @@ class SecondLook(Step):
     def _masks(self, window: Window, runner: Runner) -> Iterator[Mask]:
         masks, count = iter(window.masks), len(window) - window.lookahead
         for indices in np.array_split(np.arange(count), ceil(count / PART_FRAMES)):
-            release_memory()  # crops of ever new shapes fragment the heap
+            release_memory()  # crops of varying shapes fragment the heap
             part = window.crop(int(indices[0]), int(indices[-1]) + 1)
             part = replace(part, frames=[*part.frames])  # the workflow decodes them at each access
             looks = [

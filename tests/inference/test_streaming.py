@@ -128,8 +128,9 @@ def test_finished_windows_are_freed_without_the_garbage_collector(frames, short_
     request.addfinalizer(gc.enable)
     gc.disable()
     results = stream(frames[:20], cores=1)
-    first = weakref.ref(next(results).flows)
-    assert [first() is None for _ in results][-1]
+    first_flows = weakref.ref(next(results).flows)
+    is_freed_by_frame = [first_flows() is None for _ in results]
+    assert is_freed_by_frame[-1]
 
 
 def test_one_frame_is_refused(frames):
