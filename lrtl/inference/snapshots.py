@@ -13,7 +13,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.whole import checked
 from lrtl.inference.runs import CONFIG, SNAPSHOTS, load_run, snapshot_name
 from lrtl.machine.device import device
-from lrtl.models.backbones import FrozenDino
+from lrtl.models.backbones import FrozenDino, StoredKeys
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input
 from lrtl.models.maskformer import MaskFormer
@@ -33,7 +33,7 @@ class SnapshotModels:
         settings = yaml.safe_load(weights.with_name(CONFIG).read_text("utf-8"))
         steps, folder = settings.get(SNAPSHOTS), weights.with_name(SNAPSHOTS)
         backbone = getattr(last, "backbone", None)
-        self.frozen = backbone if isinstance(backbone, FrozenDino) else None
+        self.frozen = backbone if isinstance(backbone, FrozenDino | StoredKeys) else None
         self.models: dict[int, nn.Module] = {}
         if steps is None or (steps and not folder.exists()):
             return
@@ -50,7 +50,7 @@ class SnapshotModels:
         Raises:
             ValueError: the network reads stored features, and there are none.
         """
-        network, models = self.network, self.models.values()
+        network, models = self.network, list(self.models.values())
         if "features" not in network.reads:
             image = network_input([video.frame(frame)], network.frame_size, network.resize)
             inputs = [image.to(device())]
@@ -60,8 +60,9 @@ class SnapshotModels:
         else:
             raise ValueError(f"{network.network} reads stored features; pass --features")
         if self.frozen:
-            maps = self.frozen(*inputs)
-            logits = [cast(MaskFormer, one).decode(maps, network.frame_size) for one in models]
+            maskformers = cast(list[MaskFormer], models)
+            maps, size = maskformers[0].encode(*inputs)
+            logits = [model.decode(maps, size) for model in maskformers]
         else:
             logits = [model(*inputs) for model in models]
         return torch.cat(logits).softmax(1)

@@ -76,8 +76,9 @@ class StoredKeys(nn.Module):
     def forward(self, frames: Tensor, keys: Tensor | None = None) -> list[Tensor]:
         """Return maps (B, 384, h, w) of stored int8 `keys`, or of frames (B, 3, 14h, 14w)."""
         keys = self.features(frames).keys if keys is None else keys
-        keys = keys.contiguous(memory_format=torch.channels_last)  # or each convolution copies them
-        return [INT8_STEP * keys.float()] * len(self.channels)
+        # In any other layout each convolution copies them. `contiguous` may skip a batch of one.
+        keys = keys.to(torch.float32, memory_format=torch.channels_last)
+        return [INT8_STEP * keys] * len(self.channels)
 
 
 class Pretrained(nn.Module):

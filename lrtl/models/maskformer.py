@@ -44,6 +44,12 @@ class MaskFormer(nn.Module):
 
         Over `StoredKeys`, the inputs and the size of the logits are those of `DinoDecoder`.
         """
+        return self.decode(*self.encode(frames, keys))
+
+    def encode(
+        self, frames: Tensor, keys: Tensor | None = None
+    ) -> tuple[list[Tensor], tuple[int, ...]]:
+        """Compute the backbone's maps, and the size (H, W) that their logits will have."""
         size = tuple(frames.shape[-2:])
         if isinstance(self.backbone, StoredKeys):
             maps = self.backbone(frames, keys)
@@ -52,7 +58,7 @@ class MaskFormer(nn.Module):
             raise ValueError(f"H and W must be multiples of {MULTIPLE}, not {size}")
         else:
             maps = self.backbone(frames)
-        return self.decode(maps, size)
+        return maps, size
 
     def decode(self, maps: list[Tensor], size: tuple[int, ...]) -> Tensor:
         """Turn the backbone's maps into logits (B, K, H, W) of a size (H, W).
