@@ -35,12 +35,12 @@ def find_collapse(metrics: Sequence[Mapping[str, float]], training: TrainConfig)
     rows = [row for row in metrics[-WINDOW_STEPS:] if row["step"] >= first and "contrast" in row]
     if len(rows) < WINDOW_STEPS:
         return None
-    has_ended = rows[-1]["step"] + 1 >= training.steps
-    limit = MIN_CONTRAST if has_ended else MIN_INTERIM_CONTRAST
+    step = rows[-1]["step"] + 1
+    limit = MIN_CONTRAST if step >= training.steps else MIN_INTERIM_CONTRAST
     if median(row["contrast"] for row in rows) >= limit:
         return None
     if median(row["largest"] for row in rows) > DOMINANT:
         remedy = "lower training.learning_rate or losses.smoothness_weight, or try another seed"
-        return f"one component takes every pixel; {remedy}"
+        return f"one component takes every pixel at step {step}; {remedy}"
     remedy = "raise losses.flow_weight against the other weights, and check the flow and tracks"
-    return f"its masks are uniform; {remedy} with lrtl show"
+    return f"its masks are uniform at step {step}; {remedy} with lrtl show"

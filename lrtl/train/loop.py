@@ -99,7 +99,8 @@ def fit(
     precisions = list(dict.fromkeys([*precisions, precision]))
     print(f"Training in {precision}")
     snapshots = Snapshots(out, average, training.steps, settings, (state or {}).get(SNAPSHOTS))
-    collapse = None
+    # The first collapse is kept, because a run that regains its contrast can still be poor.
+    collapse, has_warned = (state or {}).get("collapse"), False
 
     outputs: list[Any] = []  # of the current step
 
@@ -111,7 +112,7 @@ def fit(
     def save(step: int) -> None:
         state = {name: part.state_dict() for name, part in parts.items()}
         about = {"metrics": metrics, "precisions": precisions, "step": step, "code": code}
-        about[SNAPSHOTS] = snapshots.state
+        about |= {SNAPSHOTS: snapshots.state, "collapse": collapse}
         save_checkpoint(checkpoint, {**state, **about, "settings": settings})
 
     step, steps = start, range(start, training.steps)  # `step` is the next one to take
@@ -141,15 +142,14 @@ def fit(
             if keeps_snapshots:
                 snapshots.take(step)
             saving = step % training.checkpoint_every == 0 and step < steps.stop
-            if saving or step == steps.stop or len(unread) == READ_EVERY:
+            if saving or step == steps.stop or step % READ_EVERY == 0:
                 metrics += read_metrics(unread, out)
                 unread = []
                 bar.set_postfix({n: f"{metrics[-1][n]:.3g}" for n in terms}, refresh=False)
-                known, collapse = collapse, find_collapse(metrics, training)
-                if collapse and not known:
-                    bar.write(
-                        f"Warning: {out} has collapsed by step {step}: {collapse}", sys.stderr
-                    )
+                collapse = collapse or find_collapse(metrics, training)
+                if collapse and not has_warned:
+                    bar.write(f"Warning: {out} has collapsed: {collapse}", sys.stderr)
+                    has_warned = True
             if stop is not None and stop.is_set():
                 break
             if saving:

@@ -136,7 +136,7 @@ def print_new_tables(since: float) -> None:
 
 
 def warn_of_collapses(jobs: Iterable[Job]) -> None:
-    """Name the runs of some jobs that had collapsed when their training ended."""
+    """Name the runs of some jobs that collapsed during their training."""
     for run in sorted(job.home for job in jobs if job.command.verb == "train"):
         with suppress(OSError, ValueError):  # a run may be deleted once it is scored
             if collapse := read_yaml(run / "config.yaml").get("collapse"):

@@ -1,11 +1,14 @@
 """The warning about a collapsed run."""
 
 from dataclasses import replace
+from threading import Event
 
+import numpy as np
 import pytest
 import torch
 
 from lrtl.train.collapse import find_collapse, mask_statistics
+from lrtl.train.loop import fit
 from lrtl.train.segmenter import train
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.notices import warn_of_collapses
@@ -39,6 +42,39 @@ def test_very_faint_masks_may_recover_until_the_run_ends():
     assert "uniform" in find_collapse(rows, SCHEDULE)
 
 
+def warn_below_the_table(run):
+    warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+
+
+def test_the_first_collapse_is_named_once_in_each_log_and_below_the_table(tmp_path, capsys):
+    run, stop = tmp_path / "seed0", Event()
+    training = replace(SCHEDULE, steps=200, decay_steps=200, checkpoint_every=200)
+    warning = f"{run} has collapsed: its masks are uniform at step 75;"
+
+    def batch(_seed, _step):
+        return {"x": np.ones((1, 2), np.float32)}
+
+    def objective(forward, batch, step):
+        if step == 160:
+            stop.set()
+        is_uniform = step < 75 or 100 <= step < 125
+        return {
+            "loss": forward(batch["x"]).square().mean(),
+            "contrast": torch.tensor(0.002 if is_uniform else 0.1),
+            "largest": torch.tensor(0.5),
+        }
+
+    arguments = torch.nn.Linear(2, 2), batch, objective, training, 0, "a: 1\n", run
+    with pytest.raises(InterruptedError):
+        fit(*arguments, stop)
+    log = capsys.readouterr().err
+    assert warning in log and log.count("has collapsed") == 1
+    fit(*arguments)
+    assert capsys.readouterr().err.count(warning) == 1
+    warn_below_the_table(run)
+    assert warning in capsys.readouterr().out
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("collapses", [False, True])
 def test_the_log_and_the_workflow_name_a_collapsed_run(motions, tmp_path, capsys, collapses):
@@ -46,5 +82,5 @@ def test_the_log_and_the_workflow_name_a_collapsed_run(motions, tmp_path, capsys
     training = replace(TRAINING, steps=30, learning_rate=1.0 if collapses else 1e-3)
     train(motions, SAMPLES, NETWORK, losses, training, 0, run := tmp_path / "seed0")
     assert capsys.readouterr().err.count(f"{run} has collapsed") == collapses
-    warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+    warn_below_the_table(run)
     assert (f"{run} has collapsed" in capsys.readouterr().out) == collapses
