@@ -50,11 +50,12 @@ class Rigid:
         """See `Layer`. The distance is measured along the ray from the origin."""
         if self.outline is None:
             return np.full(points.shape[1], np.inf)
-        angle = np.arctan2(points[1], points[0])
-        order = np.arange(len(self.outline))[:, None] * angle
-        cosine, sine = self.outline[:, :1], self.outline[:, 1:]
-        radius = (cosine * np.cos(order) + sine * np.sin(order)).sum(0)
-        return radius - np.hypot(*points)
+        # The Fourier series is a polynomial in the complex direction, which needs no sines.
+        position = points[0] + 1j * points[1]
+        distance = np.abs(position)
+        direction = np.divide(position, distance, out=np.ones_like(position), where=distance > 0)
+        cosine, sine = self.outline[::-1].T
+        return np.polyval(cosine - 1j * sine, direction).real - distance
 
     def colour(self, points: np.ndarray) -> np.ndarray:
         """See `Layer`."""
