@@ -47,7 +47,7 @@ lint: .venv/installed  ## style of Python and Snakemake files, types, imports
 	lint-imports --no-cache
 	snakefmt --check Snakefile workflow
 	snakemake --lint
-	mkdocs build --strict --quiet
+	mkdocs build --strict
 
 bench: .venv/installed  ## speed and error figures into results/benchmarks.csv
 	python -m bench
