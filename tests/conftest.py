@@ -1,6 +1,7 @@
 """Fixtures: real data where there is some, a rendered sequence, and the workflow with a run."""
 
 import atexit
+import gc
 import math
 import os
 import random
@@ -24,6 +25,8 @@ from lrtl.models import dino
 from lrtl.models.backbones import FrozenDino
 from lrtl.models.components import ComponentStore
 from lrtl.models.maskformer import MaskFormer
+from lrtl.models.pyramid import Pyramid
+from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
@@ -32,6 +35,7 @@ from lrtl.settings.stages import FlowConfig, MergeConfig, TracksConfig
 from lrtl.synthetic.render import SIZE
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
+from tests import memos
 from tests.models.published import PUBLISHED, K, as_released, dinov2, lrtl_checkpoint
 from tests.small import NETWORK
 
@@ -55,6 +59,21 @@ os.environ["OPENBLAS_THREAD_TIMEOUT"] = "4"
 # No test reads or fills the user's cache of weights.
 os.environ["LRTL_CACHE"] = tempfile.mkdtemp(prefix="lrtl-cache-")
 atexit.register(shutil.rmtree, os.environ["LRTL_CACHE"], ignore_errors=True)
+if memos.FOLDER not in os.environ:  # workers inherit it
+    os.environ[memos.FOLDER] = tempfile.mkdtemp(prefix="lrtl-memos-")
+    atexit.register(shutil.rmtree, os.environ[memos.FOLDER], ignore_errors=True)
+memos.share_parsing()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Keep the garbage collector away from imported modules, which stay anyway."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def environment() -> dict[str, str]:
@@ -130,6 +149,19 @@ def make_demo(folder: Path) -> Path:
         run = snakemake(folder, *tables, "demo")
     assert run.returncode == 0, run.stdout + run.stderr
     return folder
+
+
+@pytest.fixture(scope="module")
+def repeated_frames():
+    """Run DIS and the bundled networks once per input, in a file that segments a clip often."""
+    flow = memos.memoised(DisFlow.flow, lambda dis: dis.estimator.getPatchStride())
+    forward = memos.memoised(
+        Pyramid.forward, lambda network: memos.fingerprint(next(network.parameters()).detach())
+    )
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(DisFlow, "flow", flow)
+        patch.setattr(Pyramid, "forward", forward)
+        yield
 
 
 @pytest.fixture(scope="module")

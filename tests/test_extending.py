@@ -76,7 +76,9 @@ def follow(checkout: Path, title: str) -> int:
 def run(checkout: Path, command: str) -> None:
     """Run a command of the text with the code of the copy."""
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
-    environment = os.environ | {"PATH": path, "PYTHONPATH": str(checkout)}
+    modules = ":".join(filter(None, [str(checkout), os.environ.get("PYTHONPATH")]))
+    environment = os.environ | {"PATH": path, "PYTHONPATH": modules}
+    environment["LRTL_TEST_COPY"] = str(checkout)  # see tests/warm
     done = subprocess.run(
         ["bash", "-euc", command], cwd=checkout, capture_output=True, text=True, env=environment
     )

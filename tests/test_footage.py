@@ -10,6 +10,7 @@ from bench.guard import falls, score_clip
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("repeated_frames")
 @pytest.mark.parametrize("variant", ["none", "trim"])
 @pytest.mark.parametrize("name", ["fixed/CaVignal", "handheld/marple6", "handheld/tennis"])
 def test_a_hard_clip_keeps_its_score(name, variant):

@@ -32,7 +32,8 @@ Results.put = lambda self, index, *rest: put(self, index, *rest) if index < 30 e
 main()
 """
 
-pytestmark = pytest.mark.long
+# The killed process shares no results, so it also shows that flow and networks are reproducible.
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("repeated_frames")]
 
 
 def outputs(folder):

@@ -15,7 +15,7 @@ from lrtl.files.cache import cached_weights
 from lrtl.models import sam2
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
-from lrtl.postprocess.sam2 import prompts, step
+from lrtl.postprocess.sam2 import crops, prompts, step
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import WEIGHTS
 from tests import scenes
@@ -55,6 +55,7 @@ class ByColour:
 @pytest.fixture
 def tracking(monkeypatch):
     monkeypatch.setattr(step, "load_sam2", lambda *_: ByColour())
+    monkeypatch.setattr(crops, "FLOW_SIDE", ByColour.side)
     return step.Sam2Tracking(merge_config())
 
 

@@ -2,7 +2,8 @@
 
 On Linux, this applies to every such process that a long test starts, directly or not. A fork has
 one thread, and gets no signals. So tests of signals, resources or start-up have the marker
-`fresh_processes`. A process with its own Python or PYTHONPATH is never forked.
+`fresh_processes`. A process with its own Python or PYTHONPATH is not forked, unless
+LRTL_TEST_COPY names that folder as a copy of the checkout.
 """
 
 import atexit

@@ -5,12 +5,15 @@ import gc
 import marshal
 import os
 import pkgutil
+import runpy
 import select
 import socket
 import sys
 import tempfile
 import threading
+from pathlib import Path
 
+ROOT = Path(__file__).parents[2]
 MAX_REQUEST = 2**20  # bytes
 PROGRAMS = {"lrtl": "lrtl.__main__:main", "snakemake": "snakemake.cli:main"}
 LATE_IMPORTS = (
@@ -23,19 +26,29 @@ LATE_IMPORTS = (
 def serve(listener):
     """Fork for each client. Only the forks return, with their connection."""
     select.select([listener], [], [])  # most runs of a single file have no client
+    gc.disable()
     from lrtl.__main__ import RULES, THREADS, USER_COMMANDS
 
     os.environ.update(dict.fromkeys(THREADS, "1"))
     commands = [command[0] for command in USER_COMMANDS.values()]
     for name in (*PROGRAMS.values(), *RULES.values(), *commands, *LATE_IMPORTS):
         pkgutil.resolve_name(name)
+    runpy.run_path(f"{ROOT}/tests/memos.py")["share_parsing"]()
     gc.freeze()
+    gc.enable()
     while True:
         client, _ = listener.accept()
         if os.fork() == 0:
             listener.close()
             return client
         client.close()
+
+
+def use_copy(folder):
+    """Import lrtl anew from an edited copy of the checkout. Its libraries stay imported."""
+    sys.path.insert(0, folder)
+    for name in [name for name in sys.modules if name.partition(".")[0] == "lrtl"]:
+        del sys.modules[name]
 
 
 def run(client):
@@ -52,6 +65,8 @@ def run(client):
     os.environ.clear()
     os.environ.update(environment)
     tempfile.tempdir = None
+    if copy := environment.get("LRTL_TEST_COPY"):
+        use_copy(copy)
     # Code that forgets its seed must not pass as reproducible.
     sys.modules["numpy"].random.seed()
     sys.modules["torch"].seed()

@@ -20,13 +20,14 @@ def call(address, words):
 
 def pass_to_server():
     address, _, prefix = os.environ.get("LRTL_TEST_SERVER", "").partition(":")
-    if prefix != sys.prefix or {*os.environ["PYTHONPATH"].split(":")} - {HERE, ROOT}:
+    known = {HERE, ROOT, os.environ.get("LRTL_TEST_COPY")}
+    if prefix != sys.prefix or {*os.environ["PYTHONPATH"].split(":")} - known:
         return
     match sys.orig_argv[1:]:
         case ["-m", "lrtl" | "snakemake" as program, *arguments]:
             os._exit(call(address, [program, *arguments]))
-        case [script, *arguments] if script == f"{prefix}/bin/lrtl":
-            os._exit(call(address, ["lrtl", *arguments]))
+        case [script, *arguments] if script in (f"{prefix}/bin/lrtl", f"{prefix}/bin/snakemake"):
+            os._exit(call(address, [os.path.basename(script), *arguments]))
 
 
 pass_to_server()

@@ -1,0 +1,88 @@
+"""Keep the results of pure functions that many tests call with the same input.
+
+Each distinct input is still computed. Nothing is kept between runs of pytest.
+"""
+
+import _sre
+import hashlib
+import os
+import pickle
+import re
+from copy import deepcopy
+from pathlib import Path
+
+import numpy as np
+
+from lrtl.files import code
+from lrtl.settings import layers
+
+FOLDER = "LRTL_TEST_MEMOS"  # the variable that names the folder of shared results
+MIN_LENGTH = 1000  # characters; a shorter text is parsed quickly
+
+
+def shared(function, folder, key_of=lambda *arguments: arguments):
+    """Wrap a function so that all processes share its results."""
+
+    def call(*arguments):
+        key = ascii((function.__name__, key_of(*arguments)))
+        note = folder / hashlib.sha1(key.encode()).hexdigest()
+        if note.exists():
+            return pickle.loads(note.read_bytes())
+        result = function(*arguments)
+        unfinished = folder / os.urandom(8).hex()
+        unfinished.write_bytes(pickle.dumps(result))
+        unfinished.rename(note)
+        return result
+
+    return call
+
+
+def by_length(for_short, for_long):
+    """Choose between two functions by the length of their text."""
+
+    def call(text, *rest):
+        is_long = isinstance(text, str) and len(text) >= MIN_LENGTH
+        return (for_long if is_long else for_short)(text, *rest)
+
+    return call
+
+
+def regex_program(pattern, flags=0):
+    """Return the arguments of `_sre.compile`, since a pickled pattern would be compiled again."""
+    tree = re._parser.parse(pattern, flags)
+    program, state = [*map(int, re._compiler._code(tree, flags))], tree.state
+    names = {index: name for name, index in state.groupdict.items()}
+    by_index = tuple(map(names.get, range(state.groups)))
+    return pattern, flags | state.flags, program, state.groups - 1, state.groupdict, by_index
+
+
+def share_parsing():
+    """Parse lrtl's source, the config files and the wildcards' patterns once for all processes.
+
+    They take most of the time of a dry run in a new folder.
+    """
+    folder = Path(os.environ[FOLDER])
+    code._read = shared(code._read, folder, lambda path: (path, path.read_bytes()))
+    layers._parse = by_length(layers._parse, shared(layers._parse, folder))
+    program_of = shared(regex_program, folder)
+    re._compiler.compile = by_length(
+        re._compiler.compile, lambda *arguments: _sre.compile(*program_of(*arguments))
+    )
+
+
+def fingerprint(value):
+    array = np.ascontiguousarray(value)
+    return array.shape, array.dtype, hashlib.sha1(array).digest()
+
+
+def memoised(method, settings_of):
+    """Keep a method's results by its array arguments, and by `settings_of` its instance."""
+    results = {}
+
+    def call(instance, *arrays):
+        key = settings_of(instance), *map(fingerprint, arrays)
+        if key not in results:
+            results[key] = method(instance, *arrays)
+        return deepcopy(results[key])
+
+    return call

@@ -1,0 +1,23 @@
+"""The tests' memos must not hide a changed input."""
+
+import re
+
+import numpy as np
+
+from tests import memos
+
+
+def test_a_shared_pattern_equals_the_compiled_one(monkeypatch):
+    pattern = f"(?i)(x)?(?P<name>{'|'.join(f'clip{n}' for n in range(300))})$"
+    first, again = re._compiler.compile(pattern, 0), re._compiler.compile(pattern, 0)
+    monkeypatch.setattr(memos, "MIN_LENGTH", np.inf)
+    assert first == again == re._compiler.compile(pattern, 0)
+    assert again.match("CLIP12").groupdict() == {"name": "CLIP12"}
+
+
+def test_a_method_runs_once_for_each_input_and_setting():
+    calls = []
+    scale = memos.memoised(lambda factor, array: calls.append(factor) or factor * array, int)
+    scale(2, np.ones(2)).fill(0)
+    results = [scale(2, np.ones(2)), scale(3, np.ones(2)), scale(2, np.arange(2.0))]
+    assert np.array_equal(results, [[2, 2], [3, 3], [0, 2]]) and calls == [2, 3, 2]
