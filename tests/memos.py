@@ -59,7 +59,7 @@ def regex_program(pattern, flags=0):
 def share_parsing():
     """Parse lrtl's source, the config files and the wildcards' patterns once for all processes.
 
-    They take most of the time of a dry run in a new folder.
+    Every dry run in a new folder would parse them again.
     """
     folder = Path(os.environ[FOLDER])
     code._read = shared(code._read, folder, lambda path: (path, path.read_bytes()))
@@ -71,6 +71,7 @@ def share_parsing():
 
 
 def fingerprint(value):
+    """Return a hashable key for the content of an array."""
     array = np.ascontiguousarray(value)
     return array.shape, array.dtype, hashlib.sha1(array).digest()
 

@@ -4,7 +4,14 @@ import re
 
 import numpy as np
 
+from lrtl.files import code
 from tests import memos
+
+
+def test_an_edited_source_file_is_parsed_again(tmp_path):
+    for module in ("lrtl.first", "lrtl.other", "lrtl.first"):
+        (tmp_path / "a.py").write_text(f"import {module}")
+        assert code._read(tmp_path / "a.py")[1] == [module]
 
 
 def test_a_shared_pattern_equals_the_compiled_one(monkeypatch):
