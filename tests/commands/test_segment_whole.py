@@ -31,9 +31,6 @@ from tests.datasets.test_clips import write_video
 pytestmark = pytest.mark.long
 
 BARE = {"PATH": "/usr/bin:/bin", "PYTHONPATH": str(ROOT), "OMP_NUM_THREADS": "1"}
-# These only save time on shared cores; see tests/conftest.py and .ci/run.
-TUNING = {"OMP_WAIT_POLICY", "OPENBLAS_THREAD_TIMEOUT", "GLIBC_TUNABLES"}
-BARE |= {name: value for name, value in os.environ.items() if name in TUNING}
 HOMELESS = BARE | {"HOME": "/proc/home", "TMPDIR": "/proc/tmp"}
 CALL = """
 from pathlib import Path
