@@ -112,6 +112,11 @@ class Store:
         """Values along dimensions, by their names, that a finished store has too."""
         return {}
 
+    @property
+    def is_sparse(self) -> bool:
+        """Whether the store has only the frames that training reads."""
+        return "excerpts" in self.attributes
+
     def is_done(self, *unit: int) -> bool:
         """Whether a unit of work is in the store."""
         return bool(self._done[unit])
@@ -170,6 +175,11 @@ class Store:
             return
         length = min(max(SHARD_BYTES // unit_bytes, 1), SHARD_UNITS, frames)
         ones = (1,) * len(leading)
+        if self.is_sparse:  # a shard would also hold the units that were left out
+            target = _create(group, name, array, (*ones, 1, *unit))
+            for index in map(tuple, np.argwhere(self._done).tolist()):
+                target[index] = self._read(name, index)
+            return
         target = _create(group, name, array, (*ones, 1, *unit), (*ones, length, *unit))
         for first in np.ndindex(*leading):
             for start in range(0, frames, length):
