@@ -38,7 +38,8 @@ tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
   # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
   # multi_flow and joint_flow follow the optical flow and need no weights. long_flow also matches
-  # key frames, with DINOv2's features. imported_tracks reads the files of the authors' script.
+  # key frames, with DINOv2's features. long_dis does so at half the size, on its own flow from DIS.
+  # imported_tracks reads the files of the authors' script.
   tracker: cotracker2
   size: [480, 854]
   # Points are tracked this many frames in each direction. The radius covers samples.context, one
@@ -106,6 +107,9 @@ samples:
   window_sides: both
   # This fraction of the tracks is sampled in proportion to their speed relative to the camera.
   moving_share: 0.0
+  # Above 0, a network on stored features is trained on this many quads of each video, and at least
+  # 8 if there are fewer than 16 videos. Features, flow and tracks are computed only for these.
+  excerpts: 0
 
 network:
   # The papers use maskformer_dino, MaskFormer on a frozen DINO ViT-B/8. Others are maskformer_swin,
@@ -393,9 +397,9 @@ presets:
     seeds: [0]
     like: cpu
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
-    tracks: &long {tracker: long_flow, size: [320, 568], radius: 25, windows: shifted, stride: 8}
+    tracks: &long {tracker: long_dis, size: [320, 568], radius: 25, windows: shifted, stride: 8}
     # These tracks suit the paper's windows.
-    samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05}
+    samples: &sparse {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05, excerpts: 3}
     # The losses are the published ones. The ramp gets as far in 600 steps as theirs in 5000.
     losses: {smoothness_ramp: 19200}
     network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0, logit_range: 4.0}
@@ -461,7 +465,9 @@ presets:
   # The experiment lrtl_rescaled of `laptop` with half the steps, which are enough for a few clips.
   lrtl:
     <<: *laptop
-    tracks: {<<: *long, windows: reflected}
+    tracks: {<<: *long, tracker: long_flow, windows: reflected}
+    # Its sequences are excerpts already.
+    samples: {<<: *sparse, excerpts: 0}
     network: {<<: *decoder, key_noise: 0.0, logit_range: 0.0}
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
     training: {<<: *decoding, steps: 300, decay_steps: 300, weight_decay: 0.05}

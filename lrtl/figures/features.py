@@ -11,7 +11,8 @@ from lrtl.settings.stages import CELL
 
 def feature_sheet(store: FeatureStore, name: str, out: Path) -> None:
     """Write a sheet (PNG) of frames, and their tokens' first three principal components as RGB."""
-    frames = spaced(len(store), SHEET_FRAMES)
+    held = store.held_frames()
+    frames = held[spaced(len(held), SHEET_FRAMES)]
     stored = zip(*(store.read(t, "colours", "tokens") for t in frames), strict=True)
     colours, tokens = (np.stack(part).transpose(0, 2, 3, 1) for part in stored)
     _, axes = np.linalg.eigh(np.cov(tokens.reshape(-1, tokens.shape[-1]).T))

@@ -84,6 +84,8 @@ def _frames(sequence: Sequence | None, *stores: FlowStore | TrackStore) -> np.nd
     gaps = [gap for store in stores for gap in store.attributes.get("gaps", [])]
     first, end = max(0, -min(gaps, default=0)), count - max(0, max(gaps, default=0))
     inside = np.arange(first, end) if first < end else np.arange(count)
+    for store in stores:
+        inside = store.held_frames() if store.is_sparse else inside
     return inside[spaced(len(inside), SHEET_FRAMES)]
 
 
@@ -93,12 +95,9 @@ def _captions(chosen: np.ndarray, sequence: Sequence | None) -> list[str]:
 
 def _flow_rows(store: FlowStore, chosen: np.ndarray, gaps: list[int]) -> tuple[dict, Legend]:
     """A row of colours for every gap, None where there is no flow, and the wheel."""
-    frames = store.attributes["frames"]
     return colour_flows(
         {
-            f"flow, gap {gap}": [
-                store.read(i, gap) if 0 <= i + gap < frames else None for i in chosen
-            ]
+            f"flow, gap {gap}": [store.read(i, gap) if store.has(i, gap) else None for i in chosen]
             for gap in gaps
         }
     )

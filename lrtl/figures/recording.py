@@ -61,7 +61,7 @@ def flow_layers(store: FlowStore, size: tuple[int, int]) -> Layers:
     gap = min(gaps, key=lambda gap: (abs(gap), gap < 0))
 
     def layers(index: int) -> dict:
-        if not 0 <= index + gap < store.attributes["frames"]:
+        if not store.has(index, gap):
             return {}
         picture = colour_flows({"flow": [store.read(index, gap)]})[0]["flow"][0]
         return {"flow": rerun.Image(cv2.resize(picture, size[::-1])).compress()}
@@ -75,6 +75,8 @@ def track_layers(store: TrackStore, size: tuple[int, int]) -> Layers:
     stored = about["height"], about["width"]
 
     def layers(index: int) -> dict:
+        if not store.is_done(index):
+            return {}
         positions, visible, window, now = store.read(index)
         positions = resized_points(positions, stored, size)
         near = np.flatnonzero(np.abs(window - index) <= REACH)

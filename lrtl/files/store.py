@@ -117,6 +117,10 @@ class Store:
         """Whether the store has only the frames that training reads."""
         return "excerpts" in self.attributes
 
+    def held_frames(self) -> np.ndarray:
+        """List the frames of which the store has a unit."""
+        return np.unique(np.nonzero(self._done)[-1])
+
     def is_done(self, *unit: int) -> bool:
         """Whether a unit of work is in the store."""
         return bool(self._done[unit])

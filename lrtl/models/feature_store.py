@@ -15,6 +15,7 @@ from lrtl.machine.device import device
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
 from lrtl.models.feature_updates import UpdatingEncoder
 from lrtl.models.inputs import network_input
+from lrtl.motion.excerpts import stored_frames
 from lrtl.settings.stages import CELL, PATCH, EncodedFraction, NetworkConfig
 from lrtl.settings.types import Size, require
 
@@ -90,11 +91,19 @@ class FeatureStore(Store):
 
     def read(self, frame: int, *names: str) -> list[np.ndarray]:
         """Read the named `Features` of a frame, each as (channels, height, width)."""
+        if not self.is_done(frame):
+            raise ValueError(f"{self.path} has no features of frame {frame}; pass a complete store")
         return [self._read(name, (frame,)).transpose(2, 0, 1) for name in names]
 
 
 def write_features(
-    sequence: Path, out: Path, weights: Path, size: Size, encoded_fraction: EncodedFraction = 1.0
+    sequence: Path,
+    out: Path,
+    weights: Path,
+    size: Size,
+    encoded_fraction: EncodedFraction = 1.0,
+    *,
+    excerpts: str | None = None,
 ) -> None:
     """Compute the DINOv2 features of a sequence. An interrupted call resumes.
 
@@ -105,13 +114,17 @@ def write_features(
         size: height and width in px of the backbone's input, multiples of 14.
         encoded_fraction: below 1, most frames have only this fraction of their patches encoded, or
             more where much moves. The other patches' features follow the flow.
+        excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
     """
     require(all(side % PATCH == 0 for side in size), "size", size, f"multiples of {PATCH} px")
+    is_valid = not excerpts or encoded_fraction == 1
+    require(is_valid, "encoded_fraction", encoded_fraction, "1 with --excerpts")
     video = Sequence.open(sequence)
     shape = (len(video.frames), size[0] // PATCH, size[1] // PATCH, FeatureEncoder(None).channels)
     attributes = _origin(video, size, weights) | {"version": lrtl.__version__}
     if encoded_fraction < 1:
         attributes["encoded_fraction"] = encoded_fraction
+    attributes |= {"excerpts": excerpts} if excerpts else {}
     store = FeatureStore.build(out, shape, attributes)
     _fill(store, video, FeatureEncoder(weights), size, encoded_fraction)  # frees the backbone
     store.finish()
@@ -122,8 +135,9 @@ def _fill(
     store: FeatureStore, video: Sequence, encoder: FeatureEncoder, size: Size, fraction: float
 ) -> None:
     """Encode each unfinished span from its first frame, so that resuming changes no feature."""
-    frames, length = range(len(store)), SPAN if fraction < 1 else 1
-    spans = [frames[first : first + length] for first in frames[::length]]
+    frames = stored_frames(video, store.attributes.get("excerpts"))
+    length = SPAN if fraction < 1 else 1
+    spans = [frames[first : first + length] for first in range(0, len(frames), length)]
     spans = [span for span in spans if not all(map(store.is_done, span))]
     with tqdm(total=sum(map(len, spans)), desc=f"features {video.name}", unit="frame") as bar:
         for span in spans:

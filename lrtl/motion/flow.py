@@ -13,6 +13,7 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
+from lrtl.motion.excerpts import stored_frames
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
@@ -28,6 +29,7 @@ def estimate_flow(
     threads: Annotated[PositiveInt, Parameter(show=False)] = 1,
     *,
     folder: Path | None = None,
+    excerpts: str | None = None,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
@@ -39,6 +41,7 @@ def estimate_flow(
             incomplete until a final call without this option.
         threads: the number of CPU cores to use.
         folder: for the estimator `imported_flow`, the folder that holds Flows_gap1 and the like.
+        excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
@@ -47,6 +50,7 @@ def estimate_flow(
     if config.estimator == IMPORTED["flow"]:
         return ESTIMATORS[config.estimator](frames, folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
+    stored = {*stored_frames(frames, excerpts)}
     with open_workers(config, threads) as workers:
         made_by = {
             "estimator": config.estimator,
@@ -57,20 +61,23 @@ def estimate_flow(
             "content": frames.content,
             "version": lrtl.__version__,
         }
+        made_by |= {"excerpts": excerpts} if excerpts else {}
         store = FlowStore.build(out, count, size, made_by)
-        _fill(store, frames, share.of(count), workers)
+        _fill(store, frames, share.of(count), stored, workers)
     if share.is_all:
         store.finish()
 
 
-def _fill(store: FlowStore, frames: Sequence, sources: range, workers: Workers) -> None:
+def _fill(
+    store: FlowStore, frames: Sequence, sources: range, stored: set[int], workers: Workers
+) -> None:
     """Estimate the missing flow of some frames. Each frame is encoded once, and kept briefly."""
     gaps, size = store.attributes["gaps"], (store.attributes["height"], store.attributes["width"])
     pairs = [
         (frame, frame + gap)
         for frame in sources
         for index, gap in enumerate(gaps)
-        if 0 <= frame + gap < len(frames.frames) and not store.is_done(index, frame)
+        if {frame, frame + gap} <= stored and not store.is_done(index, frame)
     ]
     encodings: dict[int, Any] = {}
 

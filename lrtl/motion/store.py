@@ -41,6 +41,10 @@ class FlowStore(Store):
         where = f"flow of frame {frame} at gap {self.attributes['gaps'][index]} for {self.path}"
         self._put((index, frame), flow=quantise(flow, FLOW_SCALE, where))
 
+    def has(self, frame: int, gap: int) -> bool:
+        """Tell whether the flow of a frame is stored, at one of the store's gaps."""
+        return self.is_done(self.attributes["gaps"].index(gap), frame)
+
     def read(self, frame: int, gap: int) -> np.ndarray:
         """Read the flow (2, H, W) float32 in pixels from frame `frame` to frame + `gap`."""
         index = self.attributes["gaps"].index(gap)

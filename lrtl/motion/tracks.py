@@ -11,18 +11,26 @@ from tqdm import tqdm
 
 import lrtl
 from lrtl.datasets.layout import Sequence
+from lrtl.motion.excerpts import stored_frames
 from lrtl.motion.grids import query_grid
 from lrtl.motion.parts import Part
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
-from lrtl.motion.windows import Tracker, track_queries, tracked_window
+from lrtl.motion.windows import track_queries, tracked_window
 from lrtl.settings.comparing import DEFAULTS
+from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
 
 
 def track_sequence(
-    source: Path, out: Path, config: TracksConfig, part: str = "1/1", *, folder: Path | None = None
+    source: Path,
+    out: Path,
+    config: TracksConfig,
+    part: str = "1/1",
+    *,
+    folder: Path | None = None,
+    excerpts: str | None = None,
 ) -> None:
     """Track the query grid of every frame of a sequence into a Zarr store.
 
@@ -35,7 +43,11 @@ def track_sequence(
             stays incomplete until a final call without this option. Shared tracks depend on each
             other, so the first part computes all of them.
         folder: for the tracker `imported_tracks`, the folder that holds Tracks.
+        excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
+            It needs a tracker that reads frames, and the queries every_frame.
     """
+    if excerpts and not tracks_excerpts(config.tracker, config.queries):
+        raise ValueError(f"{config.tracker} with these queries tracks all frames; omit --excerpts")
     if config.tracker == IMPORTED["tracks"]:
         return TRACKERS[config.tracker](
             Sequence.open(source), folder, out, config, Part.parse(part)
@@ -57,21 +69,16 @@ def track_sequence(
         **tracker.made_by,
         "version": lrtl.__version__,
     }
+    attributes |= {"excerpts": excerpts} if excerpts else {}
     store = TrackStore.build(out, frames, 2 * config.radius + 1, points, attributes)
     windows = [tracked_window(i, config, frames) for i in range(frames)]
-    QUERIES[config.queries](tracker, windows, config, store, share)
+    if config.queries == "shared":
+        share_tracks(tracker, windows, config, store, share)
+    else:
+        stored = stored_frames(Sequence.open(source), excerpts) if excerpts else range(frames)
+        todo = [t for t in stored if t in share.of(frames) and not store.is_done(t)]
+        for frame in tqdm(todo, desc=f"tracks {store.path.parent.name}", unit="frame"):
+            grid = query_grid(size, config.stride, frame)
+            track_queries(tracker, grid, frame, *windows[frame], store)
     if share.is_all:
         store.finish()
-
-
-def track_every_frame(
-    tracker: Tracker, windows: list, config: TracksConfig, store: TrackStore, part: Part
-) -> None:
-    """Fill a store with the tracks of every frame's query grid, or of a part of the frames."""
-    todo = [frame for frame in part.of(len(windows)) if not store.is_done(frame)]
-    for frame in tqdm(todo, desc=f"tracks {store.path.parent.name}", unit="frame"):
-        grid = query_grid(tracker.size, config.stride, frame)
-        track_queries(tracker, grid, frame, *windows[frame], store)
-
-
-QUERIES = {"every_frame": track_every_frame, "shared": share_tracks}

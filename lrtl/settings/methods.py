@@ -88,6 +88,7 @@ TRACKERS = {
     "multi_flow": Method("lrtl.retired.multi_flow:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
+    "long_dis": Method("lrtl.tracker.long_dis:LongDis", "dinov2_small.safetensors"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
     "imported_tracks": Method("lrtl.motion.checked_import:import_checked_tracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),

@@ -14,8 +14,10 @@ from snakemake.io import expand, local
 from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import copy_of, datasets_of, folders_of
+from lrtl.settings.excerpts import split_name, tracks_excerpts, training_excerpts
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import (
+    IMPORTED,
     MATCH_FEATURES,
     MERGING,
     NETWORKS,
@@ -45,7 +47,15 @@ from lrtl.settings.resolve import (
     stores_of,
     tracks_follow,
 )
-from lrtl.settings.stages import CELL, PACE, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
+from lrtl.settings.stages import (
+    CELL,
+    PACE,
+    PATCH,
+    UPDATED_PATCHES,
+    LossConfig,
+    NetworkConfig,
+    SamplesConfig,
+)
 
 
 def features_for(size: list[int]) -> str:
@@ -102,7 +112,7 @@ class Paths:
             self.checked.add((job.dataset, experiment))
         for kind in ("flow", "tracks"):
             if name := job.get(kind):
-                return resolve_store(self.config, job.dataset, kind, name)
+                return resolve_store(self.config, job.dataset, kind, split_name(name)[0])
         return resolve(self.config, job.dataset, experiment)
 
     def flags(self, *sections: str) -> PerJob:
@@ -111,6 +121,9 @@ class Paths:
 
         def of(wildcards: Any) -> str:
             stated = [self.settings(wildcards)[section] for section in sections]
+            store = wildcards.get("flow") or wildcards.get("tracks") or ""
+            if excerpts := split_name(store)[1]:
+                stated.append({"excerpts": excerpts})
             return " ".join(to_flags({k: s[k] for k in s if k not in apart}) for s in stated)
 
         return of
@@ -147,6 +160,7 @@ class Paths:
         scored: bool = False,
         learnt: bool = False,
         needed: Callable[[Any], bool] = lambda _job: True,
+        excerpts: bool = False,
     ) -> PerJob:
         """Input: a pattern for all sequences, experiments and seeds that a job does not name.
 
@@ -154,7 +168,8 @@ class Paths:
         of jobs by which the pattern is not `needed`.
 
         `{flow}` and `{tracks}` are the stores of its experiment, or of its data set, `{components}`
-        is the experiment whose components it merges.
+        is the experiment whose components it merges. With `excerpts`, they and `{features}` are
+        the stores that hold only what its training reads.
         """
 
         def of(wildcards: Any) -> list[str]:
@@ -174,10 +189,35 @@ class Paths:
                     "components": experiment and components_of(self.config, dataset, experiment),
                 }
                 values |= stores_of(self.config, dataset, experiment) | named
+                if excerpts:
+                    values |= self._of_excerpts(wildcards, dataset)
                 paths += expand(pattern, **values | {"dataset": dataset})
             return paths
 
         return of
+
+    def _of_excerpts(self, job: Any, dataset: str) -> dict[str, str]:
+        """Name a training's stores of a dataset. Those that it reads beyond quads are complete."""
+        settings = resolve(self.config, dataset, job.experiment)
+        samples, tracks = SamplesConfig(**self.settings(job)["samples"]), settings["tracks"]
+        videos = sum(map(len, self.learnt(job).values()))
+        excerpts = training_excerpts(samples, videos, settings["samples"]["quad_gaps"])
+        names = stores_of(self.config, dataset, job.experiment)
+        names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
+        is_imported = settings["flow"]["estimator"] == IMPORTED["flow"]
+        is_followed = tracks_follow(self.config, dataset, names["tracks"]) and self.reads_tracks(
+            job
+        )
+        is_complete = {
+            "flow": is_imported or is_followed or samples.flows_per_image > 1,
+            "tracks": samples.neighbours
+            or not tracks_excerpts(tracks["tracker"], tracks["queries"]),
+            "features": is_followed and tracks["tracker"] in MATCH_FEATURES,
+        }
+        return {
+            kind: f"{name}.{excerpts}" if excerpts and not is_complete[kind] else name
+            for kind, name in names.items()
+        }
 
     def learnt(self, wildcards: Any) -> dict[str, list[str]]:
         """The sequences that a job's experiment is trained on, by data set."""
@@ -213,7 +253,9 @@ class Paths:
             affinity = merging and self.settings(wildcards)["merge"]["affinity"]
             if not (name := self.features_name(wildcards, learnt, affinity in ON_STORED_FEATURES)):
                 return []
-            return self.every(pattern.replace("{features}", name), learnt=learnt)(wildcards)
+            if learnt:
+                return self.every(pattern, learnt=True, excerpts=True)(wildcards)
+            return self.every(pattern.replace("{features}", name))(wildcards)
 
         return of
 
@@ -349,7 +391,7 @@ class Paths:
     def tracked(self, wildcards: Any) -> str:
         """Input: what a job's tracker looks at, the flow that it follows or the frames."""
         where = f"{wildcards.dataset}/{wildcards.sequence}"
-        flow = tracks_follow(self.config, wildcards.dataset, wildcards.tracks)
+        flow = tracks_follow(self.config, wildcards.dataset, split_name(wildcards.tracks)[0])
         return f"results/flow/{where}/{flow}.zarr" if flow else f"results/datasets/{where}"
 
     def matched(self, wildcards: Any) -> dict[str, str]:

@@ -17,6 +17,7 @@ from lrtl.settings.methods import (
     SHIPPED,
     SYNTHETIC,
     TRACKERS,
+    network_entry,
 )
 from lrtl.settings.stages import PACE, SECTIONS, choose_decoder, weighs_tracks
 
@@ -68,6 +69,9 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
     shifts = tracks.get("windows") == "shifted" and weighs_tracks(settings["losses"])
     if samples["boundary"] == "auto" and not shifts:
         samples["boundary"] = "paper"
+    on_features = network_entry(network["network"]).reads == ("features",)
+    if samples.get("excerpts") and (not on_features or settings["losses"]["target_weight"]):
+        samples["excerpts"] = 0
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"

@@ -163,6 +163,13 @@ class SamplesConfig:
     """With one, each sample uses only the past or only the future of its frame."""
     moving_share: Annotated[float, Field(ge=0, lt=1)] = 0.0
     """Fraction of the tracks sampled in proportion to their speed relative to the camera."""
+    excerpts: NonNegativeInt = 0
+    """Above 0, training reads this many quads of each video, in place of all frames.
+
+    With fewer than 16 videos, it reads at least 8. The workflow then computes features, flow and
+    tracks only there. It ignores this setting unless a network learns from motion alone, on stored
+    features.
+    """
 
     def __post_init__(self) -> None:
         floor, share = self.track_floor, self.track_visibility

@@ -59,36 +59,42 @@ class LongFlow:
         self, points: np.ndarray, frame: int, first: int, last: int
     ) -> tuple[np.ndarray, np.ndarray]:
         """Track points through a range of frames; see `Tracker.track`."""
-        if not points.shape[1]:
-            shape = last - first + 1, 0
-            return np.empty((shape[0], 2, 0), np.float32), np.empty(shape, bool)
-        keys = self.links.keys
-        keys = keys[bisect_right(keys, first) - 1 : bisect_left(keys, last) + 1]
-        self.links.memo.forget(keys[0] - 1, keys[-1] + 1)
-        start = np.vstack([points, np.zeros_like(points[:1])]).astype(np.float32)
-        found = self._at_keys(start, frame, keys) | {frame: start}
-        for earlier, later in pairwise(sorted(found)):
-            found |= between(self.links, earlier, found[earlier], later, found[later])
-        x, y, variance = np.stack([found[t] for t in range(first, last + 1)], 1)
-        visible = (variance < LOST) & is_inside(x, y, self.size)
-        visible[frame - first] = True
-        return np.stack([x, y], 1), visible
+        return track_by_links(self.links, points, frame, first, last)
 
-    def _at_keys(self, start: np.ndarray, frame: int, keys: list[int]) -> dict[int, np.ndarray]:
-        """Reach every key frame through the two that surround the query frame."""
-        before, after = bisect_right(keys, frame) - 1, bisect_left(keys, frame)
-        entries = {i: walk(self.links, start, frame, keys[i])[-1] for i in {before, after}}
-        found: dict[int, np.ndarray] = {}
-        for index in sorted(range(len(keys)), key=lambda i: abs(keys[i] - frame)):
-            sources = {i: points for i, points in entries.items() if abs(i - index) <= REACH}
-            if len(sources) < len(entries):
-                way = 1 if index > after else -1
-                sources |= {i: found[i] for i in (index - way * REACH // 2, index - way)}
-            ends = [
-                points
-                if i == index
-                else follow_field(points, self.links.link(keys[i], keys[index]))
-                for i, points in sources.items()
-            ]
-            found[index] = most_certain(np.stack([*sources.values()]), np.stack(ends))
-        return {keys[index]: points for index, points in found.items()}
+
+def track_by_links(
+    links: Links, points: np.ndarray, frame: int, first: int, last: int
+) -> tuple[np.ndarray, np.ndarray]:
+    """Track points as `Tracker.track` does. Only the links around these frames are computed."""
+    if not points.shape[1]:
+        shape = last - first + 1, 0
+        return np.empty((shape[0], 2, 0), np.float32), np.empty(shape, bool)
+    keys = links.keys
+    keys = keys[bisect_right(keys, first) - 1 : bisect_left(keys, last) + 1]
+    links.memo.forget(keys[0] - 1, keys[-1] + 1)
+    start = np.vstack([points, np.zeros_like(points[:1])]).astype(np.float32)
+    found = _at_keys(links, start, frame, keys) | {frame: start}
+    for earlier, later in pairwise(sorted(found)):
+        found |= between(links, earlier, found[earlier], later, found[later])
+    x, y, variance = np.stack([found[t] for t in range(first, last + 1)], 1)
+    visible = (variance < LOST) & is_inside(x, y, links.size)
+    visible[frame - first] = True
+    return np.stack([x, y], 1), visible
+
+
+def _at_keys(links: Links, start: np.ndarray, frame: int, keys: list[int]) -> dict[int, np.ndarray]:
+    """Reach every key frame through the two that surround the query frame."""
+    before, after = bisect_right(keys, frame) - 1, bisect_left(keys, frame)
+    entries = {i: walk(links, start, frame, keys[i])[-1] for i in {before, after}}
+    found: dict[int, np.ndarray] = {}
+    for index in sorted(range(len(keys)), key=lambda i: abs(keys[i] - frame)):
+        sources = {i: points for i, points in entries.items() if abs(i - index) <= REACH}
+        if len(sources) < len(entries):
+            way = 1 if index > after else -1
+            sources |= {i: found[i] for i in (index - way * REACH // 2, index - way)}
+        ends = [
+            points if i == index else follow_field(points, links.link(keys[i], keys[index]))
+            for i, points in sources.items()
+        ]
+        found[index] = most_certain(np.stack([*sources.values()]), np.stack(ends))
+    return {keys[index]: points for index, points in found.items()}

@@ -144,10 +144,15 @@ class LiveSource:
         return [cv2.resize(flow.transpose(1, 2, 0), size[::-1]) for flow in flows]
 
     def tokens(self, frame: int) -> np.ndarray:
-        """Encode a frame, with a patch for every 16 pixels."""
-        height, width = (PATCH * -(-side // 16) for side in self.size)
-        image = network_input([self.picture(frame)], (height, width), "area")
-        return self.on_device(lambda: self.encoder(image.to(device())).tokens[0].cpu().numpy())()
+        """Encode a frame."""
+        return self.on_device(encode_picture)(self.encoder, self.picture(frame))
+
+
+def encode_picture(encoder: FeatureEncoder, picture: np.ndarray) -> np.ndarray:
+    """Compute the tokens (C, h, w) of an RGB frame, with a patch for every 16 pixels."""
+    height, width = (PATCH * -(-side // 16) for side in picture.shape[:2])
+    image = network_input([picture], (height, width), "area")
+    return encoder(image.to(device())).tokens[0].cpu().numpy()
 
 
 def _fitted(size: tuple[int, int], frame: tuple[int, int]) -> tuple[int, int]:

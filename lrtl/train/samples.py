@@ -47,6 +47,7 @@ class Motion:
     tracks: TrackStore | None  # where a loss reads them
     targets: np.ndarray | None = None  # (F, h, w) uint8, the share of foreground in 255, likewise
     gaps: tuple[int, ...] | None = None  # of its flow; None: `samples.quad_gaps`
+    starts: list[int] | None = None  # the first frames of its quads; None: all frames
 
     @property
     def followed(self) -> TrackStore:
@@ -150,16 +151,15 @@ class Quads:
             (index, frame, gap)
             for index, motion in enumerate(motions)
             for gap in sorted(self.gaps[index])
-            for frame in range(len(motion.frames) - gap)
+            for frame in motion.starts or range(len(motion.frames) - gap)
         ]
         if not self.items:
             gaps = sorted({gap for own in self.gaps for gap in own})
             raise ValueError(f"no pair of frames to train on at gaps {gaps}; shorten quad_gaps")
         self.frames = [
             (index, frame, gaps)
-            for index, motion in enumerate(motions)
-            for frame in range(len(motion.frames))
-            if (gaps := self._gaps_at(index, frame))
+            for index in range(len(motions))
+            for frame, gaps in self.gaps_by_frame(index).items()
         ]
         cache = CACHE_BYTES // max(workers, 1)
         track_sets, flows = len(self.frames), 2 * len(self.items)
@@ -167,6 +167,9 @@ class Quads:
             points = max(motion.followed.attributes["points"] for motion in motions)
             frames = (2 * samples.context + samples.track_filter) * (2 * samples.neighbours + 1)
             self._tracks = _cached(self._read_tracks, cache // (5 * frames * points), track_sets)
+        few = all(motion.starts for motion in motions)
+        input_bytes = sum(x.nbytes for x in self._read_inputs(*self.frames[0][:2]).values())
+        self._inputs = _cached(self._read_inputs, few * cache // input_bytes, len(self.frames))
         flow_bytes = 8 * samples.flow_size[0] * samples.flow_size[1]
         self._flow = _cached(self._read_flow, cache // flow_bytes, flows)
         self._consistent = _cached(read_consistent, cache // flow_bytes, flows)
@@ -203,10 +206,19 @@ class Quads:
                     "tracks.windows to shifted, or raise tracks.radius"
                 )
 
-    def _gaps_at(self, index: int, frame: int) -> list[int]:
-        """The gaps at which a frame of a sequence has flow, both ways."""
-        both = (sign * gap for gap in self.gaps[index] for sign in (-1, 1))
-        return [gap for gap in both if 0 <= frame + gap < len(self.motions[index].frames)]
+    def gaps_by_frame(self, index: int) -> dict[int, list[int]]:
+        """Map each frame of a sequence that training reads to the gaps of its flow."""
+        motion, frames = self.motions[index], range(len(self.motions[index].frames))
+        both = [sign * gap for gap in self.gaps[index] for sign in (-1, 1)]
+        firsts = {t + offset for t in motion.starts or () for offset in (0, self.offset)} or frames
+        found = {
+            t: [gap for gap in both if t + gap in frames and min(t, t + gap) in firsts]
+            for t in frames
+        }
+        return {frame: gaps for frame, gaps in found.items() if gaps}
+
+    def _read_inputs(self, index: int, frame: int) -> dict[str, np.ndarray]:
+        return self.motions[index].inputs(frame)
 
     def _read_tracks(self, index: int, frame: int) -> Tracks:
         store = self.motions[index].followed
@@ -275,7 +287,7 @@ class Quads:
 
     def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
         motion = self.motions[index]
-        image = motion.inputs(frame) | {"flow": self._flow(index, frame, gap)}
+        image = self._inputs(index, frame) | {"flow": self._flow(index, frame, gap)}
         if self.samples.flows_per_image == 2:
             stored, count = motion.flow.attributes["gaps"], len(motion.frames)
             others = [other for other in stored if other != gap and 0 <= frame + other < count]

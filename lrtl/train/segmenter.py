@@ -16,12 +16,15 @@ from torch import nn
 import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
+from lrtl.files.store import Store
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
+from lrtl.motion.excerpts import excerpt_starts
 from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.collapse import mask_statistics
@@ -78,14 +81,22 @@ def train_segmenter(
         )
     masks = [targets[index :: len(flow)] for index in range(len(flow))]
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
-    motions = [
-        Motion.load(
-            Sequence.open(sequence), FlowStore.open(path), store, network, folder, at, stored
+    motions = []
+    for video, path, store, folder, at, stored in zip(
+        map(Sequence.open, sequences),
+        flow,
+        followed,
+        masks,
+        own,
+        features or [None] * len(flow),
+        strict=True,
+    ):
+        motion = Motion.load(video, FlowStore.open(path), store, network, folder, at, stored)
+        excerpts = training_excerpts(samples, len(sequences), at)
+        _check_excerpts(motion, excerpts)
+        motions.append(
+            replace(motion, starts=excerpt_starts(video, excerpts) if excerpts else None)
         )
-        for sequence, path, store, folder, at, stored in zip(
-            sequences, flow, followed, masks, own, features or [None] * len(flow), strict=True
-        )
-    ]
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
     views = None
     if samples.augment and features:
@@ -94,6 +105,18 @@ def train_segmenter(
         views = Views([*map(Sequence.open, sequences)], masks, network, seed)
     stages = samples, network, losses, training
     train(motions, *stages, seed, out, stop_at_sigterm(), start, data, views)
+
+
+def _check_excerpts(motion: Motion, excerpts: Excerpts | None) -> None:
+    """Refuse a store of other excerpts. A complete store serves any."""
+    for store in (motion.frames, motion.flow, motion.tracks):
+        if not (isinstance(store, Store) and store.is_sparse):
+            continue
+        if (held := store.attributes["excerpts"]) != str(excerpts):
+            raise ValueError(
+                f"{store.path} has only the excerpts {held}, but this run reads "
+                f"{excerpts or 'all frames'}; pass a complete store, or change --excerpts"
+            )
 
 
 def train(
@@ -186,7 +209,7 @@ def adapted(
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)
-    samples = settings["samples"] | {"batches": "frames", "quad_gaps": gaps}
+    samples = settings["samples"] | {"batches": "frames", "quad_gaps": gaps, "excerpts": 0}
     constant = {"steps": steps, "warmup_steps": 0, "decay_steps": steps, "decay_power": 0.0}
     training = settings["training"] | constant | {"ema_every": 0}
     pace = {"checkpoint_every": steps, "workers": 0}

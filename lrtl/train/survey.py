@@ -18,18 +18,23 @@ def survey(quads: Quads) -> list[str]:
         ValueError: all losses are of tracks, and no frame has enough of them.
     """
     samples, losses, lines, tracked = quads.samples, quads.losses, [], 0
-    for motion, gaps in zip(quads.motions, map(sorted, quads.gaps), strict=True):
+    if any(motion.starts for motion in quads.motions):
+        total = sum(len(motion.frames) for motion in quads.motions)
+        lines.append(f"samples.excerpts leaves {len(quads.frames)} of {total} frames to train on")
+    for index, motion in enumerate(quads.motions):
+        gaps = sorted(quads.gaps[index])
         count, remarks = len(motion.frames), []
         if missing := [gap for gap in gaps if gap >= count]:
             remarks.append(f"{count} frames are too few for gaps {missing}")
         if losses.reads_tracks:
-            frames, remark = survey_tracks(motion.followed, samples, losses.track_use)
+            read = motion.starts and [*quads.gaps_by_frame(index)]
+            frames, remark = survey_tracks(motion.followed, samples, losses.track_use, read)
             tracked += frames
             remarks.append(remark)
             if samples.boundary == "auto" and not can_shift(motion.followed, samples):
                 remarks.append("windows are reflected, because tracks are too short to shift them")
         if losses.reads_flow:
-            remarks.append(survey_flow(motion.flow, gaps[0], samples))
+            remarks.append(survey_flow(motion.flow, gaps[0], samples, motion.starts))
         lines += [f"{motion.name}: {remark}" for remark in remarks if remark]
     if quads.offset < samples.quad_offset:
         lines.append(f"pairs are {quads.offset} frames apart, as far as samples.context reaches")
@@ -42,11 +47,13 @@ def survey(quads: Quads) -> list[str]:
     return lines
 
 
-def survey_tracks(store: TrackStore, samples: SamplesConfig, use: str) -> tuple[int, str | None]:
+def survey_tracks(
+    store: TrackStore, samples: SamplesConfig, use: str, read: list[int] | None = None
+) -> tuple[int, str | None]:
     """How many frames of a sequence have losses of tracks, and what to say where some are short."""
-    frames = store.attributes["frames"]
+    frames = len(read) if read else store.attributes["frames"]
     counts, short = np.array(
-        [count_tracks(store, frame, samples, use) for frame in range(frames)]
+        [count_tracks(store, frame, samples, use) for frame in read or range(frames)]
     ).T
     lacking, without = np.count_nonzero(short), np.count_nonzero(counts == 0)
     said = (
@@ -57,11 +64,13 @@ def survey_tracks(store: TrackStore, samples: SamplesConfig, use: str) -> tuple[
     return frames - without, said if lacking else None
 
 
-def survey_flow(store: FlowStore, gap: int, samples: SamplesConfig) -> str | None:
-    """What to say where flow is clipped: its share, in evenly spaced frames."""
+def survey_flow(
+    store: FlowStore, gap: int, samples: SamplesConfig, read: list[int] | None = None
+) -> str | None:
+    """What to say where flow is clipped: its share, in `read` or evenly spaced frames."""
     pairs = max(store.attributes["frames"] - gap, 0)
     shares = []
-    for frame in range(0, pairs, -(-pairs // LOOKED_AT) or 1):
+    for frame in read or range(0, pairs, -(-pairs // LOOKED_AT) or 1):
         flow = read_flow(
             store, frame, gap, samples.flow_size, samples.flow_centre, samples.flow_clip
         )

@@ -12,7 +12,6 @@ from lrtl.losses.flow import CONVENTIONS, MODELS
 from lrtl.masks.merge import DECISIONS, GROUPINGS
 from lrtl.models.maskformer import UPSAMPLING
 from lrtl.motion.grids import AUXILIARY
-from lrtl.motion.tracks import QUERIES
 from lrtl.motion.windows import BOUNDARIES
 from lrtl.settings.config import Config
 from lrtl.settings.stages import SECTIONS, MergeConfig, NetworkConfig
@@ -31,7 +30,6 @@ def test_every_setting_says_what_it_is():
 
 def test_the_code_knows_every_name_that_settings_have():
     known = {
-        ("tracks", "queries"): QUERIES,
         ("tracks", "auxiliary"): AUXILIARY,
         ("samples", "boundary"): [*BOUNDARIES, "auto"],
         ("network", "decoder"): [*UPSAMPLING, "auto"],

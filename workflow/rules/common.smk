@@ -9,6 +9,7 @@ from itertools import chain
 from lrtl.commands.jobs import own_paths
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.machine.cores import CHOSEN_DEVICE
+from lrtl.settings.excerpts import PATTERN as EXCERPTS
 from lrtl.settings.learning import LearningCurves
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.params import device_flag, each_of, folder_of, given, memory
@@ -61,12 +62,17 @@ def count_sequences(dataset):
         return 1
 
 
+def stores_named(names):
+    """Match the names of complete stores, and of those that hold only excerpts."""
+    return "(?:" + "|".join(names) + r")(?:\." + EXCERPTS + ")?"
+
+
 wildcard_constraints:
     file="|".join(ARCHIVES | WEIGHTS),
     dataset="|".join(paths.datasets),
     sequence="|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]}))),
-    flow="|".join(ESTIMATORS | config["stores"]["flow"]),
-    tracks="|".join(
+    flow=stores_named(ESTIMATORS | config["stores"]["flow"]),
+    tracks=stores_named(
         [*(f"{name}(?:-[0-9]+)?" for name in TRACKERS), *config["stores"]["tracks"]]
     ),
     experiment="|".join(map(re.escape, config["experiments"])),

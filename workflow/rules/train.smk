@@ -5,11 +5,14 @@ rule train:
     """Train a segmenter on every sequence of a data set."""
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", learnt=True),
-        flow=paths.every("results/flow/{dataset}/{sequence}/{flow}.zarr", learnt=True),
+        flow=paths.every(
+            "results/flow/{dataset}/{sequence}/{flow}.zarr", learnt=True, excerpts=True
+        ),
         tracks=paths.every(
             "results/tracks/{dataset}/{sequence}/{tracks}.zarr",
             learnt=True,
             needed=paths.reads_tracks,
+            excerpts=True,
         ),
         features=paths.features(
             "results/features/{dataset}/{sequence}/{features}.zarr", learnt=True

@@ -6,7 +6,7 @@ experiments:
     network: {network: maskformer_dinov2}
     # The flow loss is quadratic in the motion. The authors' gaps of 1 and 2 make it 2.5 times as
     # large as a gap of 1, which is all that laptop has. The weight makes up for that.
-    samples: {quad_gaps: [1]}
+    samples: {quad_gaps: [1], excerpts: 0}
     losses: &published
       flow_weight: 0.075
       flow_loss: released

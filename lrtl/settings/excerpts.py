@@ -1,0 +1,70 @@
+"""The number and the shape of the excerpts that training reads of each video."""
+
+import re
+from collections.abc import Iterable
+from typing import NamedTuple, Self
+
+from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
+from lrtl.settings.stages import SamplesConfig
+
+PATTERN = r"[1-9][0-9]*x0(?:-[0-9]+)+"  # of `str(Excerpts)`
+# Stores are named after their excerpts. With only two sizes of dataset, a new video seldom renames
+# those of the others.
+FEW_VIDEOS, MIN_WITH_FEW = 16, 8
+
+
+class Excerpts(NamedTuple):
+    """Some places in a video, and the frames that are read at each.
+
+    >>> str(Excerpts.parse("3x0-1-5-6")), Excerpts(3, (0, 1, 5, 6)).span
+    ('3x0-1-5-6', 7)
+    """
+
+    number: int
+    frames: tuple[int, ...]  # rising, counted from an excerpt's first
+
+    @classmethod
+    def parse(cls, text: str) -> Self:
+        """Read the form that flags and the names of stores have."""
+        if not re.fullmatch(PATTERN, text):
+            raise ValueError(f"excerpts is {text!r}, expected a count and frames, as in 3x0-1-5-6")
+        number, _, frames = text.partition("x")
+        return cls(int(number), tuple(sorted({*map(int, frames.split("-"))})))
+
+    def __str__(self) -> str:
+        return f"{self.number}x{'-'.join(map(str, self.frames))}"
+
+    @property
+    def span(self) -> int:
+        """The number of frames from an excerpt's first to its last."""
+        return self.frames[-1] + 1
+
+
+def training_excerpts(
+    samples: SamplesConfig, videos: int, gaps: Iterable[int] | None = None
+) -> Excerpts | None:
+    """Describe the excerpts of a run on some number of videos; None if it reads all frames.
+
+    An excerpt holds a quad of each gap. `gaps` takes the place of `samples.quad_gaps`.
+    """
+    if not samples.excerpts:
+        return None
+    pair = 0, *(gaps or samples.quad_gaps)
+    offsets = 0, samples.quad_offset, min(samples.quad_offset, samples.context)
+    frames = sorted({offset + gap for offset in offsets for gap in pair})
+    return Excerpts(max(samples.excerpts, MIN_WITH_FEW * (videos < FEW_VIDEOS)), tuple(frames))
+
+
+def tracks_excerpts(tracker: str, queries: str) -> bool:
+    """Tell whether tracks can be computed for excerpts alone, without a complete store."""
+    return queries == "every_frame" and tracker not in (*FOLLOW_FLOW, IMPORTED["tracks"])
+
+
+def split_name(store: str) -> tuple[str, str]:
+    """Split the name of a store into that of the complete store and its excerpts, if any.
+
+    >>> split_name("dis.3x0-1-5-6"), split_name("dinov2-420x756-0.12")
+    (('dis', '3x0-1-5-6'), ('dinov2-420x756-0.12', ''))
+    """
+    found = re.fullmatch(rf"(.*)\.({PATTERN})", store)
+    return (found[1], found[2]) if found else (store, "")
