@@ -1,11 +1,13 @@
 """Choose a bounded sample of a call's shots, on which a network is trained."""
 
 from dataclasses import replace
+from math import prod
 
 import numpy as np
 
 from lrtl.datasets.clips import EXCERPT_MARK, Shot
-from lrtl.motion.excerpts import active_frames, busiest
+from lrtl.masks.pixels import reduce
+from lrtl.motion.excerpts import THUMBNAIL, active_frames, busiest
 from lrtl.postprocess.window import spread_over
 
 EXCERPT_FRAMES = 50  # somewhat more than a window of the trajectory loss
@@ -30,7 +32,8 @@ def choose_excerpts(shots: list[Shot], length: int = EXCERPT_FRAMES) -> list[Sho
 
 def _excerpts(shot: Shot, count: int, length: int) -> list[Shot]:
     excerpts, numbers = [], shot.numbers
-    starts = busiest(active_frames(shot.pictures()), count, length) if shot.length > length else [0]
+    thumbnails = (reduce(picture, prod(THUMBNAIL)) for picture in shot.pictures())
+    starts = busiest(active_frames(thumbnails), count, length) if shot.length > length else [0]
     for start in starts:
         first, last = numbers[start], numbers[start : start + length][-1]
         damaged = tuple(span for span in shot.damaged if first < span[0] < last)

@@ -10,10 +10,10 @@ import cv2
 import numpy as np
 
 from lrtl.datasets.layout import Sequence
-from lrtl.masks.pixels import reduce
+from lrtl.files.images import resize_frame, with_aspect
 from lrtl.settings.excerpts import Excerpts
 
-THUMBNAIL_AREA = 90 * 160
+THUMBNAIL = (90, 160)  # an area, which takes the aspect ratio of the frames
 MIN_CHANGE, MIN_CHANGED_PIXELS = 16, 8  # grey levels and pixels, from which a thumbnail is active
 MAX_THUMBNAILS = 256  # of a prepared sequence
 
@@ -28,7 +28,8 @@ def excerpt_starts(video: Sequence, excerpts: Excerpts) -> list[int] | None:
     if places <= excerpts.number:
         return None
     stride = max(excerpts.span - 1, -(-count // MAX_THUMBNAILS))
-    changes = active_frames(map(video.frame, [*range(0, count - 1, stride), count - 1]))[1:]
+    size, sampled = with_aspect(THUMBNAIL, video.size, 1), [*range(0, count - 1, stride), count - 1]
+    changes = active_frames(resize_frame(video.frame(t), size) for t in sampled)[1:]
     active = changes.repeat(stride)[excerpts.span // 2 - 1 :][:places]  # at an excerpt's middle
     return busiest(active | ~active.any(), excerpts.number, 1)
 
@@ -62,9 +63,8 @@ def busiest(active: np.ndarray, count: int, length: int) -> list[int]:
     return sorted(starts)
 
 
-def active_frames(pictures: Iterable[np.ndarray]) -> np.ndarray:
-    """Tell which RGB frames (F,) differ from the previous one. The first counts as the second."""
-    small = (reduce(picture, THUMBNAIL_AREA) for picture in pictures)
-    greys = (cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) for one in small)
+def active_frames(thumbnails: Iterable[np.ndarray]) -> np.ndarray:
+    """Tell which RGB thumbnails (F,) differ from the one before. The first is like the second."""
+    greys = (cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) for one in thumbnails)
     changed = [np.count_nonzero(cv2.absdiff(*pair) > MIN_CHANGE) for pair in pairwise(greys)]
     return np.array(changed[:1] + changed) >= MIN_CHANGED_PIXELS

@@ -205,9 +205,7 @@ class Paths:
         names = stores_of(self.config, dataset, job.experiment)
         names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
         is_imported = settings["flow"]["estimator"] == IMPORTED["flow"]
-        is_followed = tracks_follow(self.config, dataset, names["tracks"]) and self.reads_tracks(
-            job
-        )
+        is_followed = tracks_follow(self.config, dataset, names["tracks"])
         is_complete = {
             "flow": is_imported or is_followed or samples.flows_per_image > 1,
             "tracks": samples.neighbours

@@ -48,6 +48,7 @@ def fit(
     out: Path,
     stop: Event | None = None,
     keeps_snapshots: bool = False,
+    judge: Callable[[nn.Module], dict[str, Any]] | None = None,
 ) -> None:
     """Train a model and save its averaged weights.
 
@@ -71,6 +72,7 @@ def fit(
         out: the run's folder.
         stop: once it is set, the running step is finished, a checkpoint is saved and the run ends.
         keeps_snapshots: whether the run also gets its averaged weights at intervals.
+        judge: describes the trained model for `config.yaml`. A `failure` there is a warning.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
@@ -163,6 +165,9 @@ def fit(
     outcome: dict[str, Any] = {"computed_in": precisions}
     outcome |= snapshots.publish() if keeps_snapshots else {}
     outcome |= {"collapse": collapse} if collapse else {}
+    outcome |= judge(average) if judge and not collapse else {}
+    if "failure" in outcome:
+        print(f"Warning: {out} may have failed: {outcome['failure']}", file=sys.stderr)
     save_run(out, average, settings + settings_text(outcome))
     checkpoint.unlink(missing_ok=True)
     snapshots.discard()

@@ -28,6 +28,7 @@ from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.collapse import mask_statistics
+from lrtl.train.explained import BATCHES, judge_network
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.objective import loss_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
@@ -179,8 +180,15 @@ def train(
     def draw(seed: int, step: int) -> Batch:
         return quads.batch(seed, step) | (views.batch(seed, step) if views else {})
 
+    def judge(trained: nn.Module) -> dict:
+        if samples.augment or not training.steps:  # there is no flow, or nothing was learned
+            return {}
+        return judge_network(
+            trained, (quads.batch(seed, step) for step in range(min(BATCHES, training.steps)))
+        )
+
     text = settings_text(settings)
-    fit(model, draw, objective, training, seed, text, out, stop, keeps_snapshots=True)
+    fit(model, draw, objective, training, seed, text, out, stop, keeps_snapshots=True, judge=judge)
 
 
 def adapted(

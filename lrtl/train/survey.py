@@ -61,7 +61,7 @@ def survey_tracks(
         f"{samples.track_visibility:.0%} of their window: {lacking - without} take less visible "
         f"ones too, down to {samples.track_floor:.0%}, {without} have no track losses"
     )
-    return frames - without, said if lacking else None
+    return frames - int(without), said if lacking else None
 
 
 def survey_flow(

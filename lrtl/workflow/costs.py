@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.machine.timings import Timing
+from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.params import PerJob
 from lrtl.settings.stages import reach_from_end
 from lrtl.workflow.jobs import Command, Job
@@ -45,6 +46,7 @@ SHARED_WORK = (0.8, 0.95, 1.0), (0.14, 0.28, 1.0)
 SHIFTED_WORK = 0.83
 # Fast motion, whole frames and flow add this much to the `encoded_fraction` of features.
 UPDATING_WORK = 0.2
+KEY_FRAME_MARGIN = 8  # frames by which key frames and the gap in a quad extend its windows
 # A measured job stands for others of the same dataset that differ only in these flags.
 PER_JOB_FLAGS = (
     *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
@@ -149,6 +151,10 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if command.verb == "tracks" and main.seconds and main.gflop:
         factor = _tracking_factor(command, count_frames(job, folder))
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
+    if method == "long_dis" and main.seconds:  # its time is that of the frames in its windows
+        tracked = _stored_frames(job, folder, 2 * command.number("radius") + KEY_FRAME_MARGIN)
+        points = _stored_frames(job, folder) * _points(command) * (2 * command.number("radius") + 1)
+        main = main._replace(seconds=main.seconds * tracked * _pixels(command, "size") / points)
     if command.verb == "features" and main.seconds:
         encoded = float(command.value("encoded_fraction", "1")) + UPDATING_WORK
         main = main._replace(seconds=min(encoded, 1) * main.seconds)
@@ -188,12 +194,14 @@ def amount(job: Job, folder: Path = Path()) -> float:
     share = 1 / int(command.value("part", "1/1").partition("/")[2])
     match command.verb:
         case "flow":
-            return share * count_frames(job, folder) * len(command.flags["gaps"]) * load(command)
+            frames = _stored_frames(job, folder)
+            ways = 0.5 if frames < count_frames(job, folder) else 1  # a quad's frame has one
+            return share * frames * ways * len(command.flags["gaps"]) * load(command)
         case "features":
-            return count_frames(job, folder) * load(command)
+            return _stored_frames(job, folder) * load(command)
         case "tracks":
             window = 2 * command.number("radius") + 1
-            return share * count_frames(job, folder) * _points(command) * window / 1e6
+            return share * _stored_frames(job, folder) * _points(command) * window / 1e6
         case "train":
             grows = command.value("network").startswith(("unet", "maskformer_dinov2"))
             wider = max(command.number("width") / 16, 1) ** 2 if grows and not job.uses_gpu else 1
@@ -202,6 +210,15 @@ def amount(job: Job, folder: Path = Path()) -> float:
             return command.number("steps")
         case verb:
             return count_frames(job, folder) if verb in PER_FRAME else 1
+
+
+def _stored_frames(job: Job, folder: Path, around: int = 0) -> int:
+    """Count the frames that a store holds, with some further ones `around` each excerpt."""
+    frames = count_frames(job, folder)
+    if "excerpts" not in job.command.flags:
+        return frames
+    excerpts = Excerpts.parse(job.command.value("excerpts"))
+    return min(excerpts.number * (len(excerpts.frames) + around), frames)
 
 
 def load(command: Command) -> float:

@@ -17,7 +17,7 @@ from lrtl.settings.overridden import Keys, read_stated
 from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
-from lrtl.workflow.stored_windows import keep_windows
+from lrtl.workflow.stored_windows import keep_tracker, keep_windows
 from lrtl.workflow.submission import SUBMISSION, submitted_config
 
 
@@ -61,6 +61,7 @@ def _read_config(workflow: Any) -> dict[str, Any]:
     if is_macos():
         _refuse_names_that_differ_in_case([*stated["datasets"], *DATASETS])
     stated["experiments"] |= merged_as_papers(stated)
+    keep_tracker(stated, _own_settings(workflow))
     stated[KEPT_WINDOWS] = keep_windows(stated, _own_settings(workflow))
     workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
     return stated

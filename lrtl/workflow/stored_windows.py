@@ -1,4 +1,4 @@
-"""Keep stored tracks whose windows are reflected, although shifted windows are the default.
+"""Keep the stored tracks of earlier releases, although the default windows or tracker differ.
 
 CoTracker's tracks of DAVIS take about 200 GPU hours, so only the user's own setting replaces them.
 """
@@ -11,8 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from lrtl.files.formats import store_attributes
+from lrtl.settings.layers import overlay
 from lrtl.settings.overridden import Keys
-from lrtl.settings.resolve import named_layers, resolve_store
+from lrtl.settings.resolve import named_layers, resolve, resolve_store
 from lrtl.workflow.replacing import REPLACED, RESULTS
 
 logger = logging.getLogger(__name__)
@@ -38,6 +39,26 @@ def keep_windows(config: dict[str, Any], stated: Mapping[Keys, Any]) -> dict[str
             "again, and `reflected` in its place ends this notice."
         )
     return kept
+
+
+def keep_tracker(config: dict[str, Any], stated: Mapping[Keys, Any]) -> None:
+    """Keep `long_flow` and all frames for the datasets that have such tracks, and give notice."""
+    for dataset in sorted(dataset for dataset, name in _reflected_stores() if name == "long_flow"):
+        with suppress(ValueError):  # the config no longer has this dataset
+            places = [place for place, _ in named_layers(config, dataset)]
+            own = {keys[-2:] for keys in stated if keys[:-2] in places[1:]}
+            tracker = resolve(config, dataset)["tracks"]["tracker"]
+            if tracker != "long_dis" or ("tracks", "tracker") in own:
+                continue
+            kept: dict[str, Any] = {"tracks": {"tracker": "long_flow"}}
+            kept |= {} if ("samples", "excerpts") in own else {"samples": {"excerpts": 0}}
+            config["datasets"] = overlay(config["datasets"], {dataset: kept})
+            logger.warning(
+                f"{dataset} has complete stores of the tracker long_flow, and keeps using them. "
+                "New projects train on excerpts, which is faster for new videos. To do so, "
+                f"set `datasets: {{{dataset}: {{tracks: {{tracker: long_dis}}}}}}`. "
+                "docs/upgrading.md has the lines that end this notice."
+            )
 
 
 def _reflected_stores() -> set[tuple[str, str]]:

@@ -100,8 +100,9 @@ def test_every_row_of_every_table_has_valid_settings():
             check_run(config, table["datasets"][0], name)
 
 
-def test_the_tracker_reads_the_features_of_training():
-    paths = Paths(read_config(preset="laptop", sequences="bear"))
+def test_long_flow_reads_the_features_of_training():
+    datasets = {"davis": {"tracks": {"tracker": "long_flow"}}}
+    paths = Paths(read_config(preset="laptop", sequences="bear", datasets=datasets))
     job = Wildcards(fromdict={"dataset": "davis", "sequence": "bear", "tracks": "long_flow"})
     run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
     pattern = "results/features/{dataset}/{sequence}/{features}.zarr"

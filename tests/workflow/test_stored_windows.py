@@ -7,7 +7,7 @@ import pytest
 
 from lrtl.settings.resolve import KEPT_WINDOWS, resolve, resolve_store
 from lrtl.workflow.jobs import Command
-from lrtl.workflow.stored_windows import keep_windows
+from lrtl.workflow.stored_windows import keep_tracker, keep_windows
 from tests.dry_runs import dry_run
 from tests.small import read_config
 
@@ -39,6 +39,25 @@ def test_only_the_stored_kind_of_tracks_keeps_its_windows(tmp_path, monkeypatch,
     assert resolve(config, "davis", "lrtl")["samples"]["boundary"] == "paper"
     assert resolve(config, "fbms59", "lrtl")["samples"]["boundary"] == "auto"
     assert resolve_store(config, "davis", "tracks", "longer")["tracks"]["windows"] == "shifted"
+
+
+@pytest.mark.parametrize(
+    ("stated", "expected"),
+    [
+        ({}, ("long_flow", 0)),
+        ({("presets", "laptop", "samples", "excerpts"): 3}, ("long_flow", 3)),
+        ({("datasets", "davis", "tracks", "tracker"): "long_dis"}, ("long_dis", 3)),
+    ],
+)
+def test_complete_stores_of_long_flow_stay_in_use(tmp_path, monkeypatch, caplog, stated, expected):
+    monkeypatch.chdir(tmp_path)
+    write_store(tmp_path, "tracks/davis/dog/long_flow.zarr")
+    write_store(tmp_path, "tracks/fbms59/cars1/long_flow.zarr", windows="shifted")
+    keep_tracker(config := read_config(preset="laptop"), stated)
+    settings = resolve(config, "davis", "lrtl")
+    assert (settings["tracks"]["tracker"], settings["samples"]["excerpts"]) == expected
+    assert ("keeps using them" in caplog.text) == ("long_flow" in expected)
+    assert resolve(config, "fbms59", "lrtl")["tracks"]["tracker"] == "long_dis"
 
 
 @pytest.mark.long
