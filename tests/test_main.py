@@ -11,8 +11,8 @@ import pytest
 import torch
 from cyclopts import CycloptsError
 
-from lrtl import __main__ as command_line
 from lrtl.__main__ import RULES, THREADS, USER_COMMANDS, _as_path, app, parse
+from lrtl.commands import command_line
 
 FLOW = ["--estimator", "dis", "--size", "180", "320", "--gaps", "-1", "1"]
 FLOW += ["--updates", "1", "--precision", "float32"]
@@ -132,8 +132,8 @@ def test_an_argument_out_of_range_is_named():
 def test_a_verb_computes_on_the_cores_that_it_is_given(flag):
     """What reads their number when it is imported, reads it there."""
     script = (
-        "import sys, lrtl.__main__ as m; "
-        "m.parse = lambda words: sys.exit(str(__import__('torch').get_num_threads())); m.main()"
+        "import sys, lrtl.__main__ as m, lrtl.commands.command_line as c; "
+        "c.parse = lambda words: sys.exit(str(__import__('torch').get_num_threads())); m.main()"
     )
     run = [sys.executable, "-c", script, "train", "--out", "run", *flag]
     env = {name: value for name, value in os.environ.items() if name not in THREADS}
@@ -141,7 +141,7 @@ def test_a_verb_computes_on_the_cores_that_it_is_given(flag):
 
 
 def test_versions_and_lists_of_verbs_import_nothing_heavy():
-    script = "import sys, lrtl.__main__; print(*sys.modules)"
+    script = "import sys, lrtl.__main__; lrtl.__main__.app; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", script], text=True).split()
     assert not {"torch", "cv2", "pandas", "matplotlib", "zarr"} & set(modules)
 

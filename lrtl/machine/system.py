@@ -1,8 +1,11 @@
 """Tell the operating systems apart, where lrtl has to."""
 
 import ctypes
+import os
 import platform
 import sys
+
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3  # parameters of glibc's `mallopt`
 
 
 def is_macos() -> bool:
@@ -26,6 +29,14 @@ def require_unix(feature: str) -> None:
             f"{feature} needs Linux or macOS, and this is {system}; run it in {remedy}. "
             "The qualities that do not train, such as the default, work here."
         )
+
+
+def reuse_memory() -> None:
+    """Let glibc keep some freed memory, which spares page faults, unless the user has tuned it."""
+    is_tuned = any(name.startswith(("GLIBC_TUNABLES", "MALLOC_")) for name in os.environ)
+    if not is_tuned and platform.libc_ver()[0] == "glibc":
+        ctypes.CDLL(None).mallopt(M_MMAP_THRESHOLD, 32 * 2**20)
+        ctypes.CDLL(None).mallopt(M_TRIM_THRESHOLD, 128 * 2**20)
 
 
 def release_memory() -> None:

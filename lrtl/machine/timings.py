@@ -27,7 +27,7 @@ class Timing(NamedTuple):
     seconds: float
     memory_gb: float
     gpu_memory_gb: float | None
-    cpu_seconds: float | None = None  # of the process, with its imports and without its workers
+    cpu_seconds: float | None = None  # with its own imports, and without its workers
 
 
 def processor() -> str:

@@ -96,6 +96,15 @@ def on_success(workflow: Any) -> None:
     warn_of_imports(jobs_of(workflow))
 
 
+def count_local_jobs(workflow: Any) -> int:
+    """Count lrtl's planned jobs, unless they run on a cluster or in deployed software."""
+    adapter = workflow.lrtl_adapter
+    is_local = workflow.is_main_process and adapter.writes and not workflow.non_local_exec
+    if not is_local or workflow.deployment_settings.deployment_method:
+        return 0
+    return sum(map(workflow.dag.needrun, adapter.described))
+
+
 def jobs_of(workflow: Any) -> list[Job]:
     """List the jobs that a call's targets depend on, whether or not they had to run."""
     return [*workflow.lrtl_adapter.cache.verdicts.jobs.values()]

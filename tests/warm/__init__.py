@@ -1,18 +1,15 @@
 """Fork `lrtl` and Snakemake from a server that has imported them, which saves seconds a call.
 
 On Linux, this applies to every such process that a long test starts, directly or not. A fork has
-one thread, and gets no signals. So tests of signals, resources or start-up have the marker
+one thread, and other limits. So tests of signals, resources or start-up have the marker
 `fresh_processes`. A process with its own Python or PYTHONPATH is not forked, unless
 LRTL_TEST_COPY names that folder as a copy of the checkout.
 """
 
 import atexit
 import os
-import shutil
-import socket
 import subprocess
 import sys
-import tempfile
 from functools import cache
 from pathlib import Path
 
@@ -25,13 +22,12 @@ ADDRESS = "LRTL_TEST_SERVER"  # the variable that startup/sitecustomize.py reads
 @cache
 def start_server():
     """Start the server of this process, and return its address."""
-    folder = tempfile.mkdtemp()  # the path of a socket must be short
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listener:
-        listener.bind(address := f"{folder}/socket")
-        listener.listen()
+    from lrtl.machine.forks import listen, remove_socket  # needs Linux
+
+    with listen() as listener:
+        atexit.register(remove_socket, address := listener.getsockname())
         command = [sys.executable, "-P", HERE / "server.py", str(listener.fileno())]
-        server = subprocess.Popen(command, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
+        server = subprocess.Popen(command, pass_fds=[listener.fileno()], stdin=subprocess.PIPE)
     atexit.register(server.kill)
     return address
 

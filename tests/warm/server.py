@@ -1,21 +1,18 @@
 """The server that imports `lrtl` and Snakemake once, and forks for each call of them."""
 
-import atexit
 import gc
-import marshal
 import os
 import pkgutil
 import runpy
-import select
 import socket
 import sys
-import tempfile
-import threading
+from functools import cache
 from pathlib import Path
 
+from lrtl.machine.forks import serve
+
 ROOT = Path(__file__).parents[2]
-MAX_REQUEST = 2**20  # bytes
-PROGRAMS = {"lrtl": "lrtl.__main__:main", "snakemake": "snakemake.cli:main"}
+PROGRAMS = {"lrtl": "lrtl.commands.command_line:run", "snakemake": "snakemake.cli:main"}
 LATE_IMPORTS = (
     "lrtl.workflow.setup",  # by the Snakefile
     "sklearn.cluster",  # by the normalised cut
@@ -23,9 +20,8 @@ LATE_IMPORTS = (
 )
 
 
-def serve(listener):
-    """Fork for each client. Only the forks return, with their connection."""
-    select.select([listener], [], [])  # most runs of a single file have no client
+@cache
+def import_all():
     gc.disable()
     from lrtl.__main__ import RULES, THREADS, USER_COMMANDS
 
@@ -36,12 +32,11 @@ def serve(listener):
     runpy.run_path(f"{ROOT}/tests/memos.py")["share_parsing"]()
     gc.freeze()
     gc.enable()
-    while True:
-        client, _ = listener.accept()
-        if os.fork() == 0:
-            listener.close()
-            return client
-        client.close()
+
+
+def admit(_request):
+    import_all()  # only now, because most runs of a single file have no client
+    return True
 
 
 def use_copy(folder):
@@ -51,46 +46,12 @@ def use_copy(folder):
         del sys.modules[name]
 
 
-def run(client):
-    """Become the process that a client asks for, and return its status. End if the client does."""
-    request, streams, *_ = socket.recv_fds(client, MAX_REQUEST, 3)
-    sys.argv, folder, environment = marshal.loads(request)
-    for number, stream in enumerate(streams):
-        os.dup2(stream, number)
-        os.close(stream)
-    sys.stdout, sys.stderr = (
-        os.fdopen(number, "w", buffering=1, errors="backslashreplace") for number in (1, 2)
-    )
-    os.chdir(folder)
-    os.environ.clear()
-    os.environ.update(environment)
-    tempfile.tempdir = None
-    if copy := environment.get("LRTL_TEST_COPY"):
+def run():
+    if copy := os.environ.get("LRTL_TEST_COPY"):
         use_copy(copy)
-    # Code that forgets its seed must not pass as reproducible.
-    sys.modules["numpy"].random.seed()
-    sys.modules["torch"].seed()
-    threading.Thread(target=lambda: (client.recv(1), os._exit(1)), daemon=True).start()
-    try:
-        return pkgutil.resolve_name(PROGRAMS[sys.argv[0]])() or 0
-    except SystemExit as end:
-        if isinstance(end.code, str):
-            raise
-        return end.code or 0
-
-
-def main():
-    client, status = serve(socket.socket(fileno=int(sys.argv[1]))), 1
-
-    @atexit.register  # runs after the program's own handlers, and skips Python's slow teardown
-    def answer():
-        sys.stdout.flush()
-        sys.stderr.flush()
-        client.send(str(status).encode())
-        os._exit(status)
-
-    status = run(client)
+    sys.stdout.reconfigure(line_buffering=True, errors="backslashreplace")
+    return pkgutil.resolve_name(PROGRAMS[sys.argv[0]])()
 
 
 if __name__ == "__main__":
-    main()
+    serve(socket.socket(fileno=int(sys.argv[1])), admit, run)

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from lrtl import __main__ as main
+from lrtl.commands import command_line as main
 from lrtl.commands.plan import dry_run
 from lrtl.machine import threads
 from lrtl.machine.clock import Clock

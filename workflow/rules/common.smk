@@ -15,7 +15,7 @@ from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHT
 from lrtl.settings.params import device_flag, each_of, folder_of, given, memory
 from lrtl.settings.paths import Paths
 from lrtl.settings.tables import TIMED, Tables
-from lrtl.workflow import adapter
+from lrtl.workflow import adapter, local_jobs
 from lrtl.workflow.costs import time_limit
 from lrtl.workflow.notices import print_new_tables, warn_of_collapses
 
@@ -29,7 +29,8 @@ os.environ.update(own_paths())
 # `tee` behind it. Progress bars that end in log files say how far they are twice a minute. A
 # scheduler that ends a job signals all its processes: bash and tee wait for `lrtl`, which puts its
 # work in order.
-shell.prefix("set -euo pipefail; export TQDM_MININTERVAL=30; trap '' TERM; ")
+SHELL_PREFIX = "set -euo pipefail; export TQDM_MININTERVAL=30; trap '' TERM; "
+shell.prefix(SHELL_PREFIX)
 
 # Whether jobs that run a large network ask for a GPU. `device_flag` keeps all others off it.
 ON_GPU = config["presets"][config["preset"]].get("gpu", False)
@@ -85,9 +86,11 @@ wildcard_constraints:
 
 onstart:
     adapter.on_start(workflow)
+    local_jobs.start_server(adapter.count_local_jobs(workflow), SHELL_PREFIX)
 
 
 onsuccess:
+    local_jobs.stop_server()
     adapter.on_success(workflow)
     print_new_tables(STARTED)
     warn_of_collapses(adapter.jobs_of(workflow))

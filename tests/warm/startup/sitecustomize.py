@@ -8,14 +8,11 @@ ROOT = os.path.normpath(f"{HERE}/../../..")
 
 
 def call(address, words):
-    """Run a command with this process's streams, folder and environment; return its status."""
-    import marshal
-    import socket
+    """Run a command in the server and exit, unless the server does not start it."""
+    from lrtl.machine import forks
 
-    with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as server:
-        server.connect(address)
-        socket.send_fds(server, [marshal.dumps([words, os.getcwd(), dict(os.environ)])], [0, 1, 2])
-        return int(server.recv(8) or 1)
+    if (status := forks.call(address, words)) is not None:
+        os._exit(status)
 
 
 def pass_to_server():
@@ -25,9 +22,9 @@ def pass_to_server():
         return
     match sys.orig_argv[1:]:
         case ["-m", "lrtl" | "snakemake" as program, *arguments]:
-            os._exit(call(address, [program, *arguments]))
+            call(address, [program, *arguments])
         case [script, *arguments] if script in (f"{prefix}/bin/lrtl", f"{prefix}/bin/snakemake"):
-            os._exit(call(address, [os.path.basename(script), *arguments]))
+            call(address, [os.path.basename(script), *arguments])
 
 
 pass_to_server()

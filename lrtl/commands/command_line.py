@@ -1,0 +1,193 @@
+"""The command line of `lrtl`: its verbs are the rules of the workflow, and what people call.
+
+A verb is a function: its flags are its arguments, with settings a flag each, its help is its
+docstring. It is imported when it is called.
+"""
+
+import errno
+import gc
+import os
+import re
+import sys
+from collections.abc import Callable, Sequence
+from inspect import BoundArguments, signature
+from io import TextIOWrapper
+from os.path import exists
+from pkgutil import resolve_name
+from traceback import clear_frames
+from typing import Annotated
+
+from cyclopts import App, CycloptsError, Group, Parameter
+from pydantic import ValidationError
+
+import lrtl
+from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
+from lrtl.commands.messages import show_messages
+from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
+from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
+from lrtl.machine.system import require_unix
+from lrtl.machine.timings import TIMINGS, timed_job
+from lrtl.settings.stages import SECTIONS
+from lrtl.settings.subcommands import RULES, USER_COMMANDS
+from lrtl.settings.types import explain
+
+LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
+WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name what a verb makes
+LESS = {  # what takes the most memory of a verb
+    "flow": "lower flow.size",
+    "tracks": "use a larger GPU, which keeps the finished frames, or lower tracks.points_per_call, "
+    "which changes the tracks",
+    "train": "lower samples.quads or network.input_size",
+    "components": "lower network.input_size",
+}
+NO_MEMORY = re.compile("out of memory|allocate memory")  # in what torch raises
+THREADS = ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS", "OPENCV_FOR_THREADS_NUM")
+
+for stage in SECTIONS.values():
+    Parameter(name="*")(stage)  # its fields are flags of their own
+app = App(
+    "lrtl",
+    help=OVERVIEW,
+    version=lrtl.__version__,
+    default_parameter=Parameter(consume_multiple=True, negative=()),
+)
+USERS, STEPS = Group("Subcommands", sort_key=0), Group("Steps that Snakemake calls", sort_key=1)
+OPTIONS = Group("Flags of every subcommand", sort_key=2)
+app["--help"].group = app["--version"].group = OPTIONS
+for place, (name, (function, text)) in enumerate(USER_COMMANDS.items()):
+    app.command(function, name=name, help=text, group=USERS, sort_key=place)
+for place, (name, function) in enumerate(RULES.items()):
+    app.command(function, name=name, help=WORKFLOW_STEPS.get(name), group=STEPS, sort_key=place)
+for name, function in HIDDEN_SUBCOMMANDS.items():
+    app.command(function, name=name, show=False)
+
+
+def run() -> int:
+    """Run one verb; an error it names ends with status 1 and one line, a wrong flag with 2.
+
+    What is imported stays: to look for garbage in it took a third of the time that a verb of torch
+    needs to start and to end.
+    """
+    gc.disable()
+    stated = re.search(r"\s--threads[=\s](\d+)", " ".join(sys.argv))
+    cores = int(stated[1]) if stated else _granted_cores()
+    os.environ.update(dict.fromkeys(THREADS, str(cores)))  # before what reads them is imported
+    if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
+        sys.stdout.reconfigure(errors="backslashreplace")
+    show_messages()
+    status = app.meta(_choose_help(sys.argv[1:]), result_action="return_value") or 0
+    gc.freeze()
+    return status
+
+
+def _granted_cores() -> int:
+    """Count the threads that Snakemake has given this job; outside a workflow, all usable cores."""
+    granted = os.environ.get("OMP_NUM_THREADS", "") if TIMINGS in os.environ else ""
+    return max(int(granted), 1) if granted.isdecimal() else usable_cores()
+
+
+def _choose_help(words: list[str]) -> list[str]:
+    """Leave the workflow's steps out of the help, unless `--help-all` asks for them."""
+    if words[:1] in ([], ["--help"], ["-h"]) and RULES.keys().isdisjoint(words):
+        for step in RULES:
+            del app[step]
+    return ["--help" if word == "--help-all" else word for word in words]
+
+
+@app.meta.default
+def _run(
+    *words: Annotated[str, Parameter(show=False, allow_leading_hyphen=True)],
+    threads: Annotated[int | None, Parameter(group=OPTIONS)] = None,
+    device: Annotated[str | None, Parameter(group=OPTIONS)] = None,
+) -> int:
+    """Run a verb.
+
+    Args:
+        threads: the number of CPU cores to use. The default is all that are available.
+        device: the device to compute on, such as cpu or cuda:1. The default is a GPU if any.
+    """
+    if device:
+        os.environ[CHOSEN_DEVICE] = device
+    if device == "cpu":  # so that no library opens a GPU either
+        os.environ["CUDA_VISIBLE_DEVICES"] = ""
+    for call in upgrade_command(words):
+        if status := _call(call, threads):
+            return status
+    return 0
+
+
+def _call(words: Sequence[str], threads: int | None) -> int:
+    """Run one subcommand and return its exit status."""
+    name = f"lrtl {words[0]}" if words else "lrtl"
+    try:
+        if words and words[0] in LINUX_ONLY and not {"-h", "--help"} & {*words}:
+            require_unix("this subcommand")
+        function, given = parse(words)
+    except CycloptsError as error:
+        print(f"{name}: {error} See {name} --help", file=sys.stderr)
+        if name == "lrtl tracks":
+            print("To track points in a video, run lrtl track VIDEO -o FOLDER", file=sys.stderr)
+        return 2
+    except ValueError as error:
+        print(f"{name}: {error}", file=sys.stderr)
+        return 1
+    gc.freeze()
+    gc.enable()
+    if "threads" in signature(function).parameters:
+        # After the subcommand, the flag is parsed as the subcommand's own.
+        given.arguments["threads"] = given.arguments.get("threads") or threads or _granted_cores()
+    try:
+        with timed_job(words, given.arguments.get("out")):
+            if os.environ.get(GPU_REQUIRED):
+                resolve_name("lrtl.machine.device:device")()  # stops at once if there is none
+            function(*given.args, **given.kwargs)
+    except (ValueError, OSError, FloatingPointError) as error:
+        clear_frames(error.__traceback__)  # progress bars in them end their lines
+        print(f"{name}: {error}{_remedy(error, given)}", file=sys.stderr)
+        return 1
+    except (MemoryError, RuntimeError) as error:
+        if not isinstance(error, MemoryError) and not NO_MEMORY.search(str(error)):
+            raise
+        clear_frames(error.__traceback__)
+        less = LESS.get(words[0], "use smaller frames")
+        print(f"{name}: out of memory; {less}, or run fewer jobs at once", file=sys.stderr)
+        return 1
+    return 0
+
+
+def parse(words: Sequence[str]) -> tuple[Callable, BoundArguments]:
+    """The function of a verb, and the arguments that it is given.
+
+    Raises:
+        CycloptsError: there is no such verb or flag, or one lacks.
+        ValueError: a setting is out of range; it is named.
+    """
+    words = [*map(_as_path, words)]
+    try:
+        function, given, _ = app.parse_args(words, print_error=False, exit_on_error=False)
+    except CycloptsError as error:
+        if isinstance(error.__cause__, ValidationError):
+            flag = str(error.argument.name) if error.argument else ""
+            raise ValueError(explain(error.__cause__, flag)) from error
+        raise
+    return function, given
+
+
+def _as_path(word: str) -> str:
+    """A word, with ./ before a file's name that would be taken for a flag; -o is --out."""
+    is_flag = re.fullmatch(r"-[a-z]|--[a-z-]+", word)
+    if word[:1] == "-" and not is_flag and exists(word):
+        return f"./{word}"
+    return "--out" if word == "-o" else word
+
+
+def _remedy(error: Exception, given: BoundArguments) -> str:
+    """What to do about an error of the operating system, which may not even name its file."""
+    out = next((given.arguments[name] for name in WRITTEN if name in given.arguments), "it")
+    return {
+        errno.ENOSPC: f" for {out}; free some space and run again to resume",
+        errno.EDQUOT: f" for {out}; free some space and run again to resume",
+        errno.EROFS: f"; make the folder of {out} writable, or write elsewhere",
+        errno.EACCES: "; change its permissions, or write elsewhere",
+        errno.ENOENT: "; check the path",
+    }.get(getattr(error, "errno", None), "")
