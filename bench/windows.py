@@ -44,10 +44,11 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
         f"{name}_{windows}": shipped[name] | {"samples": {"boundary": boundary}}
         for name, (windows, boundary) in product(EXPERIMENTS, BOUNDARIES.items())
     }
+    tracks = {"tracker": "long_flow", "windows": "shifted"}
     config = {"preset": "laptop", "mirror": mirror, "sequences": [*VIDEOS]}
     config |= {
         "experiments": experiments,
-        "datasets": {"davis": {"tracks": {"windows": "shifted"}}},
+        "datasets": {"davis": {"tracks": tracks, "samples": {"excerpts": 0}}},
     }
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "config.yaml").write_text(yaml.safe_dump(config))

@@ -32,6 +32,7 @@ from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
 from lrtl.machine.gpu import probe
+from lrtl.machine.timings import read_timings
 from lrtl.masks.shares import copy_shares, find_shares
 from lrtl.objects.linking import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
@@ -131,9 +132,8 @@ def train_on(
     except Stopped as error:
         raise type(error)(f"{error}\nRun the same command again to continue.") from error
     if clock:
-        for path in sorted(work.glob("benchmarks/*/**/*.tsv")):
-            seconds = pd.read_csv(path, sep="\t")["cpu_time"].sum()  # short jobs have none
-            clock.spent.append((path.relative_to(work).parts[1], float(seconds)))
+        for timing in sorted(read_timings(work), key=lambda timing: timing.arguments):
+            clock.spent.append((timing.arguments[0], timing.cpu_seconds or timing.seconds))
     name = f"clips/{options.applied_by or options.experiment}/seed0"
     copy_shares(work / RESULTS / f"foreground/{name}.csv", network)
 
