@@ -49,6 +49,7 @@ TARGETS = {
     "paper_comparison": "results/pictures/demo/ar_table13.png",
     "refinement_sheet": "results/pictures/demo/refined/seed0/refinement/comet.png",
     "paper_table": "results/tables/lrtl_table10.csv",
+    "paper_protocol": "results/tables/lrtl_table10_as_paper.csv",
     "paper_sequences": "results/tables/gwm_table10.csv",
     "paper_stills": "results/tables/gwm_table3.csv",
     "paper_objects": "results/tables/ar_table4.csv",

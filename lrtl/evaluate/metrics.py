@@ -145,18 +145,22 @@ def statistics(values: np.ndarray) -> dict[str, float]:
     }
 
 
-def bootstrap_interval(values: np.ndarray) -> tuple[float, float]:
+def bootstrap_interval(
+    values: np.ndarray, weights: np.ndarray | None = None
+) -> tuple[float, float]:
     """The 95 % interval of a mean: percentiles of 10,000 means of values drawn with replacement.
 
     Args:
         values: (n,) one per sequence; of fewer than two the interval is not a number.
+        weights: (n,) of the values in the mean; all alike by default.
 
     The draws are the same every time. What differs between seeds is no part of it.
     """
     if len(values) < 2:
         return float("nan"), float("nan")
     draws = np.random.default_rng(0).integers(len(values), size=(BOOTSTRAPS, len(values)))
-    low, high = np.percentile(np.asarray(values, float)[draws].mean(1), [2.5, 97.5])
+    drawn = None if weights is None else weights[draws]
+    low, high = np.percentile(np.average(np.asarray(values, float)[draws], 1, drawn), [2.5, 97.5])
     return float(low), float(high)
 
 

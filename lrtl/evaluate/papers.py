@@ -7,6 +7,7 @@ experiment repeats a row.
 from importlib.resources import files
 from pathlib import Path
 
+import numpy as np
 import pandas as pd
 
 from lrtl.datasets.registry import DATASETS
@@ -14,6 +15,7 @@ from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.evaluate.tables import over_seeds, over_sequences, read_runs, whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import write_csv, write_text
+from lrtl.settings.labels import OF_ALL
 
 COLUMNS = [
     *("row", "dataset", "experiment", "network"),
@@ -21,7 +23,11 @@ COLUMNS = [
     *("J_as_paper", "as_paper", "J_paper", "J_oracle", "J_oracle_paper"),
     *("seeds", "sequences", "frames", "source"),
 ]
-OF_ALL = "ar_"  # tables of a paper that scores all that is found, by sequence
+PROTOCOL_COLUMNS = [
+    *("row", "dataset", "experiment", "network"),
+    *("J_as_paper", "J_as_paper_std", "J_as_paper_low", "J_as_paper_high", "J_oracle", "J_paper"),
+    *("seeds", "sequences", "frames", "source"),
+]
 PUBLISHED = {"J": "J_paper", "J_oracle": "J_oracle_paper"}  # the papers' figures beside ours
 
 
@@ -32,6 +38,8 @@ def write_paper_table(
     as_paper: list[str],
     scores: list[Path],
     out: Path,
+    *,
+    protocol_only: bool = False,
 ) -> None:
     """Write a table as CSV, a line per row and data set, as text in .md and .tex, and as a page.
 
@@ -52,7 +60,16 @@ def write_paper_table(
             name is empty, so is the row's `J_as_paper`.
         scores: the CSV files from `lrtl score`, for all of these experiments, datasets and seeds.
         out: the CSV file to write, `results/tables/{name}.csv`.
+        protocol_only: leave out the label-free scores, so that only `as_paper` needs `scores`. The
+            deviation and the interval are then those of `J_as_paper`, and `J_paper` is empty unless
+            all of the paper's sequences were scored.
     """
+    published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
+    published = published[published["table"] == name].rename(columns=PUBLISHED)
+    if protocol_only:
+        named = pd.DataFrame({"row": rows, "experiment": as_paper})
+        _write_under_protocol(named.merge(_under_protocol(read_runs(scores))), published, out)
+        return
     measured = _measured(read_runs(scores))
     if name.startswith(OF_ALL):
         measured["J_as_paper"] = measured["J"]
@@ -63,8 +80,6 @@ def write_paper_table(
     papers = papers.rename(columns={"experiment": "as_paper"})
     repeated = pd.DataFrame({"row": rows, "experiment": experiments, "as_paper": as_paper})
     repeated = repeated.merge(measured.drop(columns="J_as_paper")).merge(papers, "left")
-    published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
-    published = published[published["table"] == name].rename(columns=PUBLISHED)
     order = list(dict.fromkeys([*published["row"], *rows]))
     table = published.merge(repeated, "outer", ["row", "dataset"])
     table = table.sort_values("row", key=lambda names: names.map(order.index), kind="stable")
@@ -85,6 +100,51 @@ def _measured(runs: pd.DataFrame) -> pd.DataFrame:
     released = "J_gt_choice_released"
     table["J_as_paper"] = table[f"{released}_frames"].where(by_frame, table[released])
     return table
+
+
+def _under_protocol(runs: pd.DataFrame) -> pd.DataFrame:
+    """Average the scores under the paper's protocol, for every experiment on every dataset."""
+    rows = []
+    for _, some in runs.groupby(["dataset", "experiment"], sort=False):
+        names = some.iloc[0][["dataset", "experiment", "network"]].to_dict()
+        data = DATASETS.get(names["dataset"])
+        scores, unions, frames = (
+            some.pivot(index="seed", columns="sequence", values=f"{column}_released")
+            for column in ("J_gt_choice", "J_oracle", "frames")
+        )
+        weights = frames.iloc[0].to_numpy() if data and data.OVER_FRAMES else None
+        by_seed = pd.Series(np.average(scores, 1, weights))
+        low, high = bootstrap_interval(scores.mean().to_numpy(), weights)
+        figures = {
+            "J_as_paper": by_seed.mean(),
+            "J_as_paper_std": by_seed.std(),
+            "J_as_paper_low": low,
+            "J_as_paper_high": high,
+            "J_oracle": np.average(unions, 1, weights).mean(),
+            "seeds": len(scores),
+            "sequences": len(scores.columns),
+            "frames": frames.iloc[0].sum(),
+            "is_complete": bool(data and {*data.SCORED} == {*scores.columns}),
+        }
+        rows.append(names | figures)
+    return pd.DataFrame(rows)
+
+
+def _write_under_protocol(measured: pd.DataFrame, published: pd.DataFrame, out: Path) -> None:
+    """Write measured rows, with the reported result of those that have all sequences."""
+    keys = ["row", "dataset", "is_complete"]
+    table = measured.merge(published.assign(is_complete=True), "left", keys)[PROTOCOL_COLUMNS]
+    write_csv(whole_numbers(table), out)
+    table = table.round(6).rename(columns=lambda column: column.replace("_as_paper", ""))
+    text = {
+        "Row": table["row"],
+        "Dataset": table["dataset"],
+        "J, paper's protocol": [*map(_figure, table.itertuples())],
+        "J in the paper": table["J_paper"].map(_rounded),
+        "Best union": table["J_oracle"].map(_rounded),
+    }
+    write_text(pd.DataFrame(text), out)
+    write_page(out)
 
 
 def as_text(table: pd.DataFrame) -> pd.DataFrame:

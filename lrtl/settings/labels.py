@@ -6,6 +6,7 @@ from lrtl.settings.methods import PAPER_AFFINITIES
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of
 from lrtl.settings.stages import LossConfig, MergeConfig, SamplesConfig
 
+OF_ALL = "ar_"  # tables of a paper that scores all that is found, by sequence
 NETWORK, ESTIMATOR = ("network", "network"), ("flow", "estimator")
 # The setting that the labels of a table's rows name.
 NAMED = {

@@ -4,7 +4,7 @@ from typing import Any
 
 from snakemake.io import expand
 
-from lrtl.settings.labels import row_labels, with_paper_merging
+from lrtl.settings.labels import OF_ALL, row_labels, with_paper_merging
 from lrtl.settings.methods import (
     AFFINITIES,
     DINOV2_AFFINITIES,
@@ -16,7 +16,7 @@ from lrtl.settings.methods import (
 from lrtl.settings.origin import origin
 from lrtl.settings.params import PerJob, each_of, folder_of
 from lrtl.settings.paths import Paths
-from lrtl.settings.resolve import as_paper, resolve, run_of, run_seeds, stores_of
+from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 
@@ -36,18 +36,35 @@ class Tables:
         def of(wildcards: Any) -> list[str]:
             table = self.config["paper_tables"][wildcards.table]
             names = [*table["rows"].values(), *self.rows_as_paper(wildcards) * as_papers]
-            return [
-                path
-                for dataset in table["datasets"]
-                for path in expand(
-                    pattern,
-                    dataset=dataset,
-                    experiment=dict.fromkeys(names),
-                    seed=run_seeds(self.config, dataset),
-                )
-            ]
+            return self._runs(pattern, table["datasets"], names)
 
         return of
+
+    def protocol_rows(self, pattern: str) -> PerJob:
+        """Build an input function for only those runs of a table that have the paper's merging."""
+
+        def of(wildcards: Any) -> list[str]:
+            table = self.config["paper_tables"][wildcards.table]
+            datasets, rows = table["datasets"], table["rows"].values()
+            merged = (with_paper_merging(self.config, datasets[0], name) for name in rows)
+            if not (names := [*filter(None, merged)]):
+                remedy = f"set paper_merge, or ask for results/tables/{wildcards.table}.csv"
+                raise ValueError(f"no row of {wildcards.table} has the paper's merging; {remedy}")
+            return self._runs(pattern, datasets, names)
+
+        return of
+
+    def _runs(self, pattern: str, datasets: list[str], experiments: list[str]) -> list[str]:
+        return [
+            path
+            for dataset in datasets
+            for path in expand(
+                pattern,
+                dataset=dataset,
+                experiment=dict.fromkeys(experiments),
+                seed=run_seeds(self.config, dataset),
+            )
+        ]
 
     def rows_as_paper(self, wildcards: Any) -> list[str]:
         """List, for each row of a paper's table, the experiment with the paper's merging."""
@@ -116,6 +133,11 @@ class Tables:
         """Build a regular expression for the papers' tables that report results per `each`."""
         tables = self.config["paper_tables"].items()
         return "|".join(name for name, table in tables if table.get("each", "dataset") == each)
+
+    def named_with_protocol(self) -> str:
+        """Build a regular expression for the tables that have a version NAME_as_paper."""
+        names = (name for name in self.named("dataset").split("|") if not name.startswith(OF_ALL))
+        return "|".join(n for n in names if n + AS_PAPER not in self.config["paper_tables"])
 
     def of_dataset(self, wildcards: Any) -> str:
         """Return a table's dataset, as a param. For a paper's table, it is the first one."""

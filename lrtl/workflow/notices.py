@@ -17,6 +17,7 @@ from lrtl.workflow.replacing import REPLACED, RESULTS
 from lrtl.workflow.verdicts import Verdicts
 
 MAX_LISTED = 5  # stores and other outputs per reason; trained networks are all named
+PRINTED_TABLES = ("*_table.md", "tables/*_as_paper.md", "authors/*/*.md")
 
 
 def notices(cache: Cache, planned: Collection[Job], dry_run: bool) -> list[str]:
@@ -150,7 +151,7 @@ def _listed(paths: Iterable[Path]) -> Iterator[str]:
 
 def print_new_tables(since: float) -> None:
     """Print the short version of each table that was written after a Unix time."""
-    for path in sorted([*RESULTS.glob("*_table.md"), *RESULTS.glob("authors/*/*.md")]):
+    for path in sorted(path for pattern in PRINTED_TABLES for path in RESULTS.glob(pattern)):
         if path.stat().st_mtime >= since:
             print(
                 f"\n{path.with_suffix('.csv')} in short:\n\n{path.read_text('utf-8')}", flush=True

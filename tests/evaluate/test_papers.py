@@ -5,7 +5,9 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate.papers import COLUMNS, write_paper_table
+from lrtl.workflow.notices import print_new_tables
 from tests.evaluate.test_tables import CAT, DOG, write_scores
 from tests.small import read_config
 
@@ -130,3 +132,35 @@ def test_published_figures():
     best = published.groupby("table").max().drop("lrtl_table8")
     assert best["lrtl_table3"] == published["lrtl_table4", "L_t"] == 71.9
     assert (best.drop("lrtl_table3") == 82.2).all()
+
+
+def protocol_table(folder):
+    """Table 2 under the protocol alone, from the scores that `paper_table` has written."""
+    out, scores = folder / "tables/lrtl_table2_as_paper.csv", [*folder.glob("scores/*.csv")]
+    rows = ["LRTL", "merged otherwise"], ["unscored", "other"], ["lrtl", ""]
+    write_paper_table("lrtl_table2", *rows, scores, out, protocol_only=True)
+    ((_, row),) = pd.read_csv(out).iterrows()
+    return row
+
+
+@pytest.mark.parametrize("dataset", ["davis", "segtrackv2"])
+def test_the_protocol_alone_has_the_score_of_the_whole_table(tmp_path, dataset):
+    runs = {(dataset, "lrtl", s): {"cat": [0.6 + s / 10] * 6, "dog": [0.9] * 12} for s in (0, 1)}
+    whole = paper_table(tmp_path, "lrtl_table2", {"LRTL": "lrtl"}, runs).loc["LRTL", dataset]
+    row = protocol_table(tmp_path)
+    assert row["J_as_paper"] == whole["J_as_paper"]
+    assert (row["J_as_paper_low"], row["J_as_paper_high"]) == (65, 90)
+    weight = 1 / 2 if dataset == "davis" else 3 / 12  # of the cat
+    assert row["J_as_paper_std"] == round(10 * weight / 2**0.5, 2)
+    assert pd.isna(row["J_paper"]) and not {"J", "J_std", "F"} & {*row.index}
+
+
+@pytest.mark.long
+def test_all_sequences_are_printed_beside_the_reported_result(tmp_path, monkeypatch, capsys):
+    runs = {("davis", "lrtl", 0): dict.fromkeys(DATASETS["davis"].SCORED, CAT)}
+    whole = paper_table(tmp_path / "results", "lrtl_table2", {"LRTL": "lrtl"}, runs)
+    row = protocol_table(tmp_path / "results")
+    assert (row["J_paper"], row["J_oracle"]) == (82.2, whole["J_oracle"]["LRTL", "davis"])
+    monkeypatch.chdir(tmp_path)
+    print_new_tables(0)
+    assert capsys.readouterr().out.count("82.2") == 1

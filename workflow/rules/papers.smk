@@ -42,6 +42,32 @@ rule paper_table:
         """
 
 
+use rule paper_table as paper_protocol with:
+    # Repeat a table under its paper's protocol alone, which needs no label-free masks.
+    input:
+        tables.protocol_rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+    output:
+        csv="results/tables/{table}_as_paper.csv",
+        markdown="results/tables/{table}_as_paper.md",
+        latex="results/tables/{table}_as_paper.tex",
+        page=report(
+            "results/tables/{table}_as_paper.html",
+            caption="../report/paper_protocol.rst",
+            category="Tables",
+            subcategory="papers",
+            labels={"table": "{table}_as_paper"},
+        ),
+    log:
+        "logs/paper_protocol/{table}.log",
+    benchmark:
+        "benchmarks/paper_protocol/{table}.tsv"
+    wildcard_constraints:
+        table=tables.named_with_protocol(),
+    params:
+        rows=lambda wildcards: f"--protocol-only {tables.labels(wildcards)}",
+        experiments=tables.order,
+
+
 use rule table as paper_sequences with:
     # Repeat a table of single sequences; what a row has of all of them stands beside.
     input:
