@@ -6,9 +6,10 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
-from typing import cast
+from typing import Annotated, Any, cast
 
 import numpy as np
+from cyclopts import Parameter
 from pydantic import PositiveInt
 from tqdm import tqdm
 
@@ -32,18 +33,20 @@ from lrtl.postprocess.window import Window
 from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig
+from lrtl.settings.steps import flow_readers
 
 logger = logging.getLogger(__name__)
 
 WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
+REQUIRED: Any = None  # the default of a required argument that follows an optional one
 
 
 def write_foreground(
     components: Path,
     sequence: Path,
-    flow: Path,
-    out: Path,
-    config: MergeConfig,
+    flow: Path | None = None,
+    out: Annotated[Path, Parameter(required=True)] = REQUIRED,
+    config: Annotated[MergeConfig, Parameter(required=True)] = REQUIRED,
     gap: PositiveInt = 1,
 ) -> None:
     """Select a sequence's foreground components, post-process them, and write a PNG per frame.
@@ -55,13 +58,20 @@ def write_foreground(
     Args:
         components: the sequence's component store.
         sequence: the prepared sequence.
-        flow: the sequence's flow store.
+        flow: the sequence's flow store, if the affinity or a step reads flow.
         out: the folder to write, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
         config: how components are grouped, and the post-processing steps.
         gap: the frame gap of the flow that is used to separate motions.
+
+    Raises:
+        ValueError: the settings need flow, and none is given.
     """
+    if out is REQUIRED or config is REQUIRED:
+        raise TypeError("write_foreground needs the arguments `out` and `config`")
+    if flow is None and (readers := flow_readers(config)):
+        raise ValueError(f"flow is needed by {' and '.join(readers)}; pass --flow")
     store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
-    whole = read_window(store, video, FlowStore.open(flow), gap, config)
+    whole = read_window(store, video, FlowStore.open(flow) if flow else None, gap, config)
     chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()
     with job_runner() as runner, whole_folder(out) as folder:
         bar = tqdm(total=len(video.frames), desc=f"masks {video.name}")
@@ -88,7 +98,11 @@ def write_foreground(
 
 
 def read_window(
-    store: ComponentStore, video: layout.Sequence, flow: FlowStore, gap: int, config: MergeConfig
+    store: ComponentStore,
+    video: layout.Sequence,
+    flow: FlowStore | None,
+    gap: int,
+    config: MergeConfig,
 ) -> Window:
     """Choose the foreground, and build a window of the whole sequence for `split_window`.
 
@@ -106,21 +120,29 @@ def read_window(
     foreground = select_foreground(store, video, flow, gap, config)
     from_flow = "flow" in network_entry(store.attributes.get("network")).reads
     is_blended = config.proposed and config.affinity in PROPOSERS and not from_flow
-    steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
 
     def proposals(frames: range) -> np.ndarray:
         return np.concatenate([read_proposals(config, some, size) for some in blocks(frames)])
 
+    window = Window(
+        frames=OnDemand(video.frame, range(count)),
+        foreground=cast(np.ndarray, Unread(lambda frames: foreground(frames).numpy(), count)),
+        forward=(),
+        backward=(),
+        from_flow=from_flow,
+        proposals=cast(np.ndarray, Unread(proposals, count)) if is_blended else None,
+    )
+    if flow is None:
+        return window
+    steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
+
     def reference_flow(t: int) -> np.ndarray:
         return read_flows(flow, range(t, t + 1), gap, size)[0].numpy()
 
-    return Window(
-        frames=OnDemand(video.frame, range(count)),
-        foreground=cast(np.ndarray, Unread(lambda frames: foreground(frames).numpy(), count)),
+    return replace(
+        window,
         forward=OnDemand(lambda t: steps()[0].read(t)[0].numpy(), range(count - 1)),
         backward=OnDemand(lambda t: steps()[1].read(t)[0].numpy(), range(count - 1)),
-        from_flow=from_flow,
-        proposals=cast(np.ndarray, Unread(proposals, count)) if is_blended else None,
         reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),
     )
 

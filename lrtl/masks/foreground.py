@@ -34,7 +34,11 @@ CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond
 
 
 def select_foreground(
-    components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
+    components: ComponentStore,
+    sequence: Sequence,
+    flow: FlowStore | None,
+    gap: int,
+    config: MergeConfig,
 ) -> Callable[[range], Tensor]:
     """Decide on the components, and return a function from frames to their foreground (n, h, w).
 
@@ -63,7 +67,11 @@ def select_foreground(
 
 
 def _choose_union(
-    components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
+    components: ComponentStore,
+    sequence: Sequence,
+    flow: FlowStore | None,
+    gap: int,
+    config: MergeConfig,
 ) -> Callable[[range], Tensor]:
     decisions = decide(components, sequence, flow, gap, config)  # (1 or F, K)
     shares = (f"component {k} ({share:.0%})" for k, share in enumerate(decisions.mean(0)) if share)
@@ -99,7 +107,11 @@ def read_flows(flow: FlowStore, frames: range, gap: int, size: tuple[int, int]) 
 
 
 def decide(
-    components: ComponentStore, sequence: Sequence, flow: FlowStore, gap: int, config: MergeConfig
+    components: ComponentStore,
+    sequence: Sequence,
+    flow: FlowStore | None,
+    gap: int,
+    config: MergeConfig,
 ) -> np.ndarray:
     """Foreground components (1 or F, K) of a sequence: what its frames say, some at a time."""
     compare = AFFINITIES[config.affinity](components, sequence, flow, gap, config)
@@ -127,7 +139,7 @@ def decide(
 def by_proposals(
     components: ComponentStore,
     _sequence: Sequence,
-    _flow: FlowStore,
+    _flow: FlowStore | None,
     _gap: int,
     config: MergeConfig,
 ) -> Compare:
@@ -145,7 +157,7 @@ def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> boo
 def by_attention(
     components: ComponentStore,
     _sequence: Sequence,
-    _flow: FlowStore,
+    _flow: FlowStore | None,
     _gap: int,
     config: MergeConfig,
 ) -> Compare:
@@ -163,7 +175,11 @@ def by_motion(
 
 
 def by_features(
-    components: ComponentStore, sequence: Sequence, _flow: FlowStore, _gap: int, config: MergeConfig
+    components: ComponentStore,
+    sequence: Sequence,
+    _flow: FlowStore | None,
+    _gap: int,
+    config: MergeConfig,
 ) -> Compare:
     """Compare features of what a network has seen of components."""
     size, resize = tuple(components.attributes["size"]), components.attributes["resize"]
@@ -180,7 +196,7 @@ def by_features(
 def by_stored_features(
     _components: ComponentStore,
     _sequence: Sequence,
-    _flow: FlowStore,
+    _flow: FlowStore | None,
     _gap: int,
     config: MergeConfig,
 ) -> Compare:

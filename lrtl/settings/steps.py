@@ -4,9 +4,12 @@ A step's code is imported only if the settings enable it; see lrtl/postprocess/c
 """
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
+from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
-from lrtl.settings.methods import OUTLINES, REFINEMENTS, TRACKING, Method
+from lrtl.settings.methods import AFFINITIES, OUTLINES, REFINEMENTS, TRACKING, Method
+from lrtl.settings.stages import MergeConfig
 
 # `motion` steps correct the probabilities of a window with its context, and `inside` steps do so
 # within a masked field of view. `draw` steps turn them into masks, which `masks` steps correct.
@@ -70,6 +73,19 @@ STEPS = {
     "tracking": Entry("masks", TRACKING, lambda c: c.tracking),
 }
 
+# The affinities and steps that never read flow. All others get it, such as those that a user adds.
+WITHOUT_FLOW = {
+    "lrtl.masks.foreground:by_proposals",
+    "lrtl.masks.foreground:by_attention",
+    "lrtl.masks.foreground:by_features",
+    "lrtl.masks.foreground:by_stored_features",
+    "lrtl.postprocess.boundaries:BilinearBoundaries",
+    "lrtl.postprocess.boundaries:ColourBoundaries",
+    "lrtl.postprocess.boundaries:LearnedBoundaries",
+    "lrtl.postprocess.boundaries:CrfBoundaries",
+    "lrtl.postprocess.sam:SamBoundaries",
+}
+
 
 def enabled_steps(config: Any) -> dict[str, Method]:
     """List the steps that a `MergeConfig` enables."""
@@ -78,3 +94,20 @@ def enabled_steps(config: Any) -> dict[str, Method]:
         for name, entry in STEPS.items()
         if (chosen := entry.when(config)) and chosen != "none"
     }
+
+
+def flow_readers(config: MergeConfig) -> list[str]:
+    """Name the parts of a merge that may read flow: its affinity, and its steps."""
+    parts = {f"the affinity {config.affinity}": AFFINITIES[config.affinity]}
+    parts |= {f"the step {name}": method for name, method in enabled_steps(config).items()}
+    return [name for name, method in parts.items() if method.code not in WITHOUT_FLOW]
+
+
+def may_read_flow(settings: Mapping[str, Any], has_prior: bool) -> bool:
+    """Tell whether a job with some settings of `merge` may read flow, whichever stores it gets."""
+    files = {
+        "features": Path(),
+        "proposals": Path(),
+        "prior_weights": Path() if has_prior else None,
+    }
+    return bool(flow_readers(replace(MergeConfig(**settings), **files)))

@@ -29,7 +29,7 @@ from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
 from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
-from lrtl.workflow.records import ignored_flags
+from lrtl.workflow.records import ignored_flags, unread_inputs
 
 Record = Mapping[str, Any]  # the description in an output
 Planned = Mapping[str, Job]  # the job that makes each path of the workflow
@@ -150,9 +150,11 @@ def _command_changes(job: Job, before: LastRun | None) -> list[str]:
     if before is None:
         return ["nothing tells what made it"]
     now, was = job.command.meaning(), before.command.meaning()
+    unread = {path for flag in unread_inputs(job.command) for path in was.pop(flag, ())}
     flags = sorted({*now, *was} - {flag for flag in NEW_FLAGS if flag not in was})
     found = [f"{flag} has changed" for flag in flags if now.get(flag) != was.get(flag)]
-    if sorted(map(portable, before.inputs)) != sorted(map(portable, job.inputs)):
+    read = (path for path in before.inputs if path not in unread)
+    if sorted(map(portable, read)) != sorted(map(portable, job.inputs)):
         return [*found, "it reads other files"]
     checksums = {portable(path): value or "" for path, value in before.checksums.items()}
     for path in job.inputs:

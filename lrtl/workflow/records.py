@@ -120,6 +120,21 @@ def ignored_flags(command: Command) -> list[str]:
     return ignored
 
 
+def unread_inputs(command: Command) -> list[str]:
+    """Name the flags with which earlier releases gave a command files that it did not read."""
+    return ["flow"] if command.verb == "merge" and "flow" not in command.flags else []
+
+
+def without_unread(record: Record, command: Command) -> Record:
+    """Take a command's `unread_inputs` out of a record."""
+    flags = unread_inputs(command)
+    labels = {f"--{flag} 0" for flag in flags}
+    return record._replace(
+        settings={name: value for name, value in record.settings.items() if name not in flags},
+        inputs={label: digest for label, digest in record.inputs.items() if label not in labels},
+    )
+
+
 def inputs_of(job: Job) -> dict[str, str]:
     """Label the paths that a job reads: by their flag and position, or else by themselves."""
     paths = dict.fromkeys(path for path in job.inputs if not path.endswith(".sha256"))

@@ -32,6 +32,7 @@ from lrtl.workflow.records import (
     read_json,
     read_record,
     settings_of,
+    without_unread,
 )
 from lrtl.workflow.replacing import REPLACED, kept_copies
 
@@ -233,6 +234,7 @@ class Verdicts:
             return self._adopt(job, home, outputs, usable)
         if any(digest.intact for digest in swapped):  # one without checksums is a user's edit
             return Verdict(reasons=(f"another file has replaced {home}",), altered=True)
+        record = without_unread(record, job.command)
         reasons, waits_for = self._differences(job, record)
         if is_curve(job) and has_regained_snapshots(job):
             reasons += ("a snapshot that it skipped is back",)

@@ -29,8 +29,9 @@ from lrtl.models.inputs import network_input
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import boundaries, temporal
-from lrtl.settings.methods import SHIPPED
+from lrtl.settings.methods import AFFINITIES, OUTLINES, SHIPPED, Method
 from lrtl.settings.stages import FlowConfig
+from lrtl.settings.steps import flow_readers
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
 from tests.masks.test_merge import parts_of_duet
@@ -369,3 +370,28 @@ def test_a_fixed_camera_is_merged_in_windows(tmp_path, monkeypatch):
     assert max(map(len, sequences.split_window(unread, config))) == 10 + sequences.NEARBY_FRAMES
     masks = merged(store, video, flow, config, tmp_path / "masks") > 0
     assert min(map(jaccard, masks, truth > 0)) > 0.8
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("outlines", ["components", "appearance", "learned"])
+def test_a_merge_that_reads_no_flow_needs_none(
+    components, short, flow_of_short, tmp_path, outlines
+):
+    config = merge_config(affinity="colour", outlines=outlines)
+    given = merged(components, short, flow_of_short, config, tmp_path / "given")
+    np.testing.assert_array_equal(merged(components, short, None, config, tmp_path / "no"), given)
+
+
+@pytest.mark.parametrize("settings", [{"affinity": "motion"}, {"steady": 2}, {"still": 1.0}])
+def test_missing_flow_is_named(tmp_path, settings):
+    config = merge_config(**{"affinity": "colour"} | settings)
+    with pytest.raises(ValueError, match="--flow"):
+        write_foreground(tmp_path, tmp_path, out=tmp_path, config=config)
+
+
+@pytest.mark.parametrize(("table", "name"), [(AFFINITIES, "colour"), (OUTLINES, "components")])
+def test_the_code_of_users_gets_flow(monkeypatch, table, name):
+    config = merge_config(affinity="colour", outlines="components")
+    assert not flow_readers(config)
+    monkeypatch.setitem(table, name, Method("mine:own"))
+    assert flow_readers(config)

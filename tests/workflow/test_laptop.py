@@ -159,3 +159,14 @@ def test_a_gpu_run_is_merged_with_proposals_and_attention(preset):
     assert paths.proposed("{run}")(job) == ["gap_proposals/seed0"]
     assert paths.features("{features}", merging=True)(job) == ["dinov2-420x756"]
     assert paths.features("{features}", learnt=True)(job) == []
+
+
+@pytest.mark.long
+def test_the_table_under_the_protocol_needs_no_proposer_and_merges_without_flow(tmp_path):
+    init(project := tmp_path / "project")
+    target, config = "results/tables/lrtl_table4_as_paper.csv", ["preset=laptop", "sequences=goat"]
+    run = snakemake(project, "-np", target, config=config)
+    assert run.returncode == 0, run.stdout + run.stderr
+    merges = [text.partition("| tee")[0] for text in run.stdout.split("lrtl merge")[1:]]
+    assert len(merges) == 4 and "proposals" not in run.stdout
+    assert all("_as_paper/" in merge and "--flow" not in merge for merge in merges)

@@ -12,6 +12,7 @@ import pytest
 from lrtl.files.digests import digest_of
 from lrtl.files.formats import LaterFormatError
 from lrtl.files.verify import verify
+from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.jobs import EXPENSIVE
 from lrtl.workflow.records import record_path
 from tests.workflow import toy
@@ -280,3 +281,21 @@ def test_masks_that_a_new_network_leaves_behind_are_named(tmp_path, monkeypatch)
     assert "merge" in call.plan() and removed not in call.said
     call.settings["steps"] = 2
     assert "train" in call.plan() and removed in call.said and MASKS[0] not in call.said
+
+
+@pytest.mark.parametrize("has_record", [True, False])
+def test_masks_stay_current_without_the_flow_that_they_did_not_read(work, monkeypatch, has_record):
+    def without_flow(verb, outputs, reads, **settings):
+        reads = {flag: paths for flag, paths in reads.items() if (verb, flag) != ("merge", "flow")}
+        return job(verb, outputs, reads, **settings)
+
+    job, before = toy.job, toy.jobs_of(work.settings)
+    last_runs = {one.name: LastRun(one.command, [*one.inputs], {}) for one in before}
+    monkeypatch.setattr(toy, "job", without_flow)
+    if not has_record:
+        record_path(Path(MASKS[0])).unlink()
+    assert not work.rules(history=lambda one: last_runs[one.name])
+    delete(MASKS[0])
+    assert not work.plan()
+    work.settings["steady"] += 1
+    assert work.plan() == {"merge", "score"}

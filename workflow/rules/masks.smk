@@ -1,6 +1,10 @@
 # A network -> soft components -> the foreground -> objects. Whoever proposes components joins here.
+from lrtl.settings.steps import may_read_flow
 
 merge_gpu = lambda wildcards: int(ON_GPU and paths.merges_by_network(wildcards))
+merge_reads_flow = lambda job: may_read_flow(
+    paths.settings(job)["merge"], bool(paths.prior(job))
+)
 
 
 rule components:
@@ -60,7 +64,9 @@ rule merge:
             "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
         ),
         sequence="results/datasets/{dataset}/{sequence}",
-        flow=paths.every("results/flow/{dataset}/{sequence}/{flow}.zarr"),
+        flow=paths.every(
+            "results/flow/{dataset}/{sequence}/{flow}.zarr", needed=merge_reads_flow
+        ),
         affinity_weights=paths.weights("affinity"),
         refinement_weights=paths.weights("refinement"),
         outline_weights=paths.weights("outlines"),
@@ -88,6 +94,7 @@ rule merge:
         settings=paths.flags("merge"),
         gap=paths.gap,
         read=given(
+            "flow",
             "affinity_weights",
             "refinement_weights",
             "outline_weights",
@@ -101,7 +108,6 @@ rule merge:
         lrtl merge \
             --components {input.components:q} \
             --sequence {input.sequence:q} \
-            --flow {input.flow:q} \
             --out {output:q} \
             --threads {threads} \
             {params.settings} \
