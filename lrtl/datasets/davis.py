@@ -81,11 +81,14 @@ def foregrounds(sequence: str, masks: dict[str, np.ndarray]) -> Iterator:
 
     Of DAVIS-2017's ids all objects are 1, and void stays void.
     """
-    ids = sorted({int(i) for mask in masks.values() for i in np.unique(mask)} - {0})
+    ids = sorted({int(i) for mask in masks.values() for i in np.unique(mask[mask > 0])})
     several = len(ids) > 1
     if several:
         what = f"{sequence}: masks have the ids {', '.join(map(str, ids))}, as in DAVIS-2017"
         void = f"; {VOID} is void and does not count" if VOID in ids else ""
         print(f"{what}; all objects together are the foreground{void}")
     for stem, mask in masks.items():
-        yield stem, np.where(several & (mask == VOID), VOID, mask > 0).astype(np.uint8)
+        yield (
+            stem,
+            (np.where(mask == VOID, VOID, mask > 0) if several else mask > 0).astype(np.uint8),
+        )

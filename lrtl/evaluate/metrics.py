@@ -84,9 +84,9 @@ def oracle_jaccard(components: np.ndarray, truth: np.ndarray) -> float:
     best union, and it is largest for the components with i / s > J*: a prefix of the components
     in falling order of i / s. The best prefix is therefore the best union.
     """
-    size = int(components.max()) + 1
-    inside = np.bincount(components[truth], minlength=size)
-    surplus = np.bincount(components.ravel(), minlength=size) - inside
+    masks = (components == index for index in range(int(components.max()) + 1))
+    inside, areas = np.array([[*map(np.count_nonzero, (m & truth, m))] for m in masks]).T
+    surplus = areas - inside
     with np.errstate(divide="ignore", invalid="ignore"):
         order = np.argsort(-np.nan_to_num(inside / surplus, posinf=np.inf), kind="stable")
     total = np.count_nonzero(truth)

@@ -158,9 +158,12 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
         }
         last_columns = {}
         if store is not None:
-            soft = store.enlarged(stem, size)
-            union = oracle_jaccard(largest_component(soft)[seen], truth[seen])
-            last_columns = {"J_soft_union": soft_oracle_jaccard(soft * seen, truth)}
+            soft, inside = store.enlarged(stem, size), truth
+            labels = largest_component(soft)
+            if not seen.all():
+                soft, labels, inside = soft * seen, labels[seen], truth[seen]
+            union = oracle_jaccard(labels, inside)
+            last_columns = {"J_soft_union": soft_oracle_jaccard(soft, truth)}
             row |= {"J_oracle": max(value, complement, union), "J_union": union}
         row["F"] = boundary_measure(mask, truth)
         rows.append(row | protocols | last_columns)

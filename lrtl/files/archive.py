@@ -158,7 +158,8 @@ def decode_image(data: bytes, mode: str | None, what: str) -> np.ndarray:
     try:
         with open_image(io.BytesIO(data), what) as image:
             if mode is None and image.mode != "P":
-                return np.asarray(np.array(image.convert("RGB")).any(-1), np.uint8)
+                planes = [image] if image.mode == "L" else image.convert("RGB").split()
+                return np.asarray(np.any([*map(np.asarray, planes)], 0), np.uint8)
             return np.array(image.convert(mode or "P"))
     except UNREADABLE as error:
         raise ValueError(f"{what} is not a readable image ({error})") from error

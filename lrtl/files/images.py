@@ -153,7 +153,9 @@ def read_pixels(file, mode: str | None, size, what: str, remedy: str) -> np.ndar
                     f"{what} has {len(image.getbands())} channels, expected an indexed or grey PNG "
                     f"of 8 bits, not mode {image.mode}"
                 )
-            pixels = np.array(image.convert(mode) if mode else image, np.uint8)
+            pixels = np.array(
+                image if mode in (None, image.mode) else image.convert(mode), np.uint8
+            )
     except UNREADABLE as error:
         reason = "unknown format" if isinstance(error, UnidentifiedImageError) else error
         raise ValueError(f"{what} cannot be read as an image ({reason}); {remedy}") from error

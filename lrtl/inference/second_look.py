@@ -12,6 +12,7 @@ from lrtl.machine.device import device
 from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups
 from lrtl.masks.merge import extents
 from lrtl.masks.shares import Foreground
+from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.inputs import network_input
 from lrtl.settings.stages import PATCH, NetworkConfig
 
@@ -58,7 +59,9 @@ def _predict(model: nn.Module, network: NetworkConfig, picture: np.ndarray) -> T
     size = network.frame_size
     if "features" in network.reads:  # such a network takes any aspect ratio
         size = with_aspect(size, picture.shape[:2], PATCH)
-    return model.to(device())(network_input([picture], size, "area").to(device())).softmax(1).cpu()
+    image = network_input([picture], size, "area").to(device())
+    inputs = model.features.colours_and_keys(image) if isinstance(model, DinoDecoder) else [image]
+    return model.to(device())(*inputs).softmax(1).cpu()
 
 
 def _object_in(components: Tensor) -> np.ndarray:

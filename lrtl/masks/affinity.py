@@ -49,7 +49,8 @@ def appearance_affinity(masks: Tensor, features: Tensor, floor: float) -> Tensor
         features: (F, C, h', w') of `features_of`; enlarged to the masks' size.
         floor: epsilon, the smallest affinity; also that of a component without any mass.
     """
-    features = F.interpolate(features, masks.shape[-2:], mode="bilinear")  # (F, C, h, w)
+    if features.shape[-2:] != masks.shape[-2:]:
+        features = F.interpolate(features, masks.shape[-2:], mode="bilinear")  # (F, C, h, w)
     masks = masks / masks.amax((2, 3), keepdim=True).clamp(min=1e-36)  # a faint one would underflow
     sums = torch.einsum("fkhw,fchw->fkc", masks, features)  # as good as means for a cosine
     directions = F.normalize(sums, dim=2)

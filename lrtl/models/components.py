@@ -79,13 +79,16 @@ class ComponentStore(Store):
         if name not in names:
             raise ValueError(f"{self.path} has no frame {name}; delete it and run its rule again")
         components = self.read(names.index(name))  # (K, h, w)
-        return np.stack([cv2.resize(soft, size[::-1]) for soft in components])
+        large = np.empty((len(components), *size), components.dtype)
+        for soft, plane in zip(components, large, strict=True):
+            cv2.resize(soft, size[::-1], plane)
+        return large
 
 
 def largest_component(components: np.ndarray) -> np.ndarray:
     """Label each pixel (H, W) uint8 with the largest of its components (K, H, W)."""
     best, labels = components[0].copy(), np.zeros(components.shape[1:], np.uint8)
     for index, soft in enumerate(components[1:], 1):  # much faster than argmax over the first axis
-        labels[soft > best] = index
+        np.maximum(labels, (soft > best).view(np.uint8) * np.uint8(index), out=labels)
         np.maximum(best, soft, out=best)
     return labels

@@ -105,7 +105,7 @@ class DinoKeys(nn.Module):
         return self.norm(x)[:, 1:].mT.unflatten(2, size)
 
     @torch.no_grad()
-    def attended(self, frames: Tensor) -> tuple[Tensor, Tensor]:
+    def attended(self, frames: Tensor, attend: Attend | None = None) -> tuple[Tensor, Tensor]:
         """The last block's keys (B, C, h, w), and its class token's attention to them (B, h, w).
 
         Attention is the mean over heads, and sums to one over the patches of a frame.
@@ -113,7 +113,7 @@ class DinoKeys(nn.Module):
         x, size = self._embed(frames)
         *blocks, last = cast(list[Block], self.blocks)
         for block in blocks:
-            x = block(x)
+            x = block(x, attend)
         keys, attention = last.class_attention(x)
         return keys.unflatten(2, size), attention.unflatten(1, size)
 
@@ -128,15 +128,18 @@ class DinoKeys(nn.Module):
         return tokens.unflatten(2, size), keys.unflatten(2, size), attention.unflatten(1, size)
 
     @torch.no_grad()
-    def some_tokens(self, frames: Tensor, rows: Tensor, kernels: list[Attend]) -> Tensor:
+    def some_tokens(
+        self, frames: Tensor, rows: Tensor, kernels: list[Attend], positions: Tensor | None = None
+    ) -> Tensor:
         """Compute the normalised output (B, n, C) of only some tokens.
 
         Args:
             frames: as for `forward`.
             rows: (n,) the tokens; 0 is the class token, and the patches follow row by row.
             kernels: each block's attention, which supplies the keys and values of other tokens.
+            positions: the result of `positions` for this size, which saves computing it again.
         """
-        x = self._embed(frames)[0][:, rows]
+        x = self._embed(frames, positions)[0][:, rows]
         for block, attend in zip(self.blocks, kernels, strict=True):
             x = block(x, attend)
         return self.norm(x)
@@ -146,12 +149,12 @@ class DinoKeys(nn.Module):
         size = [height * self.patch, width * self.patch]
         return self.tokens(F.interpolate(frames.float(), size, mode="bilinear"))
 
-    def _embed(self, frames: Tensor) -> tuple[Tensor, torch.Size]:
+    def _embed(self, frames: Tensor, positions: Tensor | None = None) -> tuple[Tensor, torch.Size]:
         """Patches with their positions (B, 1 + hw, C), behind the class's token, and (h, w)."""
         patches = self.patch_embed["proj"](self.normalise(frames))  # (B, C, h, w)
         size = patches.shape[-2:]
         x = torch.cat([self.cls_token.expand(len(frames), -1, -1), patches.flatten(2).mT], 1)
-        return x + self.positions(*size), size
+        return x + (self.positions(*size) if positions is None else positions), size
 
     def positions(self, height: int, width: int) -> Tensor:
         """Embed the positions of (height, width) patches, (1, 1 + hw, C).
@@ -184,7 +187,8 @@ class Block(nn.Module):
         """Map tokens (B, N, C) to tokens."""
         qkv = self.attn["qkv"](self.norm1(x)).unflatten(2, (3, self.heads, -1))
         attend = attend or F.scaled_dot_product_attention
-        attended = attend(*qkv.permute(2, 0, 3, 1, 4))  # (B, heads, N, d)
+        qkv = qkv.permute(2, 0, 3, 1, 4)  # (3, B, heads, N, d)
+        attended = attend(*(qkv.contiguous() if x.is_cpu else qkv))  # a quarter faster there
         x = x + self.attn["proj"](attended.transpose(1, 2).flatten(2))
         return x + self.mlp["fc2"](F.gelu(self.mlp["fc1"](self.norm2(x))))
 

@@ -43,13 +43,17 @@ class FeatureEncoder:
             tokens, keys, attention = self.dino.to(frames.device).describe(frames, attend)
         return pack_features(frames, tokens, keys, attention)
 
+    def colours_and_keys(self, frames: Tensor) -> tuple[Tensor, Tensor]:
+        """Compute only these two `Features`, which spares most of the backbone's last block."""
+        with autocast(frames.device, "auto"):
+            keys, _ = self.dino.to(frames.device).attended(frames, attend)
+        return _colours(frames, keys), _quantise(keys)
+
 
 def pack_features(frames: Tensor, tokens: Tensor, keys: Tensor, attention: Tensor) -> Features:
     """Convert frames and the results of `DinoKeys.describe` to their stored form."""
-    size = [CELL * side for side in tokens.shape[-2:]]
-    colours = F.interpolate(frames, size, mode="bilinear", antialias=True).round().byte()
     attention = attention.float()[:, None] * attention[0].numel()
-    return Features(colours, _quantise(tokens), _quantise(keys), attention)
+    return Features(_colours(frames, keys), _quantise(tokens), _quantise(keys), attention)
 
 
 def attend_in_blocks(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
@@ -65,6 +69,11 @@ def attend(queries: Tensor, keys: Tensor, values: Tensor) -> Tensor:
     if queries.is_cpu and queries.dtype == torch.bfloat16 and not cpu_features().get("amx_bf16"):
         return attend_in_blocks(queries, keys, values)
     return F.scaled_dot_product_attention(queries, keys, values)
+
+
+def _colours(frames: Tensor, keys: Tensor) -> Tensor:
+    size = [CELL * side for side in keys.shape[-2:]]
+    return F.interpolate(frames, size, mode="bilinear", antialias=True).round().byte()
 
 
 def _quantise(features: Tensor) -> Tensor:

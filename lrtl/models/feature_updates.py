@@ -29,6 +29,7 @@ class UpdatingEncoder:
         self.encoder, self.schedule = encoder, PatchSchedule(fraction)
         self.memory: list[Tensor] = []  # per block, (2, heads, 1 + N, d): keys and values
         self.tokens = self.attention = torch.empty(0)  # (N, C) and (N,)
+        self.positions = torch.empty(0)  # (1, 1 + N, C)
 
     def __call__(self, frames: Tensor) -> Features:
         """Encode the next RGB frame (1, 3, 14h, 14w) in 0..255."""
@@ -43,10 +44,11 @@ class UpdatingEncoder:
             shape = 2, heads, 1 + len(sources), dino.channels // heads
             self.memory = [frames.new_zeros(shape, dtype=torch.float16) for _ in dino.blocks]
             self.tokens = frames.new_zeros(len(sources), dino.channels)
+            self.positions = dino.positions(*self.schedule.grid)
         rows = [F.pad(patches + 1, (1, 0)) for patches in (sources, chosen)]  # the class token is 0
         kernels: list[Attend] = [partial(self._attend, i, *rows) for i in range(len(self.memory))]
         with autocast(frames.device, "auto"):
-            updated = dino.some_tokens(frames, rows[1], kernels)
+            updated = dino.some_tokens(frames, rows[1], kernels, self.positions)
         self.tokens = self.tokens[sources].index_copy_(0, chosen, updated[0, 1:].float())
         keys = self.memory[-1][0, :, 1:].permute(2, 0, 1).flatten(0, 1)  # heads run fastest
         parts = self.tokens.T, keys, self.attention
