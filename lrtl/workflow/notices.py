@@ -159,8 +159,11 @@ def print_new_tables(since: float) -> None:
 
 
 def warn_of_collapses(jobs: Iterable[Job]) -> None:
-    """Name the runs of some jobs that collapsed during their training."""
+    """Name the runs of some jobs that collapsed, or whose masks explain little motion."""
     for run in sorted(job.home for job in jobs if job.command.verb == "train"):
         with suppress(OSError, ValueError):  # a run may be deleted once it is scored
-            if collapse := read_yaml(run / "config.yaml").get("collapse"):
+            outcome = read_yaml(run / "config.yaml")
+            if failure := outcome.get("failure"):
+                print(f"Warning: {run} may have failed: {failure}", flush=True)
+            if collapse := outcome.get("collapse"):
                 print(f"Warning: {run} has collapsed: {collapse}", flush=True)
