@@ -2,8 +2,9 @@
 
 python -m bench.lengths track TRACKS ARCHIVE pigs 100 1000
 python -m bench.lengths merge WORK 100 1000
+python -m bench.lengths train CLIP 200 2000
 
-Both play a short real clip forward and backward until it has the length.
+All play a short real clip forward and backward until it has the length.
 """
 
 import subprocess
@@ -65,6 +66,26 @@ def track(tracks: Path, archive: Path, name: str, *lengths: int):
 def opencv(clip: Path, queries: Path, out: Path):
     tracks, visibility = lucas_kanade(decode(clip), np.loadtxt(queries))
     np.savez(out, tracks=tracks[None], visibility=visibility[None])
+
+
+@app.command
+def train(clip: Path, *lengths: int):
+    """Run the workflow at `preset=laptop` from a video to its trained `lrtl`, on one core."""
+    from lrtl.machine.timings import read_timings
+    from lrtl.settings.layers import ROOT
+
+    frames = [*decode(clip)]
+    for length in lengths:
+        with TemporaryDirectory() as temporary:
+            work, order = Path(temporary), back_and_forth(len(frames), length)
+            write_video((frames[t] for t in order), work / "videos/a.mp4", 25)
+            (work / "config.yaml").write_text("preset: laptop\ndatasets: {mine: {folder: videos}}")
+            target = "results/runs/mine/lrtl/seed0/weights.safetensors"
+            print(length, measure("snakemake", target, "-c1", "-s", ROOT / "Snakefile", "-d", work))
+            print({one.arguments[0]: f"{one.cpu_seconds:.0f} s" for one in read_timings(work)})
+            for folder in sorted((work / "results").iterdir()):
+                size = sum(path.stat().st_size for path in folder.rglob("*") if path.is_file())
+                print(f"  {folder.name}: {size / 1e6:.0f} MB")
 
 
 @app.command

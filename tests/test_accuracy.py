@@ -30,12 +30,14 @@ EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
     "laptop": {"bus": 93.5, "horsejump-low": 80.5},
+    "lrtl_as_paper": {"bus": 80, "horsejump-low": 70},
+    "lrtl_second_look_as_paper": {"bus": 80, "horsejump-low": 70},
     "lrtl": {"stroller": 83.3},
     "sam2": {"horsejump-low": 90.7},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
 FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12, "sam2": 10}
-LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 3,455 frames
+LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 50 videos
 # The published recipe on a twenty-fifth of its schedule, with half its batch.
 RECIPE = {
     "training": {"steps": 200, "warmup_steps": 60, "ema_warmup": 60},
@@ -72,7 +74,7 @@ def unpack(archive, clips, count, folder):
 
 @pytest.fixture(scope="module")
 def laptop_clips(archive, tmp_path_factory):
-    """A folder of clips whose stores two tests share."""
+    """A folder of clips whose stores several tests share."""
     return unpack(archive, EXPECTED["laptop"], FRAMES["laptop"], tmp_path_factory.mktemp("laptop"))
 
 
@@ -170,6 +172,16 @@ def test_refinement_keeps_a_moving_box_and_leaves_out_a_still_dancer(archive):
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_the_preset_laptop(laptop_clips, mirror):
     assert_j_is_held("laptop", by_workflow(laptop_clips, "lrtl", mirror), laptop_clips)
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+@pytest.mark.parametrize("experiment", ["lrtl_as_paper", "lrtl_second_look_as_paper"])
+def test_lrtl_under_the_papers_protocol(laptop_clips, mirror, experiment):
+    """No proposer repairs these masks. The border chooses their side, not the ground truth."""
+    assert_j_is_held(experiment, by_workflow(laptop_clips, experiment, mirror), laptop_clips)
+    run = laptop_clips / "work/results/runs/mine/lrtl/seed0"
+    assert "failure" not in yaml.safe_load((run / "config.yaml").read_text())
 
 
 @pytest.mark.long

@@ -42,6 +42,7 @@ CHARTS = [
     ({"experiment", "AP", "AP_propagation", "AP_random", "source"}, charts.selection),
     ({"experiment", "compared_with", "J_difference", "low", "high"}, charts.differences),
     ({"row", "dataset", "J", "J_as_paper", "J_paper"}, charts.paper_table),
+    ({"row", "dataset", "J_as_paper", "J_as_paper_std", "J_paper"}, charts.protocol_table),
     ({"method", "ARI", "FG_ARI", "source"}, charts.rand_table),
     ({"sequence", "true", "halves", "shifted", "random"}, charts.landscape),
     ({"experiment", "network", "fps", "fps_paper"}, charts.speed),

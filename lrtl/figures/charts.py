@@ -144,6 +144,16 @@ def paper_table(table: pd.DataFrame, title: str) -> Figure:
     return bars(panels, title, 100)
 
 
+def protocol_table(table: pd.DataFrame, title: str) -> Figure:
+    """Bars of J under the paper's protocol, beside the paper's figures."""
+    columns = {"row": "name", "J_as_paper": "value", "J_as_paper_std": "error", "J_paper": PAPER}
+    panels = {
+        f"J under the paper's protocol, {dataset}": rows[[*columns]].rename(columns=columns)
+        for dataset, rows in table.groupby("dataset", sort=False)
+    }
+    return bars(panels, title, 100)
+
+
 def rand_table(table: pd.DataFrame, title: str) -> Figure:
     """Bars of the adjusted Rand index with its deviation over videos, beside the paper's."""
     measured, published = _parts(table)
