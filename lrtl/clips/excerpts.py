@@ -32,11 +32,13 @@ def choose_excerpts(shots: list[Shot], length: int = EXCERPT_FRAMES) -> list[Sho
 
 def _excerpts(shot: Shot, count: int, length: int) -> list[Shot]:
     excerpts, numbers = [], shot.numbers
-    thumbnails = (reduce(picture, prod(THUMBNAIL)) for picture in shot.pictures())
-    starts = busiest(active_frames(thumbnails), count, length) if shot.length > length else [0]
-    for start in starts:
+    for start in busiest(_active(shot), count, length) if shot.length > length else [0]:
         first, last = numbers[start], numbers[start : start + length][-1]
         damaged = tuple(span for span in shot.damaged if first < span[0] < last)
         name = f"{shot.name}{EXCERPT_MARK}{first}"
         excerpts.append(replace(shot, name=name, first=first, last=last, damaged=damaged))
     return excerpts
+
+
+def _active(shot: Shot) -> np.ndarray:
+    return active_frames(reduce(picture, prod(THUMBNAIL)) for picture in shot.pictures())
