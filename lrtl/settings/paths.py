@@ -112,7 +112,7 @@ class Paths:
             self.checked.add((job.dataset, experiment))
         for kind in ("flow", "tracks"):
             if name := job.get(kind):
-                return resolve_store(self.config, job.dataset, kind, split_name(name)[0])
+                return resolve_store(self.config, job.dataset, kind, name)
         return resolve(self.config, job.dataset, experiment)
 
     def flags(self, *sections: str) -> PerJob:

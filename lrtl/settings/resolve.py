@@ -10,6 +10,7 @@ from unicodedata import normalize
 import yaml
 
 from lrtl.datasets.registry import DATASETS, datasets_of
+from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
     ESTIMATORS,
     FOLLOW_FLOW,
@@ -100,7 +101,8 @@ def named_layers(config: dict, dataset: str, experiment: str | None = None) -> l
 
 
 def store_layer(config: dict, kind: str, name: str) -> Layer:
-    """Return the layer of a named store of flow or tracks."""
+    """Return the layer of a named store of flow or tracks, which may hold only excerpts."""
+    name, _ = split_name(name)
     return ("stores", kind, name), {kind: store_overlay(config, kind, name)}
 
 

@@ -53,6 +53,10 @@ TABLES = {
         **{"row": "UNet", "dataset": "davis"},
         **{"J": 50.0, "J_std": None, "J_as_paper": 50.0, "J_paper": 80.6},
     },
+    "tables/lrtl_table4_as_paper.csv": {
+        **{"row": "L_f", "dataset": "davis"},
+        **{"J_as_paper": 50.0, "J_as_paper_std": None, "J_paper": None},
+    },
     "movi_table.csv": {
         **{"method": "lrtl", "source": "measured"},
         **{"ARI": 50.0, "ARI_std": 1.0, "FG_ARI": 50.0, "FG_ARI_std": 1.0},
