@@ -15,7 +15,8 @@ from lrtl.losses.flow import quadratic_basis, squared_residuals
 from lrtl.models.interface import Batch
 
 BATCHES = 8  # of a run, on which it is judged
-MIN_EXPLAINED = 0.45
+MIN_EXPLAINED = 0.3
+MARGIN = 0.25  # around 0.5, within which a pixel belongs partly to both sides
 MAX_COMPONENTS = 6  # the largest of an image, whose unions are tried
 SIZE = (60, 108)  # at which masks and flow are compared
 
@@ -44,10 +45,11 @@ def judge_network(model: nn.Module, batches: Iterable[Batch]) -> dict[str, Any]:
 
 
 def explained_flow(masks: Tensor, flows: Tensor) -> float:
-    """Measure how much of the flow's residual the best thresholded union of components removes.
+    """Measure how much of the flow's residual the best union of components removes.
 
     A quadratic motion is fitted to each whole image, and to either side of each union. Images are
-    weighted by the root of the first residual, so those without motion do not count.
+    weighted by the root of the first residual, so those without motion do not count. A union that
+    barely passes 0.5 explains little, because its threshold is a matter of chance.
 
     Args:
         masks: (B, K, h, w) soft masks.
@@ -63,8 +65,9 @@ def explained_flow(masks: Tensor, flows: Tensor) -> float:
     unions = (torch.arange(2**count)[:, None] >> torch.arange(count)) % 2  # the first is empty
     explained = total = 0.0
     for soft, flow in zip(masks.flatten(2), flows.flatten(2), strict=True):
-        inside = unions.to(soft) @ soft[soft.sum(1).topk(count).indices] > 0.5
-        sides = torch.cat([inside, ~inside]).to(flow)
+        sums = unions.to(soft) @ soft[soft.sum(1).topk(count).indices]
+        inside = (0.5 + (sums - 0.5) / (2 * MARGIN)).clamp(0, 1)
+        sides = torch.cat([inside, 1 - inside])
         residuals = (sides * squared_residuals(sides, flow, basis)).mean(1).view(2, -1).sum(0)
         whole = float(residuals[0]) + 1e-6
         explained += float(residuals[0] - residuals.min()) / whole**0.5

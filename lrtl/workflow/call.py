@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from lrtl.machine.cores import GPU_FOUND
+from lrtl.settings.excerpts import split_name
 from lrtl.settings.overridden import Use
 from lrtl.settings.resolve import METHODS, named_layers, resolve, store_layer
 from lrtl.workflow.cache import Cache
@@ -72,7 +73,10 @@ def settings_used(
     for (subcommand, dataset, experiment, store), is_planned in sorted(kinds.items()):
         for section in SECTIONS_READ.get(subcommand, ()):
             layers = named_layers(config, dataset, experiment)
-            if store and store != resolve(config, dataset)[section][METHODS[section][0]]:
+            if (
+                store
+                and split_name(store)[0] != resolve(config, dataset)[section][METHODS[section][0]]
+            ):
                 layers.append(store_layer(config, section, store))
             yield Use(section, layers, is_planned)
 

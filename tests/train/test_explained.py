@@ -38,8 +38,13 @@ def test_frames_without_motion_do_not_count():
 
 @pytest.mark.parametrize(
     ("first", "fails"),
-    [(0.4 + 0.2 * OBJECT, False), (0.55 + 0.4 * OBJECT, True), (0.05 + 0.9 * (Y > 0.8), True)],
-    ids=["faint object", "object above a high level", "band"],
+    [
+        (0.2 + 0.5 * OBJECT, False),
+        (0.45 + 0.1 * OBJECT, True),
+        (0.55 + 0.4 * OBJECT, True),
+        (0.05 + 0.9 * (Y > 0.8), True),
+    ],
+    ids=["soft object", "faint object", "object above a high level", "band"],
 )
 def test_the_log_and_the_workflow_name_a_failed_run(tmp_path, capsys, first, fails):
     batch = {"frames": masks_of(first).log().numpy(), "flow": FLOW}
