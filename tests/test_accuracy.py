@@ -1,7 +1,7 @@
 """J on the first frames of some DAVIS training sequences, by the commands that users run.
 
 Each expected J was measured in float32, and is the lower one of two copies of the frames: the
-official archive, and one encoded again at JPEG quality 78. `lrtl` and `sam2` were measured on the
+official archive, and one encoded again at JPEG quality 78. `lrtl*` and `sam2` were measured on the
 latter alone. A higher J passes.
 """
 
@@ -30,8 +30,8 @@ EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
     "laptop": {"bus": 93.5, "horsejump-low": 80.5},
-    "lrtl_as_paper": {"bus": 80, "horsejump-low": 70},
-    "lrtl_second_look_as_paper": {"bus": 80, "horsejump-low": 70},
+    "lrtl_as_paper": {"bus": 93.8, "horsejump-low": 76.7},
+    "lrtl_second_look_as_paper": {"bus": 93.8, "horsejump-low": 78.5},
     "lrtl": {"stroller": 83.3},
     "sam2": {"horsejump-low": 90.7},
 }
