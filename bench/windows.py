@@ -48,7 +48,7 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
     config = {"preset": "laptop", "mirror": mirror, "sequences": [*VIDEOS]}
     config |= {
         "experiments": experiments,
-        "datasets": {"davis": {"tracks": tracks, "samples": {"excerpts": 0}}},
+        "datasets": {"davis": {"tracks": tracks}},
     }
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "config.yaml").write_text(yaml.safe_dump(config))

@@ -109,6 +109,7 @@ samples:
   moving_share: 0.0
   # Above 0, a network on stored features is trained on this many quads of each video, and at least
   # 8 if there are fewer than 16 videos. Features, flow and tracks are computed only for these.
+  # Pseudo-labels, and trackers that follow stored flow, keep all frames.
   excerpts: 0
 
 network:
@@ -399,7 +400,7 @@ presets:
     flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
     tracks: &long {tracker: long_dis, size: [320, 568], radius: 25, windows: shifted, stride: 8}
     # These tracks suit the paper's windows.
-    samples: &sparse {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05, excerpts: 3}
+    samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05, excerpts: 3}
     # The losses are the published ones. The ramp gets as far in 600 steps as theirs in 5000.
     losses: {smoothness_ramp: 19200}
     network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0, logit_range: 4.0}
@@ -466,8 +467,6 @@ presets:
   lrtl:
     <<: *laptop
     tracks: {<<: *long, tracker: long_flow, windows: reflected}
-    # Its sequences are excerpts already.
-    samples: {<<: *sparse, excerpts: 0}
     network: {<<: *decoder, key_noise: 0.0, logit_range: 0.0}
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
     training: {<<: *decoding, steps: 300, decay_steps: 300, weight_decay: 0.05}

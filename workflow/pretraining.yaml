@@ -15,7 +15,6 @@ sequences: [
 presets:
   laptop:
     tracks: {tracker: long_flow, windows: reflected}
-    samples: {excerpts: 0}
     network: {key_noise: 0.0, logit_range: 0.0}
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     training: {weight_decay: 0.05}

@@ -205,15 +205,14 @@ class Paths:
         names = stores_of(self.config, dataset, job.experiment)
         names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
         is_imported = settings["flow"]["estimator"] == IMPORTED["flow"]
-        is_followed = tracks_follow(self.config, dataset, names["tracks"])
-        is_complete = {
-            "flow": is_imported or is_followed or samples.flows_per_image > 1,
-            "tracks": samples.neighbours
-            or not tracks_excerpts(tracks["tracker"], tracks["queries"]),
-            "features": is_followed and tracks["tracker"] in MATCH_FEATURES,
+        is_sparse = {
+            "flow": not is_imported and samples.flows_per_image == 1,
+            "tracks": not samples.neighbours
+            and tracks_excerpts(tracks["tracker"], tracks["queries"]),
+            "features": True,
         }
         return {
-            kind: f"{name}.{excerpts}" if excerpts and not is_complete[kind] else name
+            kind: f"{name}.{excerpts}" if excerpts and is_sparse[kind] else name
             for kind, name in names.items()
         }
 

@@ -71,7 +71,8 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
     if samples["boundary"] == "auto" and not shifts:
         samples["boundary"] = "paper"
     on_features = network_entry(network["network"]).reads == ("features",)
-    if samples.get("excerpts") and (not on_features or settings["losses"]["target_weight"]):
+    needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
+    if samples.get("excerpts") and (needs_all or not on_features):
         samples["excerpts"] = 0
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":

@@ -167,8 +167,8 @@ class SamplesConfig:
     """Above 0, training reads this many quads of each video, in place of all frames.
 
     With fewer than 16 videos, it reads at least 8. The workflow then computes features, flow and
-    tracks only there. It ignores this setting unless a network learns from motion alone, on stored
-    features.
+    tracks only there. It ignores this setting for pseudo-labels, trackers that follow stored flow,
+    and networks without stored features.
     """
 
     def __post_init__(self) -> None:

@@ -42,7 +42,7 @@ def keep_windows(config: dict[str, Any], stated: Mapping[Keys, Any]) -> dict[str
 
 
 def keep_tracker(config: dict[str, Any], stated: Mapping[Keys, Any]) -> None:
-    """Keep `long_flow` and all frames for the datasets that have such tracks, and give notice."""
+    """Keep `long_flow`, and so all frames, for the datasets that have such tracks. Give notice."""
     for dataset in sorted(dataset for dataset, name in _reflected_stores() if name == "long_flow"):
         with suppress(ValueError):  # the config no longer has this dataset
             places = [place for place, _ in named_layers(config, dataset)]
@@ -50,8 +50,7 @@ def keep_tracker(config: dict[str, Any], stated: Mapping[Keys, Any]) -> None:
             tracker = resolve(config, dataset)["tracks"]["tracker"]
             if tracker != "long_dis" or ("tracks", "tracker") in own:
                 continue
-            kept: dict[str, Any] = {"tracks": {"tracker": "long_flow"}}
-            kept |= {} if ("samples", "excerpts") in own else {"samples": {"excerpts": 0}}
+            kept = {"tracks": {"tracker": "long_flow"}}
             config["datasets"] = overlay(config["datasets"], {dataset: kept})
             logger.warning(
                 f"{dataset} has complete stores of the tracker long_flow, and keeps using them. "

@@ -45,7 +45,7 @@ def test_only_the_stored_kind_of_tracks_keeps_its_windows(tmp_path, monkeypatch,
     ("stated", "expected"),
     [
         ({}, ("long_flow", 0)),
-        ({("presets", "laptop", "samples", "excerpts"): 3}, ("long_flow", 3)),
+        ({("datasets", "fbms59", "tracks", "tracker"): "long_dis"}, ("long_flow", 0)),
         ({("datasets", "davis", "tracks", "tracker"): "long_dis"}, ("long_dis", 3)),
     ],
 )
