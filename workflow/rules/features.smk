@@ -2,7 +2,7 @@
 # such as dinov2-420x756-0.12 also has `network.encoded_fraction`, and dinov2-280x504.3x0-1-5-6 has
 # only the excerpts of training.
 
-FEATURE_FLAGS = {"": "", "-": "--encoded-fraction=", ".": "--excerpts="}
+FEATURE_FLAGS = {"": "", "-": "--encoded-fraction={}", ".": "--excerpts={}"}
 
 
 rule features:
@@ -19,7 +19,7 @@ rule features:
     wildcard_constraints:
         height="[0-9]+",
         width="[0-9]+",
-        fraction=r"(?:-0\.[0-9]+|\." + EXCERPTS + ")?",
+        fraction=r"(?:-0\.[0-9]+|\.{})?".format(EXCERPTS),
     priority: 1
     conda:
         "../../envs/lrtl.yaml"
@@ -30,7 +30,7 @@ rule features:
         runtime="2h",
     params:
         device=device_flag,
-        encoded=lambda job: FEATURE_FLAGS[job.fraction[:1]] + job.fraction[1:],
+        encoded=lambda job: FEATURE_FLAGS[job.fraction[:1]].format(job.fraction[1:]),
     shell:
         r"""
         lrtl features \

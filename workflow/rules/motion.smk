@@ -8,13 +8,10 @@ flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards
 tracks_gpu = lambda job: int(
     ON_GPU and bool(tracker_of(job).weights or paths.matched(job))
 )
-
-
-def tracks_memory(job):
-    """Give the MB of a job. A learned tracker holds all frames of a window."""
-    if tracker_of(job) == TRACKERS["long_dis"] or paths.matched(job):
-        return 4000
-    return 16000 if tracker_of(job).weights else 2000
+links_frames = lambda job: tracker_of(job) == TRACKERS["long_dis"] or paths.matched(job)
+tracks_memory = lambda job: (
+    4000 if links_frames(job) else 16000 if tracker_of(job).weights else 2000
+)
 
 
 rule flow:
