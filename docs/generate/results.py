@@ -15,8 +15,9 @@ AS_PAPER, LABEL_FREE = "J, paper's protocol", "J, label-free"
 # The README's table repeats these cells: (table, row, column) -> its own (row, column).
 HEADLINE = {
     ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
-    ("main", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
-    ("main", "`lrtl`", LABEL_FREE): ("LRTL at `preset=laptop`", LABEL_FREE),
+    ("table4", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
+    ("main", "`lrtl`", AS_PAPER): ("The same, trained on all frames", AS_PAPER),
+    ("main", "`lrtl`", LABEL_FREE): ("The same, trained on all frames", LABEL_FREE),
     ("main", "`lrtl_second_look`", AS_PAPER): ("The same with our second look", AS_PAPER),
     ("main", "`lrtl_rescaled`", LABEL_FREE): ("LRTL with our rescaled losses", LABEL_FREE),
     ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
