@@ -14,7 +14,7 @@ from pathlib import Path
 import pandas as pd
 import yaml
 
-from bench.windows import DINOV2, SEEDS, VIDEOS, score
+from bench.windows import DINOV2, SEEDS, VIDEOS, read_arguments, score
 from lrtl.commands.jobs import SNAKEMAKE
 from lrtl.evaluate.learning import SCORES
 from lrtl.evaluate.metrics import difference_interval
@@ -62,11 +62,7 @@ def train(given: argparse.Namespace, name: str, seed: int) -> Path:
 
 def main() -> None:
     """Print each seed's scores, and the paired differences from the control."""
-    parser = argparse.ArgumentParser(prog="python -m bench.excerpts", description=__doc__)
-    parser.add_argument("folder", type=Path)
-    parser.add_argument("--mirror", help="an absolute path or a URL")
-    parser.add_argument("--cores", type=int, default=2)
-    given = parser.parse_args()
+    given = read_arguments("excerpts", __doc__)
     given.folder.mkdir(parents=True, exist_ok=True)
     config = {"preset": "laptop", "mirror": given.mirror}
     (given.folder / "config.yaml").write_text(yaml.safe_dump(config))

@@ -94,13 +94,18 @@ def score(folder: Path, run: Path) -> pd.DataFrame:
     return pd.read_csv(out)
 
 
-def main() -> None:
-    """Print each seed's scores, and the paired differences."""
-    parser = argparse.ArgumentParser(prog="python -m bench.windows", description=__doc__)
+def read_arguments(name: str, description: str | None) -> argparse.Namespace:
+    """Parse the command line of a benchmark on these videos."""
+    parser = argparse.ArgumentParser(prog=f"python -m bench.{name}", description=description)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--mirror", help="an absolute path or a URL")
     parser.add_argument("--cores", type=int, default=2)
-    given = parser.parse_args()
+    return parser.parse_args()
+
+
+def main() -> None:
+    """Print each seed's scores, and the paired differences."""
+    given = read_arguments("windows", __doc__)
     runs = train(given.folder, given.mirror, given.cores)
     rows = pd.concat(score(given.folder, run) for run in runs)
     for name, measure in product(EXPERIMENTS, SCORES):

@@ -1,7 +1,7 @@
-"""The command line of `lrtl`: its verbs are the rules of the workflow, and what people call.
+"""The command line of `lrtl`: the subcommands for users, and those that the workflow calls.
 
-A verb is a function: its flags are its arguments, with settings a flag each, its help is its
-docstring. It is imported when it is called.
+A subcommand is a function, which is imported when it is called. Its arguments and their settings
+become flags, and its docstring becomes the help.
 """
 
 import errno
@@ -32,8 +32,8 @@ from lrtl.settings.subcommands import RULES, USER_COMMANDS
 from lrtl.settings.types import explain
 
 LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
-WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name what a verb makes
-LESS = {  # what takes the most memory of a verb
+WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name an output
+LESS = {  # the remedy if a subcommand runs out of memory
     "flow": "lower flow.size",
     "tracks": "use a larger GPU, which keeps the finished frames, or lower tracks.points_per_call, "
     "which changes the tracks",
@@ -63,10 +63,9 @@ for name, function in HIDDEN_SUBCOMMANDS.items():
 
 
 def run() -> int:
-    """Run one verb; an error it names ends with status 1 and one line, a wrong flag with 2.
+    """Run one subcommand. An expected error gives one line and status 1; a wrong flag gives 2.
 
-    What is imported stays: to look for garbage in it took a third of the time that a verb of torch
-    needs to start and to end.
+    Garbage collection skips imported objects. Scanning them takes a third of the start-up time.
     """
     gc.disable()
     stated = re.search(r"\s--threads[=\s](\d+)", " ".join(sys.argv))
@@ -100,7 +99,7 @@ def _run(
     threads: Annotated[int | None, Parameter(group=OPTIONS)] = None,
     device: Annotated[str | None, Parameter(group=OPTIONS)] = None,
 ) -> int:
-    """Run a verb.
+    """Run a subcommand.
 
     Args:
         threads: the number of CPU cores to use. The default is all that are available.
@@ -156,10 +155,10 @@ def _call(words: Sequence[str], threads: int | None) -> int:
 
 
 def parse(words: Sequence[str]) -> tuple[Callable, BoundArguments]:
-    """The function of a verb, and the arguments that it is given.
+    """Find the function of a subcommand, and bind its arguments.
 
     Raises:
-        CycloptsError: there is no such verb or flag, or one lacks.
+        CycloptsError: there is no such subcommand or flag, or a required flag is missing.
         ValueError: a setting is out of range; it is named.
     """
     words = [*map(_as_path, words)]

@@ -197,7 +197,7 @@ class Paths:
         return of
 
     def _of_excerpts(self, job: Any, dataset: str) -> dict[str, str]:
-        """Name a training's stores of a dataset. Those that it reads beyond quads are complete."""
+        """Name a training run's stores of a dataset, as stores of excerpts where that suffices."""
         settings = resolve(self.config, dataset, job.experiment)
         samples, tracks = SamplesConfig(**self.settings(job)["samples"]), settings["tracks"]
         videos = sum(map(len, self.learnt(job).values()))

@@ -40,7 +40,7 @@ class LongDis:
 
 
 class DisSource:
-    """A `Source` with OpenCV's flow. At this size, RAFT-small gives no better tracks."""
+    """A `Source` with OpenCV's flow. At this size, RAFT-small comes no closer to `long_flow`."""
 
     def __init__(self, video: Sequence, size: tuple[int, int], weights: Path | None) -> None:
         self.frames, self.size, self.encoder = len(video.frames), size, FeatureEncoder(weights)
