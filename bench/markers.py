@@ -56,9 +56,10 @@ def film(photo, height):
     return compressed(frames), places, np.maximum(POLE[0] - x, x - POLE[1])
 
 
-def compressed(frames):
+def compressed(frames, crf=18):
+    options = {"crf": str(crf), "preset": "veryfast", "threads": "1"}
     with av.open(data := BytesIO(), "w", "mp4") as file:
-        stream = file.add_stream("libx264", rate=25, options={"crf": "18", "preset": "veryfast"})
+        stream = file.add_stream("libx264", rate=25, options=options)
         stream.height, stream.width = frames[0].shape[:2]
         for frame in (*(av.VideoFrame.from_ndarray(one, "rgb24") for one in frames), None):
             file.mux(stream.encode(frame))
