@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from lrtl.clips.tracking import points_file
 from lrtl.clips.tracking.points_file import read_points
+from lrtl.clips.tracking.queries import MAX_POINTS
 
 POINTS = [[12.5, 30], [1040, 7.25]]
 IN_FRAMES = {  # 0 and 4
@@ -124,7 +124,7 @@ def test_a_point_outside_the_frame_or_the_clip_is_refused_with_its_row(tmp_path)
 
 def test_too_many_points_are_refused_before_they_are_parsed(tmp_path):
     with pytest.raises(ValueError, match="limit"):
-        read(tmp_path, "1,2\n" * 2 * points_file.MAX_POINTS)
+        read(tmp_path, "1,2\n" * 2 * MAX_POINTS)
 
 
 def test_a_wide_pose_table_with_many_short_rows_is_refused(tmp_path):
