@@ -27,9 +27,9 @@ def both_passes(frames: list[np.ndarray], queries: np.ndarray) -> dict[str, Resu
     """Call `lrtl.track` once, and keep the tracks that its second pass starts from."""
     results, in_detail = {}, ShotTracker._in_detail
 
-    def recording(tracker, shot, starts, places, visible, *more):
-        results["first pass"] = places.copy(), visible.copy()
-        in_detail(tracker, shot, starts, places, visible, *more)
+    def recording(tracker, shot, starts, places, certainties):
+        results["first pass"] = places.copy(), certainties > 0
+        in_detail(tracker, shot, starts, places, certainties)
 
     with mock.patch.object(ShotTracker, "_in_detail", recording):
         (places,), (visible,) = lrtl.track(frames, queries, no_cuts=True)

@@ -21,14 +21,16 @@ MAX_OFF_CENTRE = 0.8  # of a point, as a fraction of its blob's radius
 AREA_RATIOS = (0.75, 1.5)  # of a match's area to the blob's
 OCCLUDED_RATIOS = (0.5, 0.95)  # the same, of a match that has kept the blob's enclosing circle
 SOFT_ERROR = 0.3  # of a match that fits at only one tolerance, because its outline is soft
-ADAPTATION = 0.3  # weight of a match in the blob's size and colour
+ADAPTATION = 0.3  # weight of a match in a blob's size and colour, and in a patch's light
+DARK = 20.0  # grey levels that are added to both sides of a ratio of brightness
 
 RADII = (4, 6, 9, 14, 21)  # px of a patch
 NOISE = 3.0  # grey levels; a patch with little more contrast matches nothing
 LOOKALIKE_REACH = 16  # px around a patch in which it must be unique
 MIN_UNIQUENESS = 0.2  # 1 - correlation of a patch with the best of those places
 MAX_ERROR = 0.15  # of a match; about 1 - correlation
-BRIGHTNESS_WEIGHT = 0.1  # of the difference in mean colour, in that error
+BRIGHTNESS_WEIGHT = 0.05  # of the difference in mean colour, in that error
+MAX_COST = 1.5  # squared difference of a place that is worth aligning, relative to the variance
 MAX_PEAKS = 6  # places of a search that are aligned exactly
 ROUNDS = 6  # of that alignment
 SCALE_PRIOR = 4.0  # px^2; else a small patch grows, which makes up for the blur of interpolation
@@ -52,6 +54,9 @@ class Look(Protocol):
 
     def find(self, frame: np.ndarray, centre: np.ndarray, reach: float) -> list[Match]:
         """List the matches in a frame (H, W, 3) uint8 within about `reach` pixels of a place."""
+
+    def relit(self, gain: np.ndarray) -> "Look":
+        """Return the description after the light has changed by a factor (3,) per colour."""
 
 
 class _Region(NamedTuple):
@@ -113,6 +118,10 @@ class Blob:
             for first, *more in groups
         ]
 
+    def relit(self, gain: np.ndarray) -> Self:
+        """Scale the colour and its tolerance."""
+        return replace(self, colour=self.colour * gain, tolerance=self.tolerance * gain.mean())
+
     def _match(self, frame: np.ndarray, region: _Region) -> Match | None:
         ratio, offset = region.area / self.area, self.offset * self.radius
         keeps_circle = abs(region.radius - self.radius) < 0.5 + 0.02 * self.radius
@@ -148,7 +157,7 @@ def _regions(
     window, corner = _window(frame, centre, reach)
     if not window.size:
         return []
-    mask = cv2.inRange(window, colour - tolerance, colour + tolerance)
+    mask = cv2.inRange(window, np.minimum(colour, 255) - tolerance, colour + tolerance)
     regions = []
     for outline in cv2.findContours(mask, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE)[0]:
         if -cv2.contourArea(outline, oriented=True) < smallest:  # holes run the other way
@@ -173,6 +182,7 @@ class Patch:
     axis: np.ndarray  # (1, 3) the mixture of colours in which they vary most
     latest: np.ndarray  # that mixture in a square within the last match, to search with
     turn: complex = 1  # the rotation and scale of that match
+    gain: np.ndarray | float = 1.0  # per colour, of the present light to that of `pixels`
 
     @property
     def radius(self) -> int:
@@ -183,7 +193,7 @@ class Patch:
     def at(cls, frame: np.ndarray, point: np.ndarray) -> Self | None:
         """Describe a point by the smallest patch that is unique nearby, if there is one."""
         for radius in RADII:
-            grey = _grey(_sample(frame, point, radius + LOOKALIKE_REACH))
+            grey = _grey(cut_square(frame, point, radius + LOOKALIKE_REACH))
             inner = slice(LOOKALIKE_REACH, -LOOKALIKE_REACH)
             if (own := grey[inner, inner]).std() < 2 * NOISE:
                 continue
@@ -196,7 +206,7 @@ class Patch:
     @classmethod
     def _cut(cls, frame: np.ndarray, point: np.ndarray, radius: int) -> Self:
         """Prepare the inverse compositional alignment (Baker and Matthews 2004)."""
-        pixels = _smooth(_sample(frame, point, radius))
+        pixels = _smooth(cut_square(frame, point, radius))
         y, x = np.mgrid[-radius : radius + 1, -radius : radius + 1].reshape(2, -1, 1) / radius
         weights = ((1.1 - x**2 - y**2).clip(0) ** 2).astype(np.float32)
         weights /= weights.sum()
@@ -207,8 +217,7 @@ class Patch:
         normal = weighted @ slopes.reshape(4, -1).T
         normal += np.diag([0, 0, DAMPING, DAMPING]) * normal.trace() + 1e-3 * np.eye(4)
         solver = np.linalg.solve(normal, weighted).astype(np.float32)
-        spread = np.cov(pixels.reshape(-1, 3).T, aweights=weights[:, 0])
-        axis = np.linalg.eigh(spread)[1].T[-1:].astype(np.float32)
+        axis = colour_axis(pixels, weights[:, 0])
         return cls(pixels, weights, solver, axis, _core(frame, point, radius, axis))
 
     def find(self, frame: np.ndarray, centre: np.ndarray, reach: float) -> list[Match]:
@@ -219,7 +228,8 @@ class Patch:
         # The squared difference prefers a like contrast, which a correlation would ignore.
         mixture = cv2.transform(window.astype(np.float32), self.axis)
         costs = cv2.matchTemplate(mixture, self.latest, cv2.TM_SQDIFF)
-        limit, matches = costs.min() + 0.3 * self.latest.var() * self.latest.size, []
+        energy, matches = cv2.meanStdDev(self.latest)[1].item() ** 2 * self.latest.size, []
+        limit = min(costs.min() + 0.3 * energy, MAX_COST * energy)
         for _ in range(MAX_PEAKS):
             cost, _, peak, _ = cv2.minMaxLoc(costs)
             if cost > limit:
@@ -230,11 +240,16 @@ class Patch:
                 matches.append(match)
         return matches
 
+    def relit(self, gain: np.ndarray) -> Self:
+        """Expect brighter or darker pixels."""
+        return replace(self, gain=self.gain * gain, latest=self.latest * float(gain.mean()))
+
     def align(self, frame: np.ndarray, place: np.ndarray) -> Match | None:
         """Refine a place to a fraction of a pixel, and accept it if the patch then fits."""
         turn, radius, weights = self.turn, self.radius, self.weights[:, 0]
+        gains = np.full_like(self.pixels, self.gain)
         for _ in range(ROUNDS):
-            found = _smooth(_sample(frame, place, radius, turn))
+            found = _smooth(cut_square(frame, place, radius, turn)) / gains
             x, y, scale, angle = (self.solver @ (found - self.pixels).ravel()).tolist()
             turn /= (1 + complex(scale, angle) / radius) * abs(turn) ** (SCALE_PRIOR / radius**2)
             shift = turn * complex(x, y)
@@ -251,13 +266,20 @@ class Patch:
         error /= MAX_ERROR * (weights @ np.square(pair)).sum() + 1e-6
         if error > 1:
             return None
-        adapted = replace(self, turn=turn, latest=_core(frame, place, radius, self.axis))
+        gain = self.gain * ((means[0] + DARK) / (means[1] + DARK)) ** ADAPTATION
+        adapted = replace(self, turn=turn, gain=gain, latest=_core(frame, place, radius, self.axis))
         return Match(place, float(error), adapted)
 
 
 def colour_at(frame: np.ndarray, point: np.ndarray) -> np.ndarray:
     """Average the colour (3,) of the 3 x 3 pixels at a point."""
-    return np.array(cv2.mean(_sample(frame, point, 1))[:3])
+    return np.array(cv2.mean(cut_square(frame, point, 1))[:3])
+
+
+def colour_axis(pixels: np.ndarray, weights: np.ndarray | None = None) -> np.ndarray:
+    """Find the mixture of colours (1, 3) in which pixels (..., 3) vary most."""
+    spread = np.cov(pixels.reshape(-1, 3).T, aweights=weights)
+    return np.linalg.eigh(spread)[1].T[-1:].astype(np.float32)
 
 
 def _window(frame: np.ndarray, centre: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
@@ -267,7 +289,7 @@ def _window(frame: np.ndarray, centre: np.ndarray, reach: float) -> tuple[np.nda
     return frame[top:bottom, left:right], np.array([left, top], np.int32)
 
 
-def _sample(frame: np.ndarray, centre: np.ndarray, radius: int, turn: complex = 1) -> np.ndarray:
+def cut_square(frame: np.ndarray, centre: np.ndarray, radius: int, turn: complex = 1) -> np.ndarray:
     """Interpolate a square (2 r + 1, 2 r + 1, 3) float32 that is rotated and scaled by `turn`."""
     corner = complex(*centre.tolist()) - turn * complex(radius, radius)
     matrix = np.array([[turn.real, -turn.imag, corner.real], [turn.imag, turn.real, corner.imag]])
@@ -277,7 +299,7 @@ def _sample(frame: np.ndarray, centre: np.ndarray, radius: int, turn: complex = 
 
 def _core(frame: np.ndarray, centre: np.ndarray, radius: int, axis: np.ndarray) -> np.ndarray:
     """Cut the square within a disc, which shows little of a round marker's background."""
-    return cv2.transform(_sample(frame, centre, round(0.8 * radius)), axis)
+    return cv2.transform(cut_square(frame, centre, round(0.8 * radius)), axis)
 
 
 def _smooth(pixels: np.ndarray) -> np.ndarray:

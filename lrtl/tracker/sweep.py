@@ -11,6 +11,7 @@ import numpy as np
 
 from lrtl.tracker.appearance import Picture, describe, dissimilarity
 from lrtl.tracker.chains import between, most_certain, walk
+from lrtl.tracker.decision import NO_EVIDENCE, Claims, decide, surprise
 from lrtl.tracker.fields import LOST, follow_field, is_inside
 from lrtl.tracker.links import KEY_STRIDE, Links
 from lrtl.tracker.support import OFFSETS, consensus, with_support
@@ -19,10 +20,13 @@ DISTANCES = (1, 2, 4, 8)  # between linked key frames, in key frames
 DECAY = 0.9  # factor on a point's variance per link; else a long video would lose every point
 UNKNOWN = 1e4  # variance of a place that no chain should start from
 MATCHED_VARIANCE = 1.0  # of a point that its template has found
-MIN_JUMP = 4.0  # px; a nearer match leaves a followed point where it is
 MAX_DISSIMILARITY = 0.2  # of a match
-VISIBLE_VARIANCE = 80.0  # up to which a point is visible, if it looks as it did
-HALVING_DISSIMILARITY = 0.07  # halves that limit
+MATCH_CERTAINTY, FAR_CERTAINTY = 7.0, 2.0  # of a match beside the chain, and anywhere in the frame
+NEAR = 16.0  # px within which a match corrects drift; two templates that close overlap
+CHAIN_CERTAINTY = 6.0  # of a flawless chain. The next weights lower it:
+VARIANCE_WEIGHT = 1.4  # per logarithm of its variance
+DISSENT_WEIGHT = 0.7  # per logarithm of the distance between a point and its support's consensus
+DISSIMILARITY_WEIGHT = 7.0
 LOST_VARIANCE = 50.0  # counts for any larger one, so features alone can show a point as visible
 
 
@@ -32,7 +36,7 @@ class Piece(NamedTuple):
     frame: int
     rows: np.ndarray  # (n,) indices of the points
     places: np.ndarray  # (2, n) in px of the links
-    visible: np.ndarray  # (n,) bool
+    certainties: np.ndarray  # (n,) above zero where a point is visible
 
 
 class Sweep:
@@ -57,7 +61,7 @@ class Sweep:
             "features": [],  # (n, C) of those points in their own frames
             "templates": [],  # (n, S) likewise
             "thresholds": [],  # (n,) of a match with those
-            "unlike": [],  # (n,) the dissimilarity of their features in the last key frame
+            "doubts": [],  # (n, age) the certainty that features and conflicts took from `history`
         }
 
     def run(self, spread: Callable[..., Iterator] = map) -> Iterator[list[Piece]]:
@@ -96,8 +100,7 @@ class Sweep:
             self._begin(frame, self.points[:, rows], previous, key)
         new.pop(previous, None)  # these are followed like the older points
         reached = self._follow(index, new)
-        self._recognise(reached, key)
-        before, after = state["unlike"], self._dissimilarity(consensus(reached), key)
+        before, after = state["doubts"][:, 0], self._recognise(reached, index)
         starts = [(t, rows, with_support(self.points[:, rows])) for t, rows in new.items()]
         if len(older := np.flatnonzero(self.way * self.frames <= self.way * previous)):
             starts.append((previous, older, state["history"][0][:, older]))
@@ -107,10 +110,11 @@ class Sweep:
             first, last = sorted(known)
             filled = between(self.links, first, known[first], last, known[last])
             for t, supported in (filled | {key: known[key]}).items():
-                unlike = before[rows] + (after - before)[rows] * (t - frame) / (key - frame)
-                pieces.append(self._piece(t, rows, supported, unlike))
+                doubts = before[rows] + (after - before)[rows] * (t - frame) / (key - frame)
+                pieces.append(self._piece(t, rows, supported, doubts))
         history = [reached, *state["history"]][: max(DISTANCES)]
-        state |= {"done": index, "history": history, "unlike": after}
+        doubts = np.column_stack([after, state["doubts"][:, :-1]])
+        state |= {"done": index, "history": history, "doubts": doubts}
         return pieces
 
     def _begin(self, frame: int, points: np.ndarray, previous: int, key: int) -> None:
@@ -123,7 +127,7 @@ class Sweep:
             "features": describe(links.tokens(nearest), in_nearest[:2], links.size),
             "templates": picture.templates(points),
             "thresholds": picture.thresholds(points),
-            "unlike": np.zeros_like(points[0]),
+            "doubts": np.zeros((points.shape[1], max(DISTANCES))),
         }.items():
             state[name] = np.concatenate([state[name], values]) if len(state[name]) else values
         entry = self._walk(supported, frame, previous)
@@ -152,44 +156,95 @@ class Sweep:
         best[2, best[2] < LOST] *= DECAY
         return best.reshape(own.shape).astype(np.float32)
 
-    def _recognise(self, reached: np.ndarray, key: int) -> None:
-        """Move lost and strayed points (3, n, K), in place, to where their templates match."""
-        templates, thresholds = self.state["templates"], self.state["thresholds"]
-        picture, centres = Picture(self.links.picture(key)), consensus(reached)
-        is_lost = centres[2] > LOST
+    def _recognise(self, reached: np.ndarray, index: int) -> np.ndarray:
+        """Decide between the chains (3, n, K) to a key frame and the matches of their templates.
+
+        A point whose match wins is moved in place.
+
+        Returns:
+            The certainty (n,) that features and conflicts take from the resulting chains.
+        """
+        key, history, (centres, of_flow) = self.keys[index], self.state["history"], _rate(reached)
+        of_chains = of_flow - DISSIMILARITY_WEIGHT * self._dissimilarity(centres, key)
+        matches, of_matches = self._matches(centres, index)
+        places, certainties = np.stack([centres[:2].T, matches.T], 1), np.c_[of_chains, of_matches]
+        wanted = places[np.arange(len(places)), certainties.argmax(1)]
+        before = consensus(history[0])[:2].T
+        claims = Claims(wanted, certainties.max(1), lambda pair: before[pair])
+        for row in np.flatnonzero(of_matches > NO_EVIDENCE).tolist():
+            if claims.is_taken(row, matches[:, row], of_matches[row]):
+                certainties[row, 1] = NO_EVIDENCE
+        chosen, certainty = decide(places, certainties)
+        moves = chosen[:, 1] & (np.minimum(certainty, certainties[:, 1]) > 0)
+        moves &= ~chosen[:, 0] | (centres[2] > LOST)  # a confirmed chain goes on, unless it is lost
+        reached[:, moves] = with_support(matches[:, moves])
+        reached[2, moves] = MATCHED_VARIANCE
+        for earlier in history:
+            earlier[2, moves] = UNKNOWN
+        return (_rate(reached)[1] - certainty).clip(0)
+
+    def _matches(self, centres: np.ndarray, index: int) -> tuple[np.ndarray, np.ndarray]:
+        """Search a key frame for lost and strayed points (3, n): places (2, n) and certainties."""
+        templates, thresholds, key = (
+            self.state["templates"],
+            self.state["thresholds"],
+            self.keys[index],
+        )
+        picture = Picture(self.links.picture(key))
         is_there = (picture.templates(centres[:2]) * templates).sum(1) > thresholds
         can_match = np.square(templates).sum(1) > thresholds
-        if not len(rows := np.flatnonzero(can_match & (is_lost | ~is_there))):
-            return
         places, correlations = centres[:2].copy(), np.zeros(len(templates))
-        places[:, rows], correlations[rows] = picture.search(templates[rows])
-        moves = is_lost | (np.linalg.norm(places - centres[:2], axis=0) > MIN_JUMP)
-        moves &= (correlations > thresholds) & (
-            self._dissimilarity(places, key) < MAX_DISSIMILARITY
+        if len(rows := np.flatnonzero(can_match & ((centres[2] > LOST) | ~is_there))):
+            places[:, rows], correlations[rows] = picture.search(templates[rows])
+        is_like = self._dissimilarity(places, key) < MAX_DISSIMILARITY
+        certainties = np.full(len(templates), NO_EVIDENCE)
+        if len(rows := np.flatnonzero(is_like & (correlations > thresholds))):
+            distances = np.linalg.norm(places - centres[:2], axis=0)[rows]
+            near = MATCH_CERTAINTY - surprise(distances)
+            near[distances > NEAR] = NO_EVIDENCE
+            far = FAR_CERTAINTY - self._otherness(rows, places[:, rows], index)
+            certainties[rows] = np.maximum(near, far)
+        return places, certainties
+
+    def _otherness(self, rows: np.ndarray, matches: np.ndarray, index: int) -> np.ndarray:
+        """Return the certainty (m,), from zero up, that the matches (2, m) of rows are lookalikes.
+
+        A lookalike can be traced back to a key frame in which the point was visible elsewhere.
+        """
+        history, supported, found = (
+            self.state["history"],
+            with_support(matches),
+            np.zeros(len(rows)),
         )
-        reached[:, moves] = with_support(places[:, moves])
-        reached[2, moves] = MATCHED_VARIANCE
-        for earlier in self.state["history"]:
-            earlier[2, moves] = UNKNOWN
+        for distance in (one for one in DISTANCES if one <= len(history)):
+            link = self.links.link(self.keys[index], self.keys[index - distance])
+            traced, of_trace = _rate(follow_field(_flat(supported), link).reshape(supported.shape))
+            own, of_own = _rate(history[distance - 1][:, rows])
+            of_both = np.minimum(of_trace, of_own - self.state["doubts"][rows, distance - 1])
+            is_apart = np.linalg.norm((traced - own)[:2], axis=0) > NEAR
+            found = np.maximum(found, is_apart * (np.maximum(traced[2], own[2]) < LOST) * of_both)
+        return found
 
     def _dissimilarity(self, points: np.ndarray, key: int) -> np.ndarray:
         features, links = self.state["features"], self.links
         return dissimilarity(features, links.tokens(key), points[:2], links.size)
 
-    def _piece(self, frame: int, rows: np.ndarray, flat: np.ndarray, unlike: np.ndarray) -> Piece:
-        x, y, variance = consensus(flat.reshape(3, -1, len(OFFSETS)))
-        visible = is_visible(variance, unlike) & is_inside(x, y, self.links.size)
-        return Piece(frame, self.order[rows], np.stack([x, y]), visible)
+    def _piece(self, frame: int, rows: np.ndarray, flat: np.ndarray, doubts: np.ndarray) -> Piece:
+        (x, y, _), of_flow = _rate(flat.reshape(3, -1, len(OFFSETS)))
+        certainties = np.where(is_inside(x, y, self.links.size), of_flow - doubts, NO_EVIDENCE)
+        return Piece(frame, self.order[rows], np.stack([x, y]), certainties.astype(np.float32))
 
     def _walk(self, supported: np.ndarray, frame: int, goal: int) -> np.ndarray:
         return walk(self.links, _flat(supported), frame, goal)[-1].reshape(supported.shape)
 
 
-def is_visible(variance: np.ndarray, unlike: np.ndarray) -> np.ndarray:
-    """Weigh the uncertainty of points' chains against the dissimilarity of their features."""
-    return np.minimum(variance, LOST_VARIANCE) < VISIBLE_VARIANCE / 2 ** (
-        unlike / HALVING_DISSIMILARITY
-    )
+def _rate(supported: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the consensus (3, n) of chains (3, n, K), and its certainty (n,) by flow alone."""
+    centres = consensus(supported)
+    variance = np.minimum(centres[2], LOST_VARIANCE)
+    dissent = np.linalg.norm(supported[:2, :, 0] - centres[:2], axis=0)
+    doubt = VARIANCE_WEIGHT * np.log1p(variance) + DISSENT_WEIGHT * np.log1p(dissent)
+    return centres, CHAIN_CERTAINTY - doubt
 
 
 def _flat(supported: np.ndarray) -> np.ndarray:

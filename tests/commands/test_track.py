@@ -81,6 +81,25 @@ def test_points_are_tracked_both_ways_from_their_own_frames(flows):
     np.testing.assert_allclose(alone, tracks[:, 2], atol=0.02)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(("tracked", "vanishes"), [(1, False), (2, False), (1, True)])
+def test_a_point_does_not_jump_to_a_lookalike_that_turns_into_its_pose(flows, tracked, vanishes):
+    skin = scenes.texture(5, 40, 255, (200, 200), 5)
+    parts, frames, truth = np.array([(100, 100, 1), (120, 90, 1), (85, 115, 1)]), [], []
+    for t in range(13):
+        poses = [cv2.getRotationMatrix2D((100, 100), 4 * t - lag, 1) for lag in (0, 32)]
+        one, other = (cv2.warpAffine(skin, pose, (200, 200), borderMode=2) for pose in poses)
+        if vanishes and t > 5:
+            one = scenes.texture(t, 40, 255, (200, 200), 5)
+        frames.append(np.hstack([one, other]).astype(np.uint8))
+        truth.append([parts @ poses[n].T + (200 * n, 0) for n in range(tracked)])
+    truth = np.reshape(truth, (13, -1, 2))
+    (tracks,), (visible,) = lrtl.track(frames, np.insert(truth[0], 0, 0, 1), no_cuts=True)
+    errors = np.linalg.norm(tracks - truth, axis=2)
+    assert errors[visible].max() < 2 and errors.max() < 100
+    assert visible[: 6 if vanishes else None].all()
+
+
 def test_it_takes_and_returns_the_tensors_of_cotracker(flows):
     video, queries = torch.from_numpy(pan(3)).permute(0, 3, 1, 2)[None].float(), [[1.0, 50, 40]]
     tracks, visible = lrtl.track(video, queries=torch.tensor([queries]))

@@ -1,9 +1,11 @@
-"""Markers that the long-range tracker has left on the background."""
+"""The second pass: it rescues markers that the first has left, and keeps right tracks."""
 
+import cv2
 import numpy as np
 import pytest
 
 from bench.markers import KINDS, draw_marker
+from lrtl.settings.layers import ROOT
 from lrtl.tracker.detail import follow_in_detail
 from tests import scenes
 
@@ -21,9 +23,9 @@ def follow(kind, diameter, paths, followed=1, coarse=None):
             draw_marker(frame, place, kind, diameter, angle=0.03 * t)
         frame[:, slice(*WALL)] = 90
     places = truth[:1, :followed].repeat(len(TIMES), 0) if coarse is None else coarse[:, None]
-    visible = np.ones(places.shape[:2], bool)
-    [*follow_in_detail(enumerate(frames), np.zeros(followed), places, visible, scale=3.4)]
-    return np.linalg.norm(places - truth[:, :followed], axis=2), visible
+    certainties = np.full(places.shape[:2], 5.0)
+    [*follow_in_detail(enumerate(frames), np.zeros(followed), places, certainties, scale=3.4)]
+    return np.linalg.norm(places - truth[:, :followed], axis=2), certainties > 0
 
 
 def clearance(path):
@@ -65,3 +67,48 @@ def test_a_hidden_marker_does_not_return_to_a_lookalike_on_its_abandoned_track()
     twin = np.broadcast_to((60.0, 140.0), PATH.shape)
     errors, visible = follow("ball", 16, [PATH, twin], coarse=np.r_[[PATH[0]] * 6, twin[6:]])
     assert errors[visible].max() < 2 and visible[-1].all()
+
+
+CHANGES = {
+    "dimmed": lambda frame: 0.7 * frame,
+    "tinted": lambda frame: frame * (1.3, 1.0, 0.6),
+    "shaded": lambda frame: frame * np.linspace(-1, 2, frame.shape[1]).clip(0.5, 1)[:, None],
+    "defocused": lambda frame: cv2.GaussianBlur(frame, (0, 0), 3),
+    "shaken": lambda frame: cv2.blur(frame, (9, 1)),
+}
+
+
+def stopping_pan(change):
+    """Return the errors and visibility (T, N) of right tracks in a pan that stops and changes."""
+    photo = cv2.imread(str(ROOT / "docs/gallery/photo.jpg"), cv2.IMREAD_COLOR_RGB)
+    photo, shifts = cv2.resize(photo, (480, 320)), 5 * np.arange(12).clip(max=6)
+    frames = [photo[:, shift:][:, :440] for shift in shifts]
+    frames[7:] = [change(frame).clip(0, 255).astype(np.uint8) for frame in frames[7:]]
+    corners = cv2.goodFeaturesToTrack(photo[20:-20, 50:420, 1], 20, 0.01, 15)[:, 0]
+    truth = corners + np.c_[50 - shifts, [20] * 12][:, None]
+    places, certainties = truth.copy(), np.full(truth.shape[:2], 5.0)
+    [*follow_in_detail(enumerate(frames), np.zeros(20), places, certainties, scale=1.5)]
+    return np.linalg.norm(places - truth, axis=2), certainties > 0
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_right_tracks_survive_a_change_of_light_or_focus(change):
+    errors, visible = stopping_pan(CHANGES[change])
+    assert errors.max() < 2 and visible[7:].mean() > 0.9
+
+
+def test_hidden_points_keep_the_places_of_the_first_pass():
+    errors, visible = stopping_pan(lambda frame: 0 * frame)
+    assert errors.max() < 1 and visible[7:].mean() < 0.2
+
+
+def test_a_hidden_marker_does_not_take_the_tracked_marker_that_crosses_its_path():
+    vanishing = np.where(TIMES[:, None] < 5, np.c_[20 + 8 * TIMES, [90] * 24], (190, 90))
+    crossing = np.c_[[76] * 24, (20 + 10 * TIMES).clip(max=160)]
+    errors, visible = follow("ball", 12, [vanishing * 1.0, crossing * 1.0], followed=2)
+    assert errors[visible].max() < 1 and visible[:, 1].all() and not visible[5:, 0].any()
+
+
+def test_two_points_on_one_marker_both_find_it_again():
+    errors, visible = follow("ball", 16, [PATH, PATH], followed=2)
+    assert errors[-1].max() < 1 and visible[-1].all()

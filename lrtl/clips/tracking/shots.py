@@ -16,6 +16,7 @@ from lrtl.files.journal import Journal
 from lrtl.machine.threads import PoolRunner
 from lrtl.media.bars import NO_BARS
 from lrtl.motion.grids import resized_points
+from lrtl.tracker.decision import NO_EVIDENCE
 from lrtl.tracker.detail import follow_in_detail
 from lrtl.tracker.fields import is_inside
 from lrtl.tracker.links import Links
@@ -56,22 +57,24 @@ class ShotTracker(NamedTuple):
             logger.warning(f"Over {MAX_IN_DETAIL:,} points are tracked only at a reduced size")
         indices, points = queries[:, 0].astype(int), queries[:, 1:]
         shape = sum(shot.length for shot in shots), len(points)
-        places, visible, start = np.full((*shape, 2), np.nan, np.float32), np.zeros(shape, bool), 0
+        places, start = np.full((*shape, 2), np.nan, np.float32), 0
+        certainties = np.full(shape, NO_EVIDENCE, np.float32)
         own = indices, np.arange(len(points))
-        places[own], visible[own] = points, True
+        places[own], certainties[own] = points, np.inf
         for shot in shots:
             rows = np.flatnonzero((start <= indices) & (indices < start + shot.length))
             pieces = self._shot(shot, indices[rows] - start, points[rows]) if len(rows) else ()
-            for frame, some, found, seen in pieces:
-                places[start + frame, rows[some]], visible[start + frame, rows[some]] = found, seen
+            for frame, some, *found in pieces:
+                at = start + frame, rows[some]
+                places[at], certainties[at] = found
             if in_detail and len(rows):
                 span = slice(start, start + shot.length)
-                self._in_detail(shot, indices - start, places[span], visible[span])
+                self._in_detail(shot, indices - start, places[span], certainties[span])
             start += shot.length
-        return Tracks(places[None], visible[None])
+        return Tracks(places[None], certainties[None] > 0)
 
     def _in_detail(
-        self, shot: Shot, starts: np.ndarray, places: np.ndarray, visible: np.ndarray
+        self, shot: Shot, starts: np.ndarray, places: np.ndarray, certainties: np.ndarray
     ) -> None:
         """Correct a shot's tracks in place. `starts` (N,) count from its first frame."""
         own, numbers = starts[(starts >= 0) & (starts < shot.length)], shot.numbers
@@ -88,7 +91,7 @@ class ShotTracker(NamedTuple):
         title, total = f"refining {shot.name}", int(shot.length + np.ptp(own) + 1)
         with tqdm(None, title, total, disable=not self.shows_progress, unit=" frames") as bar:
             for frames in (backward(), read(range(own.min(), shot.length))):
-                for _ in follow_in_detail(frames, starts, places, visible, scale):
+                for _ in follow_in_detail(frames, starts, places, certainties, scale):
                     bar.update()
 
     def _shot(self, shot: Shot, frames: np.ndarray, points: np.ndarray) -> Iterator[tuple]:
@@ -111,8 +114,9 @@ class ShotTracker(NamedTuple):
             links = Links(source, DISTANCES, spill)
             for way, direction in ((-1, "backward"), (1, "forward")):
                 sweep = Sweep(links, frames, small, way)
-                for frame, rows, found, seen in self._resumed(sweep, shot, direction):
-                    yield frame, rows, resized_points(found, source.size, size).T + corner, seen
+                for frame, rows, found, certainties in self._resumed(sweep, shot, direction):
+                    places = resized_points(found, source.size, size).T + corner
+                    yield frame, rows, places, certainties
 
     def _resumed(self, sweep: Sweep, shot: Shot, direction: str) -> Iterator[tuple]:
         """Yield the pieces that the journal has, and then commit and yield the others."""
