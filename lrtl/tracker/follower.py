@@ -31,7 +31,7 @@ UNCHANGED_CERTAINTY = 1.2  # that it gains if its surroundings look the same
 MAX_CHAIN_CERTAINTY = 5.3  # because even a flawless chain may have left a small object
 DISTRUST_WEIGHT = 3.5  # that it loses per logarithm of its squared distance from earlier matches
 # The expected change of its surroundings is small while the point has good matches.
-MIN_CHANGE, CHANGE_PER_ERROR, CHANGE_PER_FRAME = 0.02, 0.4, 0.005
+MIN_CHANGE, CHANGE_PER_ERROR, CHANGE_PER_FRAME = 0.03, 0.35, 0.005
 
 FIRST_ERROR = 0.15  # that is expected of a point's first match
 ADAPTATION = 0.4  # weight of the latest frame in the usual error and in the distrust
