@@ -33,12 +33,15 @@ def follow_in_detail(
         scale: pixels of these frames per pixel of the first pass.
     """
     followers, rows, scale = list[Follower](), list[int](), max(scale, 1.0)
-    previous, previous_light = np.empty(0), np.ones(3)
+    previous, previous_light, begun = np.empty(0), np.ones(3), list[int]()
 
     def when_both_began(pair: list[int]) -> np.ndarray:
         return places[int(starts[rows[max(pair)]]), [rows[one] for one in pair]] / scale
 
     for t, frame in frames:
+        for row in begun:
+            rows.append(row)
+            followers.append(Follower(previous, places[int(starts[row]), row].astype(float), scale))
         frame, stride = np.ascontiguousarray(frame), max(len(frame) // LIGHT_SAMPLES, 1)
         light = frame[::stride, ::stride].mean((0, 1)) + 1
         chains = map(Source, places[t, rows].astype(float), certainties[t, rows].tolist())
@@ -48,10 +51,7 @@ def follow_in_detail(
         ]
         for n, free in enumerate(_untaken(sources, scale, when_both_began) if rows else ()):
             places[t, rows[n]], certainties[t, rows[n]] = followers[n].settle(frame, free)
-        for row in np.flatnonzero(starts == t).tolist():
-            rows.append(row)
-            followers.append(Follower(frame, places[t, row].astype(float), scale))
-        previous, previous_light = frame, light
+        previous, previous_light, begun = frame, light, np.flatnonzero(starts == t).tolist()
         yield t
 
 

@@ -15,7 +15,7 @@ from lrtl.tracker.surroundings import Surroundings
 
 # Distances are in pixels of the first pass.
 MAX_STEP = 20.0  # of a lookalike between two frames
-MAX_REACH = 80.0  # of a search
+NEAR_REACH, MAX_REACH = 8.0, 80.0  # of a far search; beside a near match, a smaller one is omitted
 MAX_BLOB_RADIUS = 12.0  # the first pass follows larger things, and a point's place on them
 MAX_REACH_PIXELS = 320  # of the video, which bounds the cost of a search
 
@@ -93,8 +93,9 @@ class Follower:
         found = self._distinct([*self._near_matches(look, frames[1], chain)])
         checked = self._checked(frames[1], chain, found)
         usual = MATCH_CERTAINTY - ERROR_WEIGHT * self.error
-        far = min(reach(usual, self._choose([checked, *found]).certainty), MAX_REACH)
-        self.candidates = self._far_matches(look, frames, gain, far) if far > PRECISION else []
+        far = min(reach(usual, max(one.certainty for one in (checked, *found))), MAX_REACH)
+        is_sought = far > (NEAR_REACH if found else PRECISION)
+        self.candidates = self._far_matches(look, frames, gain, far) if is_sought else []
         for match in self.candidates:
             distance = self._distance(match.place, self.place + self.speed)
             found.append(Source.of(match, self._surprise(distance)))
@@ -208,4 +209,4 @@ class Follower:
         return kept
 
     def _distance(self, one: np.ndarray, other: np.ndarray) -> float:
-        return math.dist(one, other) / self.scale
+        return math.dist(one.tolist(), other.tolist()) / self.scale

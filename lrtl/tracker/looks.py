@@ -31,8 +31,9 @@ MIN_UNIQUENESS = 0.1  # 1 - correlation of a patch with the best of those places
 MAX_ERROR = 0.15  # of a match; about 1 - correlation
 BRIGHTNESS_WEIGHT = 0.05  # of the difference in mean colour, in that error
 MAX_COST = 1.5  # squared difference of a place that is worth aligning, relative to the variance
-MAX_PEAKS = 6  # places of a search that are aligned exactly
-ROUNDS = 6  # of that alignment
+MAX_PEAKS = 4  # places of a search that are aligned exactly
+ROUNDS = 5  # of that alignment
+MIN_CORRECTION = 0.2  # px; a smaller one is its last
 SCALE_PRIOR = 4.0  # px^2; else a small patch grows, which makes up for the blur of interpolation
 DAMPING = 0.02  # of its rotation and scale, which a round or small patch does not determine
 
@@ -172,8 +173,7 @@ def _regions(
     return regions
 
 
-@dataclass(frozen=True)
-class Patch:
+class Patch(NamedTuple):
     """A disc of pixels from a point's own frame, which is aligned under rotation and scaling."""
 
     pixels: np.ndarray  # (2 r + 1, 2 r + 1, 3) float32
@@ -229,7 +229,7 @@ class Patch:
         mixture = cv2.transform(window.astype(np.float32), self.axis)
         costs = cv2.matchTemplate(mixture, self.latest, cv2.TM_SQDIFF)
         energy, matches = cv2.meanStdDev(self.latest)[1].item() ** 2 * self.latest.size, []
-        limit = min(costs.min() + 0.3 * energy, MAX_COST * energy)
+        limit = min(cv2.minMaxLoc(costs)[0] + 0.3 * energy, MAX_COST * energy)
         for _ in range(MAX_PEAKS):
             cost, _, peak, _ = cv2.minMaxLoc(costs)
             if cost > limit:
@@ -242,7 +242,7 @@ class Patch:
 
     def relit(self, gain: np.ndarray) -> Self:
         """Expect brighter or darker pixels."""
-        return replace(self, gain=self.gain * gain, latest=self.latest * float(gain.mean()))
+        return self._replace(gain=self.gain * gain, latest=self.latest * (sum(gain.tolist()) / 3))
 
     def align(self, frame: np.ndarray, place: np.ndarray) -> Match | None:
         """Refine a place to a fraction of a pixel, and accept it if the patch then fits."""
@@ -256,9 +256,9 @@ class Patch:
             place = place - (shift.real, shift.imag)
             if abs(shift) > radius or not 0.4 < abs(turn) < 2.5:
                 return None
-            if max(abs(shift), abs(scale), abs(angle)) < 0.05:
+            if max(abs(shift), abs(scale), abs(angle)) < MIN_CORRECTION:
                 break
-        pair = np.stack([found, self.pixels]).reshape(2, -1, 3)
+        pair = np.array([found, self.pixels]).reshape(2, -1, 3)
         means = weights @ pair
         pair -= means[:, None]
         error = (weights @ np.square(pair[0] - pair[1])).sum() + NOISE**2
@@ -267,7 +267,7 @@ class Patch:
         if error > 1:
             return None
         gain = self.gain * ((means[0] + DARK) / (means[1] + DARK)) ** ADAPTATION
-        adapted = replace(self, turn=turn, gain=gain, latest=_core(frame, place, radius, self.axis))
+        adapted = self._replace(turn=turn, gain=gain, latest=_core(frame, place, radius, self.axis))
         return Match(place, float(error), adapted)
 
 
@@ -284,13 +284,16 @@ def colour_axis(pixels: np.ndarray, weights: np.ndarray | None = None) -> np.nda
 
 def _window(frame: np.ndarray, centre: np.ndarray, reach: float) -> tuple[np.ndarray, np.ndarray]:
     """Cut the part of a square that is inside a frame, and return it with its corner (x, y)."""
-    left, top = (max(round(value - reach), 0) for value in centre.tolist())
-    right, bottom = (max(round(value + reach) + 1, 0) for value in centre.tolist())
+    x, y = centre.tolist()
+    left, right = max(round(x - reach), 0), max(round(x + reach) + 1, 0)
+    top, bottom = max(round(y - reach), 0), max(round(y + reach) + 1, 0)
     return frame[top:bottom, left:right], np.array([left, top], np.int32)
 
 
 def cut_square(frame: np.ndarray, centre: np.ndarray, radius: int, turn: complex = 1) -> np.ndarray:
     """Interpolate a square (2 r + 1, 2 r + 1, 3) float32 that is rotated and scaled by `turn`."""
+    if turn == 1:
+        return cv2.getRectSubPix(frame, (2 * radius + 1,) * 2, centre.tolist(), None, cv2.CV_32F)
     corner = complex(*centre.tolist()) - turn * complex(radius, radius)
     matrix = np.array([[turn.real, -turn.imag, corner.real], [turn.imag, turn.real, corner.imag]])
     flags, size = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP, (2 * radius + 1,) * 2
