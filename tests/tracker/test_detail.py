@@ -109,6 +109,17 @@ def test_a_hidden_marker_does_not_take_the_tracked_marker_that_crosses_its_path(
     assert errors[visible].max() < 1 and visible[:, 1].all() and not visible[5:, 0].any()
 
 
+def test_a_snout_turns_with_its_silhouette_although_the_chain_does_not():
+    frames = [np.full((120, 120, 3), 150, np.uint8) for _ in TIMES]
+    for t, frame in enumerate(frames):
+        cv2.ellipse(frame, (60, 60), (24, 10), 5 * t, 0, 360, (20, 20, 20), -1, cv2.LINE_AA)
+        cv2.GaussianBlur(frame, (0, 0), 1.5, frame)
+    truth = 60 + 22 * np.c_[np.cos(np.radians(5 * TIMES)), np.sin(np.radians(5 * TIMES))]
+    places, certainties = np.tile(truth[0], (24, 1, 1)), np.full((24, 1), 5.0)
+    [*follow_in_detail(enumerate(frames), np.zeros(1), places, certainties, scale=1.3)]
+    assert np.linalg.norm(places[:, 0] - truth, axis=1).max() < 3 and (certainties > 0).all()
+
+
 def test_two_points_on_one_marker_both_find_it_again():
     errors, visible = follow("ball", 16, [PATH, PATH], followed=2)
     assert errors[-1].max() < 1 and visible[-1].all()
