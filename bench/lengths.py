@@ -78,6 +78,7 @@ def train(clip: Path, *lengths: int):
     for length in lengths:
         with TemporaryDirectory() as temporary:
             work, order = Path(temporary), back_and_forth(len(frames), length)
+            (work / "videos").mkdir()
             write_video((frames[t] for t in order), work / "videos/a.mp4", 25)
             (work / "config.yaml").write_text("preset: laptop\ndatasets: {mine: {folder: videos}}")
             target = "results/runs/mine/lrtl/seed0/weights.safetensors"
