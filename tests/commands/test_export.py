@@ -8,7 +8,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from PIL import Image
+from PIL import Image, ImageCms
 from pycocotools import mask as coco
 from pycocotools.coco import COCO
 
@@ -200,13 +200,28 @@ def test_a_clip_may_be_called_as_its_objects_would_be(masks, tmp_path):
     assert [clip.name for clip in find_clips(masks / "dog_objects")] == ["dog_objects"]
 
 
-def test_the_cut_out_of_a_photo_is_a_png(tmp_path):
-    write_mask(tmp_path / "out/cat/cat.png", ids(0) > 0)
-    Image.new("RGB", SIZE[::-1], (200, 40, 40)).save(photo := tmp_path / "cat.png")
-    export(tmp_path / "out", to="alpha", out=tmp_path / "alpha", clip=[photo])
-    picture = np.asarray(Image.open(tmp_path / "alpha/cat.png"))
-    assert np.array_equal(picture[..., 3], 255 * (ids(0) > 0))
-    assert (picture[..., :3] == (200, 40, 40)).all()
+def cut_out_of(photo):
+    write_mask(photo.parent / "out/cat/cat.png", ids(0) > 0)
+    export(photo.parent / "out", to="alpha", out=photo.parent / "alpha", clip=[photo])
+    return Image.open(photo.parent / "alpha/cat.png")
+
+
+def test_the_cut_out_of_a_photo_has_its_profile_a_soft_edge_and_no_background(tmp_path):
+    profile = ImageCms.ImageCmsProfile(ImageCms.createProfile("sRGB")).tobytes()
+    Image.new("RGB", SIZE[::-1], (200, 40, 40)).save(tmp_path / "cat.png", icc_profile=profile)
+    image = cut_out_of(tmp_path / "cat.png")
+    colours, alpha = np.asarray(image)[..., :3], np.asarray(image)[..., 3]
+    assert image.info["icc_profile"] == profile
+    assert np.array_equal(alpha >= 128, ids(0) > 0)
+    assert 0 == alpha[15, 1] < alpha[15, 4] < alpha[15, 5] < alpha[15, 8] == 255
+    assert (colours[alpha > 0] == (200, 40, 40)).all() and not colours[alpha == 0].any()
+
+
+@pytest.mark.parametrize("channels", [1, 3])
+def test_the_cut_out_of_a_dim_photo_of_16_bits_is_not_stretched(tmp_path, channels):
+    levels = np.tile(np.arange(SIZE[1], dtype=np.uint16)[:, None], (SIZE[0], 1, channels))
+    cv2.imwrite(str(tmp_path / "cat.png"), 257 * levels)
+    assert cut_out_of(tmp_path / "cat.png").getpixel((12, 15)) == (12, 12, 12, 255)
 
 
 def test_alpha_shows_nothing_but_objects(masks, tmp_path):

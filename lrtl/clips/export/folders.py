@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 from PIL import Image
 
+from lrtl.clips.export.cut_outs import cut_out
 from lrtl.clips.export.frames import read_frames, write_frames
 from lrtl.clips.export.polygons import yolo_polygon
 from lrtl.clips.export.regions import run_lengths
@@ -205,8 +206,10 @@ def write_alpha(request: Request, folder: Path) -> str:
             pictures = (np.dstack([rgb, np.uint8(255) * (ids > 0)]) for (ids, _), rgb in pairs)
             path, times = folder / f"{shot.masks.name}.webm", video.times(shot)
             if len(shot.frames) == 1:
-                pictures = [*pictures]
-                Image.fromarray(pictures[0]).save(path.with_suffix(".png"))
+                [((ids, _), rgb)], clip = pairs, video.source.path if video.source else None
+                photo = cut_out(rgb, ids > 0, shot.frames[0].original or clip)
+                photo.save(path.with_suffix(".png"))
+                pictures = [np.asarray(photo)]
             write_video(pictures, path, _rate(video, shot), aspect, times=times)
             if times[0]:
                 print(f"{path.name} begins at {times[0]:.3f} s of its clip")
