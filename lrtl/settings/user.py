@@ -10,6 +10,7 @@ from typing import Any
 
 from lrtl.datasets.registry import folders_of
 from lrtl.machine.cores import FETCH_MIRROR
+from lrtl.settings.config import Config as Schema
 from lrtl.settings.layers import CONFIG, ROOT, decode_text, is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import load_config, user_config
 from lrtl.settings.methods import PHOTO_NETWORK
@@ -17,6 +18,7 @@ from lrtl.settings.pretrained import FINE_TUNING, KEY, is_allowed
 
 Config = dict[str, Any]
 
+KNOWN_KEYS = {*Schema.model_fields}  # also those of earlier releases
 STREAMING_SECTIONS = ("flow", "merge", "objects")  # those that a training-free quality reads
 
 logger = logging.getLogger(__name__)
@@ -33,7 +35,7 @@ def find_mirror(given: str | None = None) -> str | None:
     stated: Config = {}
     with suppress(ValueError):  # the file may belong to another program
         stated = {} if given else _read_if_it_has(Path.cwd() / CONFIG, "mirror")
-    if isinstance(stated.get("mirror"), str) and stated.keys() <= shipped_config().keys():
+    if isinstance(stated.get("mirror"), str) and stated.keys() <= KNOWN_KEYS:
         mirror = os.path.expanduser(stated["mirror"])
         if "://" in mirror or Path(mirror).is_dir():
             return mirror
@@ -124,7 +126,7 @@ def _is_for_lrtl(path: Path) -> bool:
         for name, section in stated.items()
         for key in (section if isinstance(section, dict) else ())
     ]
-    return KEY in stated or (stated.keys() <= shipped.keys() and sum(known) > len(known) / 2)
+    return KEY in stated or (stated.keys() <= KNOWN_KEYS and sum(known) > len(known) / 2)
 
 
 def _keys_in(data: bytes) -> dict[str, Config]:

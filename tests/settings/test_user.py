@@ -24,6 +24,7 @@ def test_a_misspelt_licence_switch_is_refused(tmp_path, read):
     ("text", "found"),
     [
         ("mirror: .", "."),
+        ("mirror: .\nevaluation: {crf: none}", "."),
         *((text, "variable") for text in ("mirror: null", "mirror: .\nepochs: 3", "mirror: [")),
     ],
 )
