@@ -37,8 +37,8 @@ from lrtl.media.paths import mask_file, name_of
 from lrtl.media.streams import Say, quiet
 from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
-from lrtl.settings.methods import PHOTO_NETWORK, PRETRAINED, network_entry
 from lrtl.settings.methods import WEIGHTS as SOURCES
+from lrtl.settings.methods import network_entry
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.settings.user import find_mirror
 
@@ -56,9 +56,7 @@ class Predictor:
         self.run = folder_of(run)
         backbone_weights = backbone_weights or _backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
-        # Only the bundled networks were trained on close-ups.
-        bundled = {sha256_of(one / WEIGHTS) for one in (PRETRAINED, PHOTO_NETWORK)}
-        self.second_look = sha256_of(self.run / WEIGHTS) in bundled
+        self.second_look = has_seen_close_ups(self.run)
         self.shares_file = find_shares(self.run)
         self.combine = read_foreground(
             self.shares_file, self.network.components, self.run / WEIGHTS
@@ -138,6 +136,13 @@ def segment_frames(
         for frame, mask in zip(batch, found, strict=True):
             write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
+
+
+def has_seen_close_ups(run: Path) -> bool:
+    """Tell whether a run was trained on the augmented views of `lrtl.train.views`."""
+    stored = yaml.safe_load((run / CONFIG).read_text("utf-8"))
+    reads_features = "features" in network_entry(stored["network"]["network"]).reads
+    return reads_features and bool(stored.get("samples", {}).get("augment"))
 
 
 def _backbone_of(run: Path) -> Path | None:

@@ -10,6 +10,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.__main__ import parse
+from lrtl.clips.prediction import has_seen_close_ups
 from lrtl.clips.qualities import Options
 from lrtl.commands import predict, python_api
 from lrtl.datasets import davis
@@ -37,6 +38,15 @@ def test_the_recipe_is_that_of_the_weights(folder):
     allowed = {*davis.SEQUENCES} - {*davis.SCORED} - credited_to_others
     assert {*run["sequences"]} == {*recipe["sequences"]} == allowed
     assert sum(path.stat().st_size for path in folder.iterdir()) < 2e6
+
+
+@pytest.mark.parametrize("folder", [PRETRAINED, PHOTO_NETWORK])
+def test_the_settings_of_a_run_decide_on_the_second_look(folder, tmp_path):
+    settings = (folder / "config.yaml").read_text()
+    (tmp_path / "config.yaml").write_text(settings)
+    assert has_seen_close_ups(tmp_path)
+    (tmp_path / "config.yaml").write_text(settings.replace("augment: true", "augment: false"))
+    assert not has_seen_close_ups(tmp_path)
 
 
 @pytest.fixture
