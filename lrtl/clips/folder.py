@@ -89,15 +89,19 @@ def _hash(inputs: list[dict]) -> str:
 class OutputFolder:
     """A folder that is new, empty, or the output of earlier calls.
 
+    Args:
+        path: of the folder.
+        no_cuts: whether this call takes each clip for one shot.
+
     Raises:
         ValueError: it holds other files, or a later release wrote it.
     """
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, no_cuts: bool = False) -> None:
         if path.exists() and not (_is_ours(path) or (path.is_dir() and _is_empty(path))):
             raise ValueError(f"{path} holds other files; name a new or empty folder with -o")
         check_folder_format(path)
-        self.path, self.work = path, path / WORK
+        self.path, self.work, self.no_cuts = path, path / WORK, no_cuts
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
         self.filled: set[Path] = set()  # the folders of earlier results that `plan` has added to
 
@@ -153,9 +157,11 @@ class OutputFolder:
         Otherwise, return the shots of the clip that this call has found.
         """
         new, former = shots[0], self.former.get(shots[0].clip)
-        if not former:
+        if not former or self.no_cuts:
             return shots
         names = {*former, *(shot.name for shot in shots)}
+        if any(read_json(self._record_file(name)).get("no_cuts") for name in names):
+            return shots  # an earlier flag made these shots, and not an earlier release
         old = [replace(shot, clip=new.clip) for shot in self.recorded_shots(names)]
         old.sort(key=lambda shot: shot.first)
         if [n for shot in old for n in shot.numbers] != [n for shot in shots for n in shot.numbers]:
@@ -279,7 +285,8 @@ class OutputFolder:
             if record
             else {}
         )
-        write_json(self._record_file(shot.name), {"format": FORMAT} | done)
+        flags = {"no_cuts": True} if self.no_cuts else {}
+        write_json(self._record_file(shot.name), {"format": FORMAT} | done | flags)
         if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
             write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
 

@@ -141,7 +141,7 @@ def segment_paths(
     clips = find_all_clips(paths, out, failures, min_frames=2)
     if not clips:
         failures.raise_any()
-    folder, is_new = OutputFolder(out), not out.exists()
+    folder, is_new = OutputFolder(out, no_cuts), not out.exists()
     selection = Selection(first, end, every, skip_damaged, options.ignored, no_cuts)
     surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
     with (

@@ -313,6 +313,19 @@ def test_shots_that_an_earlier_release_cut_elsewhere_are_kept(segmented, monkeyp
 
 
 @pytest.mark.long
+def test_no_cuts_replaces_the_cut_shots_and_the_reverse(segmented, monkeypatch):  # noqa: F811
+    clip = clip_at(Path("a.mp4"), 16)
+    monkeypatch.setattr(
+        "lrtl.clips.survey.mark_cuts",
+        lambda *a: ((one, one.number == 8) for one, _ in mark_cuts(*a)),
+    )
+    for no_cuts in (False, True, True, False):
+        segment_clips([clip], out=OUT, no_cuts=no_cuts)
+        assert (OUT / "a").exists() == no_cuts != (OUT / "a_1").exists()
+    assert segmented == ["a_1", "a_2", "a", "a_1", "a_2"]
+
+
+@pytest.mark.long
 def test_the_function_selects_frames_like_the_command_and_leaves_the_process_alone():
     frames = walk(12)[0][:, 90:, :160]
     expected = lrtl.segment(frames=frames[2:9:2], cores=1).masks
