@@ -10,7 +10,8 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 - `clean` is `--delete-all-output`.
 - `check_output_mtime` fails a job that has an input dated in the future.
 
-The run stops if an internal is missing, or if Snakemake bypasses a wrapper.
+The run stops if an internal is missing, or if Snakemake bypasses a wrapper. It stops before a job
+deletes an output that was not kept.
 """
 
 import gc
@@ -26,6 +27,7 @@ from typing import Any
 
 import snakemake
 from snakemake.exceptions import InputFunctionException, WorkflowError
+from snakemake.logging import logger as snakemake_logger
 
 from lrtl.compat.commands import upgrade_rule_names
 from lrtl.datasets.folder_rules import LayoutError
@@ -44,10 +46,22 @@ from lrtl.workflow.submission import Submission, check_submitted
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
-WORKFLOW_INTERNALS = ("_prepare_dag", "_build_dag", "dag_settings", "is_main_process")
+INSTALL_TESTED = f"pip install 'snakemake=={TESTED_VERSION}.*'"
+WORKFLOW_INTERNALS = (
+    *("_prepare_dag", "_build_dag", "dag_settings", "is_main_process"),
+    *("scheduling_settings", "remote_execution_settings", "deployment_settings"),
+)
 WRAPPED = ("update_needrun", "postprocess", "register_running", "finish", "clean")
 DAG_INTERNALS = (
-    *(*WRAPPED, "check_output_mtime", "toposorted"),
+    *(
+        *WRAPPED,
+        "check_output_mtime",
+        "toposorted",
+        "update_jobids",
+        "reason",
+        "needrun",
+        "finished",
+    ),
     *("_dependencies", "depending", "_finished", "_needrun", "_ready_jobs", "_running", "_reason"),
     *("_len", "forcerules", "forcefiles", "targetrules", "targetfiles"),
     *("workflow.persistence.metadata", "workflow.persistence.cleanup"),
@@ -64,13 +78,12 @@ def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
         config: the checked config, which a cluster's jobs receive.
 
     Raises:
-        WorkflowError: this is not the Snakemake that the adapter was written for.
+        WorkflowError: this Snakemake is of another major version, or lacks an internal.
     """
     if "lrtl_adapter" in vars(workflow):
         return
-    if not snakemake.__version__.startswith(f"{TESTED_VERSION}."):
-        raise _unsupported("is not the tested version")
     _require(workflow, WORKFLOW_INTERNALS)
+    _check_version(warns=workflow.is_main_process)
     workflow.lrtl_adapter = adapter = Adapter(workflow, config)
     quoting.install()
     _wrap(workflow, "_prepare_dag", adapter.prepare_dag)
@@ -81,6 +94,8 @@ def on_start(workflow: Any) -> None:
     """Check that the cache has chosen the jobs. The workflow's `onstart` calls this."""
     if workflow.is_main_process and not workflow.lrtl_adapter.has_begun:
         raise _unsupported("has bypassed lrtl's choice of jobs")
+    if workflow.is_main_process:
+        snakemake_logger.addFilter(workflow.lrtl_adapter.check_announced)
     # To hold a limit of jobs a second, Snakemake starts one more timer with every job that ends.
     # After 200 jobs they took 42 % of a core. No option lifts the default limit, so this does.
     limit = workflow.scheduling_settings.max_jobs_per_timespan
@@ -229,6 +244,14 @@ class Adapter:
                 self.cache.start(self.cached[node])
                 warn_before_training(self.cached[node], self.cache.verdicts.producers)
         register(batch)
+
+    def check_announced(self, record: logging.LogRecord) -> bool:
+        """Stop if Snakemake logs the start of its first jobs without having registered them."""
+        if getattr(record, "event", None) == "job_started":
+            snakemake_logger.removeFilter(self.check_announced)
+            if self.writes and not self.running:
+                raise _unsupported("would start a job without lrtl keeping what it replaces")
+        return True
 
     async def finish(self, finish: Callable[..., Any], done: Any, **options: Any) -> bool:
         """Record a job, skip the jobs that it has spared, and plan again after a surprise."""
@@ -391,7 +414,7 @@ class Adapter:
         return Call(
             dry_run=workflow.dryrun,
             on_cluster=has_nodes if workflow.dryrun else workflow.non_local_exec,
-            conda="conda" in {method.name.lower() for method in methods},
+            conda="conda" in {getattr(method, "name", method).lower() for method in methods},
             preflight=workflow.config.get("preflight", True),
         )
 
@@ -439,6 +462,20 @@ def _wrap(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:
     setattr(owner, name, partial(wrapper, getattr(owner, name)))
 
 
+def _check_version(warns: bool) -> None:
+    found, tested = (
+        [*map(int, re.findall(r"\d+", version)[:2])]
+        for version in (snakemake.__version__, TESTED_VERSION)
+    )
+    if found < tested or found[0] > tested[0]:
+        raise _unsupported("is not supported")
+    if found > tested and warns:
+        logger.warning(
+            f"lrtl was not tested with Snakemake {snakemake.__version__}. "
+            f"If the workflow fails, install the tested version: {INSTALL_TESTED}"
+        )
+
+
 def _require(owner: Any, names: Iterable[str]) -> None:
     for name in names:
         try:
@@ -450,5 +487,5 @@ def _require(owner: Any, names: Iterable[str]) -> None:
 def _unsupported(problem: str) -> WorkflowError:
     return WorkflowError(
         f"Snakemake {snakemake.__version__} {problem}, so finished results would not be safe. "
-        f"Install the tested version: pip install 'snakemake=={TESTED_VERSION}.*'"
+        f"Install the tested version: {INSTALL_TESTED}"
     )

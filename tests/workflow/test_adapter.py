@@ -227,11 +227,13 @@ def unwrapped(name):
     ],
     ids=["_build_dag", "postprocess", "register_running", "finish", "renamed"],
 )
-def test_a_changed_or_bypassed_internal_stops_the_call(tmp_path, sabotage):
-    rule = 'rule mine:\n    output: touch("mine")'
-    (tmp_path / "Snakefile").write_text(f'include: "{ROOT}/Snakefile"\n{sabotage}\n{rule}\n')
-    run = dry_run(tmp_path, "mine", snakefile=tmp_path / "Snakefile", really=True)
+def test_a_changed_or_bypassed_internal_stops_the_call_and_loses_nothing(work, sabotage):
+    (work / "Snakefile").write_text(f'include: "{ROOT}/Snakefile"\n{sabotage}\n')
+    change_config(work, {"datasets": {"demo": {"tracks": {"stride": 16}}}})
+    before = (work / TRACKS / RECORD).read_bytes()
+    run = dry_run(work, TRACKS, "--quiet=progress", snakefile=work / "Snakefile", really=True)
     assert run.status and "pip install 'snakemake==" in run.text
+    assert before in [path.read_bytes() for path in (work / "results").rglob(RECORD)]
 
 
 @pytest.mark.long
@@ -243,7 +245,9 @@ def test_every_shipped_rule_that_calls_lrtl_is_cached():
 
 
 @pytest.mark.long
-def test_another_minor_version_of_snakemake_is_refused(tmp_path, monkeypatch):
-    monkeypatch.setattr("snakemake.__version__", "9.28.0")
-    run = dry_run(tmp_path, "results/demo_table.csv")
-    assert run.status and "9.28.0" in run.text
+@pytest.mark.parametrize(("version", "runs"), [("9.100.0rc1", True), ("10.0.0", False)])
+def test_an_untested_snakemake_gets_a_warning_or_a_refusal(tmp_path, monkeypatch, version, runs):
+    monkeypatch.setattr("snakemake.__version__", version)
+    run = dry_run(tmp_path, "results/datasets/demo/comet")
+    assert (run.status == 0) == runs
+    assert f"Snakemake {version}" in run.text and "pip install 'snakemake==" in run.text
