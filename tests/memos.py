@@ -3,11 +3,9 @@
 Each distinct input is still computed. Nothing is kept between runs of pytest.
 """
 
-import _sre
 import hashlib
 import os
 import pickle
-import re
 from copy import deepcopy
 from pathlib import Path
 
@@ -47,27 +45,14 @@ def by_length(for_short, for_long):
     return call
 
 
-def regex_program(pattern, flags=0):
-    """Return the arguments of `_sre.compile`, since a pickled pattern would be compiled again."""
-    tree = re._parser.parse(pattern, flags)
-    program, state = [*map(int, re._compiler._code(tree, flags))], tree.state
-    names = {index: name for name, index in state.groupdict.items()}
-    by_index = tuple(map(names.get, range(state.groups)))
-    return pattern, flags | state.flags, program, state.groups - 1, state.groupdict, by_index
-
-
 def share_parsing():
-    """Parse lrtl's source, the config files and the wildcards' patterns once for all processes.
+    """Parse lrtl's source and the config files once for all processes.
 
     Every dry run in a new folder would parse them again.
     """
     folder = Path(os.environ[FOLDER])
     code._read = shared(code._read, folder, lambda path: (path, path.read_bytes()))
     layers._parse = by_length(layers._parse, shared(layers._parse, folder))
-    program_of = shared(regex_program, folder)
-    re._compiler.compile = by_length(
-        re._compiler.compile, lambda *arguments: _sre.compile(*program_of(*arguments))
-    )
 
 
 def fingerprint(value):

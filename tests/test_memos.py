@@ -1,7 +1,5 @@
 """The tests' memos must not hide a changed input."""
 
-import re
-
 import numpy as np
 
 from lrtl.files import code
@@ -12,14 +10,6 @@ def test_an_edited_source_file_is_parsed_again(tmp_path):
     for module in ("lrtl.first", "lrtl.other", "lrtl.first"):
         (tmp_path / "a.py").write_text(f"import {module}")
         assert code._read(tmp_path / "a.py")[1] == [module]
-
-
-def test_a_shared_pattern_equals_the_compiled_one(monkeypatch):
-    pattern = f"(?i)(x)?(?P<name>{'|'.join(f'clip{n}' for n in range(300))})$"
-    first, again = re._compiler.compile(pattern, 0), re._compiler.compile(pattern, 0)
-    monkeypatch.setattr(memos, "MIN_LENGTH", np.inf)
-    assert first == again == re._compiler.compile(pattern, 0)
-    assert again.match("CLIP12").groupdict() == {"name": "CLIP12"}
 
 
 def test_a_method_runs_once_for_each_input_and_setting():

@@ -101,14 +101,6 @@ def _sums(folder: Path) -> str:
     return "".join(_line(paths[name], name) for name in sorted(files))
 
 
-def copy_product(path: Path, copy: Path) -> None:
-    """Copy a folder that is as it was recorded; the copy has a record of its own."""
-    with whole_folder(copy) as folder:
-        shutil.copytree(checked(path), folder, dirs_exist_ok=True)
-        for name in (STAMP, RECORD):
-            (folder / name).unlink(missing_ok=True)
-
-
 def check_record(record: Path, names: str = "*") -> Iterator[tuple[Path, str | None]]:
     """Check the files of a record, `NAME.sha256` or `SHA256SUMS`, one after the other.
 

@@ -11,7 +11,6 @@ from lrtl.files.whole import (
     check_file,
     check_folder,
     checked,
-    copy_product,
     whole_file,
     whole_folder,
     write_sums,
@@ -85,26 +84,16 @@ def test_a_folder_without_a_record_of_its_own(tmp_path):
     assert sorted(os.listdir(tmp_path / "run")) == ["a", "a.sha256"]
 
 
-def test_a_copy_has_a_record_of_its_own(tmp_path):
-    """Without that of the product and without what Snakemake leaves in it; no damage is copied."""
-    with whole_folder(tmp_path / "masks") as folder:
+def test_a_record_lists_neither_itself_nor_the_stamp_of_snakemake(tmp_path):
+    with whole_folder(masks := tmp_path / "masks") as folder:
         (folder / "a").mkdir()
         for name in ("0.png", "a/1.png"):
             (folder / name).write_text(name)
-    (tmp_path / "masks" / STAMP).touch()
-    copy_product(tmp_path / "masks", tmp_path / "copy")
-    copy_product(tmp_path / "copy", tmp_path / "copy")
-    assert sha256sum(tmp_path / "copy" / SUMS) == 0
-    names = {p.relative_to(tmp_path / "copy").as_posix() for p in (tmp_path / "copy").rglob("*")}
-    assert names == {"0.png", "a", "a/1.png", SUMS}
-    recorded = [line.split("  ")[1] for line in (tmp_path / "copy" / SUMS).read_text().splitlines()]
+    (masks / STAMP).touch()
+    write_sums(masks)
+    assert sha256sum(masks / SUMS) == 0
+    recorded = [line.split("  ")[1] for line in (masks / SUMS).read_text().splitlines()]
     assert recorded == ["0.png", "a/1.png"]
-    write_sums(tmp_path / "masks")
-    assert (tmp_path / "masks" / SUMS).read_text() == (tmp_path / "copy" / SUMS).read_text()
-    (tmp_path / "masks/0.png").write_text("changed")
-    with pytest.raises(ValueError, match=r"masks/0\.png is damaged.*masks "):
-        copy_product(tmp_path / "masks", tmp_path / "copy")
-    assert (tmp_path / "copy/0.png").read_text() == "0.png"
 
 
 @pytest.mark.parametrize(
