@@ -96,8 +96,10 @@ def test_a_point_does_not_jump_to_a_lookalike_that_turns_into_its_pose(flows, tr
     truth = np.reshape(truth, (13, -1, 2))
     (tracks,), (visible,) = lrtl.track(frames, np.insert(truth[0], 0, 0, 1), no_cuts=True)
     errors = np.linalg.norm(tracks - truth, axis=2)
-    assert errors[visible].max() < 2 and errors.max() < 100
-    assert visible[: 6 if vanishes else None].all()
+    in_view = slice(6 if vanishes else None)
+    assert errors[in_view].max() < 2 and visible[in_view].all()
+    assert errors[visible].max() < 8 and errors.max() < 100  # the lookalike is 200 px away
+    assert not (vanishes and visible[7:].any())
 
 
 def test_it_takes_and_returns_the_tensors_of_cotracker(flows):
