@@ -12,14 +12,20 @@ from .markdown import table
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 AS_PAPER, LABEL_FREE = "J, paper's protocol", "J, label-free"
+TRAINED = {
+    "`lrtl`": "LRTL at `preset=laptop`",
+    "`flow_only`": "The same network, trained on flow alone",
+    "`lrtl_second_look`": "LRTL, applied again to a crop around the object",
+    "`lrtl_rescaled`": "LRTL with our rescaled losses",
+}
 # The README's table repeats these cells: (table, row, column) -> its own (row, column).
 HEADLINE = {
     ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
-    ("table4", "`lrtl`", AS_PAPER): ("LRTL at `preset=laptop`", AS_PAPER),
-    ("main", "`lrtl`", AS_PAPER): ("The same, trained on all frames", AS_PAPER),
-    ("main", "`lrtl`", LABEL_FREE): ("The same, trained on all frames", LABEL_FREE),
-    ("main", "`lrtl_second_look`", AS_PAPER): ("The same with our second look", AS_PAPER),
-    ("main", "`lrtl_rescaled`", LABEL_FREE): ("LRTL with our rescaled losses", LABEL_FREE),
+    **{
+        ("main", row, column): (label, column)
+        for row, label in TRAINED.items()
+        for column in (AS_PAPER, LABEL_FREE)
+    },
     ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
     ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
 }
