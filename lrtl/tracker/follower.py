@@ -1,4 +1,4 @@
-"""The sources of one point's place in the second pass, and what the point learns from them."""
+"""The sources of one point's place in the second pass, and its state between frames."""
 
 import math
 from collections.abc import Iterator
@@ -15,7 +15,8 @@ from lrtl.tracker.surroundings import Surroundings
 
 # Distances are in pixels of the first pass.
 MAX_STEP = 20.0  # of a lookalike between two frames
-NEAR_REACH, MAX_REACH = 8.0, 80.0  # of a far search; beside a near match, a smaller one is omitted
+MAX_REACH = 80.0  # of a far search
+NEAR_REACH = 8.0  # a far search with less reach is skipped if there is a near match
 MAX_BLOB_RADIUS = 12.0  # the first pass follows larger things, and a point's place on them
 MAX_REACH_PIXELS = 320  # of the video, which bounds the cost of a search
 

@@ -202,11 +202,11 @@ class Sweep:
             distances = np.linalg.norm(places - centres[:2], axis=0)[rows]
             near = MATCH_CERTAINTY - surprise(distances)
             near[distances > NEAR] = NO_EVIDENCE
-            far = FAR_CERTAINTY - self._otherness(rows, places[:, rows], index)
+            far = FAR_CERTAINTY - self._lookalike_doubt(rows, places[:, rows], index)
             certainties[rows] = np.maximum(near, far)
         return places, certainties
 
-    def _otherness(self, rows: np.ndarray, matches: np.ndarray, index: int) -> np.ndarray:
+    def _lookalike_doubt(self, rows: np.ndarray, matches: np.ndarray, index: int) -> np.ndarray:
         """Return the certainty (m,), from zero up, that the matches (2, m) of rows are lookalikes.
 
         A lookalike can be traced back to a key frame in which the point was visible elsewhere.

@@ -10,7 +10,7 @@ MIN_SLEAP_SCORE = 0.2  # SLEAP's default `peak_threshold`; its scores are not pr
 
 
 class Entry(NamedTuple):
-    """What a table says about one point, before any check."""
+    """The values of one point in a table, before any check."""
 
     row: Row
     x: str
