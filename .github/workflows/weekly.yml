@@ -20,7 +20,7 @@ jobs:
           - {name: newest allowed, python: "3.x", change: ""}
           - {name: oldest torch, python: "3.11", change: "torch==2.10.*"}
           # A pass shows that a cap in pyproject.toml can be raised.
-          - {name: beyond the caps, python: "3.x", change: "av snakemake transformers zarr"}
+          - {name: beyond the caps, python: "3.x", change: "av cyclopts huggingface-hub snakemake transformers zarr"}
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-python@v6
