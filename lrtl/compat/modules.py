@@ -79,6 +79,11 @@ RENAMED = {
     "losses.robust_flow": "retired.robust_flow",
     "motion.trackers.multi": "retired.multi_flow",
     "models.unet_dino": "retired.unet_dino",
+    "settings.paths": "workflow.paths",
+    "settings.tables": "workflow.tables",
+    "settings.params": "workflow.params",
+    "settings.learning": "workflow.learning",
+    "settings.imported": "workflow.imported",
 }
 
 

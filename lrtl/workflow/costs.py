@@ -22,10 +22,10 @@ import numpy as np
 
 from lrtl.machine.timings import Timing
 from lrtl.settings.excerpts import Excerpts
-from lrtl.settings.params import PerJob
 from lrtl.settings.stages import reach_from_end
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.lengths import count_frames
+from lrtl.workflow.params import PerJob
 
 METHOD_FLAGS = {
     "fetch": "name",

@@ -6,9 +6,9 @@ from snakemake.iocontainers import Wildcards
 
 from lrtl.evaluate.tables import write_tables
 from lrtl.settings.layers import ROOT, layered
-from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import merged_as_papers
-from lrtl.settings.tables import Tables
+from lrtl.workflow.paths import Paths
+from lrtl.workflow.tables import Tables
 from tests.evaluate.test_tables import CAT, DOG, write_scores
 
 RUNS = {"proposals": CAT, "flow_only": DOG, "lrtl": CAT}

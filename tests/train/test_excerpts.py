@@ -17,9 +17,9 @@ from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.excerpts import Excerpts, training_excerpts
-from lrtl.settings.paths import Paths
 from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
+from lrtl.workflow.paths import Paths
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
 from tests.workflow.test_laptop import save_random_dinov2
 

@@ -10,7 +10,7 @@ from lrtl.files.digests import digest_of
 from lrtl.files.images import write_mask
 from lrtl.files.whole import RECORD, write_sums
 from lrtl.settings.loading import load_config
-from lrtl.settings.paths import Paths
+from lrtl.workflow.paths import Paths
 from tests.datasets.test_folder import IDS, save
 from tests.dry_runs import dry_run
 

@@ -12,10 +12,10 @@ from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
 from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
-from lrtl.settings.paths import Paths
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import resolve
 from lrtl.workflow.costs import read_costs
+from lrtl.workflow.paths import Paths
 from tests.conftest import snakemake
 from tests.models.published import dinov2
 from tests.short_dataset import write_short_dataset

@@ -10,14 +10,14 @@ from lrtl.commands.jobs import own_paths
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import PATTERN as EXCERPTS
-from lrtl.settings.learning import LearningCurves
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
-from lrtl.settings.params import device_flag, each_of, folder_of, given, memory
-from lrtl.settings.paths import Paths
-from lrtl.settings.tables import TIMED, Tables
 from lrtl.workflow import adapter, local_jobs
 from lrtl.workflow.costs import time_limit
+from lrtl.workflow.learning import LearningCurves
 from lrtl.workflow.notices import print_new_tables, warn_of_collapses
+from lrtl.workflow.params import device_flag, each_of, folder_of, given, memory
+from lrtl.workflow.paths import Paths
+from lrtl.workflow.tables import TIMED, Tables
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()

@@ -14,9 +14,9 @@ from lrtl.settings.methods import (
     network_entry,
 )
 from lrtl.settings.origin import origin
-from lrtl.settings.params import PerJob, each_of, folder_of
-from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
+from lrtl.workflow.params import PerJob, each_of, folder_of
+from lrtl.workflow.paths import Paths
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 

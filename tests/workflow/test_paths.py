@@ -2,9 +2,12 @@
 
 from pathlib import Path
 
+import pytest
+
 from lrtl.datasets import davis
-from lrtl.settings.paths import Paths
-from lrtl.settings.tables import Tables
+from lrtl.workflow.paths import Paths
+from lrtl.workflow.tables import Tables
+from tests.small import read_config
 
 FRAMES = "results/datasets/{dataset}/{sequence}"
 MASKS = "results/masks/{dataset}/{targets}/seed{seed}/{sequence}"
@@ -14,6 +17,11 @@ class Job(dict):
     """Wildcards, as Snakemake hands them over: names that are attributes, too."""
 
     __getattr__ = dict.__getitem__
+
+
+@pytest.fixture
+def config():
+    return read_config()
 
 
 def test_what_is_scored_is_not_trained_on_where_it_is_to_be_unseen(config):

@@ -6,8 +6,8 @@ from lrtl.files.runs import SNAPSHOTS, WEIGHTS
 from lrtl.settings.flags import to_flags
 from lrtl.settings.methods import AFFINITIES, DINOV2_AFFINITIES, PAPER_AFFINITIES, network_entry
 from lrtl.settings.resolve import AS_PAPER, at_preset, components_of, run_of, run_seeds
-from lrtl.settings.tables import Tables
 from lrtl.settings.types import TargetError
+from lrtl.workflow.tables import Tables
 
 CUT_FEATURES = (*PAPER_AFFINITIES, "colour")
 

@@ -29,7 +29,6 @@ from lrtl.settings.methods import (
     Network,
     network_entry,
 )
-from lrtl.settings.params import PerJob, given
 from lrtl.settings.planned import check_run
 from lrtl.settings.pretrained import fine_tunes, is_allowed
 from lrtl.settings.resolve import (
@@ -56,6 +55,7 @@ from lrtl.settings.stages import (
     NetworkConfig,
     SamplesConfig,
 )
+from lrtl.workflow.params import PerJob, given
 
 
 def features_for(size: list[int]) -> str:

@@ -11,8 +11,8 @@ from lrtl.datasets.own_motion import flow_folder, motion_folders, track_files
 from lrtl.files.limits import MAX_FLOW_BYTES, MAX_MEMBER_BYTES, TooLarge, check_bytes
 from lrtl.settings.flags import flag
 from lrtl.settings.methods import IMPORTED
-from lrtl.settings.paths import Paths
 from lrtl.settings.resolve import METHODS, stores_of
+from lrtl.workflow.paths import Paths
 
 logger = logging.getLogger(__name__)
 
