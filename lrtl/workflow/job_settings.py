@@ -1,0 +1,135 @@
+"""Look up a job's sequences, settings and methods in the config.
+
+A job is given by its wildcards: `dataset`, `sequence`, `experiment`, `seed`, and `flow` or
+`tracks`, the name of a store.
+"""
+
+from typing import Any
+
+from lrtl.datasets.clips import EXCERPT_MARK
+from lrtl.datasets.folder_rules import LayoutError
+from lrtl.datasets.registry import datasets_of, folders_of
+from lrtl.settings.methods import MERGING, NETWORKS, Method, Network, network_entry
+from lrtl.settings.planned import check_run
+from lrtl.settings.resolve import METHODS, resolve, resolve_store, run_of, sequence_names
+from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
+
+
+def features_for(size: list[int]) -> str:
+    """Name the features with a patch per 16 px of flow. At `laptop`, training reads them too."""
+    return "dinov2-{}x{}".format(*(PATCH * -(-side // (2 * CELL)) for side in size))
+
+
+class JobSettings:
+    """The sequences, settings and methods of the jobs that a config asks for."""
+
+    def __init__(self, config: dict) -> None:
+        self.config, self.datasets = config, datasets_of(config)
+        self.checked: set[tuple[str, str]] = set()  # data sets and experiments
+
+    def sequences(self, dataset: str, scored: bool = False) -> list[str]:
+        """The sequences of a data set, or those with ground truth, that the config leaves."""
+        if dataset in folders_of(self.config):
+            self.datasets[dataset].check(whole=self.config["sequences"] is None)
+        shots = [name for name in self.config["clips"] if EXCERPT_MARK not in name]
+        available = shots if dataset == "clips" else self.datasets[dataset].SEQUENCES
+        names = sequence_names(self.config, tuple(available))
+        if scored:
+            names = [name for name in names if name in self.datasets[dataset].SCORED]
+            if not names and dataset in folders_of(self.config):
+                expected = self.datasets[dataset].annotations
+                raise LayoutError(f"scores of {dataset} need ground truth in {expected}/SEQUENCE/")
+            if not names:
+                scored_on = ", ".join(self.datasets[dataset].SCORED)
+                remedy = f"add one of {scored_on} to config.sequences"
+                raise ValueError(f"none of the chosen sequences of {dataset} is scored; {remedy}")
+        return names
+
+    def is_folder(self, job: Any) -> bool:
+        """Whether a job's dataset is a user's folder."""
+        return job.dataset in folders_of(self.config)
+
+    def has_scores(self, job: Any) -> bool:
+        """Whether a job's table has scores. Only that of a folder may do without."""
+        annotated = {*self.datasets[job.dataset].SCORED} & {*self.sequences(job.dataset)}
+        return bool(annotated) or not self.is_folder(job)
+
+    def settings(self, job: Any) -> dict[str, dict]:
+        """The settings of a job: of its data set, its experiment and the store it makes."""
+        experiment = job.get("experiment")
+        if experiment and (job.dataset, experiment) not in self.checked:
+            check_run(self.config, job.dataset, experiment)
+            self.checked.add((job.dataset, experiment))
+        for kind in ("flow", "tracks"):
+            if name := job.get(kind):
+                return resolve_store(self.config, job.dataset, kind, name)
+        return resolve(self.config, job.dataset, experiment)
+
+    def learnt(self, wildcards: Any) -> dict[str, list[str]]:
+        """The sequences that a job's experiment is trained on, by data set."""
+        experiment, learnt = wildcards.experiment, {}
+        stated = self.config["experiments"][experiment]
+        for name in (wildcards.dataset, *stated.get("joint_with", [])):
+            excerpts = [one for one in self.config["clips"] if EXCERPT_MARK in one]
+            learnt[name] = excerpts if name == "clips" and excerpts else self.sequences(name)
+            if stated.get("unseen"):
+                learnt[name] = [n for n in learnt[name] if n not in self.datasets[name].SCORED]
+                if not learnt[name]:
+                    raise ValueError(
+                        f"{experiment} needs a sequence of {name} that is not scored; add one"
+                    )
+        return learnt
+
+    def reads_tracks(self, wildcards: Any) -> bool:
+        """Whether a training has losses of tracks."""
+        return LossConfig(**self.settings(wildcards)["losses"]).reads_tracks
+
+    def features_name(self, wildcards: Any, learnt: bool, is_compared: bool) -> str | None:
+        """Name the store of features that a job's network reads, or else that the job compares."""
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        network = resolve(self.config, *run)["network"]
+        if "features" not in network_entry(network["network"]).reads:
+            return features_for(self.settings(wildcards)["flow"]["size"]) if is_compared else None
+        trained = NetworkConfig(**network)
+        size = (trained if learnt else trained.at_inference).frame_size
+        name = "dinov2-{}x{}".format(*size)
+        is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
+        if size != trained.frame_size and is_large and trained.encoded_fraction < 1:
+            name += f"-{trained.encoded_fraction:g}"
+        return name
+
+    def adapting(self, yes: bool) -> str:
+        """Regex of the experiments that go on from a run on synthetic videos, or of all others."""
+        experiments = self.config["experiments"]
+        begun = [name for name, stated in experiments.items() if stated.get("start")]
+        used = {name: resolve(self.config, "davis", name)["network"]["network"] for name in begun}
+        return "|".join(n for n in experiments if network_entry(used.get(n)).is_pretrained == yes)
+
+    def architecture(self, wildcards: Any) -> str:
+        """The network that a job uses: that of its run, which may be of another data set."""
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        return resolve(self.config, *run)["network"]["network"]
+
+    def tells_apart(self, wildcards: Any) -> bool:
+        """Whether a job's components are objects, or a cue for separating objects."""
+        entry = network_entry(self.architecture(wildcards))
+        return entry.per_object or entry.hints_objects
+
+    def method(self, section: str, wildcards: Any) -> Method | Network:
+        """What does a job's work: its estimator, tracker or network, or a part of its merging."""
+        if section == "network":
+            return NETWORKS[self.architecture(wildcards)]
+        if section in MERGING:
+            return MERGING[section][self.settings(wildcards)["merge"].get(section, "none")]
+        name, methods = METHODS[section]
+        return methods[self.settings(wildcards)[section][name]]
+
+    def merges_by_network(self, wildcards: Any) -> bool:
+        """Whether any part of a job's merging runs a published network."""
+        return any(self.method(part, wildcards).weights for part in MERGING)
+
+    def merging_time(self, wildcards: Any) -> str:
+        """Resource: for merging, of which features and CRFs take seconds a frame."""
+        outlines = self.settings(wildcards)["merge"]["outlines"]
+        slow = outlines not in ("components", "appearance")
+        return "3h" if slow or self.merges_by_network(wildcards) else "20m"
