@@ -75,7 +75,26 @@ def test_the_pages_show_every_figure():
 def test_the_readme_has_only_generated_scores():
     figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
     scores = re.findall(r"\b\d\d\.\d\b", (ROOT / "README.md").read_text())
-    assert scores == [figure["value"] for figure in figures]
+    assert scores == [figure["value"] for figure in figures if figure["column"] != results.COST]
+
+
+def test_each_row_of_the_readme_has_its_current_cost():
+    figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
+    with_cost = {figure["row"] for figure in figures if figure["column"] == results.COST}
+    assert with_cost == {figure["row"] for figure in figures}
+    readme = (ROOT / "README.md").read_text()
+    assert results.fill(readme, figures) == readme
+
+
+def test_the_readme_compares_the_same_seeds():
+    seeds = {
+        figure["seeds"]
+        for figure in results.read_figures(ROOT / "docs/results.csv")
+        if figure["table"] == "main"
+        and figure["row"] in results.TRAINED
+        and figure["column"] in (results.AS_PAPER, results.LABEL_FREE)
+    }
+    assert len(seeds) == 1
 
 
 def test_a_changed_figure_replaces_the_old_one(tmp_path):

@@ -11,7 +11,7 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
-AS_PAPER, LABEL_FREE = "J, paper's protocol", "J, label-free"
+AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
 TRAINED = {
     "`lrtl`": "LRTL at `preset=laptop`",
     "`flow_only`": "The same network, trained on flow alone",
@@ -28,6 +28,13 @@ HEADLINE = {
     },
     ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
     ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
+}
+REPORTED_COST = "3 GPU hours for training alone"  # on an A6000; LRTL's footnote 6
+TIMED_FRAMES = 507
+# The README's row -> the row of the table `cost` that has its time for those frames.
+TIMED = {
+    "`lrtl segment`": f"`lrtl segment`, seven clips with {TIMED_FRAMES} frames",
+    "`lrtl segment --refine`": "The same with `--refine`",
 }
 
 
@@ -54,9 +61,17 @@ def headline(figures: list[Figure]) -> list[Figure]:
     """Copy the figures of the README's table from the tables that explain them."""
     means = (figure | {"value": figure["value"].partition(" (")[0]} for figure in figures)
     cells = {(figure["table"], figure["row"], figure["column"]): figure for figure in means}
+    values = {place: cells[cell]["value"] for cell, place in HEADLINE.items()}
+    values["LRTL, as reported", COST] = REPORTED_COST
+    for row, label in TRAINED.items():
+        minutes = cells["laptop_cost", f"{row} alone", "CPU minutes"]["value"]
+        values[label, COST] = f"{minutes} CPU minutes"
+    for label, row in TIMED.items():
+        seconds = float(cells["cost", row, "CPU seconds"]["value"]) / TIMED_FRAMES
+        values[label, COST] = f"{seconds:.2f} CPU seconds a frame"
     return [
-        cells[cell] | {"table": "headline", "row": row, "column": column}
-        for cell, (row, column) in HEADLINE.items()
+        {"table": "headline", "row": row, "column": column, "value": value}
+        for (row, column), value in values.items()
     ]
 
 
