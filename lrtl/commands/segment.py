@@ -106,7 +106,7 @@ def segment_clips(
     first, end = parse_frames(frames, timing)
     quality, overrides = choose_quality(quality, components, size, refine, drop_parallax, each)
     config, unread = read_user_config(Path.cwd())
-    mirror, cores = find_mirror(mirror or config.get("mirror")), threads or usable_cores()
+    mirror, cores = find_mirror(mirror), threads or usable_cores()
     ignored = Ignored.read(Path(ignore)) if ignore else None
     keep = not keep_nothing
     options = Options(

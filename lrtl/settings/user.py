@@ -4,7 +4,7 @@ import logging
 import os
 import re
 from contextlib import suppress
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
@@ -30,11 +30,49 @@ def shipped_config() -> Config:
     return layered(ROOT)
 
 
+class _ConfigFile:
+    """A folder's config file. It may be missing or invalid, or belong to another program."""
+
+    def __init__(self, folder: Path) -> None:
+        self.path, self.data = folder / CONFIG, b""
+        with suppress(OSError):
+            self.data = self.path.read_bytes()
+
+    @cached_property
+    def stated(self) -> Config:
+        """The unchecked content, which is empty for a template. Bad syntax raises a ValueError."""
+        return read_yaml(self.path) if self.data and not is_template(self.path) else {}
+
+    def has(self, key: str) -> bool:
+        """Tell whether the file states a key. It is parsed only if its text has that word."""
+        return key in decode_text(self.data) and key in self.stated
+
+    def is_for_lrtl(self) -> bool:
+        """Tell whether the file lies in a project of lrtl, or has mostly lrtl's settings."""
+        try:
+            snakefile = self.path.with_name("Snakefile")
+            if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
+                return True
+            stated = self.stated
+        except ValueError:
+            stated = _keys_in(self.data)
+        except OSError:
+            return False
+        shipped = shipped_config()
+        known = [
+            isinstance(shipped.get(name), dict) and key in shipped[name]
+            for name, section in stated.items()
+            for key in (section if isinstance(section, dict) else ())
+        ]
+        return KEY in stated or (stated.keys() <= KNOWN_KEYS and sum(known) > len(known) / 2)
+
+
 def find_mirror(given: str | None = None) -> str | None:
     """Find the mirror: the given one, that of the current folder's config, or the environment's."""
     stated: Config = {}
     with suppress(ValueError):  # the file may belong to another program
-        stated = {} if given else _read_if_it_has(Path.cwd() / CONFIG, "mirror")
+        if not given and (file := _ConfigFile(Path.cwd())).has("mirror"):
+            stated = file.stated
     if isinstance(stated.get("mirror"), str) and stated.keys() <= KNOWN_KEYS:
         mirror = os.path.expanduser(stated["mirror"])
         if "://" in mirror or Path(mirror).is_dir():
@@ -49,12 +87,13 @@ def read_refusal(folder: Path) -> dict[str, bool]:
     Raises:
         ValueError: the file has the key, but not with a truth value.
     """
-    stated = _read_if_it_has(folder / CONFIG, KEY)
+    if not (file := _ConfigFile(folder)).has(KEY):
+        return {}
     try:
-        return {} if is_allowed(stated) else {KEY: False}
+        return {} if is_allowed(file.stated) else {KEY: False}
     except ValueError:
         raise ValueError(
-            f"{folder / CONFIG}: {KEY} is {stated[KEY]!r}; write true or false"
+            f"{file.path}: {KEY} is {file.stated[KEY]!r}; write true or false"
         ) from None
 
 
@@ -70,13 +109,6 @@ def bundled_run(folder: Path) -> Path:
             "or remove that line to use the bundled one"
         )
     return PHOTO_NETWORK
-
-
-def _read_if_it_has(path: Path, key: str) -> Config:
-    has_key = False
-    with suppress(ValueError, OSError):
-        has_key = key in decode_text(path.read_bytes()) and not is_template(path)
-    return read_yaml(path) if has_key else {}
 
 
 def read_user_config(folder: Path) -> tuple[Config, str | None]:
@@ -96,41 +128,25 @@ def read_user_config(folder: Path) -> tuple[Config, str | None]:
     if is_template(path):  # the current folder may hold anybody's files
         logger.warning(f"Ignoring {path}, because reading a template would run its code")
         return {}, f"{path} is a template"
+    file = _ConfigFile(folder)
     try:
         config = load_config(folder)
     except (ValueError, OSError) as error:
-        if _is_for_lrtl(path):
+        if file.is_for_lrtl():
             raise
         logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
         return {}, str(error)
     logger.info(f"Read settings from {path}")
     for name, dataset in folders_of(config).items():  # training runs in another folder
         config["datasets"][name]["folder"] = str((folder / dataset).absolute())
-    return overlay(_changes(config, load_config()), _within(read_yaml(path), FINE_TUNING)), None
-
-
-def _is_for_lrtl(path: Path) -> bool:
-    """Tell whether a config file lies in a project of lrtl, or has mostly lrtl's settings."""
-    try:
-        snakefile = path.with_name("Snakefile")
-        if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
-            return True
-        stated = read_yaml(path)
-    except ValueError:
-        stated = _keys_in(path.read_bytes())
-    except OSError:
-        return False
-    shipped = shipped_config()
-    known = [
-        isinstance(shipped.get(name), dict) and key in shipped[name]
-        for name, section in stated.items()
-        for key in (section if isinstance(section, dict) else ())
-    ]
-    return KEY in stated or (stated.keys() <= KNOWN_KEYS and sum(known) > len(known) / 2)
+    return overlay(_changes(config, load_config()), _within(file.stated, FINE_TUNING)), None
 
 
 def _keys_in(data: bytes) -> dict[str, Config]:
-    """Find the sections of a config file with a syntax error, and the keys at their first level."""
+    """Find the sections of a config file with a syntax error, and the keys at their first level.
+
+    PyYAML's scanner cannot do this, because it stops at a tab or a missing colon.
+    """
     text = re.sub(r"[^\n!-~]", " ", data.replace(b"\0", b"").decode("utf-8-sig", "replace"))
     lines = re.findall(r"^( *)(\w+) *(?:[:=](.*)|$)", text, re.MULTILINE)
     sections, keys, depth = {}, {}, None
