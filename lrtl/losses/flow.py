@@ -11,7 +11,6 @@ from lrtl.losses.blocks import blocks
 from lrtl.losses.shapes import check_shapes
 
 MODELS = {"constant": 1, "affine": 3, "quadratic": 6}  # leading polynomials of the basis
-CONVENTIONS = ("released", "paper", "gwm_paper")
 MAX_GAIN = 10.0  # of `equalise_flow`
 RIDGE = 1e-9  # of normal equations: an empty segment has a model too
 

@@ -8,7 +8,7 @@ from pydantic import TypeAdapter, ValidationError
 
 from lrtl.exact.clustering import METHODS as CLUSTERINGS
 from lrtl.exact.segmentation import SEGMENTERS
-from lrtl.losses.flow import CONVENTIONS, MODELS
+from lrtl.losses.flow import MODELS
 from lrtl.masks.merge import DECISIONS, GROUPINGS
 from lrtl.models.maskformer import UPSAMPLING
 from lrtl.motion.grids import AUXILIARY
@@ -17,6 +17,7 @@ from lrtl.settings.config import Config
 from lrtl.settings.stages import SECTIONS, MergeConfig, NetworkConfig
 from lrtl.settings.types import explain
 from tests.conftest import merge_config
+from tests.losses.test_flow import CONVENTIONS
 from tests.small import LOSSES, SAMPLES, TRAINING
 
 
