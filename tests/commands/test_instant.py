@@ -216,7 +216,9 @@ def test_the_default_imports_no_training_code(frames, tmp_path):
         parse(sys.argv[1:5])
         assert "torch" not in sys.modules, "--help waits for torch"
         assert main() == 0
-        slow = {"lrtl.train", "snakemake", "pandas", "matplotlib", "sklearn"} & {*sys.modules}
+        assert "lrtl.inference.streaming" in sys.modules
+        slow = {"lrtl.train", "snakemake", "zarr", "pandas", "matplotlib", "sklearn"}
+        slow &= {*sys.modules}
         assert not slow, slow
     """
     run = subprocess.run(

@@ -1,8 +1,6 @@
 """The streaming driver: its windows, the settings it refuses, and agreement with the workflow."""
 
 import gc
-import subprocess
-import sys
 import weakref
 from concurrent.futures import wait
 from dataclasses import replace
@@ -14,7 +12,6 @@ import torch
 
 from lrtl.commands.components import write_components
 from lrtl.evaluate.metrics import jaccard
-from lrtl.figures.videos import write_video
 from lrtl.inference import streaming
 from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.inference.streaming import LOOKAHEAD, StreamingSegmenter, window_end
@@ -214,17 +211,6 @@ def test_folding_batch_norms_leaves_the_proposer_s_output():
     (folded, _), (plain, _) = load_bundled_proposer(), load_run(BUNDLED_RUN / WEIGHTS)
     assert not any(isinstance(module, torch.nn.BatchNorm2d) for module in folded.modules())
     torch.testing.assert_close(folded(inputs), plain(inputs), atol=1e-4, rtol=1e-4)
-
-
-@pytest.mark.long
-def test_the_default_command_imports_neither_training_code_nor_snakemake(frames, tmp_path):
-    write_video(iter(frames[:3]), tmp_path / "clip.mp4", 25)
-    program = "import sys; from lrtl.__main__ import main; assert not main(); print(*sys.modules)"
-    command = [sys.executable, "-c", program, "segment", "clip.mp4", "-o", "out"]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
-    modules = set(done.stdout.split())
-    assert "lrtl.inference.streaming" in modules
-    assert not modules & {"lrtl.train", "snakemake", "zarr"}
 
 
 @pytest.mark.parametrize(

@@ -64,20 +64,6 @@ def kill():
     raise KeyboardInterrupt
 
 
-@pytest.mark.long
-def test_a_killed_run_resumes_to_the_same_bytes(motions, undisturbed, tmp_path, monkeypatch):
-    calls, out = count_steps(monkeypatch, kill), tmp_path / "seed0"
-    with pytest.raises(KeyboardInterrupt):
-        train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
-    assert not out.exists()
-    assert (tmp_path / "seed0.checkpoint").exists()
-    train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
-    assert len(calls) == 8 + 12 - 5  # from the checkpoint after five steps
-    for name in PRODUCTS:
-        assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
-    assert not (tmp_path / "seed0.checkpoint").exists()
-
-
 def test_what_is_loaded_learns_as_what_is_new(tmp_path):
     """A published backbone comes in evaluation mode, in which dropout does nothing."""
     model, seen = nn.Sequential(nn.Linear(4, 400), nn.Dropout(0.5)).eval(), []
@@ -137,13 +123,15 @@ def test_sigterm_to_every_process_of_a_job(motions, comet, tmp_path):
 
 
 @pytest.mark.long
-def test_batches_read_ahead_give_the_same_bytes(motions, undisturbed, tmp_path, monkeypatch):
+def test_a_killed_run_resumes_to_the_same_bytes(motions, undisturbed, tmp_path, monkeypatch):
     """Two worker processes, killed and resumed with one, against none."""
     calls, out = count_steps(monkeypatch, kill), tmp_path / "seed0"
     with pytest.raises(KeyboardInterrupt):
         train(motions, SAMPLES, NETWORK, LOSSES, replace(TRAINING, workers=2), 0, out)
+    assert not out.exists() and (tmp_path / "seed0.checkpoint").exists()
     train(motions, SAMPLES, NETWORK, LOSSES, replace(TRAINING, workers=1), 0, out)
-    assert len(calls) == 8 + 12 - 5
+    assert len(calls) == 8 + 12 - 5  # from the checkpoint after five steps
+    assert not (tmp_path / "seed0.checkpoint").exists()
     for name in PRODUCTS:
         assert (out / name).read_bytes() == (undisturbed / name).read_bytes(), name
 
