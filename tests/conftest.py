@@ -189,11 +189,15 @@ def mirror() -> Path:
 
 
 def fetch_or_skip(path: Path) -> Path:
-    """Fetch pretrained weights, which then are also in the cache that commands read."""
+    """Fetch pretrained weights, which then are also in the cache that commands read.
+
+    A failed download skips the test. With LRTL_REQUIRE_WEIGHTS=1, as in CI, the test fails.
+    """
     try:
         fetch(path.name, path, os.environ.get("LRTL_MIRROR"))
     except (OSError, ValueError) as error:
-        pytest.skip(f"{path.name} is not in LRTL_MIRROR, and cannot be downloaded: {error}")
+        stop = pytest.fail if os.environ.get("LRTL_REQUIRE_WEIGHTS") == "1" else pytest.skip
+        stop(f"{path.name} is not in LRTL_MIRROR, and cannot be downloaded: {error}")
     return path
 
 

@@ -3,6 +3,8 @@
 Without CoTracker's code, chained flow takes the tracker's place, and the table has fewer rows.
 """
 
+import subprocess
+
 import pandas as pd
 import pytest
 import torch
@@ -14,7 +16,8 @@ from lrtl.machine.packages import TRACKER_CODE
 from lrtl.models.dino import DinoKeys
 from lrtl.motion.estimators.raft import Raft
 from lrtl.motion.store import TrackStore
-from tests.conftest import ROOT, snakemake
+from lrtl.workflow.records import read_record
+from tests.conftest import ROOT, command_line, environment, snakemake
 from tests.datasets.images import encoded, write_archive
 from tests.parity.inputs import random_state
 
@@ -75,17 +78,30 @@ def lay_out_miniature(folder, comet):
     (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
 
 
+def assert_the_curve_scores_the_run(folder, row):
+    """The only snapshot is the last one, so the curve repeats the paper's merging of the run.
+
+    These masks are so uniform that rounding decides their cut. So the settings and weights of the
+    two cuts are compared here, and their results in evaluate/test_learning.py.
+    """
+    path = folder / "results/learning/davis/lrtl/seed0.csv"
+    (curve,) = pd.read_csv(path).itertuples()
+    assert row["J_as_paper_gt_checkpoint"] == pytest.approx(curve.J_as_paper, abs=0.01)
+    assert row["J_oracle_released"] == pytest.approx(curve.J_oracle, abs=0.5)
+    masks = folder / "results/masks/davis/lrtl_as_paper/seed0/dog"
+    scored, merged = read_record(path), read_record(masks)
+    for key in ("affinity", "affinity_floor"):
+        assert scored.settings[key] == merged.settings[key]
+    assert scored.inputs["--affinity_weights 0"] == merged.inputs["--affinity_weights 0"]
+
+
 def assert_whole_table(folder):
     table = pd.read_csv(folder / TABLE).query("source == 'measured'")
     assert table["experiment"].tolist() == ROWS and table["J"].between(0, 100).all()
     scores = table.set_index("experiment")["J"]
     averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
     assert scores["proposals"] > 90 and scores[averaged] > 50, scores
-    # The only snapshot is the last one. Its masks are so uniform that rounding decides their cut.
-    trained = table.set_index("experiment").loc["lrtl"]
-    (curve,) = pd.read_csv(folder / "results/learning/davis/lrtl/seed0.csv").itertuples()
-    assert trained["J_as_paper_gt_checkpoint"] == pytest.approx(curve.J_as_paper, abs=0.01)
-    assert trained["J_oracle_released"] == pytest.approx(curve.J_oracle, abs=0.5)
+    assert_the_curve_scores_the_run(folder, table.set_index("experiment").loc["lrtl"])
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
     tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
@@ -103,7 +119,10 @@ def test_the_default_preset_reaches_its_table(checkout, comet):
     assert_whole_table(checkout)
     assert not HAS_COTRACKER or said.index(f"{TRACKER}.zarr") < said.index("raft_large.zarr")
     assert ("preflight check" in said) != torch.cuda.is_available()
-    again = snakemake(checkout, "-n", TABLE, config=["preset=paper", "split=2"])
+    # Forks share their imports and their hash seed. No record may depend on either.
+    fresh = environment() | {"LRTL_TEST_SERVER": "", "PYTHONHASHSEED": "random"}
+    command = command_line("-n", TABLE, config=["preset=paper", "split=2"])
+    again = subprocess.run(command, cwd=checkout, env=fresh, capture_output=True, text=True)
     assert "Nothing to be done" in again.stdout + again.stderr
 
 

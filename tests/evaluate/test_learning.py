@@ -17,6 +17,7 @@ from lrtl.files.tables import read_csv
 from lrtl.inference.components import soft_masks
 from lrtl.inference.sequences import write_foreground
 from lrtl.inference.snapshots import SnapshotModels
+from lrtl.models.feature_store import write_features
 from lrtl.settings.methods import NETWORKS
 from lrtl.train import snapshots
 from lrtl.train.runs import network_settings, save_run, save_weights, settings_text
@@ -46,14 +47,28 @@ def curve_of(weights, video, folder, **options):
     return read_csv(folder / "curve.csv").set_index("step")
 
 
+@pytest.fixture(scope="module")
+def shorter(motions, tmp_path_factory):
+    return trained(motions, tmp_path_factory.mktemp("shorter") / "seed0", 9)
+
+
 @pytest.mark.long
-def test_a_snapshot_scores_as_a_run_that_ended_there(run, motions, short, tmp_path):
-    curve, shorter = curve_of(run / WEIGHTS, short, tmp_path), tmp_path / "shorter"
+@pytest.mark.parametrize("affinity", ["colour", "dino_vits8", "dinov2"])
+def test_a_snapshot_scores_as_a_run_that_ended_there(
+    run, shorter, short, affinity, tmp_path, request
+):
+    cut, store = CUT | {"affinity": affinity}, None
+    if affinity == "dino_vits8":
+        cut["affinity_weights"] = request.getfixturevalue("tiny_dino")
+    if affinity == "dinov2":
+        store = tmp_path / "features.zarr"
+        write_features(short.folder, store, request.getfixturevalue("tiny_dinov2"), (112, 196))
+    curve = curve_of(run / WEIGHTS, short, tmp_path, **cut, features=store and [store])
     assert curve.index.tolist() == [3, 6, 9, 12]
     components, flow, masks = (tmp_path / name for name in ("c.zarr", "f.zarr", "masks"))
-    write_components(trained(motions, shorter, 9) / WEIGHTS, short.folder, components)
+    write_components(shorter / WEIGHTS, short.folder, components)
     write_exact_flow("comet", flow, 6)
-    config = merge_config(**CUT, grouping="normalised_cut", decision="frame")
+    config = merge_config(**cut, features=store, grouping="normalised_cut", decision="frame")
     write_foreground(components, short.folder, flow, masks, config)
     rows = score([short.folder], [masks], [components]).query("released")
     expected = 100 * rows[["J_gt_choice", "J_soft_union"]].mean().to_numpy()
