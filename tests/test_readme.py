@@ -97,6 +97,21 @@ def test_the_readme_compares_the_same_seeds():
     assert len(seeds) == 1
 
 
+def test_a_measured_figure_has_a_command_or_says_that_it_has_none():
+    method = re.compile(r"`(?:(?:time )?snakemake |lrtl |python -m |make |cpu_seconds|difference_)")
+    for figure in results.read_figures(ROOT / "docs/results.csv"):
+        command = figure["command"]
+        if not re.match(rf"{results.NO_COMMAND}|(LRTL|GWM|AR)'s Table", command):
+            assert method.search(command) and "outside the repository" not in command, figure
+
+
+def test_a_figure_without_a_command_gets_a_footnote(tmp_path):
+    path = tmp_path / "results.csv"
+    path.write_text(HEADER + "t,a,J,2,0,CPU,abc,run\nt,b,J,3,0,CPU,abc,No command: a script\n")
+    page = results.fill("<!-- figures: t -->\n<!-- end -->", results.read_figures(path))
+    assert f"| a | 2 |\n| b | 3† |\n\n{results.FOOTNOTE}" in page
+
+
 def test_a_changed_figure_replaces_the_old_one(tmp_path):
     path = tmp_path / "results.csv"
     path.write_text(HEADER + "t,a,J,2.5,0,CPU,abc,run\nother,b,J,9,0,CPU,abc,run\n")

@@ -11,6 +11,8 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
+FOOTNOTE = "† No command of this project repeats this figure."
 AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
 TRAINED = {
     "`lrtl`": "LRTL at `preset=laptop`",
@@ -99,6 +101,9 @@ def _distinct(figures: list[Figure], key: str) -> list[str]:
 def _values(figures: list[Figure]) -> str:
     """Lay figures out by row and column, in the order of the file."""
     cells = {(figure["row"], figure["column"]): figure["value"] for figure in figures}
+    unrepeatable = [one for one in figures if one.get("command", "").startswith(NO_COMMAND)]
+    for figure in unrepeatable:
+        cells[figure["row"], figure["column"]] += "†"
     columns = _distinct(figures, "column")
     rows = ([r, *(cells.get((r, c), "") for c in columns)] for r in _distinct(figures, "row"))
-    return table(["", *columns], rows)
+    return table(["", *columns], rows) + (f"\n\n{FOOTNOTE}" if unrepeatable else "")

@@ -20,6 +20,7 @@ from lrtl.synthetic.videos.scene import draw_video
 SAMPLES = 16  # of a step
 POOL = 1500  # frames that a step chooses from
 CROP = 64  # side of a sample's input
+# Some input masks are perfect, so that the network learns to keep a good mask.
 PERFECT, GREY = 0.12, 0.15  # probabilities that a frame's mask has no errors, and it has no hues
 MIN_AREA, EMPTY = 0.006, 0.2  # a frame with less foreground is kept with this probability
 COLOUR_SAMPLES = 9000  # pixels that a frame's colour model is fitted to
