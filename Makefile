@@ -36,9 +36,11 @@ PYTEST = pytest --dist loadfile --no-loadscope-reorder --max-worker-restart 0
 test: .venv/installed  ## unit tests, which download nothing; tests/tiers.py assigns the tiers
 	$(PYTEST) --numprocesses 2 -m "not long"
 
-# TIER=integration, TIER=faults or TIER=slurm selects a part. The Slurm tests mostly wait.
+# TIER=integration, TIER=faults or TIER=slurm selects a part, and so does TESTS with files or tests.
+# The Slurm tests mostly wait.
 test-long: .venv/installed  ## all other tests: the workflow, training, real data, injected faults, Slurm
-	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long)
+	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long) \
+		$(if $(filter command line,$(origin TESTS)),$(TESTS))
 
 lint: .venv/installed  ## style of Python and Snakemake files, types, imports
 	ruff check .

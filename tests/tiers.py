@@ -1,18 +1,83 @@
-"""Sort the tests into tiers, as markers. CONTRIBUTING.md says which command runs which tier.
+"""Sort the tests into tiers and groups. CONTRIBUTING.md says which command runs which.
 
 A test is `long` if it has that marker. Every long test is also in exactly one of the tiers
-`integration`, `faults` and `slurm`.
+`integration`, `faults` and `slurm`, which are markers, and in at least one of the `GROUPS`.
 """
 
 import ipaddress
 import socket
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 TESTS = Path(__file__).parent
 SLOW_FIXTURES = {"browser", "checkout", "demo_run", "dinov2_weights", "mirror"}
 TIER_OF_FILE = {"faults/test_faults.py": "faults", "test_slurm.py": "slurm"}
+
+
+class Group(NamedTuple):
+    """Long tests, and the paths whose change selects them."""
+
+    sources: tuple[str, ...]  # files and folders of the checkout
+    tests: tuple[str, ...]  # files, folders and single tests, under tests/
+
+
+def _group(sources: str, tests: str) -> Group:
+    return Group(tuple(sources.split()), tuple(tests.split()))
+
+
+# The core always runs. A path that no group lists selects all groups, so shared fixtures,
+# dependencies and default settings are absent on purpose.
+GROUPS = {
+    "core": _group(
+        sources="""docs/ mkdocs.yml README.md CHANGELOG.md CONTRIBUTING.md CITATION.cff
+            tests/durations.txt tests/parity/README.md""",
+        tests="""parity/ test_ground_truth.py test_main.py test_miniature.py test_readme.py
+            test_selection.py test_workflow.py train/test_learning.py workflow/test_adapter.py
+            workflow/test_laptop.py test_accuracy.py::test_lrtl_segment""",
+    ),
+    "masks": _group(
+        sources="""lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/ lrtl/postprocess/
+            lrtl/proposer/ lrtl/settings/steps.py docs/tables/footage_clips.csv""",
+        tests="""inference/ masks/ models/ objects/ postprocess/ proposer/ test_accuracy.py
+            test_footage.py commands/test_instant.py commands/test_recordings.py
+            commands/test_resuming.py compat/test_networks.py""",
+    ),
+    "clips": _group(
+        sources="""lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/ lrtl/datasets/clips.py
+            lrtl/settings/pretrained.py lrtl/settings/user.py""",
+        tests="clips/ commands/ figures/ media/ compat/test_outputs.py",
+    ),
+    "workflow": _group(
+        sources="""lrtl/compat/ lrtl/machine/ lrtl/settings/ lrtl/workflow/ lrtl/commands/init.py
+            lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/plan.py
+            lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
+            slurm/ workflow/report/ workflow/rules/ docs/upgrading.md""",
+        tests="""compat/ machine/ settings/ workflow/ test_failing_jobs.py test_line.py
+            test_refinement_line.py test_report.py test_slurm.py""",
+    ),
+    "faults": _group(
+        sources="lrtl/files/ lrtl/train/loop.py",
+        tests="faults/ files/ train/test_loop.py",
+    ),
+    "training": _group(
+        sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/published/
+            lrtl/refinement/ lrtl/synthetic/ lrtl/train/""",
+        tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
+            test_refinement_line.py test_accuracy.py::test_the_preset_laptop
+            test_accuracy.py::test_lrtl_under_the_papers_protocol
+            test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
+    ),
+    "motion": _group(
+        sources="lrtl/motion/ lrtl/tracker/",
+        tests="motion/ tracker/ commands/test_track.py",
+    ),
+    "setup": _group(
+        sources="lrtl/datasets/ lrtl/machine/ docs/extending.md examples/",
+        tests="datasets/ portability/ test_examples.py test_extending.py test_wheel.py",
+    ),
+}
 
 
 @pytest.hookimpl(tryfirst=True)  # before -m selects by the markers

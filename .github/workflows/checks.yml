@@ -8,25 +8,10 @@ env:
   PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
 
 jobs:
-  tier:
-    runs-on: ubuntu-latest
-    timeout-minutes: 60
-    strategy:
-      fail-fast: false
-      matrix:
-        tier: [lint, unit, integration, faults, slurm]
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-python@v6
-        with: {python-version: "3.11"}
-      - run: make .venv/installed
-      # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
-      - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"
-      - if: matrix.tier != 'faults' && matrix.tier != 'slurm'
-        run: .ci/run ${{ matrix.tier }}
-      # Only root can mount small file systems and start Slurm.
-      - if: matrix.tier == 'faults' || matrix.tier == 'slurm'
-        run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.tier }}
+  tests:
+    uses: ./.github/workflows/tests.yml
+    with:
+      arguments: ${{ github.base_ref && format('changed origin/{0}', github.base_ref) || '' }}
 
   wheel:  # installed as people install it: without constraints, and used away from the checkout
     runs-on: ${{ matrix.system }}

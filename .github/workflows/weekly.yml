@@ -1,4 +1,4 @@
-# Other versions than those pinned in envs/constraints.txt, and the whole workflow on real data.
+# Other versions than those pinned in envs/constraints.txt, and all tests on the pinned ones.
 name: weekly
 on:
   schedule:
@@ -7,6 +7,7 @@ on:
 
 env:
   PIP_EXTRA_INDEX_URL: https://download.pytorch.org/whl/cpu
+  LRTL_REQUIRE_WEIGHTS: "1"
 
 jobs:
   versions:
@@ -31,21 +32,6 @@ jobs:
       - run: pip freeze
       - run: pytest --numprocesses auto --dist loadfile --max-worker-restart 0 -m "not faults and not slurm"
 
-  real-data:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
-    env:
-      LRTL_LONG: "1"
-      LRTL_LONG_SEQUENCES: dog,goat,surf
-      LRTL_MIRROR: ${{ github.workspace }}/mirror
-      LRTL_MIRROR_TRAIN: ${{ github.workspace }}/mirror
-    steps:
-      - uses: actions/checkout@v6
-      - uses: actions/setup-python@v6
-        with: {python-version: "3.11"}
-      - run: make .venv/installed
-      - run: |
-          for name in DAVIS-data.zip raft-small.pth; do
-            .venv/bin/lrtl fetch --name "$name" --out "mirror/$name"
-          done
-      - run: .venv/bin/pytest -m real_data
+  all:
+    uses: ./.github/workflows/tests.yml
+    with: {arguments: all}

@@ -1,0 +1,110 @@
+"""Which tests `.ci/run` selects, and that it fails when a step fails."""
+
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from tests.conftest import ROOT, fetch_or_skip
+from tests.selection import changed_paths, describe_left_out, expand, long_files, members, select
+from tests.tiers import GROUPS
+
+
+def test_each_long_file_has_a_group():
+    assert not long_files().difference(*map(members, GROUPS)), "list these in tests/tiers.py"
+
+
+@pytest.mark.parametrize("name", GROUPS)
+def test_a_group_names_only_what_exists(name):
+    for source in GROUPS[name].sources:
+        assert (ROOT / source).exists(), source
+    for entry in GROUPS[name].tests:
+        file, _, test = entry.partition("::")
+        assert expand(file), entry
+        assert not test or f"def {test}(" in (ROOT / "tests" / file).read_text(), entry
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        *("lrtl/new/module.py", "lrtl/__main__.py", "workflow/defaults.yaml", ".ci/run"),
+        *("tests/conftest.py", "tests/clips/fakes.py", "pyproject.toml", "envs/constraints.txt"),
+    ],
+)
+def test_an_unlisted_path_selects_all(path):
+    assert select([path]) == long_files()
+
+
+def test_a_path_adds_its_groups_to_the_core():
+    assert select(["README.md", "docs/clips.md"]) == members("core")
+    assert "tests/test_extending.py" in select(["docs/extending.md"])
+    selected = select(["lrtl/train/loop.py"])
+    assert selected == members("core") | members("training") | members("faults")
+    left_out = describe_left_out(selected)
+    assert "test_slurm.py" in left_out and "faults" not in left_out
+    assert "preset_laptop" not in left_out and "preset_laptop" in describe_left_out(select([]))
+
+
+@pytest.mark.long
+def test_an_edited_test_or_benchmark_selects_its_importers():
+    assert "tests/test_footage.py" in select(["bench/guard.py"])
+    added = select(["tests/train/test_loop.py", "tests/test_deleted.py"]) - members("core")
+    assert {"tests/train/test_loop.py", "tests/evaluate/test_learning.py"} <= added < long_files()
+    assert "tests/test_footage.py" not in added
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="needs git")
+def test_changes_are_those_of_the_branch_and_the_working_tree(tmp_path):
+    script = """
+        git init -b main; git config user.name a; git config user.email a@example.org
+        echo a > old; touch edited kept; git add .; git commit -m first; git branch topic
+        touch upstream; git add .; git commit -m second
+        git switch topic; git mv old moved; git commit -m third; echo b > edited; touch 'new é'
+    """
+    subprocess.run(["bash", "-ec", script], cwd=tmp_path, env={"PATH": os.environ["PATH"]})
+    assert changed_paths("main", tmp_path) == {"old", "moved", "edited", "new é"}
+
+
+@pytest.fixture
+def ci(tmp_path):
+    """Call a copy of `.ci/run` with a mock of make, which fails on one target."""
+    shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    (tools := tmp_path / ".venv/bin").mkdir(parents=True)
+    scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
+    for name, script in (scripts | {"chromium": "", "slurmctld": ""}).items():
+        (tools / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tools / name).chmod(0o755)
+
+    def call(*arguments, failing=""):
+        env = os.environ | {"PATH": f"{tools}:{os.environ['PATH']}", "FAILING": failing}
+        command = [tmp_path / ".ci/run", *arguments]
+        return subprocess.run(command, env=env, capture_output=True, text=True)
+
+    return call
+
+
+@pytest.mark.long
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux")
+def test_the_script_runs_the_selection_and_fails_with_any_step(ci):
+    core, whole, tiers = ci(), ci("all"), ci("lint", "faults")
+    assert core.returncode == whole.returncode == tiers.returncode == 0
+    assert "tests/parity/test_network.py" in core.stdout
+    assert describe_left_out(select([])) in core.stdout
+    assert "TESTS=tests " in whole.stdout and "TIER=faults" in tiers.stdout
+    for target in (".venv/installed", "lint", "test", "test-long", "demo"):
+        assert ci(failing=target).returncode, target
+    assert ci("changed").returncode == ci("changed", "no-such-commit").returncode == 2
+
+
+@pytest.mark.parametrize(("required", "stop"), [("1", pytest.fail), ("", pytest.skip)])
+def test_missing_weights_fail_only_where_they_are_required(tmp_path, monkeypatch, required, stop):
+    def refuse(*_arguments):
+        raise OSError("refused")
+
+    monkeypatch.setattr("tests.conftest.fetch", refuse)
+    monkeypatch.setenv("LRTL_REQUIRE_WEIGHTS", required)
+    with pytest.raises((pytest.fail.Exception, pytest.skip.Exception)) as raised:
+        fetch_or_skip(tmp_path / "dinov2_small.safetensors")
+    assert raised.type is stop.Exception
