@@ -20,7 +20,6 @@ from lrtl.models.inputs import RGB_MEAN, RGB_STD
 
 WEIGHTS = "sam2.1_hiera_tiny.safetensors"
 INSTALL = f"SAM 2.1 needs the extra sam2; run: {TRANSFORMERS.install}"
-FULL_SIDE = 1024  # pixels of the square input that the model was trained on
 MASK_LOGIT = 6.0  # magnitude of a mask prompt
 MEAN, DEVIATION = np.array([RGB_MEAN, RGB_STD], np.float32)
 

@@ -11,15 +11,14 @@ from sklearn.linear_model import LogisticRegression
 
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files import journal
-from lrtl.files.fetch import fetch_file
 from lrtl.inference.sequences import read_window
 from lrtl.models import regression
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import probe
 from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
 from lrtl.postprocess.window import SERIAL, Window
-from lrtl.settings.methods import REFINEMENTS, WEIGHTS
-from tests.conftest import first_frames, merge_config, write_labels
+from lrtl.settings.methods import REFINEMENTS
+from tests.conftest import fetch_or_skip, first_frames, merge_config, write_labels
 from tests.inference.test_sequences import merged
 
 GROUND, BODY, LEGS, SMOKE, STATUE = range(5)
@@ -191,11 +190,7 @@ def test_the_next_window_reuses_the_key_frames_of_the_lookahead(tiny_backbones, 
 @pytest.mark.long
 def test_published_weights_mend_damaged_masks(comet, exact_flow, mirror, tmp_path):
     """A third of the masks are empty, and another third have a patch of background."""
-    weights = tmp_path / PUBLISHED
-    try:
-        fetch_file(PUBLISHED, WEIGHTS[PUBLISHED], weights, str(mirror))
-    except (OSError, ValueError) as error:
-        pytest.skip(f"DINOv2's weights are not to be had: {error}")
+    weights = fetch_or_skip(tmp_path / PUBLISHED)
     frames = first_frames(comet, 18, tmp_path / "comet")
     truth = np.stack([frames.mask(t) > 0 for t in range(18)])
     damaged = truth[:, 1::3, 1::3].copy()

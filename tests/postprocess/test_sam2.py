@@ -11,15 +11,13 @@ import torch
 
 import lrtl
 from lrtl.evaluate.metrics import jaccard
-from lrtl.files.cache import cached_weights
 from lrtl.models import sam2
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.sam2 import crops, prompts, step
 from lrtl.postprocess.window import SERIAL, Window
-from lrtl.settings.methods import WEIGHTS
 from tests import scenes
-from tests.conftest import merge_config
+from tests.conftest import fetch_or_skip, merge_config
 
 RED, BLUE = (220, 30, 30), (30, 30, 220)
 
@@ -260,8 +258,8 @@ def test_a_missing_package_is_named_before_any_download(monkeypatch, nowhere):
 def test_every_operation_stays_on_the_device_at_full_size():
     pytest.importorskip("transformers")
     with torch.device("meta"):
-        model = sam2.build_model(sam2.FULL_SIDE)
-    sam, side = sam2.Sam2(model, "float32"), sam2.FULL_SIDE
+        model = sam2.build_model(1024)
+    sam, side = sam2.Sam2(model, "float32"), 1024
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sam2, "autocast", lambda *_: torch.no_grad())  # meta has no autocast
         features = sam.encode(np.zeros((side, side, 3), np.uint8))
@@ -272,12 +270,9 @@ def test_every_operation_stays_on_the_device_at_full_size():
 
 
 @pytest.fixture(scope="module")
-def pretrained():
+def pretrained(tmp_path_factory):
     pytest.importorskip("transformers")
-    try:
-        return cached_weights(sam2.WEIGHTS, WEIGHTS[sam2.WEIGHTS], None)
-    except (OSError, ValueError) as error:
-        pytest.skip(f"SAM 2.1 cannot be fetched: {error}")
+    return fetch_or_skip(tmp_path_factory.mktemp("weights") / sam2.WEIGHTS)
 
 
 @pytest.mark.long
