@@ -67,6 +67,9 @@ STEPS = {
         looks_again,
         takes=("config", "refinement"),
     ),
+    "cleaning": Entry(
+        "masks", "lrtl.postprocess.cleaning:CleanMasks", lambda c: c.outlines == "learned"
+    ),
     "surround": Entry(
         "masks", "lrtl.postprocess.field_of_view:CutSurround", lambda c: c.field_of_view == "detect"
     ),
@@ -83,6 +86,7 @@ WITHOUT_FLOW = {
     "lrtl.postprocess.boundaries:ColourBoundaries",
     "lrtl.postprocess.boundaries:LearnedBoundaries",
     "lrtl.postprocess.boundaries:CrfBoundaries",
+    "lrtl.postprocess.cleaning:CleanMasks",
     "lrtl.postprocess.sam:SamBoundaries",
 }
 
