@@ -48,7 +48,7 @@ from lrtl.settings.types import require
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 3  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 4  # of unfinished work; a call with another format starts the shot again
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
 logger = logging.getLogger(__name__)

@@ -33,6 +33,12 @@ def resize_by_halving(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
     return frame if frame.shape[:2] == (height, width) else cv2.resize(frame, (width, height))
 
 
+def resize_part(image: np.ndarray, size: tuple[int, ...], box: tuple[slice, ...]) -> np.ndarray:
+    """Compute only a box of an image (h, w) that is resized bilinearly to (H, W)."""
+    strip = cv2.resize(image, (size[1], len(image)))[:, box[1]]
+    return cv2.resize(strip, (strip.shape[1], size[0]))[box[0]]
+
+
 def extend(image: np.ndarray, weights: np.ndarray) -> np.ndarray:
     """Continue an image (h, w, C) smoothly beyond the pixels whose weight (h, w) is 1."""
     size = image.shape[1::-1]

@@ -3,6 +3,8 @@
 import cv2
 import numpy as np
 
+from lrtl.masks.pixels import label, resize_part
+
 NEARBY_FRAMES = 20  # motion within this many frames supports a region
 NEARBY_WIDTH = 1 / 8  # and within this fraction of the frame's width, since the camera may turn
 SPECK_FRACTION = 0.02  # of the largest region's area; `keep_supported` drops smaller regions
@@ -21,13 +23,13 @@ def keep_supported(soft: np.ndarray, support: np.ndarray) -> np.ndarray:
     box, regions, areas = _label(soft > 0.5)
     if len(areas) == 1:
         return soft
-    supported = regions[cv2.resize(support, soft.shape[::-1])[box] > 0.5]
+    supported = runs_of(regions * (resize_part(support, soft.shape, box) > 0.5))[0]
     dropped = areas < SPECK_FRACTION * areas[1:].max()
     dropped |= np.bincount(supported, minlength=len(areas)) == 0
     dropped[0] = False
     if dropped.any():
         soft = soft.copy()
-        soft[box][dropped.take(regions)] = 0
+        soft[box][look_up(dropped, regions)] = 0
     return soft
 
 
@@ -56,7 +58,7 @@ def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, n
     kept = areas >= min_area(smallest, areas[1:], foreground.size)
     kept[0] = False
     regions = np.zeros(foreground.shape, np.int32)
-    regions[box] = (np.cumsum(kept, dtype=np.int32) * kept).take(labels)
+    regions[box] = look_up(np.cumsum(kept, dtype=np.int32) * kept, labels)
     return regions, areas[kept]
 
 
@@ -74,8 +76,33 @@ def bounding_box(mask: np.ndarray) -> tuple[slice, slice]:
     return slice(y - y % 2, y + max(height, 1)), slice(x - x % 2, x + max(width, 1))
 
 
+def scaled_box(mask: np.ndarray, size: tuple[int, ...]) -> tuple[slice, ...]:
+    """Scale the bounding box of a mask (h, w) to frames (H, W). It keeps at least one pixel."""
+    spans = np.array([(side.start, side.stop) for side in bounding_box(mask)])
+    spans = np.rint(spans * np.divide(size, mask.shape)[:, None]).astype(int).tolist()
+    return tuple(slice(min(start, max(end - 1, 0)), max(end, 1)) for start, end in spans)
+
+
+def runs_of(image: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Return the values (n,) and the lengths (n,) of the runs of equal pixels, row after row."""
+    pixels = image.ravel()
+    starts = np.append(0, np.flatnonzero(pixels[1:] != pixels[:-1]) + 1)
+    return pixels[starts], np.diff(starts, append=len(pixels))
+
+
+def areas_of(labels: np.ndarray) -> np.ndarray:
+    """Count the pixels of each label in an image, several times faster than `np.bincount`."""
+    return np.bincount(*runs_of(labels)).astype(int)
+
+
+def look_up(table: np.ndarray, labels: np.ndarray) -> np.ndarray:
+    """Compute `table[labels]` for an image, several times faster."""
+    values, lengths = runs_of(labels)
+    return table[values].repeat(lengths).reshape(labels.shape)
+
+
 def _label(mask: np.ndarray) -> tuple[tuple[slice, slice], np.ndarray, np.ndarray]:
     """Return a mask's bounding box, the region labels inside it, and the area of each label."""
     box = bounding_box(mask)
-    _, labels, stats, _ = cv2.connectedComponentsWithStats(mask[box].astype(np.uint8))
-    return box, np.asarray(labels, np.int32), stats[:, cv2.CC_STAT_AREA]
+    labels = label(mask[box].astype(bool))[1]
+    return box, labels, areas_of(labels)

@@ -71,21 +71,3 @@ def boundary_input(colours: np.ndarray, soft: np.ndarray, ratios: np.ndarray) ->
     logits = np.log((soft + 1e-6) / (1 + 1e-6 - soft)).clip(-MAX_LOGIT, MAX_LOGIT) / LOGIT_UNIT
     planes = np.log(contrast + 0.03) + 2.3, logits, 4 * soft - 2, *2 * np.tanh(ratios / 4)
     return cv2.merge([*cv2.split(small), *(plane.astype(np.float32) for plane in planes)])
-
-
-def apply_functions(functions: np.ndarray, colours: np.ndarray, frame: np.ndarray) -> np.ndarray:
-    """Compute probabilities (H, W) float32 for a frame (H, W, 3) uint8.
-
-    Args:
-        functions: (h, w, 4) from `BoundaryNet.functions`.
-        colours: the `colour_map` of the network's input.
-        frame: the same picture at any size.
-    """
-    *slopes, offset = cv2.split(cv2.transform(functions, -np.r_[colours, [[0, 0, 0, 1]]].T))
-    total = cv2.resize(offset, frame.shape[1::-1])
-    term = np.empty_like(total)  # reused, since frames may be large
-    for slope, plane in zip(slopes, cv2.split(frame), strict=True):
-        cv2.resize(slope, frame.shape[1::-1], term)
-        total += np.multiply(term, plane, out=term)
-    np.exp(total.clip(-30, 30, total), out=total)
-    return np.reciprocal(np.add(total, 1, out=total), out=total)

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from lrtl.objects.labels import look_up
+from lrtl.masks.regions import look_up
 
 REGION_POINTS = 400  # approximate number of a region's pixels that vote on its objects
 SMOOTHING = 0.5  # weight of the latest step in a velocity

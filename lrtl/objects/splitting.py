@@ -14,11 +14,10 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from lrtl.masks.regions import bounding_box
+from lrtl.masks.regions import bounding_box, look_up
 from lrtl.motion.points import values_at
 from lrtl.objects.bundles import Trajectories
 from lrtl.objects.grouping import group_tracks, tally
-from lrtl.objects.labels import look_up
 from lrtl.objects.long_tracks import Tracks, cell_side, nearest_track, on_grid
 from lrtl.settings.stages import ObjectsConfig
 

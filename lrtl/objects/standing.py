@@ -10,8 +10,8 @@ from dataclasses import replace
 
 import numpy as np
 
+from lrtl.masks.regions import look_up
 from lrtl.motion.points import values_at
-from lrtl.objects.labels import look_up
 from lrtl.objects.prediction import Predictor
 from lrtl.objects.tracklets import Tracklet, continue_tracklets, inherit, note_parts
 from lrtl.settings.stages import ObjectsConfig

@@ -7,10 +7,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from lrtl.masks.regions import bounding_box, min_area
+from lrtl.masks.regions import bounding_box, look_up, min_area
 from lrtl.motion.points import nearest_owners
 from lrtl.objects.grouping import tally
-from lrtl.objects.labels import look_up
 from lrtl.objects.long_tracks import cell_side, on_grid
 from lrtl.settings.stages import ObjectsConfig
 

@@ -16,16 +16,14 @@ import torch.nn.functional as F
 
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
-from lrtl.masks.pixels import resize_by_halving
-from lrtl.masks.regions import NEARBY_FRAMES, bounding_box, nearby_motion
+from lrtl.masks.pixels import resize_by_halving, resize_part
+from lrtl.masks.regions import NEARBY_FRAMES, bounding_box, nearby_motion, scaled_box
 from lrtl.models.boundary_net import (
     MAX_LOGIT,
     MULTIPLE,
     BoundaryNet,
-    apply_functions,
     boundary_input,
     colour_map,
-    standard_colours,
 )
 from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
@@ -42,6 +40,7 @@ FINE_PIXELS = 25_000
 SEARCH_STRIDE = 8  # interval between full-frame passes of the network
 MIN_SOFT = 0.1  # probability from which a pixel belongs in the network's box
 MARGIN = 6  # pixels of the network's input around such pixels, at least
+BACKGROUND = np.array([0, 0, 0, -MAX_LOGIT])  # the function outside the box
 
 
 class BilinearBoundaries(Step):
@@ -136,29 +135,51 @@ class LearnedBoundaries(ColourBoundaries):
 
         def refine(t: int) -> np.ndarray:
             frame, soft = window.frames[t], window.foreground[t]
-            picture, seen = self._input(frame, soft)
+            colours, seen = self._input(frame, soft)
             likely = cv2.resize(soft, seen.shape[1::-1]) > MIN_SOFT
             box = _box_around(
                 likely | found[bisect_right(keys, t) - 1] | found[bisect_left(keys, t)]
             )
-            functions = np.full((*likely.shape, 4), (0, 0, 0, -MAX_LOGIT), np.float32)
+            functions = np.tile(BACKGROUND.astype(np.float32), (*likely.shape, 1))
             functions[box] = predict(np.ascontiguousarray(seen[box]))
-            return apply_functions(functions, colour_map(picture), frame)
+            return apply_functions(functions, colours, frame)
 
         return runner.map("outlines", refine, range(len(window)))
 
     def _input(self, frame: np.ndarray, soft: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-        """Return a frame at twice the network's size, and the network's input."""
+        """Return a frame's `colour_map`, and the network's input."""
         area = FINE_SIZE if soft.size >= FINE_PIXELS else WORKING_SIZE
         size = with_aspect(area, frame.shape[:2], MULTIPLE)
         picture = resize_by_halving(frame, (2 * size[0], 2 * size[1]))
         soft, ratios = cv2.resize(soft, size[::-1]), self.model.ratios(picture, size)
-        return picture, boundary_input(standard_colours(picture), soft, ratios)
+        standard = cv2.transform(picture.astype(np.float32), colours := colour_map(picture))
+        return colours, boundary_input(standard, soft, ratios)
 
     @torch.inference_mode()
     def _functions(self, seen: np.ndarray) -> np.ndarray:
         inputs = torch.from_numpy(seen[None]).permute(0, 3, 1, 2).to(device())
         return self.network.functions(inputs)[0].permute(1, 2, 0).contiguous().cpu().numpy()
+
+
+def apply_functions(functions: np.ndarray, colours: np.ndarray, frame: np.ndarray) -> np.ndarray:
+    """Compute probabilities (H, W) float32 for a frame (H, W, 3) uint8.
+
+    Args:
+        functions: (h, w, 4) from `BoundaryNet.functions`, or `BACKGROUND`, which costs no time.
+        colours: the `colour_map` of the network's input.
+        frame: the same picture at any size.
+    """
+    *slopes, offset = cv2.split(cv2.transform(functions, -np.r_[colours, [[0, 0, 0, 1]]].T))
+    is_background = cv2.erode(cv2.inRange(functions, BACKGROUND, BACKGROUND), np.ones((3, 3)))
+    box = scaled_box(is_background == 0, size := frame.shape[:2])
+    total = resize_part(offset, size, box)
+    for slope, plane in zip(slopes, cv2.split(frame[box]), strict=True):
+        term = resize_part(slope, size, box)
+        total += np.multiply(term, plane, out=term)
+    np.exp(total.clip(-30, 30, total), out=total)
+    soft = np.full(size, 1 / (1 + np.exp(MAX_LOGIT)), np.float32)
+    np.reciprocal(np.add(total, 1, out=total), out=soft[box])
+    return soft
 
 
 def _without(mask: np.ndarray, ruled_out: np.ndarray) -> np.ndarray:

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from lrtl.masks.pixels import difference, disc, extend, largest_channel, shrink
-from lrtl.masks.regions import bounding_box
+from lrtl.masks.regions import bounding_box, scaled_box
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step, apply_steps
@@ -134,13 +134,6 @@ def paste(soft: np.ndarray, field: np.ndarray, size: tuple[int, ...]) -> np.ndar
         whole[box] = cv2.resize(inner, whole[box].shape[::-1])
         out[:] = cv2.resize(whole * field, out.shape[::-1], interpolation=cv2.INTER_AREA)
     return pasted
-
-
-def scaled_box(field: np.ndarray, size: tuple[int, int]) -> list[slice]:
-    """Scale the bounding box of a field to frames of another size."""
-    scales = np.divide(size, field.shape)
-    sides = zip(bounding_box(field), scales, strict=True)
-    return [slice(round(side.start * scale), round(side.stop * scale)) for side, scale in sides]
 
 
 def _corners(image: np.ndarray) -> list[np.ndarray]:

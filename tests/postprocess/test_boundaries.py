@@ -10,13 +10,12 @@ from lrtl.inference.runs import WEIGHTS, load_run
 from lrtl.models.boundary_net import (
     CHANNELS,
     BoundaryNet,
-    apply_functions,
     boundary_input,
     colour_map,
     standard_colours,
 )
 from lrtl.postprocess import boundaries
-from lrtl.postprocess.boundaries import BUNDLED_RUN, LearnedBoundaries
+from lrtl.postprocess.boundaries import BACKGROUND, BUNDLED_RUN, LearnedBoundaries, apply_functions
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.stages import NetworkConfig
 from tests.conftest import merge_config
@@ -99,3 +98,15 @@ def test_the_network_stays_on_its_device():
 def test_its_run_is_refused_as_a_segmenter():
     with pytest.raises(ValueError, match=r"only refines boundaries; set merge\.outlines"):
         load_run(BUNDLED_RUN / WEIGHTS)
+
+
+@pytest.mark.parametrize("size", [(1, 1), (20, 31), (217, 333)])
+def test_functions_in_a_box_give_the_mask_of_the_whole_frame(size):
+    rng = np.random.default_rng(0)
+    frame, functions = rng.integers(0, 255, (*size, 3), np.uint8), np.zeros((32, 48, 4), np.float32)
+    functions[:], colours = BACKGROUND, colour_map(frame)
+    functions[8:16, 24:] = rng.normal(size=(8, 24, 4))
+    large = cv2.resize(functions, size[::-1])
+    logits = (large[..., :3] * standard_colours(frame)).sum(2) + large[..., 3]
+    found = apply_functions(functions, colours, frame)
+    np.testing.assert_allclose(found, 1 / (1 + np.exp(-logits)), atol=1e-4)
