@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from lrtl.masks.regions import look_up
+from lrtl.masks.regions import areas_of, look_up
 from lrtl.motion.points import values_at
 from lrtl.objects.prediction import Predictor
 from lrtl.objects.tracklets import Tracklet, continue_tracklets, inherit, note_parts
@@ -36,7 +36,7 @@ def link_with_fixed_camera(
 ) -> np.ndarray:
     """Do what `continue_groups` does, and update a predictor with a frame (H, W, 3) uint8."""
     regions = _with_groups(regions, groups)
-    areas, labels = np.bincount(regions[regions > 0])[1:], np.zeros_like(regions)
+    areas, labels = areas_of(regions)[1:], np.zeros_like(regions)
     if len(areas):
         points, owners = predictor.owners(regions, frame)
         at = values_at(groups, points)

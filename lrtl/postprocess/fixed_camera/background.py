@@ -211,7 +211,7 @@ def _remove_ghosts(
 
 def _quantile(values: np.ndarray, ignored: np.ndarray, level: float) -> np.ndarray:
     """Take a quantile of the values (n, ...) uint8 that are not ignored, one bit at a time."""
-    values = np.where(ignored, np.uint8(255), values)
+    values = values | np.uint8(255) * ignored
     rank = ((len(values) - 1 - ignored.sum(0)) * level).astype(np.uint8)
     result = np.zeros_like(values[0])
     for bit in (128, 64, 32, 16, 8, 4, 2, 1):

@@ -15,6 +15,7 @@ from lrtl.masks.pixels import (
     mean_by,
     outline_ratio,
 )
+from lrtl.masks.regions import look_up
 from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
 
 SEED_FACTOR = 2  # tolerances by which a few pixels of an object differ from all colours nearby
@@ -89,8 +90,8 @@ def redraw(
         np.bincount(blobs[mask], minlength=count) for mask in (objects & moving, either, objects)
     )
     agrees = (both > min_overlap * union) & (area > MIN_REDRAWN * objects.size)
-    redrawn = np.where(agrees[blobs], moving, objects)
-    removed = objects & ~redrawn
+    redrawn = objects ^ (objects ^ moving) & look_up(agrees, blobs)
+    removed = np.divmod(np.flatnonzero(objects & ~redrawn), objects.shape[1])  # quick to index by
     now, before = (one[removed] + np.float32(4) for one in (frame, image))
     kept = redrawn.copy()
     factor, tint = _tint(now, before)
