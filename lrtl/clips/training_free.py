@@ -27,8 +27,8 @@ from lrtl.machine.threads import open_pool
 from lrtl.media.decoding import name_frames
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
-from lrtl.objects.confirmation import confirmation
 from lrtl.objects.linking import ObjectLinker
+from lrtl.objects.pinned import pinned_fraction
 from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import Scene
@@ -48,7 +48,7 @@ from lrtl.settings.types import require
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 4  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 5  # of unfinished work; a call with another format starts the shot again
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
 logger = logging.getLogger(__name__)
@@ -132,7 +132,7 @@ class TrainingFree:
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
-            scene=linked.scene.summary() | confirmation(linker.moving),
+            scene=linked.scene.summary() | pinned_fraction(linker.pinned),
             journal=journal,
         )
 
@@ -159,16 +159,20 @@ class TrainingFree:
         def read(indices: np.ndarray) -> Iterator[np.ndarray]:
             return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
 
-        done, add = linked.scene.count, self.clock.timed("objects", linked.add)
+        def link(one: FrameResult) -> tuple[FrameResult, int]:
+            before = linked.scene.count
+            linked.add(one)
+            return one, linked.scene.count - before
+
+        done, cores = linked.scene.count, self.options.cores
         bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", initial=done)
-        with bar, open_pool(self.options.cores, self.clock) as runner:
+        with bar, open_pool(cores, self.clock) as runner, open_pool(1, self.clock) as single:
+            linking = single if cores > 1 else runner  # one thread, so frames stay in order
             size, begun = 3 * shot.height * shot.width, state and state["segmenter"]
             for window in self.segmenter.segment(survey, read, size, runner, begun):
-                for one in window:
-                    add(one)
+                for one, count in linking.map("objects", link, window):
                     linked.sheet.add(one, partial(self.segmenter.proposer.stream, runner=runner))
-                    bar.update(linked.scene.count - done)
-                    done = linked.scene.count
+                    bar.update(count)
                 journal.put(
                     "state", 0, {"segmenter": self.segmenter.state(), "linked": linked.state()}
                 )

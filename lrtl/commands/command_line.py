@@ -25,7 +25,7 @@ from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
-from lrtl.machine.system import require_unix
+from lrtl.machine.system import require_unix, reuse_memory
 from lrtl.machine.timings import TIMINGS, timed_job
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.subcommands import RULES, USER_COMMANDS
@@ -68,6 +68,7 @@ def run() -> int:
     Garbage collection skips imported objects. Scanning them takes a third of the start-up time.
     """
     gc.disable()
+    reuse_memory()
     stated = re.search(r"\s--threads[=\s](\d+)", " ".join(sys.argv))
     cores = int(stated[1]) if stated else _granted_cores()
     os.environ.update(dict.fromkeys(THREADS, str(cores)))  # before what reads them is imported

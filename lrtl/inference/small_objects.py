@@ -106,10 +106,12 @@ class SecondLook(Step):
         clip = self._as_clip(part, look, runner)
         keys = spread_over(len(clip), ceil(len(clip) / KEY_STRIDE) + 1)
         describe = runner.on_device(partial(self.probe.describe, area=INPUT_SIZE))
-        described = runner.map("refinement", describe, (clip.frames[t] for t in keys))
+        described = runner.map(
+            "refinement", lambda t: describe(clip.frames[t], clip.foreground[t]), keys
+        )
         patches = dict(zip(keys, described, strict=True))
         refine = runner.timed("refinement", refine_by_probe)
-        soft = refine(clip.foreground, patches, clip.forward, clip.backward).soft
+        soft = refine(clip.foreground, patches, clip.forward, clip.backward, runner).soft
         ceilings = MAX_GROWTH * clip.foreground
         masks = boundaries.draw(replace(clip, foreground=soft.clip(max=ceilings)), runner)
         for t, mask, ceiling in zip(look.crops, masks, ceilings, strict=True):

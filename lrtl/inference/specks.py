@@ -36,7 +36,10 @@ def shows_object(pictures: Sequence[np.ndarray], proposer: FlowProposer, runner:
         return bool(np.mean(region_means(soft > 0.5, soft) > CONFIDENT) > MIN_AREA)
 
     inner = spread_over(len(pictures), SCREENED + 2)[1:-1]
-    return 2 * sum(runner.map("proposals", shows, inner)) > len(inner)
+    votes = [*runner.map("proposals", shows, inner[::2])]
+    if any(votes) != all(votes):
+        votes += runner.map("proposals", shows, inner[1::2])
+    return 2 * sum(votes) > len(votes)
 
 
 def propose_closely(

@@ -6,7 +6,7 @@ its distance from that model relative to the background's, so the speed of other
 matter. A static object in front of that scene follows the camera's motion too, but faster.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
@@ -25,7 +25,6 @@ MOVING_RATIO = 6.0  # median ratio from which a region moves, over `MIN_SPAN` fr
 FIRST_RATIO, CERTAIN_RATIO = 1.7, 5.5  # between them, a pixel's evidence rises from 0 to 1
 MAX_PARALLAX = 2.0  # times the motion of the camera; a fixed camera has none
 NEAR_EXCESS = (0.3, 4.0)  # by which a near static object outruns the background, in multiples of it
-MAX_NEAR_ERROR = 0.25  # fraction of its distance from the model that this may leave unexplained
 HALO = 1 / 72  # of the frame's longer side, by which flow spills over an object's boundary
 
 
@@ -94,12 +93,12 @@ def flow_residuals(foreground: np.ndarray, flow: np.ndarray) -> tuple[float, flo
 
 
 def _is_near_parallax(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray) -> np.ndarray:
-    """Tell which displacements (N, D) are clearly a larger multiple of the camera's (N, D)."""
+    """Tell which displacements (N, D) are a larger multiple of the camera's (N, D), up to noise."""
     left = moves - camera
     excess, distance = (left * camera).sum(1) / (np.square(camera).sum(1) + 1e-6), _lengths(left)
     error = _lengths(left - excess.clip(max=NEAR_EXCESS[1])[:, None] * camera)
-    is_clear = distance > CERTAIN_RATIO * np.quantile(distance[fitted], NOISE_QUANTILE)
-    return is_clear & (excess > NEAR_EXCESS[0]) & (error < MAX_NEAR_ERROR * distance)
+    noise = CERTAIN_RATIO * np.quantile(distance[fitted], NOISE_QUANTILE)
+    return (excess > NEAR_EXCESS[0]) & (error < noise) & (distance > noise)
 
 
 class Evidence(NamedTuple):
@@ -108,61 +107,38 @@ class Evidence(NamedTuple):
     moving: np.ndarray  # they move differently from the background
     near: np.ndarray  # they move like a near static object
     independent: np.ndarray  # they are moving, but neither near nor in the halo of an object
+    speed: np.ndarray  # against the background, in mean sides of the frame per frame; 1 if unknown
 
 
 def motion_evidence(
     soft: np.ndarray, t: int, forward: Sequence[np.ndarray], backward: Sequence[np.ndarray]
 ) -> Evidence:
-    """Rate the motion of the pixels (h, w) of frame `t`.
+    """Rate the motion of the pixels (h, w) of frame `t`, by tracking them ahead and back.
 
-    A pixel counts as moving or near only if it is so in every direction of time in which it can be
-    tracked. Something that passes it drags its track along in one direction.
+    Each measure is the lesser of the two directions of time. Something that passes a pixel drags
+    its track along in one direction.
 
     Args:
         soft: (h, w) foreground probabilities of that frame.
         t: its index.
         forward, backward: flows (2, h, w) from each frame to the next, and back.
     """
-    least = np.full((2, soft.size), np.nan)
-    for own, seen in _both_ways(soft, t, forward, backward, (MIN_SPAN, SPAN), MAX_PARALLAX):
-        least = np.fmin(least, np.where(seen, own[:2], np.nan))
-    ratios, is_near = np.nan_to_num(least).astype(np.float32).reshape(2, *soft.shape)
-    scale = np.log([FIRST_RATIO, CERTAIN_RATIO])
-    moving = np.interp(np.log(ratios.clip(1)), scale, (0, 1)).astype(np.float32)
-    return Evidence(moving, is_near, cv2.erode(moving, _halo(soft)) * (1 - is_near))
-
-
-def relative_speed(
-    soft: np.ndarray, t: int, forward: Sequence[np.ndarray], backward: Sequence[np.ndarray]
-) -> np.ndarray:
-    """Measure how fast pixels (h, w) move against the background, in the slower direction of time.
-
-    The unit is the frame's mean side per frame, and an unknown speed is 1. The arguments are those
-    of `motion_evidence`.
-    """
-    least = np.ones(soft.size)
-    for own, _ in _both_ways(soft, t, forward, backward, (SPEED_SPAN, SPEED_SPAN)):
-        least = np.fmin(least, own.distances / SPEED_SPAN / soft.size**0.5)
-    return least.astype(np.float32).reshape(soft.shape)
-
-
-def _both_ways(
-    soft: np.ndarray,
-    t: int,
-    forward: Sequence[np.ndarray],
-    backward: Sequence[np.ndarray],
-    spans: tuple[int, int],
-    parallax: float = 0.0,
-) -> Iterator[tuple[Residuals, np.ndarray]]:
-    """Track all pixels ahead and back. Yield their residuals, and which of them stay visible."""
-    shortest, longest = spans
-    ahead, behind = slice(t, t + longest), slice(max(t - longest, 0), t)
+    ahead, behind, side = slice(t, t + SPAN), slice(max(t - SPAN, 0), t), soft.size**0.5
     grid, background = pixel_grid(soft.shape), cv2.dilate(soft, _halo(soft)).ravel() < 0.3
-    sides = (forward[ahead], backward[ahead]), (backward[behind][::-1], forward[behind][::-1])
-    for flows, opposites in (side for side in sides if len(side[0]) >= shortest):
+    ways = (forward[ahead], backward[ahead]), (backward[behind][::-1], forward[behind][::-1])
+    least, speed = np.full((2, soft.size), np.nan), np.ones(soft.size)
+    for flows, opposites in (way for way in ways if len(way[0]) >= MIN_SPAN):
         positions, visible = zip(*chain_flow(grid, flows, opposites), strict=True)
         tracks, seen = np.stack([grid, *positions]).reshape(-1, 2, soft.size), visible[-1].ravel()
-        yield compare_with_background(tracks, background & seen, soft.size**0.5, parallax), seen
+        own = compare_with_background(tracks, background & seen, side, MAX_PARALLAX)
+        least = np.fmin(least, np.where(seen, own[:2], np.nan))
+        fitted = background & visible[SPEED_SPAN - 1].ravel()
+        short = compare_with_background(tracks[: SPEED_SPAN + 1], fitted, side)
+        speed = np.fmin(speed, short.distances / SPEED_SPAN / side)
+    ratios, is_near, speed = np.nan_to_num([*least, speed]).astype("f4").reshape(3, *soft.shape)
+    scale = np.log([FIRST_RATIO, CERTAIN_RATIO])
+    moving = np.interp(np.log(ratios.clip(1)), scale, (0, 1)).astype(np.float32)
+    return Evidence(moving, is_near, cv2.erode(moving, _halo(soft)) * (1 - is_near), speed)
 
 
 def _halo(soft: np.ndarray) -> np.ndarray:

@@ -27,10 +27,10 @@ from lrtl.files.on_demand import OnDemand
 from lrtl.masks.regions import find_regions
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
-from lrtl.objects.confirmation import confirmation, count_moving, count_pinned
 from lrtl.objects.held import Held
 from lrtl.objects.labels import Labels
 from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
+from lrtl.objects.pinned import count_pinned, pinned_fraction
 from lrtl.objects.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.objects.splitting import label_tracks, paint
 from lrtl.objects.stability import Stability
@@ -61,7 +61,7 @@ class ObjectLinker:
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
         self.count = self.linked = 0  # frames that were added, and those that have their labels
         self.opening, self.latest = list[int](), list[int]()  # tracklets of the outer frames
-        self.moving = np.zeros(4, int)  # see `confirmation`
+        self.pinned = np.zeros(2, int)  # see `count_pinned`
         self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
@@ -103,9 +103,8 @@ class ObjectLinker:
         if not has_flow and not self.block and tracked is None:  # nothing to wait for
             self._link_at_once(foreground, regions, frame)
             return
-        rated = rate_points(foreground, points)
-        self.moving += [*count_moving(foreground, *rated), count_pinned(foreground, points)]
-        motion = region_motion(regions, *rated)
+        self.pinned += count_pinned(foreground, points)
+        motion = region_motion(regions, *rate_points(foreground, points))
         held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, motion)
         if components is not None:
             soft = cv2.resize(components.transpose(1, 2, 0), on_grid(regions).shape[::-1])
@@ -235,7 +234,7 @@ class ObjectLinker:
             "stability": self.stability.state(),
             "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
             "tracked": self.tracked,
-            "moving": self.moving,
+            "pinned": self.pinned,
             "ends": [self.opening, self.latest],
             "counts": [self.count, self.linked, self.since_fixed],
         }
@@ -249,16 +248,16 @@ class ObjectLinker:
         self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
         self.count, self.linked, self.since_fixed = state["counts"]
         self.opening, self.latest = state["ends"]
-        self.moving += state.get("moving", 0)
+        self.pinned += state["pinned"]
 
     def save(self, folder: Path, names: Iterable[str], scene: dict | None = None) -> dict:
         """Write a PNG for each frame and `objects.json`, and return the latter's content.
 
         Its keys are the number of `objects`, `stability` and `found`. For each id, `found` has its
         number of frames, the first and last of them, the frames missed between, and its mean
-        fraction of the frame. The key `scene` holds that argument and the `confirmation`.
+        fraction of the frame. The key `scene` holds that argument and the `pinned_fraction`.
         """
-        names, seen, scene = list(names), {}, (scene or {}) | confirmation(self.moving)
+        names, seen, scene = list(names), {}, (scene or {}) | pinned_fraction(self.pinned)
         for index, (name, objects) in enumerate(zip(names, self.objects(), strict=True)):
             write_mask(folder / f"{name}.png", objects)
             shares = np.bincount(objects[objects > 0]) / objects.size

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.masks.regions import bounding_box
 from lrtl.motion.points import Points, values_at
 from lrtl.objects.labels import Labels
 
@@ -198,9 +199,11 @@ def _thin_and_fill(tracks: Tracks, cells: np.ndarray) -> tuple[Tracks, np.ndarra
     own = spacings[values_at(cells, tracks.positions)]
     x, y = (2 * tracks.positions // own).astype(int)
     tracks = tracks.only(np.sort(np.unique((own << 40) + (y << 20) + x, return_index=True)[1]))
+    box = bounding_box(cells > 0)
+    corner, cells = np.array([[box[1].start], [box[0].start]]), cells[box]
     y, x = np.nonzero(cells)
-    own = spacings[cells[y, x]]
-    free = (x % own == own // 2) & (y % own == own // 2)
+    own, seeds = spacings[cells[y, x]], np.stack([x, y]) + corner
+    free = (seeds % own == own // 2).all(0)
     if len(tracks.names):
-        free &= nearest_track(tracks.positions, cells.shape)[0][y, x] > 0.9 * own
-    return tracks, np.stack([x[free], y[free]]).astype(np.float32)
+        free &= nearest_track(tracks.positions - corner, cells.shape)[0][y, x] > 0.9 * own
+    return tracks, seeds[:, free].astype(np.float32)

@@ -79,10 +79,13 @@ class Chain:
         window, unrefined = replace(window, from_motion=window.foreground), None
         if plain := self.unrefined_steps.values():
             unrefined = (m.soft for m in apply_steps(plain, window, runner).masks)
+        drawn = apply_steps(_of(steps, "draw", "masks"), window, runner)
+        if "refinement" in steps:  # a repair by appearance is no reason for doubt
+            given = drawn.foreground
         has_steps = self.config.steady > 0  # else the flow store may lack a gap of 1
         masks = (
             mask._replace(given=given[t], matched=match_colours(window, t) if has_steps else None)
-            for t, mask in enumerate(apply_steps(_of(steps, "draw", "masks"), window, runner).masks)
+            for t, mask in enumerate(drawn.masks)
         )
         return Masks(masks, unrefined, window.motion)
 

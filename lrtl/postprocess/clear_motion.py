@@ -10,7 +10,6 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.masks.pixels import disc
 from lrtl.masks.regions import at_border, region_means
 from lrtl.postprocess.window import spread_over
 
@@ -21,14 +20,13 @@ MIN_SOFT, MIN_SPEED = 1e-4, 1e-5  # added before their logarithms are taken
 MIN_SIMILARITY = 0.8  # cosine between the centred keys of a match
 POOLING = 2.0  # patches, the standard deviation of the Gaussian over which matches vote
 QUORUM = 0.3  # fraction of the nearby patches that a frame must show to count fully
-RIM = 3  # pixels by which a still thing may exceed the probe's mask
 TRACKS_BONUS = 0.18  # added to the mean probability of a region whose tracks move
 # Each verdict rises from 0 to 1 between two values.
 RESTING = (7e-8, 1.5e-8)  # `_activity` of the matches, in the median frame
 UNMOVED = (0.37, 0.24)  # their mean probability, in the frame in which it is largest
 TRACKED = (0.2, 0.7)  # fraction of a region that has moving tracks
 CONFIDENT = (0.82, 0.9)  # mean probability of a region, plus `TRACKS_BONUS` if it has such tracks
-SWIFT = (1e-4, 3e-4)  # a region's mean `relative_speed`
+SWIFT = (1e-4, 3e-4)  # a region's mean `Evidence.speed`
 NOT_NEAR = (0.3, 0.1)  # fraction of a region at the border whose tracks suggest parallax
 DROPPED = (0.9, 0.7)  # fraction of that probability that the probe keeps
 
@@ -44,7 +42,7 @@ def never_moves(
     Args:
         probed: (n, h, w) probabilities by appearance.
         soft: (n, h, w) those by motion.
-        speeds: (n, h, w) see `relative_speed`.
+        speeds: (n, h, w) see `Evidence.speed`.
         keys: (n, h', w', C) DINOv2's keys.
     """
     grid, others = keys.shape[1:3], spread_over(len(keys), MAX_COMPARED)
@@ -72,8 +70,7 @@ def never_moves(
         in_frames = np.ma.masked_where(found < quorum, active / found.clip(1e-6))
         typical = np.exp(np.ma.median(in_frames, 0).filled(0))
         verdicts[index] = _ramp(most, UNMOVED) * _ramp(typical, RESTING)
-    around = np.stack([cv2.dilate(one, disc(RIM)) for one in probed]) > FAINT
-    return _resize(verdicts, soft.shape[1:]) * around
+    return _resize(verdicts, soft.shape[1:]) * (probed > FAINT)
 
 
 def _activity(soft: np.ndarray, speeds: np.ndarray) -> np.ndarray:

@@ -6,9 +6,7 @@ from typing import Any
 from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
 
-MIN_AGREEMENT = 0.64  # IoU of the masks before and after post-processing; see docs/results.md
-MIN_CONFIRMED = 0.5  # if tracks confirm this fraction of the masks, a low agreement is ignored
-MAX_MISSED = 0.5  # then more points move outside the masks than lie on them
+MIN_AGREEMENT = 0.63  # see `Scene.summary`; docs/results.md says how often the warning is right
 MIN_RETAINED, MAX_PINNED = 0.25, 0.5  # see `Scene.summary` and `count_pinned`
 # A background model keeps resting objects and ignores swaying leaves, where motion disagrees.
 STABLE = 0.75  # stability above which its masks are trusted all the same
@@ -25,7 +23,7 @@ def find_doubts(
 
     Args:
         stability: see `Stability`. A background model does not depend on flow, so it may be low.
-        scene: the results of `Scene.summary` and of `confirmation`.
+        scene: the results of `Scene.summary` and of `pinned_fraction`.
         frames: their number.
         area: the median fraction of the frame that is foreground.
     """
@@ -40,18 +38,16 @@ def find_doubts(
         doubts.append(
             f"the foreground comes and goes (stability {stability:.2f}, below {MIN_STABILITY})"
         )
-    is_confirmed = scene.get("confirmed", 0) >= MIN_CONFIRMED
-    if agreement < MIN_AGREEMENT and not (is_confirmed or (is_fixed and (stability or 1) > STABLE)):
+    if agreement < MIN_AGREEMENT and not (is_fixed and (stability or 1) > STABLE):
         doubts.append(
-            "motion alone shows the objects poorly, as with water, smoke or "
+            "the objects are hard to tell from the background, as with water, smoke or "
             f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
         )
     untracked = stability is None and "continuity" in scene  # masks, but no points on them
     jumps = leaps or scene.get("matched", 1) < MIN_MATCHED
     if (untracked or jumps) and not is_fixed:
         doubts.append("the objects move too far between frames for optical flow")
-    is_missed = scene.get("missed", 0) > MAX_MISSED and not (is_fixed or "masked_view" in scene)
-    if is_missed or scene.get("retained", 1) < MIN_RETAINED:
+    if scene.get("retained", 1) < MIN_RETAINED:
         doubts.append("most independent motion has no solid mask, so an object may be missing")
     if scene.get("pinned", 0) > MAX_PINNED:
         doubts.append("they stay in place while the camera moves, as a watermark or a caption does")

@@ -32,11 +32,12 @@ from lrtl.models.feature_encoder import INT8_STEP
 from lrtl.models.inputs import network_input
 from lrtl.models.object_prior import load_prior
 from lrtl.models.regression import principal_components, regress
-from lrtl.motion.independence import Evidence, motion_evidence, relative_speed
+from lrtl.models.token_merging import attend_to
+from lrtl.motion.independence import Evidence, motion_evidence
 from lrtl.postprocess.clear_motion import FAINT, never_moves, plainly_moves
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.temporal import carry, downweight_inconsistent, mix, smooth_along_flow
-from lrtl.postprocess.window import Runner, Window
+from lrtl.postprocess.window import SERIAL, Runner, Window
 from lrtl.settings.stages import MergeConfig
 from lrtl.settings.steps import looks_again
 
@@ -52,10 +53,8 @@ MASK_EPS = 0.05  # masks are clipped this far from 0 and 1, which is a logit of 
 ATTENTION_SLOPE = 2.0  # logits per e-fold of attention
 TYPICAL_LOGIT = 1.6  # of a patch that gets as much attention as its frame's foreground
 MAX_ATTENTION_LOGIT = 2.0  # too low for attention alone to make a patch foreground
-PRIOR_PATCHES = 3.0  # pseudo-count that pulls a frame's attention towards the video's mean
 MOVING_LOGIT = 3.0  # bonus where long tracks move independently
 STATIC_LOGIT = 9.0  # penalty where they move like a near static object
-CONFIDENCE_POWER = 4  # the penalty is scaled by 1 - p^4, where p is the mask's probability
 OBJECT_LOGITS = (-1.5, 2.5)  # the range of the bundled network's logits that counts
 BLEND_EPS = 0.02  # keeps the logits of a segmenter and of the probe within 4
 MOVING_FRACTION = 0.2  # a whole region counts as moving if this fraction of it moves
@@ -94,19 +93,26 @@ class Probe(Step):
         self.precision = resolve_precision("auto", device())
         self.prior = load_prior(config.prior_weights, backbone)
 
-    def encode(self, index: int, frame: np.ndarray) -> Patches:
-        """Compute the features of a clip's frame (H, W, 3) uint8."""
+    def encode(self, index: int, frame: np.ndarray, soft: np.ndarray | None = None) -> Patches:
+        """Compute the features of a clip's frame (H, W, 3) uint8; `soft` is as for `describe`."""
         if self.store:
             keys, attention = map(torch.tensor, self.store.read(index, "keys", "attention"))
             return self._patches(INT8_STEP * keys, attention[0])
-        return self.describe(frame, INPUT_SIZE)
+        return self.describe(frame, soft, INPUT_SIZE)
 
-    def describe(self, picture: np.ndarray, area: tuple[int, int]) -> Patches:
-        """Run DINOv2 on a picture (H, W, 3) uint8, which keeps its aspect ratio."""
+    def describe(
+        self, picture: np.ndarray, soft: np.ndarray | None, area: tuple[int, int]
+    ) -> Patches:
+        """Run DINOv2 on a picture (H, W, 3) uint8, which keeps its aspect ratio.
+
+        Given its probabilities (h, w), similar patches of the background share their tokens.
+        """
         size = with_aspect(area, picture.shape[:2], self.dino.patch)
         images = network_input([picture], size, "area").to(device())
         with autocast(images.device, self.precision):
-            keys, attention = self.dino.attended(images)
+            keys, attention = (
+                self.dino.attended(images) if soft is None else attend_to(self.dino, images, soft)
+            )
         return self._patches(keys[0], attention[0])
 
     def _patches(self, keys: Tensor, attention: Tensor) -> Patches:
@@ -130,13 +136,13 @@ class Probe(Step):
 
         def features(t: int) -> Patches:
             index = part.start + t
-            return known.get(index) or encode(index, part.frames[t])
+            return known.get(index) or encode(index, part.frames[t], part.foreground[t])
 
         keys = [t for t in range(len(part)) if self._is_key(part.start + t)]
         patches = dict(zip(keys, runner.map("refinement", features, keys), strict=True))
         self.ahead |= {part.start + t: patches[t] for t in keys if t >= len(part) - part.lookahead}
         refine = runner.timed("refinement", refine_by_probe)
-        return refine(part.foreground, patches, [*part.forward], [*part.backward])
+        return refine(part.foreground, patches, [*part.forward], [*part.backward], runner)
 
     def _is_key(self, index: int) -> bool:
         stride = KEY_STRIDE // 2 if index < DENSE_FRAMES else KEY_STRIDE
@@ -184,6 +190,7 @@ def refine_by_probe(
     patches: Mapping[int, Patches],
     forward: Sequence[np.ndarray],
     backward: Sequence[np.ndarray],
+    runner: Runner = SERIAL,
 ) -> Refined:
     """Refine the probabilities of consecutive frames.
 
@@ -192,6 +199,7 @@ def refine_by_probe(
         patches: of the key frames, by their index in `soft`.
         forward: F - 1 flows (2, h, w) in pixels, from each frame to the next.
         backward: F - 1 flows from the next frame to each frame.
+        runner: executes the work of each frame.
 
     Returns:
         The probabilities are unchanged if no patch, or every patch, is foreground.
@@ -206,14 +214,14 @@ def refine_by_probe(
     if not masks.min() < 0.5 < masks.max():
         return Refined(soft, np.zeros_like(soft))
     own_keys = soft[[*patches]]
-    each = (motion_evidence(soft[t], t, forward, backward) for t in patches)
+    each = runner.map(
+        "refinement", lambda t: motion_evidence(soft[t], t, forward, backward), patches
+    )
     evidence = Evidence(*map(np.stack, zip(*each, strict=True)))
     salient = (objectness > 0) | (attention.exp() > attention.exp().mean((1, 2), keepdim=True))
     not_water = _resized(salient.float(), given, "bilinear").numpy()
     moving = evidence.independent * not_water
-    # An oncoming car outruns the background too, so a confident mask outweighs that verdict.
-    static = evidence.near * (1 - own_keys**CONFIDENCE_POWER)
-    by_tracks = torch.tensor(MOVING_LOGIT * moving - STATIC_LOGIT * static)
+    by_tracks = torch.tensor(MOVING_LOGIT * moving - STATIC_LOGIT * evidence.near)
     prior = masks.logit(MASK_EPS) + _resized(by_tracks, masks, "bilinear")
     tracked = _resized(torch.tensor(evidence.independent), masks, "bilinear")
     prior += confirmed_by_motion(objectness, masks, tracked)
@@ -222,23 +230,21 @@ def refine_by_probe(
 
     motion = soft.copy()
     motion[[*patches]] = np.maximum(own_keys, moving)
-    either = zip(np.maximum(probed, own_keys), patches, strict=True)
-    speeds = np.stack([relative_speed(one, t, forward, backward) for one, t in either])
-    still = never_moves(probed, motion[[*patches]], speeds, keys)
+    still = never_moves(probed, motion[[*patches]], evidence.speed, keys)
     # Moving tracks exempt a pixel. `moving` was eroded, so it is dilated here.
     still *= 1 - F.max_pool2d(torch.from_numpy(moving), 3, 1, 1).numpy()
     moves = np.stack(
-        [*map(plainly_moves, probed, own_keys, speeds, evidence.moving, evidence.near)]
+        [*map(plainly_moves, probed, own_keys, evidence.speed, evidence.moving, evidence.near)]
     )
     undone = np.where(probed > own_keys, still, moves)
     of_keys = (probed + undone * (own_keys - probed)).clip(0, 1)
 
-    of_all = propagate(dict(zip(patches, of_keys, strict=True)), forward, backward)
+    both = dict(zip(patches, np.stack([of_keys, still], 1), strict=True))
+    of_all, still = propagate(both, forward, backward, runner).swapaxes(0, 1)
     predicted = torch.from_numpy(of_all)
     # Where the probe is uncertain, a frame with a good mask decides.
     own = agreement(predicted, given) * given.logit(MASK_EPS)
     refined = keep_near_motion((predicted.logit() + own).sigmoid().numpy(), motion)
-    still = propagate(dict(zip(patches, still, strict=True)), forward, backward)
     return Refined(refined, still * (np.maximum(soft, refined) < FAINT))
 
 
@@ -286,8 +292,7 @@ def salience(attention: Tensor, foreground: Tensor) -> Tensor:
 
     Attention sums to one in a frame, so each patch of a large object gets little of it.
     """
-    total, area = _per_frame(attention * foreground), _per_frame(foreground)
-    typical = (total + PRIOR_PATCHES * total.sum() / area.sum()) / (area + PRIOR_PATCHES)
+    typical = _per_frame(attention * foreground) / _per_frame(foreground).clamp(min=1e-6)
     return (TYPICAL_LOGIT + ATTENTION_SLOPE * (attention - typical)).clamp(max=MAX_ATTENTION_LOGIT)
 
 
@@ -302,21 +307,23 @@ def propagate(
     predicted: Mapping[int, np.ndarray],
     forward: Sequence[np.ndarray],
     backward: Sequence[np.ndarray],
+    runner: Runner = SERIAL,
 ) -> np.ndarray:
-    """Interpolate the masks of key frames along the flow to all frames (F, h, w).
+    """Interpolate the masks of key frames along the flow to all frames (F, ..., h, w).
 
     Args:
-        predicted: masks (h, w) of the key frames, by index.
-        forward, backward: as for `refine_by_probe`.
+        predicted: masks (..., h, w) of the key frames, by index.
+        forward, backward, runner: as for `refine_by_probe`.
     """
     keys = sorted(predicted)
 
     def interpolate(t: int) -> np.ndarray:
+        if t in predicted:
+            return predicted[t]
         nearest = [key for key in keys if key < t][-1:] + [key for key in keys if key > t][:1]
         return mix([carry(predicted[key], key, t, forward, backward) for key in nearest])
 
-    frames = range(len(forward) + 1)
-    return np.stack([predicted[t] if t in predicted else interpolate(t) for t in frames])
+    return np.stack([*runner.map("refinement", interpolate, range(len(forward) + 1))])
 
 
 def keep_near_motion(predicted: np.ndarray, soft: np.ndarray) -> np.ndarray:

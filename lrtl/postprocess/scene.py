@@ -57,7 +57,7 @@ class Scene:
     def summary(self) -> dict[str, Any]:
         """Return the `spans` of each finding that applies to any frame, and the measures.
 
-        `agreement` is the IoU of the masks with those before post-processing. `continuity` is the
+        `agreement` is the IoU of the masks with `Mask.given`. `continuity` is the
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
         Each is left out if there is no foreground to compare.

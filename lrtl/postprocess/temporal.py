@@ -25,7 +25,7 @@ LOST_WEIGHT = 0.1  # of a key frame to which the flow cannot track a pixel
 class Carried(NamedTuple):
     """The mask of a key frame, as the flow brings it to another frame."""
 
-    values: np.ndarray  # (h, w)
+    values: np.ndarray  # (..., h, w)
     weights: np.ndarray  # (h, w), lower for a distant key frame and where the flow is inconsistent
 
 
@@ -141,20 +141,20 @@ def carry(
     forward: Sequence[np.ndarray],
     backward: Sequence[np.ndarray],
 ) -> Carried:
-    """Bring the mask (h, w) of frame `key` to frame `t`, with flows as for `smooth_along_flow`."""
+    """Bring masks (..., h, w) of frame `key` to frame `t`; flows are as in `smooth_along_flow`."""
     if key > t:
         flows = forward[t:key], backward[t:key]
     else:
         flows = backward[key:t][::-1], forward[key:t][::-1]
-    *_, (points, visible) = chain_flow(pixel_grid(mask.shape), *flows)
+    *_, (points, visible) = chain_flow(pixel_grid(size := mask.shape[-2:]), *flows)
     weights = np.where(visible, np.float32(1), np.float32(LOST_WEIGHT)) / abs(key - t)
-    return Carried(warp(mask[None], points)[0], weights)
+    return Carried(warp(mask.reshape(-1, *size), points).reshape(mask.shape), weights)
 
 
 def mix(masks: Sequence[Carried]) -> np.ndarray:
-    """Take the weighted mean (h, w) of some carried masks."""
-    total, weights = np.sum([(one.weights * one.values, one.weights) for one in masks], 0)
-    return (total / weights).clip(0, 1)
+    """Take the weighted mean (..., h, w) of some carried masks."""
+    total = np.sum([one.weights * one.values for one in masks], 0)
+    return (total / sum(one.weights for one in masks)).clip(0, 1)
 
 
 def _length(vectors: np.ndarray) -> np.ndarray:

@@ -40,7 +40,7 @@ class Mask(NamedTuple):
     fell_back: bool = False
     """Whether the tracking step left the motion mask of an object."""
     given: np.ndarray | None = None
-    """(h, w) the probabilities before post-processing."""
+    """(h, w) the probabilities of the refinement step, or else those before post-processing."""
     matched: np.ndarray | None = None
     """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
     only_specks: bool = False

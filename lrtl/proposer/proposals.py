@@ -76,7 +76,7 @@ class Estimator(local):
     def pair(self, encoded: tuple) -> Pair:
         """Estimate the flow in both directions between two results of `encode`."""
         frames, pictures, (a, b) = zip(*encoded, strict=True)
-        flows = self.estimator.flow([a, b], [b, a])
+        flows = np.ascontiguousarray(self.estimator.flow([a, b], [b, a]))  # or `warp` copies them
         if self.correct:
             flows = np.stack([*map(self.correct, flows)])
         steps = (summarise_step(flows[way], flows[1 - way], self.small) for way in (0, 1))

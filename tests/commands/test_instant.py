@@ -59,8 +59,6 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         "continuity",
         "matched",
         "retained",
-        "confirmed",
-        "missed",
         "pinned",
     ]
     (tmp_path / "linked").mkdir()

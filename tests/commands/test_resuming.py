@@ -103,9 +103,9 @@ def test_the_second_look_resumes_with_the_same_masks_and_one_id(linked, monkeypa
     """Colours stand in for DINOv2's features."""
     areas = []
 
-    def describe(_probe, picture, area=None):
+    def describe(_probe, picture, soft, area):
         areas.append(area)
-        return Colours().describe(picture, area)
+        return Colours().describe(picture, soft, area)
 
     monkeypatch.setattr(Probe, "describe", describe)
     window, truth = crosses([(300, 200)], 80, rows=480, length=26)

@@ -20,7 +20,7 @@ from tests.conftest import merge_config
 class Colours:
     calls = 0
 
-    def describe(self, picture, area):
+    def describe(self, picture, soft, area):
         self.calls += 1
         small = torch.tensor(cv2.resize(picture, (20, 20), interpolation=cv2.INTER_AREA))
         return Patches(F.normalize(small.float(), dim=2).half(), torch.zeros(20, 20))

@@ -38,7 +38,7 @@ def test_a_slow_region_has_evidence_and_the_background_none():
         evidence = motion_evidence(soft, t, *two_speeds(12)).independent
         assert evidence[18:30, 44:56].min() > 0.9
         assert evidence[:, 16:36].max() == evidence[36:].max() == 0
-    assert not np.any(motion_evidence(soft, 1, *two_speeds(3)))
+    assert not np.any(motion_evidence(soft, 1, *two_speeds(3)).moving)
 
 
 def test_the_probe_finds_a_slow_object_that_no_mask_has():

@@ -4,6 +4,8 @@ import numpy as np
 import pytest
 
 from lrtl.postprocess.chain import Chain
+from lrtl.postprocess.doubts import find_doubts
+from lrtl.postprocess.scene import Scene
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Window
 from lrtl.settings.methods import OUTLINES, REFINEMENTS, Method
@@ -47,6 +49,15 @@ def test_steps_of_an_earlier_release_run_and_keep_their_state(config):
     np.testing.assert_array_equal([mask.soft[::2, ::2] for mask in masks.frames], 1 - soft)
     resumed.restore(chain.state())
     assert resumed.state() == [{}, {"calls": 1}]
+
+
+def test_a_mask_that_the_refinement_has_replaced_is_not_doubtful_for_that_reason(config):
+    soft, scene = np.zeros((3, 4, 6), np.float32), Scene()
+    soft[..., 2:] = 1
+    window = Window(np.zeros((3, 8, 12, 3), np.uint8), soft, [], [])
+    for mask in Chain(config, None).postprocess(window).frames:
+        scene.add(mask)
+    assert scene.summary()["agreement"] == 1 and not find_doubts(1, scene.summary(), 3, 0.3)
 
 
 def test_the_state_keeps_the_order_that_recordings_have_stored(monkeypatch):

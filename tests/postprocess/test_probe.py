@@ -162,7 +162,7 @@ def test_a_long_sequence_is_refined_in_parts(
     weights = tiny_backbones["unet_dino"]
     config = merge_config(affinity="proposals", proposals=store.path, refinement_weights=weights)
     window, step = read_window(store, video, FlowStore.open(exact_flow), 1, config), Probe(config)
-    patches = {t - 7: step.encode(t, video.frame(t)) for t in (9, 12)}
+    patches = {t - 7: step.encode(t, video.frame(t), window.foreground[t]) for t in (9, 12)}
     second = refine_by_probe(
         window.foreground[7:], patches, window.forward[7:], window.backward[7:]
     ).soft
