@@ -17,7 +17,7 @@ SMOOTHING = 0.5  # weight of the latest step in a velocity
 REACH = 1.5  # distance from a predicted shape at which a region may continue it, in its diameters
 EDGE = 2  # pixels from the edge of the frame within which an object touches it
 MIN_SPEED = 0.3  # pixels a frame; a slower object rests
-MIN_VISIBLE = 0.4  # an object at the edge is leaving below this fraction of its largest area
+MIN_VISIBLE = 0.4  # fraction of its usual area below which an object dwindles
 MAX_LINGERING = 0.15  # square roots of its area a frame, for an object that vanishes at once
 AREA_SMOOTHING = 0.05  # weight of the latest frame in the usual area
 LONG_PAUSE = 50  # hidden frames after which nothing is known about an object that was moving
@@ -25,7 +25,6 @@ MAX_RESTING = 32  # objects that are remembered where they disappeared at rest
 MAX_JITTER, MAX_SHRINKING = 3, 0.25  # of the box of a region in place: pixels, and of its sides
 PALETTE = 128  # colours that describe an object
 MAX_COLOUR_DISTANCE = 20  # grey levels from a region's typical colour to the nearest of those
-MAX_GROWTH = 4  # a missed object may return with this multiple of its largest area
 
 
 @dataclass
@@ -60,7 +59,7 @@ class Predictor:
         continue an object whose shape overlaps no region, such as one that is faster than expected.
         Colours are compared if there is a frame (H, W, 3) uint8.
         """
-        points, at, strides = _sample(regions)
+        points, at = _sample(regions)
         if not self.bodies or not len(at):
             return points, np.zeros(len(at), int)
         numbers, bodies = np.array([*self.bodies]), [*self.bodies.values()]
@@ -85,8 +84,7 @@ class Predictor:
             for region in np.flatnonzero(allowed[row] & ~others):  # a shared region has mixed looks
                 x, y = points[:, member[region]]
                 colours = None if frame is None else frame[y, x]
-                area = len(x) * int(strides[present[region]]) ** 2
-                allowed[row, region] = _resembles(bodies[row], area, colours)
+                allowed[row, region] = _resembles(bodies[row], colours)
         costs = distances + to_centre / radii[:, None]
         costs[~allowed[:, member.argmax(0)]] = np.inf
         return points, np.where(np.isfinite(costs.min(0)), numbers[costs.argmin(0)], 0)
@@ -132,8 +130,8 @@ class Predictor:
         self.bodies = kept | {number: resting[number] for number in latest}
 
 
-def _sample(regions: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
-    """List pixels (2, N) on a grid in each region, their regions (N,), and each region's stride."""
+def _sample(regions: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """List pixels (2, N) on a grid in each region, and their regions (N,)."""
     areas = np.bincount(regions[regions > 0], minlength=1)
     strides = np.sqrt(areas / REGION_POINTS).round().astype(int).clip(1)
     found = [np.zeros((2, 0), int)]
@@ -141,7 +139,7 @@ def _sample(regions: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
         chosen = (strides == stride) & (areas > 0)
         found.append(stride * _pixels(look_up(chosen, regions[::stride, ::stride])))
     points = np.hstack(found)
-    return points, regions[points[1], points[0]], strides
+    return points, regions[points[1], points[0]]
 
 
 def _observe(
@@ -160,14 +158,8 @@ def _observe(
     step = (centre - body.centre) / body.missed
     velocity = step if body.velocity is None else body.velocity + SMOOTHING * (step - body.velocity)
     outward = np.concatenate([-velocity, velocity])
-    leaving = bool(
-        ((outward > MIN_SPEED) & (room <= EDGE + outward)).any()
-        or (room.min() <= EDGE and (body.leaving or area < MIN_VISIBLE * body.largest))
-    )
-    # An object may walk along the edge for long, and change its appearance meanwhile.
-    is_whole = not leaving or area > (1 - MIN_VISIBLE / 2) * body.largest
-    largest, colours = max(area, body.largest), colours if is_whole else body.colours
-    leaving &= not is_whole or bool((outward[room <= EDGE + outward] > MIN_SPEED).any())
+    leaving = bool(((outward > MIN_SPEED) & (room <= EDGE + outward)).any())
+    largest, colours = max(area, body.largest), body.colours if leaving else colours
     stays = body.home is not None and _stays(body.home, box, 2 * area > largest)
     home = body.home if stays else None
     usual = body.usual + AREA_SMOOTHING * (area - body.usual)
@@ -188,10 +180,8 @@ def _stays(home: np.ndarray, box: np.ndarray, is_whole: bool) -> bool:
     return bool(inward.min() >= -MAX_JITTER and not (is_whole and (inward > slack).any()))
 
 
-def _resembles(body: Body, area: int, colours: np.ndarray | None) -> bool:
-    """Tell whether a region of some area and colours (n, 3) may show an object."""
-    if body.missed and area > MAX_GROWTH * body.largest:
-        return False
+def _resembles(body: Body, colours: np.ndarray | None) -> bool:
+    """Tell whether a region of some colours (n, 3) may show an object."""
     if colours is None or body.colours is None:
         return True
     some = colours[:: 1 + len(colours) // PALETTE]

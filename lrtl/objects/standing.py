@@ -41,9 +41,7 @@ def link_with_fixed_camera(
         points, owners = predictor.owners(regions, frame)
         at = values_at(groups, points)
         for group in numbers.keys() & np.unique(at).tolist():
-            expected = {*owners[at == group].tolist()} - {0} - _leaving(predictor)
-            if len(expected) < 2:  # else several objects share the group
-                owners[at == group] = numbers[group]
+            owners[at == group] = numbers[group]
         config = replace(config, smallest=config.smallest * FIXED_CAMERA_SMALLEST)
         labels = continue_tracklets(regions, areas, points, owners, tracklets, config)
         if at.any():
@@ -51,16 +49,9 @@ def link_with_fixed_camera(
     predictor.update(labels, regions, frame)
     for number, body in predictor.bodies.items():
         tracklets[number].stayed = body.home is not None and body.seen >= tracklets[number].alone
-    leaving = _leaving(predictor)
-    for group in [group for group, number in numbers.items() if number in leaving]:
-        del numbers[group]  # its tracks may pass to a newcomer
     if len(areas) > 1:
         note_parts(labels, regions, tracklets)
     return labels
-
-
-def _leaving(predictor: Predictor) -> set[int]:
-    return {number for number, body in predictor.bodies.items() if body.leaving}
 
 
 def _with_groups(regions: np.ndarray, groups: np.ndarray) -> np.ndarray:

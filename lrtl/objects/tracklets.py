@@ -17,7 +17,6 @@ MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds
 MAX_PART = 0.1  # area of a part, such as a tail, relative to its object's
 PART_REACH = 1.0  # gap between a part and its object, in square roots of the object's area
 PIECE_REACH = 0.4  # between two pieces that were one region, in square roots of the smaller area
-MAX_PIECE_AGE = 0.25  # frames of a piece that never touched its object, relative to the object's
 MIN_ATTACHED = 0.8  # fraction of its frames in which a part is that small and that near
 MIN_JUDGED = 1 / 3  # fraction of its frames with a verdict, from which a tracklet can be still
 MIN_MOVING = 0.2  # fraction of the frames with a verdict in which a small object must move
@@ -221,13 +220,11 @@ def note_parts(labels: np.ndarray, regions: np.ndarray, tracklets: dict[int, Tra
 def _reach(tracklets: dict[int, Tracklet], number: int, host: int) -> float:
     """Return the gap in pixels within which a tracklet looks like a part of another.
 
-    A large piece must have split off, or be smaller and far briefer, like a reflection in a wall.
+    A large piece must have split off from it.
     """
     part, whole = tracklets[number], tracklets[host]
     if part.area < MAX_PART * whole.area:
         return PART_REACH * whole.area**0.5
-    if part.area < whole.area and part.alone < MAX_PIECE_AGE * whole.alone:
-        return PART_REACH * part.area**0.5
     return PIECE_REACH * min(part.area, whole.area) ** 0.5 if part.joins == host else 0
 
 

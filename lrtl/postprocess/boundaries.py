@@ -4,7 +4,6 @@
 frame before a window's lookahead.
 """
 
-from bisect import bisect_left, bisect_right
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, cast
@@ -29,7 +28,7 @@ from lrtl.models.bundled import load_bundled
 from lrtl.postprocess.colours import FILTER_RADIUS, REFINED_RADIUS, ColourModel
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.step import Step
-from lrtl.postprocess.window import Mask, Runner, Window, key_frames
+from lrtl.postprocess.window import Mask, Runner, Window
 from lrtl.settings.methods import SHIPPED
 from lrtl.settings.stages import MergeConfig
 
@@ -37,7 +36,6 @@ BUNDLED_RUN = SHIPPED / "boundaries/seed0"  # pretrained on synthetic frames
 WORKING_SIZE = (96, 168)  # the boundary network runs at this area, in the aspect of the frames
 FINE_SIZE = (160, 288)  # its area for probabilities of at least `FINE_PIXELS`
 FINE_PIXELS = 25_000
-SEARCH_STRIDE = 8  # interval between full-frame passes of the network
 MIN_SOFT = 0.1  # probability from which a pixel belongs in the network's box
 MARGIN = 6  # pixels of the network's input around such pixels, at least
 BACKGROUND = np.array([0, 0, 0, -MAX_LOGIT])  # the function outside the box
@@ -114,8 +112,7 @@ class ColourBoundaries(BilinearBoundaries):
 class LearnedBoundaries(ColourBoundaries):
     """Refine the probabilities with the bundled `BoundaryNet` and the colour model.
 
-    The network runs in a box around the foreground. It can also find a resting object by colour
-    alone, so it searches the whole of some frames, and the box includes what it finds there.
+    The network runs only in a box around the foreground.
     """
 
     def __init__(self, config: MergeConfig) -> None:
@@ -125,21 +122,11 @@ class LearnedBoundaries(ColourBoundaries):
     def _refine(self, window: Window, runner: Runner) -> Iterator[np.ndarray]:
         predict = runner.on_device(self._functions)
 
-        def search(t: int) -> np.ndarray:
-            _, seen = self._input(window.frames[t], window.foreground[t])
-            functions = predict(seen)
-            return (functions[..., :3] * seen[..., :3]).sum(2) + functions[..., 3] > 0
-
-        keys = key_frames(len(window), SEARCH_STRIDE, window.start)
-        found = [*runner.map("outlines", search, keys)]
-
         def refine(t: int) -> np.ndarray:
             frame, soft = window.frames[t], window.foreground[t]
             colours, seen = self._input(frame, soft)
             likely = cv2.resize(soft, seen.shape[1::-1]) > MIN_SOFT
-            box = _box_around(
-                likely | found[bisect_right(keys, t) - 1] | found[bisect_left(keys, t)]
-            )
+            box = _box_around(likely)
             functions = np.tile(BACKGROUND.astype(np.float32), (*likely.shape, 1))
             functions[box] = predict(np.ascontiguousarray(seen[box]))
             return apply_functions(functions, colours, frame)

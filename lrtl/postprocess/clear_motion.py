@@ -17,14 +17,13 @@ MAX_COMPARED = 60  # key frames in which a patch is looked for
 MAX_ASKED = 96  # patches of a key frame that are looked for
 FAINT = 0.12  # such a patch has a lower probability by motion, to which appearance adds more
 MIN_SOFT, MIN_SPEED = 1e-4, 1e-5  # added before their logarithms are taken
-MIN_SIMILARITY = 0.8  # cosine between the centred keys of a match
 POOLING = 2.0  # patches, the standard deviation of the Gaussian over which matches vote
 QUORUM = 0.3  # fraction of the nearby patches that a frame must show to count fully
 TRACKS_BONUS = 0.18  # added to the mean probability of a region whose tracks move
 # Each verdict rises from 0 to 1 between two values.
 RESTING = (7e-8, 1.5e-8)  # `_activity` of the matches, in the median frame
 UNMOVED = (0.37, 0.24)  # their mean probability, in the frame in which it is largest
-TRACKED = (0.2, 0.7)  # fraction of a region that has moving tracks
+TRACKED = (0.2, 0.7)  # fraction of a region's dropped part that has moving tracks
 CONFIDENT = (0.82, 0.9)  # mean probability of a region, plus `TRACKS_BONUS` if it has such tracks
 SWIFT = (1e-4, 3e-4)  # a region's mean `Evidence.speed`
 NOT_NEAR = (0.3, 0.1)  # fraction of a region at the border whose tracks suggest parallax
@@ -90,14 +89,12 @@ def match_patches(own: Tensor, other: Tensor, chosen: np.ndarray) -> tuple[np.nd
         chosen: (h, w) bool, the N patches to look for.
 
     Returns:
-        (N,) the index of each match, and (N,) bool whether it is close and leads back to within a
-        patch of its origin. A hidden parked car thus has no match on the car that hides it.
+        (N,) the index of each match, and (N,) bool whether it leads back to within a patch of its
+        origin. A hidden parked car thus has no match on the car that hides it.
     """
-    similarities = (own[chosen.ravel()] @ other.T).numpy()
-    match = similarities.argmax(1)
+    match = (own[chosen.ravel()] @ other.T).numpy().argmax(1)
     back = np.unravel_index((other[match] @ own.T).numpy().argmax(1), chosen.shape)
-    is_mutual = np.abs(np.subtract(back, chosen.nonzero())).max(0) <= 1
-    return match, is_mutual & (similarities.max(1) > MIN_SIMILARITY)
+    return match, np.abs(np.subtract(back, chosen.nonzero())).max(0) <= 1
 
 
 def plainly_moves(
@@ -105,14 +102,17 @@ def plainly_moves(
 ) -> np.ndarray:
     """Rate (h, w) how surely a region of a motion mask is an object that the probe dropped.
 
-    Water and smoke have no lasting tracks. A near tree has, but it reaches the frame's border. A
-    shadow is the lesser part of its region, so the probe may still remove it.
+    Water and smoke have no lasting tracks, so a part beside a kept object needs tracks of its own.
+    A near tree has them, but it reaches the frame's border. A shadow is the lesser part of its
+    region, so the probe may still remove it.
     """
     mask = soft > 0.5
     kept, confidence, speed, tracked, near = (
-        region_means(mask, one) for one in (probed, soft, speed, moving**2, near)
+        region_means(mask, one) for one in (probed, soft, speed, moving**2 * (1 - probed), near)
     )
-    is_object = _ramp(confidence + TRACKS_BONUS * _ramp(tracked, TRACKED), CONFIDENT)
+    tracked = _ramp(tracked / (1 - kept).clip(MIN_SOFT), TRACKED)
+    is_object = _ramp(confidence + TRACKS_BONUS * tracked, CONFIDENT)
+    is_object *= np.maximum(tracked, kept < FAINT)
     is_object *= _ramp(speed, SWIFT) * _ramp(near * at_border(mask), NOT_NEAR)
     return is_object * _ramp(kept / confidence.clip(0.5), DROPPED)
 

@@ -28,7 +28,6 @@ RIM = 3  # pixels between the edge of the field and the ring on which it is test
 FLOW_MARGIN = 6  # pixels from the edge of the field within which flow is unreliable
 MIN_RING = 0.6  # fraction of that ring which never has the surround's colour
 MIN_TRAVEL = 2 * RIM  # pixels that the scene moves
-DIM = 0.3  # fraction of the scene's typical change, below which a vignette hides its motion
 
 
 class InsideField(Step):
@@ -73,10 +72,8 @@ def find_field(window: Window) -> np.ndarray | None:
     change = np.minimum(*(largest_channel(np.ptp(some, axis=0)) for some in (frames, alike)))
     noise = np.sort([np.median(corner) for corner in _corners(change)])[1]
     field = _solid(change > 1.5 * noise + MIN_CHANGE)
-    hidden_corners = sum(corner.mean() < 0.5 for corner in _corners(field))
-    if hidden_corners < 2 or not MIN_FIELD < field.mean() < 1 - MIN_SURROUND:
+    if not MIN_FIELD < field.mean() < 1 - MIN_SURROUND:
         return None
-    field = _solid(field & (change > DIM * np.median(change[field])))
     depth = cv2.distanceTransform(field.view(np.uint8), cv2.DIST_L2, 3)
     ring = (depth > RIM) & (depth <= RIM + 2)
     edge = cv2.dilate(field.view(np.uint8), disc(2 * RIM)).view(bool)
@@ -96,7 +93,7 @@ def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Ru
     """Run the proposer on the bounding box of a field, with the surround painted over.
 
     The surround gets smooth colours, and the flow of the camera's motion. So do the pixels that
-    this motion takes behind it. The foreground at its edge continues that further inside.
+    this motion takes behind it.
     """
     box = bounding_box(field)
     inner = cv2.erode(field.astype(np.float32), disc(2))[box]
@@ -120,10 +117,7 @@ def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Ru
         return weights * flow + (1 - weights) * camera
 
     frames = [*runner.map("proposals", paint_over, range(len(window)))]
-    inside = propose(frames, runner, continue_flow)
-    weights = cv2.resize(reliable, inside.foreground.shape[:0:-1])
-    soft = [extend(np.dstack([one, one]), weights)[..., 0] for one in inside.foreground]
-    return replace(inside, foreground=np.stack(soft))
+    return propose(frames, runner, continue_flow)
 
 
 def paste(soft: np.ndarray, field: np.ndarray, size: tuple[int, ...]) -> np.ndarray:

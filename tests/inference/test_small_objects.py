@@ -11,9 +11,9 @@ import torch.nn.functional as F
 from lrtl.evaluate.metrics import jaccard
 from lrtl.inference.small_objects import MAX_CROPS, SecondLook
 from lrtl.masks.crops import Crop, follow_groups
-from lrtl.postprocess.boundaries import BilinearBoundaries
+from lrtl.postprocess.boundaries import BilinearBoundaries, LearnedBoundaries
 from lrtl.postprocess.probe import Patches
-from lrtl.postprocess.window import SERIAL, Window
+from lrtl.postprocess.window import SERIAL, Mask, Window
 from tests.conftest import merge_config
 
 
@@ -95,3 +95,43 @@ def test_a_faint_speck_becomes_an_object_only_if_it_moves():
     first, second = looked(replace(window, foreground=faint, from_motion=faint))
     assert score(first, truth) == 0 and score(second, truth) > 0.85
     assert all(mask.only_specks for mask in second)
+
+
+def test_noise_costs_no_look():
+    window, _ = crosses([(300, 300)], 28, length=16)
+    flash, still_speck = window.foreground.copy(), 0.2 * window.foreground[..., ::-1]
+    flash[1:] = 0
+    step = SecondLook(merge_config(refinement="probe"), Colours())
+    for soft, from_motion in ((flash, None), (still_speck, still_speck)):
+        assert not [*step.choose(replace(window, foreground=soft, from_motion=from_motion), SERIAL)]
+
+
+def test_a_mask_of_a_background_model_costs_no_look():
+    window, truth = crosses([(300, 300)], 48, length=2)
+    masks = [Mask(one.astype(np.float32), fixed_camera=True) for one in truth]
+    step = SecondLook(merge_config(refinement="probe"), probe := Colours())
+    assert score(step(replace(window, masks=masks), SERIAL).masks, truth) == 1 and not probe.calls
+
+
+def drawn_as(draw, monkeypatch):
+    """Return a cross's soft masks before and after a second look that draws a given mask."""
+
+    def masks(_, clip, runner):
+        return (np.float32(draw(one[..., 0])) for one in clip.frames)
+
+    monkeypatch.setattr(LearnedBoundaries, "draw", masks)
+    return (one[0].soft for one in looked(crosses([(300, 300)], 48, length=2)[0]))
+
+
+def test_a_crop_that_loses_its_object_changes_nothing(monkeypatch):
+    np.testing.assert_array_equal(*drawn_as(np.zeros_like, monkeypatch))
+
+
+def test_a_crop_does_not_add_what_the_first_look_ruled_out(monkeypatch):
+    first, second = drawn_as(np.ones_like, monkeypatch)
+    assert second.sum() > first.sum() and not second[cv2.blur(first, (15, 15)) == 0].any()
+
+
+def test_the_first_look_decides_where_a_crop_is_in_doubt(monkeypatch):
+    _, second = drawn_as(lambda red: np.where(red > 200, 0.45, 1), monkeypatch)
+    assert second[300, 300] > 0.5

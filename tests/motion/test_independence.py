@@ -5,6 +5,7 @@ import pytest
 import torch
 
 from lrtl.motion.independence import MOVING_RATIO, compare_with_background, motion_evidence
+from lrtl.postprocess import probe
 from tests.postprocess.test_probe import BODY, GROUND, LEGS, SMOKE, refined
 
 
@@ -48,7 +49,9 @@ def test_the_probe_finds_a_slow_object_that_no_mask_has():
     assert refined(kinds, kinds == BODY, two_speeds(12))[kinds == LEGS].float().mean() > 0.9
 
 
-def test_the_probe_ignores_what_moves_without_attention():
+@pytest.mark.parametrize("attention", [(0, 3, 3, -1), (2, 3, 3, 2)], ids=["none", "as the ground"])
+def test_the_probe_ignores_what_moves_without_attention(attention, monkeypatch):
+    monkeypatch.setattr("tests.postprocess.test_probe.ATTENTION", torch.tensor(attention).float())
     kinds = torch.full((13, 40, 72), GROUND)
     kinds[:, 4:12, 4:12], kinds[:, 14:34, 40:60] = BODY, SMOKE
     assert not refined(kinds, kinds == BODY, two_speeds(12))[kinds == SMOKE].any()
@@ -75,3 +78,24 @@ def test_the_probe_drops_only_a_doubtful_region_that_outruns_the_scene(speed, pr
     masks = refined(kinds, (kinds == BODY) + probability * (kinds == LEGS), flows)
     assert masks[kinds == BODY].all()
     assert masks[kinds == LEGS].float().mean().item() == pytest.approx(float(is_kept), abs=0.05)
+
+
+def test_a_region_that_outruns_the_scene_askew_is_not_near():
+    kinds, (forward, _) = beside_a_walker(3)
+    soft, flows = (kinds[0] != GROUND).float().numpy(), np.stack(forward)
+    assert motion_evidence(soft, 6, flows, -flows).near[28, 48]
+    flows[:, 1, 22:34, 40:56] += 0.02
+    assert not motion_evidence(soft, 6, flows, -flows).near[28, 48]
+
+
+def test_clear_motion_restores_an_object_that_the_probe_dropped(monkeypatch):
+    kinds, flows = beside_a_walker(-1)
+    monkeypatch.setattr(probe, "self_train", lambda *_: 12.0 * (kinds[::6] == BODY) - 6)
+    assert torch.equal(refined(kinds, kinds != GROUND, flows), kinds != GROUND)
+
+
+def test_a_lookalike_beside_the_walker_is_left_out_if_it_never_moves():
+    kinds, flows = beside_a_walker(1)
+    walker = kinds == BODY
+    kinds[:, 20:26, 6:12] = BODY
+    assert torch.equal(refined(kinds, walker, flows, lasting=True), walker)

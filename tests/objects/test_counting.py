@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from lrtl.objects.tracklets import Tracklet, note_motion, number_objects
 from tests.postprocess.test_fixed_camera import linked
 from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record
 
@@ -101,3 +102,34 @@ def test_more_than_255_objects_all_get_ids():
             mask[12 * y + 3 : 12 * y + 7, 15 * x + t + 4 : 15 * x + t + 8] = True
     ids = linked(masks)
     assert ids.dtype == np.uint16 and len(np.unique(ids[0])) == len(np.unique(ids)) == 301
+
+
+def test_a_person_who_crouches_out_of_sight_is_an_object():
+    ids, _ = ids_of(20, lambda t: [(160, 90 + 2 * t, (20, 50 - 2 * t), DARK)], np.s_[14:])
+    assert ids.max() == 1
+
+
+def test_a_wobble_towards_the_edge_is_no_exit():
+    ids, _ = ids_of(30, lambda t: [(40 + 5 * t, 171 + t % 2, WALKER, RED)], np.s_[14:17])
+    assert ids.max() == 1
+
+
+def test_objects_that_stop_in_contact_keep_their_ids():
+    def things(t):
+        x = 4 * min(t, 10) - 4 * max(t - 34, 0)
+        return [(100 + x, 90, CAR, RED), (222 - x, 90, CAR, RED)]
+
+    ids, truth = ids_of(44, things)
+    np.testing.assert_array_equal(ids[[0, -1]], truth[[0, -1]])
+
+
+@pytest.mark.parametrize(
+    ("speed", "judged", "has_id"), [(0, 20, False), (2, 20, True), (0, 3, True)]
+)
+def test_flow_rules_out_a_small_region_only_if_it_stays_and_is_often_judged(speed, judged, has_id):
+    tracklets = {number: Tracklet(0, alone=20) for number in (1, 2)}
+    for t in range(judged):
+        labels = np.zeros((60, 100), int)
+        labels[30:], labels[5:8, speed * t : speed * t + 3] = 1, 2
+        note_motion(labels, labels, np.array([0, 1, -1]), tracklets, fixed_camera=True)
+    assert bool(number_objects(tracklets, 8)[2]) == has_id

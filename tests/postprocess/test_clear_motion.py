@@ -75,3 +75,16 @@ def test_a_refined_mask_removes_only_darker_changes_from_a_background(grey, is_k
     frame[10:30, 30:50], frame[30:50, 30:50] = 10, grey
     changed, refined = frame[..., 0] != 100, frame[..., 0] == 10
     assert redraw(frame, image, changed, refined, 0.25, only_shadows=True)[40, 40] == is_kept
+
+
+@pytest.mark.parametrize(
+    ("columns", "tracks", "is_restored"),
+    [(10, 1, True), (10, 0, False), (1, 1, False)],
+    ids=["half of a parcel", "smoke behind a car", "a narrow shadow"],
+)
+def test_a_dropped_part_returns_if_it_is_large_and_tracked(columns, tracks, is_restored):
+    region, part = np.zeros((2, 16, 24), np.float32)
+    region[4:12, 2:22] = part[4:12, 2 : 2 + columns] = 1
+    kept = region - part
+    found = plainly_moves(kept, region, FAST * region, kept + tracks * part, 0 * region)
+    np.testing.assert_array_equal(found, is_restored * region)

@@ -175,6 +175,15 @@ def balls(length: int, rolls: range) -> list[np.ndarray]:
     return [model.drop_lookalikes(*one) > 0.5 for one in found]
 
 
+def test_a_region_far_from_all_motion_is_dropped():
+    frames, soft = np.zeros((1, 90, 160, 3), np.uint8), np.zeros((1, 90, 160), np.float32)
+    frames[:, 30:50, 10:30] = frames[:, 30:50, 130:150] = soft[:, 30:50, 10:30] = 1
+    model = ColourModel()
+    model.fit(255 * frames, soft)
+    kept = model.drop_lookalikes(np.float32(frames[0, ..., 0]), soft[0], nearby_motion(soft)[0])
+    np.testing.assert_array_equal(kept, soft[0])
+
+
 def test_what_only_looks_like_what_moves_is_left_out():
     """But not what rests now and rolls later."""
     found = balls(2 * NEARBY_FRAMES + 4, range(NEARBY_FRAMES, 2 * NEARBY_FRAMES + 4))

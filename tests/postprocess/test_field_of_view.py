@@ -56,3 +56,18 @@ def test_the_object_is_found_and_not_the_visible_scene(aperture):
 def test_a_visible_scene_without_objects_gives_empty_masks():
     frames, _ = scenes.through("disc", frames=8, present=False)
     assert not np.asarray(lrtl.segment(frames, cores=1).masks).any()
+
+
+def test_a_screen_whose_picture_does_not_travel_is_no_aperture():
+    assert field_of(scenes.through("disc", frames=6)[0], speed=0) is None
+
+
+@pytest.mark.parametrize(
+    "hidden",
+    [scenes.X + scenes.Y < 90, ~scenes.ellipse((160, 90), (28, 28))],
+    ids=["a logo in one corner", "a small window"],
+)
+def test_a_surround_must_be_neither_too_small_nor_too_large(hidden):
+    frames, _ = scenes.walker(floor=scenes.panning(), frames=6)
+    frames[:, hidden] = 4
+    assert field_of(frames) is None

@@ -34,9 +34,10 @@ def scene(length: int = 24) -> torch.Tensor:
     return kinds
 
 
-def refined(kinds: torch.Tensor, masks: torch.Tensor, flows=None, objects=None) -> torch.Tensor:
+def refined(kinds, masks, flows=None, objects=None, lasting=False):
     """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
     noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
+    noise = noise[:1] if lasting else noise
     keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
     patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
     if objects is not None:
@@ -204,3 +205,13 @@ def test_published_weights_mend_damaged_masks(comet, exact_flow, mirror, tmp_pat
 
     assert worst() == 0
     assert worst(refinement="probe", refinement_weights=weights) > 0.7
+
+
+def test_the_first_probe_takes_a_part_that_under_half_of_the_masks_have(monkeypatch):
+    monkeypatch.setattr(probe, "salience", lambda *_: 0)
+    monkeypatch.setattr(probe, "ROUNDS", 1)
+    kinds = scene(5)
+    masks = walker(kinds).float()
+    masks[2:] = kinds[2:] == BODY
+    logits = probe.self_train(F.one_hot(kinds, 48).half(), masks, masks, masks.logit(0.01))
+    assert torch.equal(logits > 0, walker(kinds))

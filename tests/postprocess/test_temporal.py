@@ -71,3 +71,19 @@ def test_a_frame_like_no_other_says_nothing():
     found = smooth_along_flow(masks, there, back, 4)
     assert not found[0].any()
     assert (found[1:] > 0.5).any((1, 2)).all()
+
+
+def test_single_pixels_of_water_that_lead_back_by_chance_are_doubted_too():
+    masks, there, back = moving_square()
+    masks[:, 19:, 20:28] = 1
+    for flow in (*there, *back):
+        flow[0, 19:, 20:28], flow[0, 21, 24] = 1, 0
+    assert downweight_inconsistent(0.9 * masks, there, back)[5, 21, 24] < 0.5
+
+
+def test_a_tiny_error_beside_exact_flow_is_not_doubted():
+    masks, there, back = moving_square()
+    for flow in (*there, *back):
+        flow[1, 15] = 0.01
+    found = downweight_inconsistent(0.9 * masks, there, back)
+    assert_close(found[5], 0.9 * masks[5])

@@ -37,7 +37,6 @@ MIN_BLOB = 10  # pixels
 GHOST_FACTOR = 1.3  # a ghost's outline is this much stronger in the background than in the frame
 MAX_SWAY = 0.03  # extent of swaying, as a fraction of the longer side
 MIN_SWINGS = 1.8  # length of a swaying pixel's path, in multiples of its extent
-MIN_SWAY_SPEED = 0.0003  # per frame, as a fraction of the longer side
 
 
 class Background(NamedTuple):
@@ -81,14 +80,12 @@ def fit_background(
     noise = _quantile(
         np.stack([difference(one, image) for one in samples]), covered, NOISE_QUANTILE
     )
-    noise = np.maximum(noise, cv2.blur(noise, (5, 5)))
     typical = np.full_like(noise, min(255, max(MIN_TOLERANCE, NOISE_FACTOR * np.median(noise))))
     restored = _restore_floor(image, samples, typical)
     noise[restored], unknown[restored] = 0, False
     if earlier is not None:
         unknown &= ~(behind := unknown & ~earlier.unknown)
         image[behind], noise[behind] = earlier.image[behind], 0
-        _remove_ghosts(image, earlier.image, earlier.image, earlier.unknown, typical)
     for (sample, following), mask in zip(pairwise(samples), moving, strict=False):
         repaired = _remove_ghosts(image, sample, following, mask, typical)
         noise[repaired], unknown[repaired] = 0, False
@@ -133,8 +130,7 @@ def find_swaying(flows: Sequence[np.ndarray]) -> np.ndarray:
         position, path = position + flow, path + np.hypot(*flow)
         low, high = np.minimum(low, position), np.maximum(high, position)
     extent = np.hypot(*(high - low))
-    restless = path > np.maximum(MIN_SWINGS * extent, MIN_SWAY_SPEED * side * len(flows))
-    return restless & (extent < MAX_SWAY * side)
+    return (path > MIN_SWINGS * extent) & (extent < MAX_SWAY * side)
 
 
 def _moved(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:
@@ -151,9 +147,7 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
     Flow spreads from objects over such a surface, so motion masks mean nothing there.
     """
     median = _quantile(np.stack(samples), np.zeros((len(samples), 1, 1, 1), bool), 0.5)
-    # On a dark floor, even a black object differs by little.
-    contrast = np.clip(largest_channel(median) // 2, int(MIN_TOLERANCE), int(2 * MIN_TOLERANCE))
-    changed = np.stack([difference(one, median) > contrast for one in samples])
+    changed = np.stack([difference(one, median) > 2 * MIN_TOLERANCE for one in samples])
     count, surfaces = label(edge_strength(cv2.blur(median, (3, 3))) < MIN_TOLERANCE / 3)
     rims = surfaces * cv2.dilate((surfaces == 0).view(np.uint8), disc(2))
     crossed = cv2.dilate(changed.view(np.uint8).max(0), disc(2))

@@ -14,7 +14,6 @@ MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the 
 MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth resampling
 MIN_CORNERS = 12  # inliers needed to estimate the camera's motion
 MAX_ERRORS = (0.6, 2.0)  # px within which they agree; the second allows for parallax and snow
-MIN_SPREAD = 0.25  # fraction of the frame that those corners span; fewer belong to one object
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
 FEW_FRAMES = 8  # in fewer frames, a pan may look like shaking or like a fixed camera
 VISIBLE = 3.0  # grey levels, of contrast and of change
@@ -41,8 +40,7 @@ class Stabiliser:
                 break
         else:
             return None
-        spread = cv2.contourArea(cv2.convexHull(self.corners[agree[:, 0] > 0])) / grey.size
-        if spread < MIN_SPREAD or displacement(matrix, grey.shape) < MIN_SHAKE:
+        if displacement(matrix, grey.shape) < MIN_SHAKE:
             return None
         # A herd on a plain floor has many corners, but fewer pixels than the scene around it.
         moved, still = (cv2.absdiff(one, self.grey) for one in (to_reference(grey, matrix), grey))
@@ -115,15 +113,11 @@ def match_exposure(frame: np.ndarray, reference: np.ndarray) -> np.ndarray:
         one[::stride, ::stride].reshape(-1, 3).T.astype(float, order="C") + 1
         for one in (frame, reference)
     )
-    usable = np.maximum(x, y) <= CLIPPED
-    usable |= ~usable.any(1, keepdims=True)
-    gain = np.array([[np.median(ratios[some])] for ratios, some in zip(y / x, usable, strict=True)])
-    offset = np.zeros((3, 1))
+    gain, offset = np.median(y / x, 1, keepdims=True), np.zeros((3, 1))
     moments = np.stack([x, y, x * x, x * y], 1)  # (3, 4, n)
     for _ in range(3):
-        weights = usable / np.square(1 + np.square((y - gain * x - offset) / 8).mean(0))
-        weights += 1e-9
-        weights /= weights.sum(1, keepdims=True)
+        weights = 1 / np.square(1 + np.square((y - gain * x - offset) / 8).mean(0))
+        weights /= weights.sum()
         mean_x, mean_y, xx, xy = (moments @ weights[..., None]).swapaxes(0, 1)
         prior = 25.0  # squared grey levels; a plain scene cannot tell an offset from a gain
         gain = (xy - mean_x * mean_y + prior * mean_y / mean_x) / (xx - mean_x**2 + prior)

@@ -10,7 +10,6 @@ import numpy as np
 from lrtl.masks.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
 from lrtl.postprocess.fixed_camera.background import (
     MARGIN,
-    MIN_TOLERANCE,
     Background,
     fit_background,
 )
@@ -24,12 +23,11 @@ from lrtl.postprocess.fixed_camera.camera import (
     to_reference,
 )
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
-from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, find_relit, redraw, subtract
+from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, redraw, subtract
 from lrtl.postprocess.fixed_camera.trust import at_rest, drop_untrusted, find_resting
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
 MIN_AGREEMENT = 0.9  # minimum IoU between the results with and without motion masks
-MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
 MAX_MISSED = 0.005  # fraction of the frame that key frames may always mark without a change
 STRONG_FACTOR = 3  # tolerances by which a strong change differs
 
@@ -39,7 +37,6 @@ class View(NamedTuple):
 
     frame: np.ndarray  # (h, w, 3) uint8
     motion: np.ndarray | None  # see `Stabiliser.motion`
-    gain: float  # by which it was brightened
     changed: np.ndarray  # (h, w) bool, where it differs from a known background
 
 
@@ -60,15 +57,13 @@ class Model(NamedTuple):
             unseen = ~in_view(frame.shape[:2], motion)
             frame[unseen] = image[unseen]
         changed = (difference(frame, image) > self.background.tolerance) & ~self.background.unknown
-        return View(frame, motion, _gain(frame, given), changed)
+        return View(frame, motion, changed)
 
     def segment(
         self, view: View, moving: np.ndarray, min_overlap: float, only_shadows: bool = False
     ) -> np.ndarray:
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
-        (frame, motion, gain, changed), background = view, self.background
-        if (least := int(MIN_TOLERANCE * gain**0.5)) > MIN_TOLERANCE:
-            background = background._replace(tolerance=background.tolerance.clip(min(least, 255)))
+        (frame, motion, changed), background = view, self.background
         mask = to_reference(moving, motion) > 127
         objects = subtract(frame, background, mask)
         objects = redraw(frame, background.image, objects, mask, min_overlap, only_shadows)
@@ -95,13 +90,6 @@ class Model(NamedTuple):
         strong = fill_holes(close((distance // STRONG_FACTOR > tolerance) & ~misleading, gap + 1))
         masks = (to_frame(255 * one.view(np.uint8), view.motion) for one in (changed, strong))
         return [resize_by_halving(one, size) / np.float32(255) for one in masks]
-
-    def without_scene(self, frame: np.ndarray, soft: np.ndarray) -> np.ndarray:
-        """Remove the empty scene from the soft mask (H, W) of a frame whose light has changed."""
-        frame = _prepare(frame)
-        moving = cv2.resize(soft.astype(np.float32), frame.shape[1::-1]) > 0.5
-        relit = find_relit(frame, self.background.image, moving) & ~self.background.unknown
-        return soft * (cv2.resize(relit.view(np.uint8), soft.shape[::-1]) == 0)
 
 
 def fit_model(
@@ -132,8 +120,6 @@ def motion_matters(
     model: Model, frames: Sequence[np.ndarray], moving: Sequence[np.ndarray]
 ) -> bool:
     """Compare the masks of some frames with and without their motion masks (h, w) uint8."""
-    if model.background.unknown.mean() > MAX_UNKNOWN:
-        return True
     overlaps = []
     for (frame, motion, *_), mask in zip(map(model.view, frames), moving, strict=True):
         mask = to_reference(mask, motion) > 127

@@ -32,7 +32,6 @@ UPDATE_SAMPLES = 12  # frames of that window
 # A refined mask is trusted against a shadow that is three times its size.
 # A mask that was drawn from the changes themselves misses no more than their faint parts.
 LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
-MAX_FADING = 64  # frames after a stretch in which its background may appear in other light
 FAST_FRAMES = 3  # a change is new if it was absent this many frames earlier
 NO_SWAYING = np.zeros((1, 1), bool)
 
@@ -89,12 +88,7 @@ class BackgroundSubtraction(Step):
             part = [*group]
             own = islice(masks, len(part))
             if stretch is None:
-                ends = [one.end for one in every if one.first == self.first]
-                for t, soft in zip(part, own, strict=True):
-                    if self.model and ends and 0 <= numbers[t] - ends[0] < MAX_FADING:
-                        relit = runner.timed("background", self.model.without_scene)
-                        soft = relit(window.frames[t], soft)
-                    yield Mask(soft)
+                yield from map(Mask, own)
             else:
                 span = numbers[part[0]], numbers[part[-1]] + 1
                 frames = window.crop(part[0], part[-1] + 1)

@@ -113,7 +113,6 @@ class _Candidate:
         self.tail = deque(self.head, END_FRAMES)
         self.pairs: list[tuple[_Frame, _Frame]] = []  # one in `stride`
         self.latest = deque([first], 2)
-        self.jolts = False  # whether the shaking camera has returned from too far away
 
     def add(self, frame: _Frame, change: Change) -> None:
         if self.count < END_FRAMES:
@@ -184,7 +183,6 @@ class StretchFinder:
         if self.current is None:
             self.current = _Candidate(frame)
         elif max(change := self.current.reference.compare(frame.thumbnail)) <= 1:
-            self.current.jolts |= bool(self.unlike) and change.shift > 0
             self._accept([*self.unlike, frame], change)
         else:
             self.unlike.append(frame)
@@ -196,9 +194,6 @@ class StretchFinder:
         """End the shot."""
         self._compare_waiting()
         while self.current:
-            change = self.current.reference.latest[1]
-            if self.current.jolts and change.shift > 1:  # the shot ends before the view returns
-                self._accept(self.unlike, change)
             self._end()
 
     def _accept(self, frames: list[_Frame], change: Change) -> None:

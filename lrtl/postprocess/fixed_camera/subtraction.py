@@ -13,27 +13,19 @@ from lrtl.masks.pixels import (
     largest_channel,
     local_deviation,
     mean_by,
-    outline_ratio,
 )
 from lrtl.masks.regions import look_up
 from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
 
-SEED_FACTOR = 2  # tolerances by which a few pixels of an object differ from all colours nearby
-SEED_PIXELS = 4
+SEED_FACTOR = 2  # tolerances by which some pixel of an object differs from all colours nearby
 BLURRED_RIM = 0.35  # a pixel with less of the largest difference nearby is outside the object
-LIGHTING = (0.35, 2.5)  # factors by which a shadow or a light changes the background
 MAX_TINT = 0.08  # change of colour by lighting, as a fraction of the brightness
 TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SURFACE_PIXELS = 400  # in a smaller patch, edges agree by chance
 MIN_SURFACE = 0.5  # fraction of a patch's outline on the scene's own edges, where light ends
-BLOOM = 8  # pixels by which a large, brightly lit surface spreads beyond its edges
-# An object's outline is stronger in the frame than in the background. A ghost's is weaker, and so
-# is half the outline of a sliver, where an object that is in the background has moved a little.
-MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
 MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
-MIN_EXPLAINED = 0.8  # fraction of a region's variance that the empty scene explains in any light
 SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
 SURE_BRIGHTENING = 1.15  # factor on the brightness that is no shadow
 
@@ -63,7 +55,7 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
     objects, bridge = moving & background.unknown, max(2, round(BRIDGE * max(moving.shape)))
     for box in boxes_around(seeds | changed & moving, changed, bridge + TEXTURE_SIDE):
         part = Background(*(one[box] for one in background))
-        arrays = (one[box] for one in (frame, moving, changed, seeds, distance))
+        arrays = (one[box] for one in (frame, moving, changed, seeds))
         objects[box] |= _clean(part, bridge, *arrays)
     return objects
 
@@ -100,21 +92,6 @@ def redraw(
     return redrawn | kept & cv2.medianBlur(kept.view(np.uint8), 5).view(bool)
 
 
-def find_relit(frame: np.ndarray, image: np.ndarray, moving: np.ndarray) -> np.ndarray:
-    """Find the blobs of a motion mask (h, w) that show a background image in other light.
-
-    Around such a blob, the frame's colours are a linear function of the image's and of position.
-    """
-    count, blobs = label(cv2.dilate(moving.view(np.uint8), disc(TEXTURE_SIDE // 2)))
-    relit = np.zeros(count, bool)
-    for number in range(1, count):
-        y, x = np.nonzero(blobs == number)
-        now, before = frame[y, x].astype(float), np.column_stack([image[y, x], x, y, x * 0 + 1])
-        errors = now - before @ np.linalg.lstsq(before, now, rcond=None)[0]
-        relit[number] = errors.var(0).sum() < (1 - MIN_EXPLAINED) * now.var(0).sum()
-    return relit[blobs]
-
-
 def drop_slivers(objects: np.ndarray, moving: np.ndarray, width: int) -> np.ndarray:
     """Remove the blobs (h, w) that have no motion and lie within `width` pixels of the edge."""
     count, blobs = label(objects)
@@ -136,20 +113,16 @@ def _clean(
     moving: np.ndarray,
     changed: np.ndarray,
     seeds: np.ndarray,
-    distance: np.ndarray,
 ) -> np.ndarray:
-    """Remove lighting, specks and ghosts from the changed pixels, and fill in the rest."""
+    """Remove lighting and specks from the changed pixels, and fill in the rest."""
     proved = find_lighting(frame, background.image, changed)
     changed = changed & ~proved
     count, blobs = label(close(changed, 1))
     supported = mean_by(blobs, count, moving) > 0.5
-    kept = np.bincount(blobs[seeds & changed], minlength=count) >= SEED_PIXELS
-    if (kept & ~supported).any():
-        kept &= outline_ratio(blobs, count, background.image, frame) < MAX_OUTLINE_RATIO
-    kept = (kept | supported) & (np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB)
+    kept = supported | (mean_by(blobs, count, seeds & changed) > 0)
+    kept &= np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB
     objects = kept[blobs] | moving & background.unknown
     objects |= moving & ~proved & fill_holes(close(objects, bridge))
-    objects |= fill_holes(objects) & (distance > background.tolerance // 2) & ~proved
     return cv2.medianBlur(objects.view(np.uint8), 3).view(bool)
 
 
@@ -160,11 +133,8 @@ def find_lighting(frame: np.ndarray, image: np.ndarray, changed: np.ndarray) -> 
     more evidence is needed: the floor's texture is preserved, or the patch ends at a scene's edge.
     """
     now, before = (one[changed] + np.float32(4) for one in (frame, image))
-    factor, tint = _tint(now, before)
-    neutral, brighter = np.zeros((2, *changed.shape), bool)
-    keeps_hue = tint < 3 + MAX_TINT * now.mean(1)
-    neutral[changed] = keeps_hue & (factor > LIGHTING[0]) & (factor < LIGHTING[1])
-    brighter[changed] = keeps_hue & (factor > 1)
+    neutral = np.zeros_like(changed)
+    neutral[changed] = _tint(now, before)[1] < 3 + MAX_TINT * now.mean(1)
     now, before = (
         cv2.log(cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) + np.float32(4)) for one in (frame, image)
     )
@@ -174,13 +144,11 @@ def find_lighting(frame: np.ndarray, image: np.ndarray, changed: np.ndarray) -> 
     proved = neutral & cv2.dilate(preserved, disc(TEXTURE_SIDE // 2 + 3)).view(bool)
 
     count, patches = label(neutral)
-    is_light = mean_by(patches, count, proved) > 0.7
     if (large := np.bincount(patches[neutral], minlength=count) >= MIN_SURFACE_PIXELS).any():
         outlines = patches * ~cv2.erode(changed.view(np.uint8), disc(1)).view(bool)
-        is_light |= large & (mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE)
-        lit = ((large & is_light)[patches] & brighter).view(np.uint8)
-        proved |= brighter & cv2.dilate(lit, np.ones((2 * BLOOM + 1,) * 2, np.uint8)).view(bool)
-    return proved | neutral & is_light[patches]
+        is_light = large & (mean_by(outlines, count, _same_edges(now, before)) > MIN_SURFACE)
+        proved |= look_up(is_light, patches)
+    return proved
 
 
 def _same_edges(now: np.ndarray, before: np.ndarray) -> np.ndarray:
