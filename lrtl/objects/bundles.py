@@ -1,7 +1,7 @@
 """Group long tracks into bundles, which are small enough to lie on one object each.
 
-Two tracks are close if they are near each other, move alike and look alike. This is agglomerative
-clustering with average linkage, weighted by the frames that two tracks share.
+Two tracks are close if they are near each other, move alike, look alike and share a region. This
+is agglomerative clustering with average linkage, weighted by the frames that two tracks share.
 """
 
 from collections.abc import Sequence
@@ -19,6 +19,7 @@ BUNDLES = 48
 SMOOTHED_FRAMES = 5  # length of the moving average of velocities
 VELOCITY_WEIGHT = 15  # frames, after which a difference in velocity counts as a distance
 COLOUR_WEIGHT = 0.3  # cells for a unit of colour
+REGION_DISTANCE = 60  # cells that count for lying in different regions
 CHUNK = 32  # frames whose regions are compared at a time, which bounds memory in a crowd
 UNSEEN = complex(np.nan, np.nan)
 
@@ -143,7 +144,7 @@ def _linkage(tracks: Trajectories) -> Linkage:
         member = np.zeros((len(seen), columns.max(initial=0) + 1), np.float32)
         member[rows, columns] = 1
         apart -= member @ member.T
-    distances = np.sqrt(squares * shared)
+    distances = np.sqrt((squares + REGION_DISTANCE**2 * apart) * shared)
     return Linkage(np.stack([shared, distances, apart]), seen.sum(1))
 
 

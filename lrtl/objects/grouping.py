@@ -26,6 +26,7 @@ CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached
 STRIDE_FRAMES = 15  # shear is averaged over this many frames, so a limb's swing cancels out
 MIN_SHEAR = 0.2  # less is no further evidence of one object
 FLOW_NOISE = 0.05  # cells a frame, and as a fraction of the speed
+STIFFNESS = 50  # square cells, which keep the rotation and scaling of a tiny group small
 MIN_SHOWN = 0.3  # a frame counts less if it shows under this fraction of a group's tracks
 COLOUR_BINS = (16, 8, 8)  # widths, in the units of `Tracks.colours`
 END_FRAMES = 6  # frames that give the velocity of a group that appears or disappears
@@ -64,8 +65,8 @@ class Groups:
         steps = tracks.velocities
         seen = ~np.isnan(steps)
         p, v = np.where(seen, tracks.positions, 0), np.where(seen, steps, 0)
-        terms = seen, p, v, abs(p) ** 2, abs(v) ** 2
-        self.moments = np.stack([member @ term.astype(complex) for term in terms], 1)  # (K, 5, F)
+        terms = seen, p, v, abs(p) ** 2, p.conj() * v, abs(v) ** 2
+        self.moments = np.stack([member @ term.astype(complex) for term in terms], 1)  # (K, 6, F)
         self.areas, lives = member @ tracks.areas, seen.sum(1)
         bins = np.unique(tracks.colours // COLOUR_BINS, axis=0, return_inverse=True)[1]
         self.palettes = tally(self.of_track, bins, lives)
@@ -99,14 +100,17 @@ class Groups:
 
     def odds(self, one: int, other: int) -> float:
         """Estimate the log-odds that two groups which meet are two objects."""
-        count, p, v, pp, vv = self.moments[[one, other]].transpose(1, 0, 2)  # each (2, F)
+        count, p, v, pp, pv, vv = self.moments[[one, other]].transpose(1, 0, 2)  # each (2, F)
         count = count.real
         weights = self._shown(one, other)
         p, v = p / count.clip(1), v / count.clip(1)
         spread = (pp.real - count * abs(p) ** 2).clip(0)
-        vv = (vv.real - count * abs(v) ** 2).sum(0)
-        slip = abs(_nearby_sum((v[0] - v[1]) * weights)) / _nearby_sum(weights).clip(1e-9)
-        deformation = np.sqrt(vv.clip(0) / count.sum(0).clip(1))
+        pv, vv = (pv - count * p.conj() * v).sum(0), (vv.real - count * abs(v) ** 2).sum(0)
+        # Each group may turn and grow about its centre, and at the same rate if they are one.
+        rate = pv / (spread.sum(0) + STIFFNESS)
+        slip = v[0] - v[1] - rate * (p[0] - p[1])
+        slip = abs(_nearby_sum(slip * weights)) / _nearby_sum(weights).clip(1e-9)
+        deformation = np.sqrt((vv - (rate * pv.conj()).real).clip(0) / count.sum(0).clip(1))
         noise = deformation + FLOW_NOISE * (1 + abs(v.mean(0)))
         lever = abs(p[0] - p[1]) / (np.sqrt(spread / count.clip(1)).sum(0) + 1) + 0.2
         slip, noise, lever = np.average([slip, noise, lever], 1, weights)

@@ -41,7 +41,7 @@ def find_doubts(
     if agreement < MIN_AGREEMENT and not (is_fixed and (stability or 1) > STABLE):
         doubts.append(
             "the objects are hard to tell from the background, as with water, smoke or "
-            f"very small objects (agreement {agreement:.2f}, below {MIN_AGREEMENT})"
+            f"very small objects (agreement {agreement}, below {MIN_AGREEMENT})"
         )
     untracked = stability is None and "continuity" in scene  # masks, but no points on them
     jumps = leaps or scene.get("matched", 1) < MIN_MATCHED

@@ -35,12 +35,13 @@ def count_objects(*paths, **cues):
     ("cue", "are_split"),
     [
         ({"colour": 30}, True),
+        ({"apart": np.s_[:2]}, True),
         ({"second": 0.9 * np.sin(TIME / 2)}, True),
         ({"second": 0.1 * (-1) ** TIME}, False),
     ],
-    ids=["colour", "velocity", "jitter"],
+    ids=["colour", "region", "velocity", "jitter"],
 )
-def test_intermingled_tracks_are_bundled_by_colour_and_by_velocity(cue, are_split, monkeypatch):
+def test_intermingled_tracks_are_bundled_by_each_cue(cue, are_split, monkeypatch):
     monkeypatch.setattr(bundles, "BUNDLES", 2)
     first, second = find_bundles(two_sets(**cue)[0])[0].reshape(2, 9)
     assert {*first}.isdisjoint(second) == are_split
@@ -56,6 +57,13 @@ def test_a_sample_prefers_long_tracks(monkeypatch):
 @pytest.mark.parametrize(("colour", "apart", "count"), [(0, 0, 1), (90, 0, 2), (0, 6, 2)])
 def test_a_slight_shear_needs_another_colour_or_some_time_apart(colour, apart, count):
     assert count_objects(STILL, 3 + 0.4j * (TIME - 15), colour=colour, apart=np.s_[:apart]) == count
+
+
+def test_the_two_ends_of_a_car_that_comes_closer_are_one_object():
+    tracks, images = two_sets(STILL, STILL + 3)
+    tracks.positions = (tracks.positions - 22.5 - 21j) * 8 * 1.03**TIME
+    tracks.regions[9:, :2], tracks.colours[9:] = 2, 90
+    assert not group_tracks(tracks, np.zeros(18, int), images, CONFIG).any()
 
 
 def test_a_quick_swing_is_no_shear():
