@@ -84,21 +84,26 @@ class Sam2:
         return Features([*map(_as_image, fine)], tokens, output.fpn_position_encoding[-1])
 
     @torch.inference_mode()
-    def prompt(self, features: Features, mask: np.ndarray, points: np.ndarray) -> Prediction:
-        """Segment the object of a rough mask (S, S) bool that has some points (N, 2) as (x, y).
+    def prompt(
+        self, features: Features, mask: np.ndarray, points: np.ndarray, centre: np.ndarray
+    ) -> list[Prediction]:
+        """Propose five masks for the object of a rough mask (S, S) bool.
 
-        The model copies a mask prompt with its errors, and may leave out parts when it gets points.
-        The mean of both answers, each with the bounding box, is better than either.
+        The first is prompted by that mask, and copies its errors. The second is prompted by some
+        points (N, 2) as (x, y), and may leave out parts. Both get the bounding box too. The other
+        three are prompted by one point (1, 2) alone.
         """
         rows, columns = (np.flatnonzero(mask.any(axis)) for axis in (1, 0))
         box = torch.tensor([[[columns[0], rows[0], columns[-1], rows[-1]]]]).float().to(self.device)
         shares = F.avg_pool2d(torch.from_numpy(mask).float()[None, None], 4)
         logits = shares.logit(1e-6).clamp(-MASK_LOGIT, MASK_LOGIT).to(self.device)
-        inside = torch.from_numpy(points).float()[None, None].to(self.device)
+        inside, single = (
+            torch.from_numpy(one).float()[None, None].to(self.device) for one in (points, centre)
+        )
         tokens = features.tokens + self.model.no_memory_embedding
-        by_mask = self._decode(features, tokens, None, box, logits)
-        by_points = self._decode(features, tokens, inside, box, None)
-        return by_mask._replace(logits=(by_mask.logits + by_points.logits) / 2)
+        prompts = (None, box, logits), (inside, box, None), (single, None, None)
+        batches = (self._decode(features, tokens, *prompt) for prompt in prompts)
+        return [Prediction(*parts) for batch in batches for parts in zip(*batch, strict=True)]
 
     @torch.inference_mode()
     def remember(self, features: Features, prediction: Prediction, prompted: bool) -> Memory:
@@ -137,7 +142,9 @@ class Sam2:
                 torch.cat([*positions, self._pointer_times(ages)]),
                 num_object_pointer_tokens=len(pointers),
             )
-        return self._decode(features, tokens.reshape(features.tokens.shape))
+        batch = self._decode(features, tokens.reshape(features.tokens.shape))
+        best = batch.quality.argmax(0, keepdim=True)
+        return Prediction(*(part[best][0] for part in batch))
 
     def pack(self, memory: Memory) -> list[tuple[str, np.ndarray]]:
         """Convert a memory to float32 arrays without loss, each with the name of its type."""
@@ -167,9 +174,9 @@ class Sam2:
         box: Tensor | None = None,
         mask: Tensor | None = None,
     ) -> Prediction:
-        """Run the mask decoder. Without a prompt it proposes three masks, and the best counts."""
+        """Run the mask decoder. The result is a batch of three, or of one if there is a box."""
         labels = None if points is None else torch.ones_like(points[..., 0], dtype=torch.int)
-        if box is None:  # the model expects one padding point
+        if box is None and points is None:  # the model expects one padding point
             points = torch.zeros(1, 1, 1, 2, device=self.device)
             labels = torch.full((1, 1, 1), -1, device=self.device)
         with autocast(self.device, self.precision):
@@ -182,10 +189,9 @@ class Sam2:
                 multimask_output=box is None,
                 high_resolution_features=features.fine,
             )
-            quality, best = qualities[0, 0].max(0, keepdim=True)
-            pointer = self.model.object_pointer_proj(outputs[0, 0][best])
-        parts = masks[0, 0][best], quality, presence[0, 0], pointer
-        return Prediction(*(part[0].float() for part in parts))
+            pointers = self.model.object_pointer_proj(outputs[0, 0])
+        parts = masks[0, 0], qualities[0, 0], presence[0, 0].expand(len(pointers)), pointers
+        return Prediction(*(part.float() for part in parts))
 
 
 def _as_image(tokens: Tensor) -> Tensor:

@@ -14,7 +14,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.models import sam2
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
-from lrtl.postprocess.sam2 import crops, prompts, step
+from lrtl.postprocess.sam2 import candidates, crops, prompts, step
 from lrtl.postprocess.window import SERIAL, Window
 from tests import scenes
 from tests.conftest import fetch_or_skip, merge_config
@@ -30,8 +30,8 @@ class ByColour:
     def encode(self, image):
         return image.astype(np.float32)
 
-    def prompt(self, image, mask, points):
-        return self._segment(image, np.median(image[mask], 0))
+    def prompt(self, image, mask, points, centre):
+        return [self._segment(image, np.median(image[mask], 0))]
 
     def remember(self, image, prediction, prompted):
         return prediction.pointer
@@ -239,6 +239,25 @@ def test_what_is_remembered_does_not_grow_with_the_clip(tracking, monkeypatch):
     assert [(len(one.prompts), len(one.recent)) for one in tracking.tracks] == [(2, 2)]
 
 
+@pytest.mark.parametrize(
+    ("tracked_columns", "kept_columns"),
+    [(16, 16), (28, 28), (0, 28)],
+    ids=["smoke", "trailer", "at rest"],
+)
+def test_tracks_decide_whether_a_part_of_a_prompt_stays(tracked_columns, kept_columns):
+    def left_of(column):
+        return np.tile(np.arange(32) < column, (32, 1))
+
+    proposed = [
+        sam2.Prediction(torch.tensor(20.0 * left_of(x) - 10), torch.ones(()), None, None)
+        for x in (28, 16, 4)
+    ]
+    prompt, moving = left_of(28), left_of(tracked_columns)
+    found = candidates.combine(proposed, prompt, moving).logits > 0
+    np.testing.assert_array_equal(found, left_of(kept_columns))
+    assert candidates.central_point(prompt, left_of(8))[0, 0] == 7
+
+
 def test_tracked_and_other_foreground_get_separate_ids():
     linker, ids = ObjectLinker(prompts.CANDIDATES), np.zeros((40, 60), np.uint8)
     ids[5:15, 5:15], ids[5:15, 15:25], ids[25:35, 5:15] = 7, 3, 1
@@ -263,7 +282,9 @@ def test_every_operation_stays_on_the_device_at_full_size():
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sam2, "autocast", lambda *_: torch.no_grad())  # meta has no autocast
         features = sam.encode(np.zeros((side, side, 3), np.uint8))
-        prediction = sam.prompt(features, np.ones((side, side), bool), np.zeros((3, 2)))
+        mask = np.ones((side, side), bool)
+        proposed = sam.prompt(features, mask, np.zeros((3, 2)), np.zeros((1, 2)))
+        prediction = candidates.combine(proposed, mask, mask)
         memory = sam.remember(features, prediction, True)
         logits = sam.follow(features, [memory], [memory]).logits
     assert logits.is_meta and logits.shape == (side // 4, side // 4)

@@ -1,7 +1,7 @@
 """Segment and track the objects of motion masks with SAM 2.1.
 
 1. The masks so far are linked into objects. In every 24 frames, the mask that agrees best with the
-   proposer is a prompt.
+   proposer is a prompt. Point tracks weight the masks that SAM 2.1 proposes for it.
 2. SAM 2.1 (Hiera-T) follows each object forward and backward from its best prompt, in a crop around
    it. It remembers two prompts and two recent frames, however long the clip is.
 3. Crops have 448 x 448 pixels, and flow interpolates between every third frame. Where the shape

@@ -9,7 +9,9 @@ import numpy as np
 
 from lrtl.models.sam2 import Features, Memory, Prediction, Sam2
 from lrtl.motion.chaining import chain_flow
+from lrtl.motion.independence import motion_evidence
 from lrtl.postprocess.sam import point_prompts
+from lrtl.postprocess.sam2.candidates import central_point, combine
 from lrtl.postprocess.sam2.crops import Crop, Patch, crop_around
 from lrtl.postprocess.sam2.places import Place
 from lrtl.postprocess.window import Window
@@ -81,7 +83,7 @@ class Follower:
         """Start a track by prompting with a motion object in a frame; None if SAM 2.1 fails."""
         hint = self.objects[t] == source
         features = self._encode(t, crop := crop_around(hint))
-        prediction = self._prompt(features, crop, hint)
+        prediction = self._prompt(t, features, crop, hint)
         patch = _patch(crop, prediction)
         if (agreement := iou(mask := patch.in_frame(self.size), hint)) < MIN_IOU:
             return None
@@ -162,7 +164,7 @@ class Follower:
         mask = _patch(crop, prediction).in_frame(hint.shape)
         found = prediction.presence > 0 and max(iou(mask, hint), iou(mask, expected)) > MIN_IOU
         if prompted:
-            asked = self._prompt(features, crop, hint)
+            asked = self._prompt(t, features, crop, hint)
             other = _patch(crop, asked).in_frame(hint.shape)
             if found and (prompted := iou(mask, other) > SAME_OBJECT):
                 prediction = prediction._replace(logits=(prediction.logits + asked.logits) / 2)
@@ -205,9 +207,16 @@ class Follower:
     def _encode(self, t: int, crop: Crop) -> Features:
         return self.sam.encode(crop.cut(self.window.frames[t], self.sam.side))
 
-    def _prompt(self, features: Features, crop: Crop, hint: np.ndarray) -> Prediction:
-        mask = crop.cut(hint, self.sam.side) > 0
-        return self.sam.prompt(features, mask, point_prompts(mask))
+    def _prompt(self, t: int, features: Features, crop: Crop, hint: np.ndarray) -> Prediction:
+        window, mask = self.window, crop.cut(hint, self.sam.side) > 0
+        evidence = motion_evidence(window.foreground[t], t, window.forward, window.backward)
+        is_free = hint | (self.objects[t] == 0)  # of other objects
+        soft, moving = (
+            crop.cut(cv2.resize(one, self.size[::-1]) * is_free, self.sam.side)
+            for one in (window.foreground[t], evidence.moving)
+        )
+        points = point_prompts(mask), central_point(mask, soft + moving)
+        return combine(self.sam.prompt(features, mask, *points), mask, moving)
 
     def _carry(self, mask: np.ndarray, start: int, end: int) -> np.ndarray:
         """Shift a mask (H, W) bool by its median flow from one frame to another."""
