@@ -27,6 +27,14 @@ def test_a_herd_with_all_the_corners_is_not_the_camera():
     assert Stabiliser(frames[0]).motion(frames[1]) is None
 
 
+def test_a_followed_object_does_not_make_a_pan_look_like_a_return():
+    scene = yard(520, 180)
+    frames = np.stack([scene[:, x : x + 320] for x in (0, 8, 90)])
+    frames[:, 60:120, 120:190] = scenes.texture(1, 0, 255)[:60, :70]
+    reference = Reference(frames[0])
+    assert reference.compare(frames[1]).shift < 1 < reference.compare(frames[2]).shift
+
+
 @pytest.mark.parametrize("change", ["lamp", "infrared"])
 def test_other_light_and_a_loss_of_colour_each_end_a_stretch(change):
     scene = (scenes.texture(0).mean(2, keepdims=True) * (1.1, 1, 0.9)).astype(np.uint8)

@@ -14,6 +14,7 @@ MAX_SHAKE = 0.03  # displacement from the reference frame, as a fraction of the 
 MIN_SHAKE = 0.15  # pixels at `ALIGN_AREA`; a smaller displacement is not worth resampling
 MIN_CORNERS = 12  # inliers needed to estimate the camera's motion
 MAX_ERRORS = (0.6, 2.0)  # px within which they agree; the second allows for parallax and snow
+QUORUM = 1 / 3  # fraction of all corners that must agree
 MAX_RESTLESS = 0.05  # fraction of the frame that may change constantly in a scene without texture
 FEW_FRAMES = 8  # in fewer frames, a pan may look like shaking or like a fixed camera
 VISIBLE = 3.0  # grey levels, of contrast and of change
@@ -36,7 +37,7 @@ class Stabiliser:
         grey, moved = self._follow(frame)
         for error in MAX_ERRORS:
             matrix, agree = cv2.estimateAffinePartial2D(self.corners, moved, None, RANSAC, error)
-            if matrix is not None and agree.sum() >= max(MIN_CORNERS, len(agree) / 3):
+            if matrix is not None and agree.sum() >= max(MIN_CORNERS, QUORUM * len(agree)):
                 break
         else:
             return None
@@ -51,9 +52,12 @@ class Stabiliser:
         return matrix
 
     def is_in_place(self, frame: np.ndarray) -> bool:
-        """Tell whether a frame shows some of the reference's corners where they were."""
+        """Tell whether a frame shows the reference's corners where they were.
+
+        A few do not suffice, because those of an object that the camera follows stay in place.
+        """
         errors = np.linalg.norm(self._follow(frame)[1] - self.corners, axis=2)
-        return bool(np.count_nonzero(errors < MAX_ERRORS[-1]) >= MIN_CORNERS / 2)
+        return bool(np.mean(errors < MAX_ERRORS[-1]) >= QUORUM)
 
     def _follow(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
         grey = _grey(frame)
