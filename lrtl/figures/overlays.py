@@ -6,7 +6,6 @@ import numpy as np
 from lrtl.datasets.layout import any_object
 from lrtl.figures.sheets import outline_width
 from lrtl.files.images import PALETTE
-from lrtl.masks.regions import runs_of
 
 Colour = tuple[int, ...]
 Box = tuple[slice, slice]
@@ -27,10 +26,9 @@ def object_colour(number: int) -> Colour:
 
 def object_areas(ids: np.ndarray) -> dict[int, int]:
     """Count the pixels of each object in a map of ids (H, W), where 0 is none."""
-    values, lengths = runs_of(ids)
-    numbers, index = np.unique(values, return_inverse=True)
-    pairs = zip(numbers, np.bincount(index, lengths), strict=True)
-    return {int(number): int(area) for number, area in pairs if number > 0}
+    inside = ids[_bounds(ids)]
+    numbers, counts = np.unique(inside[inside > 0], return_counts=True)
+    return dict(zip(map(int, numbers), counts.tolist(), strict=True))
 
 
 def object_boxes(ids: np.ndarray) -> dict[int, Box]:
