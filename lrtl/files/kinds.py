@@ -1,7 +1,5 @@
 """Checks that a file is the complete archive or checkpoint that its name promises."""
 
-import pickle
-import pickletools
 import tarfile
 import zipfile
 import zlib
@@ -9,9 +7,9 @@ from pathlib import Path
 
 from safetensors import SafetensorError, safe_open
 
+from lrtl.files.legacy_checkpoints import is_legacy, repack
+
 BLOCK = 2**20
-LEGACY_MAGIC = b"\x8a\x0al\xfc\x9cF\xf9 j\xa8P\x19"  # near the start of checkpoints of torch < 1.6
-LEGACY_PICKLES = 5  # such a checkpoint has this many pickles before the tensors' bytes
 HTML_STARTS = (b"<!doctype html", b"<html", b"<head", b"<body")
 UNREADABLE = (
     *(ValueError, EOFError, RuntimeError, OSError),
@@ -59,31 +57,17 @@ def _check_safetensors(path: Path) -> None:
 def _check_checkpoint(path: Path) -> None:
     """Accept either format of `torch.save`, or a tar archive, as `weights.read_state` does."""
     with open(path, "rb") as file:
-        head = file.read(32)
-    if head.startswith(b"PK"):
+        is_old, head = is_legacy(file), file.read(2)
+    if head == b"PK":
         with zipfile.ZipFile(path) as archive:
             if not any(member.endswith("/data.pkl") for member in archive.namelist()):
                 raise ValueError("a zip archive without data.pkl")
-    elif LEGACY_MAGIC in head:
-        _check_legacy_checkpoint(path)
+    elif is_old:
+        repack(path.read_bytes())
     elif tarfile.is_tarfile(path):
         _check_tar(path)
     else:
         raise ValueError("unknown format")
-
-
-def _check_legacy_checkpoint(path: Path) -> None:
-    import torch  # slow to import, and only this format needs it
-
-    with open(path, "rb") as file:
-        for _ in range(LEGACY_PICKLES):
-            for _ in pickletools.genops(file):
-                pass
-        file.seek(0)
-        try:
-            torch.load(file, map_location="cpu", weights_only=True)
-        except pickle.UnpicklingError:
-            return  # it holds more than tensors; its loader decides whether that is allowed
 
 
 KINDS = {

@@ -14,6 +14,8 @@ from safetensors import SafetensorError
 from safetensors.torch import load_file
 from torch import nn
 
+from lrtl.files.legacy_checkpoints import is_legacy, repack
+
 
 def _nothing(*_: object) -> None:
     """What is read in place of a function that a checkpoint names: none is ever called."""
@@ -71,9 +73,12 @@ def read_checkpoint(path: Path, name: str, expected: str | None) -> Any:
     try:
         if path.suffix == ".safetensors":
             return load_file(path)
-        file = _unpacked(path) if tarfile.is_tarfile(path) else path
-        with torch.serialization.safe_globals(LEFT_OUT):
-            return torch.load(file, map_location="cpu", weights_only=True)
+        with (
+            _unpacked(path) if tarfile.is_tarfile(path) else open(path, "rb") as file,
+            torch.serialization.safe_globals(LEFT_OUT),
+        ):
+            zipped = repack(file.read()) if is_legacy(file) else file
+            return torch.load(zipped, map_location="cpu", weights_only=True)
     except DAMAGED as error:
         reason = "more than tensors" if isinstance(error, pickle.UnpicklingError) else error
         remedy = f"expected {expected} for {name}; {FETCH_AGAIN}"
