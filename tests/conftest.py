@@ -67,6 +67,7 @@ def pytest_collection():
     finally:
         gc.freeze()
         gc.enable()
+        atexit.register(gc.unfreeze)  # or triton reports them as leaks
 
 
 def environment() -> dict[str, str]:

@@ -161,3 +161,15 @@ def test_a_device_is_chosen_for_all_that_computes(comet, untrained, tmp_path):
     run = lrtl("components", *given, "--device", "cuda:7")
     assert run.returncode == 1
     assert run.stderr.splitlines()[-1].startswith("lrtl components: device cuda:7 cannot be used")
+
+
+def test_the_objects_of_triton_are_collected_at_exit():
+    """Otherwise triton, which comes with PyPI's torch, prints thirty lines about leaks."""
+    program = """
+import gc, sys
+from lrtl.__main__ import main
+sys.modules["triton"], sys.argv = sys, ["lrtl", "--version"]
+gc.freeze()
+print(main(), gc.get_freeze_count())
+"""
+    assert subprocess.check_output([sys.executable, "-c", program], text=True).endswith("0 0\n")

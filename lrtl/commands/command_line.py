@@ -76,7 +76,10 @@ def run() -> int:
         sys.stdout.reconfigure(errors="backslashreplace")
     show_messages()
     status = app.meta(_choose_help(sys.argv[1:]), result_action="return_value") or 0
-    gc.freeze()
+    if "triton" in sys.modules:  # it reports frozen objects as leaks when Python exits
+        gc.unfreeze()
+    else:
+        gc.freeze()
     return status
 
 

@@ -210,7 +210,9 @@ def test_make_paper_installs_the_pinned_versions(machine, tmp_path):
         (tmp_path / ".venv/bin" / name).write_text(f'#!/bin/sh\necho {name} "$@" >> calls\n')
         (tmp_path / ".venv/bin" / name).chmod(0o755)
     said = subprocess.check_output(["make", "paper"], cwd=tmp_path, text=True)
-    torch, tracker, check = (tmp_path / "calls").read_text().splitlines()
+    *removals, torch, tracker, check = (tmp_path / "calls").read_text().splitlines()
+    # They depend on the build of torch that runs this test.
+    assert removals == gpu.install_command("cu126").replace("'", "").split(" && ")[:-1]
     pinned = f"torch=={gpu.TORCH}"
     assert f"{pinned}+cu126" in torch and pinned in (ROOT / "envs/constraints.txt").read_text()
     assert tracker == TRACKER_CODE["cotracker"].install.replace("'", "")
