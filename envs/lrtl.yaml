@@ -5,4 +5,4 @@ dependencies:
   - python=3.11
   - pip=25.3
   - pip:
-      - transformers==5.23.0
+      - transformers==5.27.1
