@@ -161,6 +161,17 @@ def test_padding_does_not_shift_the_flow(mirror, tmp_path):
     assert difference.median() < 0.1
 
 
+@torch.inference_mode()
+def test_the_padding_is_cut_off_where_it_was_added():
+    torch.manual_seed(0)
+    model, pair = Raft(True).eval(), 255 * torch.rand(2, 3, 123, 130)
+    part, whole = (
+        model.flow(*map(model.encode, images.split(1)), images.shape[-2:], 1)
+        for images in (pair, F.pad(pair, (3, 3, 2, 3), mode="replicate"))
+    )
+    torch.testing.assert_close(part, whole[..., 2:-3, 3:-3])
+
+
 class Canary:
     """Unpickling it would leave a file behind."""
 
