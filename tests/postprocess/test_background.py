@@ -122,3 +122,17 @@ def test_key_frames_remove_a_shadow_of_more_than_half_the_object():
         patch.setattr("lrtl.postprocess.fixed_camera.step.motion_matters", lambda *_: True)
         first, *_ = step(window, SERIAL).masks
     assert first.soft[[35, 58], 18].tolist() == [1, 0]
+
+
+def test_motion_matters_where_traffic_always_hides_the_ground(empty):
+    busy = empty._replace(background=empty.background._replace(unknown=mask_of(np.s_[:9, :9]) > 0))
+    samples = [painted(BOX)] * 4, [mask_of(BOX)] * 4
+    assert motion_matters(busy, *samples) and not motion_matters(empty, *samples)
+
+
+@pytest.mark.parametrize(("blur", "is_object"), [(0.1, True), (10, False)])
+def test_a_soft_glow_on_a_tiled_floor_is_no_object(blur, is_object):
+    ground = painted((np.indices(SIZE) // 6).sum(0) % 2 > 0, colour=160)
+    frame, model = ground.copy(), model_of([ground] * 4)
+    frame[..., 0] += cv2.GaussianBlur(mask_of(BOX) // 3, None, blur)
+    assert objects(model.view(frame).frame, model).any() == is_object

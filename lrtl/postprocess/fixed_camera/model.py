@@ -28,6 +28,7 @@ from lrtl.postprocess.fixed_camera.trust import at_rest, drop_untrusted, find_re
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
 MIN_AGREEMENT = 0.9  # minimum IoU between the results with and without motion masks
+MAX_UNKNOWN = 0.001  # fraction of the frame in which only motion can show objects
 MAX_MISSED = 0.005  # fraction of the frame that key frames may always mark without a change
 STRONG_FACTOR = 3  # tolerances by which a strong change differs
 
@@ -120,6 +121,8 @@ def motion_matters(
     model: Model, frames: Sequence[np.ndarray], moving: Sequence[np.ndarray]
 ) -> bool:
     """Compare the masks of some frames with and without their motion masks (h, w) uint8."""
+    if model.background.unknown.mean() > MAX_UNKNOWN:
+        return True
     overlaps = []
     for (frame, motion, *_), mask in zip(map(model.view, frames), moving, strict=True):
         mask = to_reference(mask, motion) > 127

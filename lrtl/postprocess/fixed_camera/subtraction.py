@@ -13,6 +13,7 @@ from lrtl.masks.pixels import (
     largest_channel,
     local_deviation,
     mean_by,
+    outline_ratio,
 )
 from lrtl.masks.regions import look_up
 from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
@@ -24,6 +25,9 @@ TEXTURE_SIDE = 7  # pixels of the square in which textures are compared
 MIN_TEXTURE = 0.015  # standard deviation of log brightness
 MIN_SURFACE_PIXELS = 400  # in a smaller patch, edges agree by chance
 MIN_SURFACE = 0.5  # fraction of a patch's outline on the scene's own edges, where light ends
+# An object's outline is stronger in the frame than in the background. A ghost's is weaker, and
+# that of a patch of soft light is about the same.
+MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
 MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
 SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
@@ -114,13 +118,15 @@ def _clean(
     changed: np.ndarray,
     seeds: np.ndarray,
 ) -> np.ndarray:
-    """Remove lighting and specks from the changed pixels, and fill in the rest."""
+    """Remove lighting, specks and ghosts from the changed pixels, and fill in the rest."""
     proved = find_lighting(frame, background.image, changed)
     changed = changed & ~proved
     count, blobs = label(close(changed, 1))
     supported = mean_by(blobs, count, moving) > 0.5
-    kept = supported | (mean_by(blobs, count, seeds & changed) > 0)
-    kept &= np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB
+    kept = mean_by(blobs, count, seeds & changed) > 0
+    if (kept & ~supported).any():
+        kept &= outline_ratio(blobs, count, background.image, frame) < MAX_OUTLINE_RATIO
+    kept = (kept | supported) & (np.bincount(blobs[blobs > 0], minlength=count) >= MIN_BLOB)
     objects = kept[blobs] | moving & background.unknown
     objects |= moving & ~proved & fill_holes(close(objects, bridge))
     return cv2.medianBlur(objects.view(np.uint8), 3).view(bool)
