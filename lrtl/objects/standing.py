@@ -49,6 +49,9 @@ def link_with_fixed_camera(
     predictor.update(labels, regions, frame)
     for number, body in predictor.bodies.items():
         tracklets[number].stayed = body.home is not None and body.seen >= tracklets[number].alone
+    leaving = {number for number, body in predictor.bodies.items() if body.leaving}
+    for group in [group for group, number in numbers.items() if number in leaving]:
+        del numbers[group]  # its tracks may pass to a newcomer
     if len(areas) > 1:
         note_parts(labels, regions, tracklets)
     return labels
