@@ -56,3 +56,13 @@ def test_the_protocol_is_scored_where_the_network_has_a_like_backbone(settings, 
     config["experiments"] |= merged_as_papers(config)
     inputs = Tables(Paths(config)).table4_as_paper("{experiment}/{seed}")
     assert len(inputs(Wildcards(fromdict={"dataset": "davis"}))) == runs
+
+
+@pytest.mark.parametrize(("iou", "printed"), [(0.74648, "74.6"), (0.54052, "54.1")])
+def test_a_printed_score_is_rounded_once(tmp_path, iou, printed):
+    paths = [tmp_path / f"{name}.csv" for name in ("lrtl", "lrtl_as_paper")]
+    for path in paths:
+        write_scores(path, {"dog": [iou] * 5}, "davis", path.stem, 0)
+    write_tables("davis", paths[:1], *(tmp_path / f"{n}.csv" for n in "tsd"), as_paper=paths[1:])
+    row = (tmp_path / "t.md").read_text().splitlines()[-1]
+    assert [cell.strip() for cell in row.split("|")[1:5]] == ["lrtl", printed, "", printed]
