@@ -41,10 +41,25 @@ def test_a_path_adds_its_groups_to_the_core():
     assert select(["README.md", "docs/clips.md"]) == members("core")
     assert "tests/test_extending.py" in select(["docs/extending.md"])
     selected = select(["lrtl/train/loop.py"])
-    assert selected == members("core") | members("training") | members("faults")
+    assert selected == members("core") | members("training") | members("faults") | members("stored")
     left_out = describe_left_out(selected)
     assert "test_slurm.py" in left_out and "faults" not in left_out
     assert "preset_laptop" not in left_out and "preset_laptop" in describe_left_out(select([]))
+
+
+@pytest.mark.parametrize(
+    ("paths", "tests"),
+    [
+        ("files/store.py motion/store.py datasets/layout.py", "compat/test_stored.py"),
+        (
+            "tracker/long_dis.py motion/excerpts.py settings/excerpts.py",
+            "train/test_excerpts.py test_accuracy.py::test_the_preset_laptop",
+        ),
+    ],
+)
+def test_code_selects_the_tests_of_what_it_stores_or_trains(paths, tests):
+    for path in paths.split():
+        assert {f"tests/{test}" for test in tests.split()} <= select([f"lrtl/{path}"]), path
 
 
 @pytest.mark.long

@@ -53,20 +53,27 @@ GROUPS = {
         sources="""lrtl/compat/ lrtl/machine/ lrtl/settings/ lrtl/workflow/ lrtl/commands/init.py
             lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/plan.py
             lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
-            slurm/ workflow/report/ workflow/rules/ docs/upgrading.md""",
+            slurm/ workflow/report/ workflow/rules/ workflow/releases/""",
         tests="""compat/ machine/ settings/ workflow/ test_failing_jobs.py test_line.py
             test_refinement_line.py test_report.py test_slurm.py""",
+    ),
+    "stored": _group(
+        sources="""lrtl/datasets/ lrtl/evaluate/ lrtl/files/ lrtl/inference/ lrtl/models/
+            lrtl/motion/ lrtl/train/""",
+        tests="compat/",
     ),
     "faults": _group(
         sources="lrtl/files/ lrtl/train/loop.py",
         tests="faults/ files/ train/test_loop.py",
     ),
     "training": _group(
-        sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/published/
-            lrtl/refinement/ lrtl/synthetic/ lrtl/train/""",
+        sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/motion/
+            lrtl/published/ lrtl/refinement/ lrtl/settings/ lrtl/synthetic/ lrtl/tracker/
+            lrtl/train/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
             test_refinement_line.py test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
+            test_accuracy.py::test_the_quality_lrtl_and_a_copy_of_its_network
             test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
     ),
     "motion": _group(
