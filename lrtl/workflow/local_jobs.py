@@ -7,7 +7,7 @@ import subprocess
 import sys
 from contextlib import ExitStack, suppress
 
-ADDRESS = "LRTL_JOB_SERVER"  # the variable that `lrtl.__main__` reads
+ADDRESS = "LRTL_JOB_SERVER"  # `lrtl.__main__` reads it; a user turns the server off with ""
 MIN_JOBS = 4  # fewer have too few imports in common
 # Snakemake sets these variables for a job with one thread.
 ONE_THREAD = {f"{name}_NUM_THREADS": "1" for name in ("OMP", "GOTO", "OPENBLAS", "MKL", "NUMEXPR")}
@@ -24,7 +24,7 @@ def start_server(jobs: int, shell_prefix: str) -> None:
         shell_prefix: the start of each job's command, which may set variables.
     """
     stop_server()
-    if platform.system() != "Linux" or jobs < MIN_JOBS:
+    if platform.system() != "Linux" or jobs < MIN_JOBS or os.environ.get(ADDRESS) == "":
         return
     from lrtl.machine.forks import listen, remove_socket
 

@@ -90,6 +90,14 @@ def test_a_small_call_has_no_server():
     assert local_jobs.ADDRESS not in os.environ
 
 
+def test_an_empty_variable_turns_the_server_off(package):
+    assert shell("lrtl prepare") == "forked"
+    local_jobs.stop_server()
+    os.environ[local_jobs.ADDRESS] = ""
+    local_jobs.start_server(100, "unset PYTEST_CURRENT_TEST;")
+    assert shell("lrtl prepare") == "plain"
+
+
 def await_worker(call):
     """Wait for a forked job, and return its worker, its supervisor and the server."""
     while call.poll() is None:
