@@ -29,10 +29,13 @@ MIN_PIP = "23.2.1"  # Debian 12's pip 23.0.1 rejects typing_extensions from PyTo
 MIG_CAPABILITY = 8.0  # Ampere is the first that can be divided into instances
 QUERY_SECONDS, PATIENT_SECONDS, PROBE_SECONDS = 4, 60, 20
 PROBE = """
-import json, runpy, sys, torch
+import json, sys, torch
+sys.path.append(sys.argv[1])
+from lrtl.machine.device import free_gpu, run_kernels
 try:
-    runpy.run_path(sys.argv[1])["run_kernels"](sys.argv[2])
-    cards = map(torch.cuda.get_device_properties, range(torch.cuda.device_count()))
+    device = sys.argv[2] or (f"cuda:{free_gpu()}" if torch.cuda.is_available() else "cuda")
+    run_kernels(device)
+    cards = [torch.cuda.get_device_properties(device)] if device.startswith("cuda") else []
     print(json.dumps({"memory": [card.total_memory for card in cards]}))
 except Exception as error:
     print(json.dumps({"error": str(error).strip().splitlines()[0]}))
@@ -197,14 +200,18 @@ def run_kernels(device: str) -> None:
     torch.linalg.svdvals((matrix @ matrix).float()).sum().item()
 
 
-def probe(device: str = "cuda") -> tuple[str | None, list[float]]:
+def probe(device: str = "") -> tuple[str | None, list[float]]:
     """Run kernels in a process of its own, so that this one holds no GPU memory afterwards.
 
+    Args:
+        device: the one that the user chose. Without one, it is the GPU that a job would take.
+
     Returns:
-        The error if a kernel failed, and the memory of each GPU in GB. Both are empty if there
+        The error if a kernel failed, and the memory of that GPU in GB. Both are empty if there
         was no answer in time, which happens when torch loads from a slow file system.
     """
-    command = [sys.executable, "-W", "ignore", "-P", "-c", PROBE, __file__, device]
+    root = str(Path(__file__).parents[2])
+    command = [sys.executable, "-W", "ignore", "-P", "-c", PROBE, root, device]
     try:
         done = _run(command, PROBE_SECONDS)
     except subprocess.TimeoutExpired:

@@ -117,7 +117,7 @@ def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     if conda:
         error = None if cards and gpu.suitable_build(cards) else "no suitable driver answers"
     elif has_cuda:
-        error, probed = gpu.probe(chosen or "cuda")
+        error, probed = gpu.probe(chosen)
         memory = probed or memory
     else:
         error = "it is a build without CUDA"
@@ -171,10 +171,10 @@ def _cpu_hours(jobs: Sequence[Job]) -> float:
     """Estimate the time of GPU jobs on this CPU. They run one after another."""
     matrix, seconds = np.ones((512, 512), np.float32), []
     with threadpool_limits(1):
-        for _ in range(5):
-            start = time.perf_counter()
+        for _ in range(20):
+            start = time.thread_time()  # unlike the wall clock, it ignores other programs
             matrix @ matrix
-            seconds.append(time.perf_counter() - start)
+            seconds.append(time.thread_time() - start)
     gflops = NETWORK_EFFICIENCY * 2 * 512**3 / min(seconds) / 1e9
     cores = bound_cores()
     threads = [min(int(job.command.value("threads", "1")), cores) for job in jobs]
