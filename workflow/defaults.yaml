@@ -6,6 +6,9 @@
 
 # The scale of a run. It is a key of `presets` below.
 preset: paper
+# The release whose defaults apply, such as 0.7.0. null uses the one in results/defaults.yaml, with
+# which the project began. A change of a default in these files needs a line in releases/.
+defaults: null
 # A folder or URL that holds archives and weights under their published names. It is searched first.
 mirror: null
 # The number of jobs that share the flow, and the tracks, of one sequence.
@@ -46,7 +49,7 @@ tracks:
   # neighbouring frame and half of samples.track_filter.
   radius: 26
   # With shifted, points near a video's ends are tracked further inwards, for samples.boundary.
-  # The presets paper, gpu and laptop shift, except where tracks with reflected windows are stored.
+  # The presets paper, gpu and laptop shift.
   windows: reflected
   # Query points are this many pixels apart. The grid's offset cycles from frame to frame.
   stride: 4

@@ -86,6 +86,7 @@ class Options:
     unread_config: str | None = None  # why a config.yaml was ignored, if it may be meant for lrtl
     timing: Timing = NO_TIMING  # --times and --fps
     from_scratch: bool = False  # whether the clips are too unfamiliar for fine-tuning
+    release: str | None = None  # whose defaults the work folder keeps, if it has been used before
 
     @property
     def experiment(self) -> str | None:
@@ -100,7 +101,7 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        return self._with_own(overlay(shipped_config(), self.fine_tuning))
+        return self._with_own(overlay(shipped_config(self.release), self.fine_tuning))
 
     @cached_property
     def fine_tuning(self) -> Config:

@@ -6,6 +6,7 @@ import os
 import shutil
 from collections.abc import Callable, Collection, Generator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import IO, NamedTuple
@@ -22,7 +23,7 @@ from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.commands.jobs import ROOT, Failed, Stopped, run
-from lrtl.commands.plan import describe_total, read_dry_run, tabulate
+from lrtl.commands.plan import read_dry_run
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import Shot, archive_of
 from lrtl.files.images import read_ids
@@ -39,7 +40,9 @@ from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
 from lrtl.settings.layers import CONFIG, overlay
 from lrtl.settings.pretrained import KEY
+from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.preflight import HEADING
+from lrtl.workflow.project import find_project
 from lrtl.workflow.replacing import RESULTS
 
 SIZES = (("flow", "size"), ("tracks", "size"), ("samples", "flow_size"), ("network", "input_size"))
@@ -66,7 +69,7 @@ def choose_gpus(quality: str) -> int:
         raise ValueError(f"training needs float64, which {chosen} lacks; use --device cpu")
     if chosen:
         count = int(chosen != "cpu")
-    if count and (error := probe(chosen or "cuda")[0]):
+    if count and (error := probe(chosen)[0]):
         if chosen:
             raise ValueError(f"device {chosen} cannot be used ({error}); use --device cpu")
         logger.warning(f"Using the CPU, because the GPU cannot be used ({error})")
@@ -91,6 +94,8 @@ def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) ->
             raise Failed("\n".join(["training cannot start:", *lines]))
         logger.warning("\n".join(lines))
     machine = ["--cores", str(options.cores), "--resources", f"gpu={gpus}"]
+    if (project := find_project(work)) and "defaults" not in options.user_config:
+        options = replace(options, release=project.release)
     settings = options.flat_settings | {"fine-tuned": bool(options.fine_tuning)}
     return Training([*arguments, *machine], tabulate(jobs, work), settings)
 

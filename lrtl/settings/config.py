@@ -161,6 +161,8 @@ class Config(Sections):
 
     preset: str
     """The scale of a run, a key of `presets`."""
+    defaults: str | None = None
+    """The release whose defaults apply, such as 0.7.0; null for that of the project's record."""
     mirror: str | None
     """Folder or http(s) URL that holds archives and weights under their published names."""
     split: PositiveInt

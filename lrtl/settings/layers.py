@@ -10,6 +10,7 @@ from typing import Any
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate
+from lrtl.settings.releases import KEY, check_release, layer_files, undo
 
 PACKAGE = Path(__file__).resolve().parents[1]
 FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
@@ -107,7 +108,10 @@ def overlay(below: Any, above: Any) -> Any:
 
 
 def layered(
-    root: Path, files: Iterable[Path] = (), overrides: Mapping[str, Any] | None = None
+    root: Path,
+    files: Iterable[Path] = (),
+    overrides: Mapping[str, Any] | None = None,
+    release: str | None = None,
 ) -> dict[str, Any]:
     """Put a config together, without checking it.
 
@@ -117,6 +121,7 @@ def layered(
         root: the folder whose `workflow/` has the defaults.
         files: config files, each of which lies over those before it.
         overrides: settings of the command line, which lie over all files.
+        release: the one whose defaults apply, unless those settings name one. None is today's.
     """
     config: dict[str, Any] = {}
     for pattern in SHIPPED:
@@ -127,6 +132,13 @@ def layered(
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
     for path in (root / "workflow/presets").glob("*.yaml"):
         config = overlay(config, read_yaml(path)) if path.stem == preset else config
+    for source, stated in layers:
+        if (named := stated.pop(KEY, None)) is not None:
+            release = check_release(named, source)
+    if release:
+        for path in layer_files(root, release):
+            config = undo(config, read_yaml(path), str(preset or config["preset"]))
+        config[KEY] = release
     for source, stated in layers:
         layer, old_keys = migrate(stated, preset)
         if old_keys:

@@ -28,8 +28,8 @@ WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
 AS_PAPER = "_as_paper"
 # The keys of an experiment that give it components of its own.
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_look")
-# The workflow adds this key to a config; see lrtl/workflow/stored_windows.py.
-KEPT_WINDOWS = "kept_windows"
+# The workflow adds this key to a config; see `Project` in lrtl/workflow/project.py.
+KEPT_TRACKS = "kept_tracks"
 
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
 
@@ -63,9 +63,8 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
         for name in SECTIONS
     }
     tracks, samples, network = settings["tracks"], settings["samples"], settings["network"]
-    named = [place[2] for place, _ in layers if place[:2] == ("stores", "tracks")]
-    if [tracks["tracker"], *named][-1] in config.get(KEPT_WINDOWS, {}).get(dataset, ()):
-        tracks["windows"] = "reflected"
+    if kept := config.get(KEPT_TRACKS, {}).get(dataset):
+        _keep_tracks(tracks, kept, layers)
     # Where `auto` changes nothing, a run keeps the value that its record has.
     shifts = tracks.get("windows") == "shifted" and weighs_tracks(settings["losses"])
     if samples["boundary"] == "auto" and not shifts:
@@ -78,6 +77,16 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"
     return settings
+
+
+def _keep_tracks(tracks: dict, kept: list[str], layers: list[Layer]) -> None:
+    """Give kept stores their earlier settings, unless a layer above the preset states others."""
+    stated = {key for _, layer in layers[2:] for key in layer.get("tracks") or ()}
+    if "long_flow" in kept and tracks["tracker"] == "long_dis" and "tracker" not in stated:
+        tracks["tracker"] = "long_flow"
+    named = [place[2] for place, _ in layers if place[:2] == ("stores", "tracks")]
+    if [tracks["tracker"], *named][-1] in kept and "windows" not in stated:
+        tracks["windows"] = "reflected"
 
 
 def _lacks_features(config: dict, dataset: str) -> bool:

@@ -39,8 +39,10 @@ from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import Call, before_jobs, settings_used
+from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.project import PROJECT_FILE, record_project
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted
 from lrtl.workflow.verdicts import Verdicts
@@ -100,6 +102,7 @@ def on_start(workflow: Any) -> None:
     # After 200 jobs they took 42 % of a core. No option lifts the default limit, so this does.
     limit = workflow.scheduling_settings.max_jobs_per_timespan
     if limit and (limit.max_jobs, limit.timespan) == (100, 1):
+        _require(workflow, ["scheduler.job_rate_limiter"])
         workflow.scheduler.job_rate_limiter = None
 
 
@@ -138,6 +141,7 @@ class Adapter:
         self.cache = Cache(Verdicts([]))
         self.running: set[Any] = set()
         self.stated: dict[Keys, Any] = {}  # the user's own settings
+        self.defaults: Defaults | None = None
         self.has_judged = self.has_begun = self.is_draining = False
 
     @property
@@ -229,6 +233,9 @@ class Adapter:
                 if self.writes and workflow.non_local_exec:
                     quoting.check_executor(workflow)
                     self.submission.share(self.described[node] for node in self.cached)
+        if self.writes and self.defaults and not self.has_begun:
+            record_project(self.defaults.project)
+            workflow.configfiles += filter(Path.exists, [PROJECT_FILE])  # remote jobs receive it
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -416,6 +423,7 @@ class Adapter:
             on_cluster=has_nodes if workflow.dryrun else workflow.non_local_exec,
             conda="conda" in {getattr(method, "name", method).lower() for method in methods},
             preflight=workflow.config.get("preflight", True),
+            defaults=self.defaults,
         )
 
 

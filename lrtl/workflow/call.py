@@ -7,25 +7,19 @@ from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from snakemake.logging import logger as snakemake_logger
+
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.overridden import Use
 from lrtl.settings.resolve import METHODS, named_layers, resolve, store_layer
 from lrtl.workflow.cache import Cache
+from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_of_imports
-from lrtl.workflow.jobs import PLAN_FILE, Job
+from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, Job
 from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
 from lrtl.workflow.preflight import preflight, report
-
-SECTIONS_READ = {  # by subcommand
-    **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
-    "train": ("samples", "network", "losses", "training"),
-    "train-synthetic": ("network", "training"),
-    "adapt": ("training",),
-    "exact-segment": ("movi",),
-    "feasibility": ("feasibility",),
-}
 
 logger = logging.getLogger(__name__)
 
@@ -37,6 +31,7 @@ class Call(NamedTuple):
     on_cluster: bool
     conda: bool
     preflight: bool  # whether a fatal finding stops the call
+    defaults: Defaults | None = None  # a project with the rules of 0.1.0 has none
 
 
 class Warnings(logging.Handler):
@@ -52,6 +47,28 @@ class Warnings(logging.Handler):
 
 
 WARNINGS = Warnings()
+
+
+class Postponed(logging.Handler):
+    """Holds notices back until a dry run has listed its jobs, which can take thousands of lines."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.texts: list[str] = []
+
+    def emit(self, record: logging.LogRecord) -> None:
+        """Log the notices after Snakemake's last line."""
+        if "The order of jobs does not reflect" in str(record.msg):
+            self.flush()
+
+    def flush(self) -> None:
+        """Log the notices now. If that line never comes, `logging` calls this at the exit."""
+        texts, self.texts = self.texts, []
+        for text in texts:
+            logger.warning(f"\n{text}")
+
+
+POSTPONED = Postponed()
 
 
 def collect_warnings() -> None:
@@ -102,7 +119,16 @@ def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence
     is_local = not (call.dry_run or call.on_cluster)
     if is_local and any(job.uses_gpu for job in jobs) and not any(f.lacks_gpu for f in findings):
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
-    for text in [report(findings)] * bool(findings) + notices(cache, planned, call.dry_run):
+    texts = notices(cache, planned, call.dry_run)
+    is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
+    if call.defaults:
+        texts += call.defaults.describe(cache.verdicts.jobs.values())
+        texts += call.defaults.describe_cost(jobs) if is_listed else []
+    texts += [report(findings)] * bool(findings)
+    if is_listed:
+        POSTPONED.texts = texts
+        snakemake_logger.addHandler(POSTPONED)
+    for text in () if is_listed else texts:
         logger.warning(f"{text}\n")
     warn_of_imports(job for job in cache.verdicts.jobs.values() if cache.verdicts.of(job).record)
     if path := os.environ.get(PLAN_FILE):

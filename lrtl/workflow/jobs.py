@@ -23,6 +23,14 @@ EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of th
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
 RESUMABLE = (*EXPENSIVE, "components")
 IGNORE_ANNOTATIONS = (*RESUMABLE, "merge", "objects", "speed")  # they read only frames
+SECTIONS_READ = {  # by subcommand
+    **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
+    "train": ("samples", "network", "losses", "training"),
+    "train-synthetic": ("network", "training"),
+    "adapt": ("training",),
+    "exact-segment": ("movi",),
+    "feasibility": ("feasibility",),
+}
 
 
 class Command(NamedTuple):

@@ -3,9 +3,11 @@
 import os
 import re
 import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+import lrtl
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.machine.system import is_macos, require_unix
@@ -14,19 +16,22 @@ from lrtl.settings.config import check
 from lrtl.settings.layers import layered
 from lrtl.settings.loading import user_config
 from lrtl.settings.overridden import Keys, read_stated
-from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
+from lrtl.settings.releases import KEY
+from lrtl.settings.resolve import KEPT_TRACKS, merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
-from lrtl.workflow.stored_windows import keep_tracker, keep_windows
+from lrtl.workflow.defaults_notices import Defaults
+from lrtl.workflow.project import Project, find_project
 from lrtl.workflow.submission import SUBMISSION, submitted_config
 
 
 def configure(workflow: Any, config: dict[str, Any]) -> None:
     """Fill Snakemake's config in place, and attach the cache to the workflow.
 
-    The layers are the defaults beside the calling Snakefile, the user's `config.yaml`, the files of
-    `--configfile` and the settings of `--config`. The user's file is that of the working folder, or
-    else the one beside the main Snakefile. A cluster's job takes the config of its submission.
+    The layers are the defaults beside the calling Snakefile, those of the project's release, the
+    user's `config.yaml`, the files of `--configfile` and the settings of `--config`. The user's
+    file is that of the working folder, or else the one beside the main Snakefile. A cluster's job
+    takes the config of its submission.
 
     Raises:
         WorkflowError: a file or a setting is not valid.
@@ -35,12 +40,14 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     with adapter.as_workflow_error():
         require_unix("The workflow")
         submitted = None if workflow.is_main_process else submitted_config()
-        stated = submitted or _read_config(workflow)
+        defaults = None if submitted else _read_config(workflow)
+    stated = defaults.config if defaults else submitted or {}
     _hide_password(workflow, stated)
     config |= stated
     attach(workflow, stated)
     if workflow.is_main_process:
         workflow.lrtl_adapter.stated = _own_settings(workflow)
+        workflow.lrtl_adapter.defaults = defaults
 
 
 def _own_settings(workflow: Any) -> dict[Keys, Any]:
@@ -53,18 +60,27 @@ def _own_file(workflow: Any) -> list[Path]:
     return [own] if own else []
 
 
-def _read_config(workflow: Any) -> dict[str, Any]:
+def _read_config(workflow: Any) -> Defaults:
     given, own = workflow.config_settings, _own_file(workflow)
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
-    stated = layered(root, [*own, *given.configfiles], given.config)
-    check(stated)
-    if is_macos():
-        _refuse_names_that_differ_in_case([*stated["datasets"], *DATASETS])
-    stated["experiments"] |= merged_as_papers(stated)
-    keep_tracker(stated, _own_settings(workflow))
-    stated[KEPT_WINDOWS] = keep_windows(stated, _own_settings(workflow))
+    load = partial(_load, root, [*own, *given.configfiles])
+    project = find_project()
+    config = load(given.config, project.release if project else lrtl.__version__)
+    project = project or Project(config[KEY], {})
+    config[KEPT_TRACKS] = project.kept_tracks if config[KEY] == project.release else {}
     workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
-    return stated
+    return Defaults(project, config, partial(load, {**given.config, KEY: lrtl.__version__}))
+
+
+def _load(
+    root: Path, files: list[Path], overrides: dict[str, Any], release: str | None = None
+) -> dict[str, Any]:
+    config = layered(root, files, overrides, release)
+    check(config)
+    if is_macos():
+        _refuse_names_that_differ_in_case([*config["datasets"], *DATASETS])
+    config["experiments"] |= merged_as_papers(config)
+    return config
 
 
 def _refuse_names_that_differ_in_case(datasets: list[str]) -> None:

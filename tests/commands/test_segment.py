@@ -20,7 +20,7 @@ from lrtl.clips.shots import find_shots
 from lrtl.clips.timing import Timing
 from lrtl.commands import workflow_run
 from lrtl.commands.jobs import LOCK, Failed, Stopped
-from lrtl.commands.plan import COLUMNS, dry_run
+from lrtl.commands.plan import dry_run
 from lrtl.commands.predict import find_run
 from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.datasets.clips import Shot
@@ -30,6 +30,7 @@ from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.media.arrays import as_frames
 from lrtl.media.bars import NO_BARS, Bars
 from lrtl.media.decoding import decode
+from lrtl.workflow.estimates import COLUMNS
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.datasets.test_clips import scene, write_video
 

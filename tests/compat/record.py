@@ -3,6 +3,7 @@
 It writes those of these files that `releases/COMMIT/` lacks, all from synthetic video:
 
 - `surface.txt`: the public surface; see `surface.py`.
+- `defaults.json.xz`: the default settings of every run; see `defaults.py`.
 - `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
   store, a checkpoint, and the command of every job.
 - `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
@@ -28,7 +29,7 @@ import yaml
 from PIL import Image
 
 from lrtl.settings.layers import overlay
-from tests.compat.fixtures import DEMOS, FOLDER_TARGET, HERE, RELEASES, TARGETS, with_out
+from tests.compat.fixtures import DEMOS, FIRST, FOLDER_TARGET, HERE, RELEASES, TARGETS, with_out
 
 MAX_BYTES = 600 * 1024
 FEWER_BYTES = {  # edits of a release, which change no format
@@ -129,6 +130,10 @@ def write_surface(release, out):
     out.write_text(release.run(HERE / "surface.py"))
 
 
+def write_defaults(release, out):
+    out.write_bytes(lzma.compress(release.run(HERE / "defaults.py").encode()))
+
+
 def write_demo(release, out):
     for name, (old, new) in FEWER_BYTES.items():
         (release.code / name).write_text((release.code / name).read_text().replace(old, new))
@@ -172,6 +177,8 @@ def write_frames(folder, suffix):
 def record(commit):
     """Write what a release has not recorded yet."""
     writers = {"surface.txt": write_surface}
+    if commit != FIRST:
+        writers |= {"defaults.json.xz": write_defaults}
     if commit not in DEMOS:
         writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
     if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets

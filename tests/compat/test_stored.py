@@ -36,7 +36,6 @@ from tests.compat.fixtures import (
     releases_with,
     unpack,
 )
-from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
 MASKS = "results/masks/demo/lrtl/seed0/comet"
@@ -161,19 +160,12 @@ def test_every_command_of_the_release_runs_again(work):
     assert not {path: gone for path in columns if (gone := columns[path] - {*pd.read_csv(path)})}
 
 
-def upgrade_lines(heading):
-    """Read the first config under a heading of the upgrade notes, which keeps earlier results."""
-    section = (ROOT / "docs/upgrading.md").read_text().partition(f"## {heading}")[2]
-    return yaml.safe_load(re.search(r"```yaml\n(.*?)```", section, re.DOTALL)[1])
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("release", releases_with("folder"))
 def test_a_folder_dataset_stays_current_and_its_features_are_read(
     release, dinov2_weights, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(work := unpack(release, tmp_path, "folder"))
-    change_config(work, upgrade_lines("From 0.5.0 to 0.6.0"))
     run = dry_run(work, FOLDER_TARGET)
     assert not run.jobs
     (work / "resources/weights").mkdir(parents=True, exist_ok=True)

@@ -203,8 +203,9 @@ def test_a_job_records_its_time_unless_it_resumes_or_ran_elsewhere(tmp_path, mon
     assert record.arguments[-1] == "new" and record.device == "CPU"
     job = job_of(f"{SCORE} --out other")
     assert tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
-    monkeypatch.setattr("lrtl.commands.plan.processor", lambda: "another one")
-    monkeypatch.setattr("lrtl.commands.plan.list_cards", lambda: [Card("T4", "", 580, 7.5, 15, 15)])
+    monkeypatch.setattr("lrtl.workflow.estimates.processor", lambda: "another one")
+    cards = [Card("T4", "", 580, 7.5, 15, 15)]
+    monkeypatch.setattr("lrtl.workflow.estimates.list_cards", lambda: cards)
     assert not tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
 
 

@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+from itertools import count
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,7 @@ from lrtl.machine import gpu
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.machine.packages import TRACKER_CODE, Package
 from lrtl.workflow import preflight
+from lrtl.workflow.jobs import Command, Job
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
@@ -72,6 +74,24 @@ def test_one_message_lists_all_that_is_missing_before_any_job(
     for flags in ([], ["preflight=false"]):
         run = dry_run(tmp_path, TABLE, *FEW, *flags, really=bool(flags))
         assert run.status == 0 and all(text in run.text for text in fixes)
+
+
+@pytest.mark.long
+def test_a_dry_run_ends_with_the_advice(machine, tmp_path):
+    machine(cuda=False)
+    text = dry_run(tmp_path, TABLE, *FEW).text
+    assert text.count("The preflight check") == 1
+    assert text.index("The preflight check") > text.index("This was a dry-run")
+    assert "LRTL_DEVICE=cpu" in text.splitlines()[-1]
+
+
+def test_the_time_without_a_gpu_ignores_the_wall_clock(monkeypatch):
+    """Other programs made this estimate twice as long."""
+    command = Command.from_words(["flow", "--estimator=raft_large", "--threads=1"])
+    monkeypatch.setattr(preflight, "hours_without_gpu", lambda _job, gflops, _threads: 1 / gflops)
+    monkeypatch.setattr(preflight.time, "thread_time", count(step=0.5).__next__)
+    hours = preflight._cpu_hours([Job("flow", {}, {}, command)])
+    assert hours == pytest.approx(0.5 / (preflight.NETWORK_EFFICIENCY * 2 * 512**3 / 1e9))
 
 
 @pytest.mark.long
