@@ -54,6 +54,7 @@ set-resources:
 # of them use a GPU or none does. group-components says how many share it; their times add up.
 groups:
   prepare: prepare
+  annotated_frames: prepare
   components: components_{experiment}
   merge: merge_{experiment}
   objects: pictures_{experiment}

@@ -19,6 +19,9 @@ sequences: null
 seeds: null
 # With false, a failed preflight check is a warning and the run goes on.
 preflight: true
+# With true, flow is estimated at all of flow.gaps, and all frames are segmented for a score. With
+# false, jobs leave out the gaps that nothing reads, and the frames that a score does not need.
+complete_stores: false
 # With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
 # `lrtl segment` lists the user's clips here, and describes them in resources/clips/.

@@ -27,7 +27,7 @@ _LINES = (files("lrtl.datasets") / "data" / "fbms59.csv").read_text().splitlines
 PUBLISHED = {row["sequence"]: row for row in csv.DictReader(_LINES)}
 SEQUENCES = tuple(PUBLISHED)
 SCORED = tuple(name for name, row in PUBLISHED.items() if row["set"] == "Testset")
-LENGTH, OVER_FRAMES = 235, True
+LENGTH, OVER_FRAMES, SPARSE = 235, True, True
 
 # Grey levels, 0 to 1, as the papers' data preparation (charigyang/motiongrouping) has them.
 WHITE = 0.99  # background of colour masks lies above

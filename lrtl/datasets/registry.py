@@ -7,6 +7,7 @@ Each dataset is a module that defines these names:
 - `SEQUENCES` and `SCORED`: all sequences, and the ones that are scored.
 - `LENGTH`: the average number of frames in a sequence.
 - `OVER_FRAMES`: whether papers average over all frames instead of over sequences.
+- `SPARSE`, which is optional: true if most frames have no annotation.
 - `archive_of`: returns the archive that holds a sequence, or a list of several.
 - `counts`: returns whether an annotated frame is scored under the dataset's own protocol
   (`benchmark`) and under that of the authors' code (`released`).

@@ -18,7 +18,7 @@ ARCHIVES = {
     name: Source("https://youtube-vos.org/dataset/vos/", login=True) for name in (FRAMES, MASKS)
 }
 SEQUENCES = SCORED = tuple((files("lrtl.datasets") / "data" / "ytvos18m.txt").read_text().split())
-LENGTH, OVER_FRAMES = 135, False
+LENGTH, OVER_FRAMES, SPARSE = 135, False, True
 
 
 def archive_of(sequence: str) -> list[str]:

@@ -13,10 +13,11 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
-from lrtl.motion.excerpts import stored_frames
+from lrtl.motion.excerpts import excerpt_starts, stored_frames
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
+from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
 
@@ -30,6 +31,7 @@ def estimate_flow(
     *,
     folder: Path | None = None,
     excerpts: str | None = None,
+    only_quads: bool = False,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
@@ -42,6 +44,7 @@ def estimate_flow(
         threads: the number of CPU cores to use.
         folder: for the estimator `imported_flow`, the folder that holds Flows_gap1 and the like.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
+        only_quads: of the excerpts, store only the pairs of frames that quads of these gaps have.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
@@ -50,7 +53,7 @@ def estimate_flow(
     if config.estimator == IMPORTED["flow"]:
         return ESTIMATORS[config.estimator](frames, folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
-    stored = {*stored_frames(frames, excerpts)}
+    pairs = _wanted_pairs(frames, gaps, excerpts, only_quads)
     with open_workers(config, threads) as workers:
         made_by = {
             "estimator": config.estimator,
@@ -63,13 +66,28 @@ def estimate_flow(
         }
         made_by |= {"excerpts": excerpts} if excerpts else {}
         store = FlowStore.build(out, count, size, made_by)
-        _fill(store, frames, share.of(count), stored, workers)
+        _fill(store, frames, share.of(count), pairs, workers)
     if share.is_all:
         store.finish()
 
 
+def _wanted_pairs(
+    video: Sequence, gaps: list[int], excerpts: str | None, only_quads: bool
+) -> set[tuple[int, int]]:
+    """List the pairs of frames whose flow a store holds."""
+    if only_quads and excerpts and (starts := excerpt_starts(video, Excerpts.parse(excerpts))):
+        pairs = Excerpts.parse(excerpts).pairs(gaps)
+        return {(start + one, start + other) for start in starts for one, other in pairs}
+    stored = {*stored_frames(video, excerpts)}
+    return {(frame, frame + gap) for frame in stored for gap in gaps if frame + gap in stored}
+
+
 def _fill(
-    store: FlowStore, frames: Sequence, sources: range, stored: set[int], workers: Workers
+    store: FlowStore,
+    frames: Sequence,
+    sources: range,
+    wanted: set[tuple[int, int]],
+    workers: Workers,
 ) -> None:
     """Estimate the missing flow of some frames. Each frame is encoded once, and kept briefly."""
     gaps, size = store.attributes["gaps"], (store.attributes["height"], store.attributes["width"])
@@ -77,7 +95,7 @@ def _fill(
         (frame, frame + gap)
         for frame in sources
         for index, gap in enumerate(gaps)
-        if {frame, frame + gap} <= stored and not store.is_done(index, frame)
+        if (frame, frame + gap) in wanted and not store.is_done(index, frame)
     ]
     encodings: dict[int, Any] = {}
 

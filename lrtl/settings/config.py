@@ -171,6 +171,8 @@ class Config(Sections):
     """Sequences to restrict a dataset to, a list or names joined by commas; null for all."""
     preflight: bool = True
     """Whether a failed preflight check stops the run. If not, it is a warning."""
+    complete_stores: bool = False
+    """Whether flow has gaps that no job reads, and scores come from masks of all frames."""
     pretrained_lrtl: bool = True
     """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
     clips: list[str]

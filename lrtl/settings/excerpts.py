@@ -8,6 +8,7 @@ from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.settings.stages import SamplesConfig
 
 PATTERN = r"[1-9][0-9]*x0(?:-[0-9]+)+"  # of `str(Excerpts)`
+GAPS = r"\.gaps[1-9][0-9]*(?:-[1-9][0-9]*)*"  # in the name of flow that has only these, both ways
 # Stores are named after their excerpts. With only two sizes of dataset, a new video seldom renames
 # those of the others.
 FEW_VIDEOS, MIN_WITH_FEW = 16, 8
@@ -33,6 +34,16 @@ class Excerpts(NamedTuple):
 
     def __str__(self) -> str:
         return f"{self.number}x{'-'.join(map(str, self.frames))}"
+
+    def pairs(self, gaps: Iterable[int]) -> set[tuple[int, int]]:
+        """List the pairs of frames in an excerpt's quads, both ways, given the quads' gaps.
+
+        >>> sorted(Excerpts.parse("3x0-3-5-6-8-11").pairs([3, 6]))[:4]
+        [(0, 3), (0, 6), (3, 0), (5, 8)]
+        """
+        gaps = {*map(abs, gaps)}
+        firsts = [t for t in self.frames if {t + gap for gap in gaps} <= {*self.frames}]
+        return {pair for t in firsts for gap in gaps for pair in ((t, t + gap), (t + gap, t))}
 
     @property
     def span(self) -> int:
@@ -63,8 +74,25 @@ def tracks_excerpts(tracker: str, queries: str) -> bool:
 def split_name(store: str) -> tuple[str, str]:
     """Split the name of a store into that of the complete store and its excerpts, if any.
 
-    >>> split_name("dis.3x0-1-5-6"), split_name("dinov2-420x756-0.12")
+    >>> split_name("dis.gaps1.3x0-1-5-6"), split_name("dinov2-420x756-0.12")
     (('dis', '3x0-1-5-6'), ('dinov2-420x756-0.12', ''))
     """
+    store = re.sub(GAPS, "", store)
     found = re.fullmatch(rf"(.*)\.({PATTERN})", store)
     return (found[1], found[2]) if found else (store, "")
+
+
+def with_gaps(store: str, gaps: Iterable[int]) -> str:
+    """Name the store of flow that has only some positive gaps, and their negatives."""
+    return f"{store}.gaps{'-'.join(map(str, sorted(gaps)))}"
+
+
+def gaps_in(store: str) -> list[int]:
+    """List the gaps that the name of a store of flow states, if any.
+
+    >>> gaps_in(with_gaps("dis", [6, 3]) + ".3x0-3-5-6-8-11"), gaps_in("dis")
+    ([-6, -3, 3, 6], [])
+    """
+    found = re.search(GAPS, store)
+    gaps = map(int, re.findall("[0-9]+", found[0])) if found else ()
+    return sorted(sign * gap for gap in gaps for sign in (-1, 1))

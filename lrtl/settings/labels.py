@@ -57,9 +57,14 @@ def with_paper_merging(config: dict[str, Any], dataset: str, experiment: str) ->
     name = as_paper(config, experiment)
     if name.endswith(AS_PAPER):
         return name
-    merge = MergeConfig(**resolve(config, dataset, experiment)["merge"])
+    return name if is_paper_merging(resolve(config, dataset, experiment)["merge"]) else ""
+
+
+def is_paper_merging(settings: dict[str, Any]) -> bool:
+    """Tell whether a section `merge` cuts each frame by appearance, without post-processing."""
+    merge = MergeConfig(**settings)
     groups_alike = merge.affinity in PAPER_AFFINITIES and merge.grouping == "normalised_cut"
     is_plain = merge.outlines in ("components", "crf") and not (merge.steady or merge.still)
     is_plain &= {merge.refinement, merge.tracking} == {"none"} and merge.parallax == "kept"
     is_plain &= "detect" not in (merge.field_of_view, merge.fixed_camera)
-    return name if groups_alike and merge.decision == "frame" and is_plain else ""
+    return groups_alike and merge.decision == "frame" and is_plain

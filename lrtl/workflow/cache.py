@@ -12,7 +12,7 @@ from lrtl.files.runs import SNAPSHOT_SUMS, read_settings
 from lrtl.files.whole import sum_of
 from lrtl.workflow.curves import is_curve
 from lrtl.workflow.edits import code_of_job
-from lrtl.workflow.jobs import EXPENSIVE, RESUMABLE, Job, portable
+from lrtl.workflow.jobs import EXPENSIVE, RESUMABLE, WRITE_FRAMES, Job, portable
 from lrtl.workflow.records import (
     Digests,
     Record,
@@ -189,7 +189,7 @@ class Cache:
         for path in job.outputs:
             if known := record.outputs.get(output_label(job, path)):
                 lineage[lineage_key(key, path)] = known
-        if job.command.verb == "prepare" and (digest := verdicts.digest(job.name)):
+        if job.command.verb in WRITE_FRAMES and (digest := verdicts.digest(job.name)):
             lineage[lineage_key(key, job.name, frames_only=True)] = digest.frames
         self._lineages[job.name] = lineage
         return record._replace(lineage=lineage)

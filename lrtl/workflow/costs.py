@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.machine.timings import Timing
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
@@ -63,7 +64,7 @@ PER_JOB_FLAGS = (
         "gaps",
     ),
 )
-SEQUENCE_PATH = re.compile(r"results/(?:datasets|flow)/([^/]+)/([^/]+)")
+SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{ANNOTATED})?[^/]+)")
 TIME_MARGIN, START_MINUTES, MAX_MINUTES = 3, 15, 24 * 60
 
 
@@ -196,6 +197,8 @@ def amount(job: Job, folder: Path = Path()) -> float:
         case "flow":
             frames = _stored_frames(job, folder)
             ways = 0.5 if frames < count_frames(job, folder) else 1  # a quad's frame has one
+            if ways < 1 and "only_quads" in command.flags:  # two of its frames have each gap
+                ways = 2 / len(Excerpts.parse(command.value("excerpts")).frames)
             return share * frames * ways * len(command.flags["gaps"]) * load(command)
         case "features":
             return _stored_frames(job, folder) * load(command)

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from lrtl.settings.excerpts import split_name
+from lrtl.settings.excerpts import gaps_in, split_name
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.resolve import at_preset, resolve
 from lrtl.settings.stages import PACE
@@ -20,8 +20,10 @@ class JobFlags(JobSettings):
         def of(wildcards: Any) -> str:
             stated = [self.settings(wildcards)[section] for section in sections]
             store = wildcards.get("flow") or wildcards.get("tracks") or ""
+            if gaps := gaps_in(store):
+                stated = [stated[0] | {"gaps": gaps}]
             if excerpts := split_name(store)[1]:
-                stated.append({"excerpts": excerpts})
+                stated.append({"excerpts": excerpts} | ({"only_quads": True} if gaps else {}))
             return " ".join(to_flags({k: s[k] for k in s if k not in apart}) for s in stated)
 
         return of

@@ -6,6 +6,7 @@ A job is given by its wildcards: `dataset`, `sequence`, `experiment`, `seed`, an
 
 from typing import Any
 
+from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
@@ -84,8 +85,14 @@ class JobSettings:
         """Whether a training has losses of tracks."""
         return LossConfig(**self.settings(wildcards)["losses"]).reads_tracks
 
-    def features_name(self, wildcards: Any, learnt: bool, is_compared: bool) -> str | None:
-        """Name the store of features that a job's network reads, or else that the job compares."""
+    def features_name(
+        self, wildcards: Any, learnt: bool, is_compared: bool, sequence: str = ""
+    ) -> str | None:
+        """Name the store of features that a job's network reads, or else that the job compares.
+
+        `sequence` takes the place of the job's own. Annotated frames are too far apart to follow
+        the flow from one to the next, so they are encoded in full.
+        """
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
         network = resolve(self.config, *run)["network"]
         if "features" not in network_entry(network["network"]).reads:
@@ -94,7 +101,8 @@ class JobSettings:
         size = (trained if learnt else trained.at_inference).frame_size
         name = "dinov2-{}x{}".format(*size)
         is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
-        if size != trained.frame_size and is_large and trained.encoded_fraction < 1:
+        is_video = not (sequence or wildcards.get("sequence", "")).startswith(ANNOTATED)
+        if size != trained.frame_size and is_large and is_video and trained.encoded_fraction < 1:
             name += f"-{trained.encoded_fraction:g}"
         return name
 

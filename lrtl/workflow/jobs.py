@@ -18,6 +18,7 @@ PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its
 
 # Kinds of subcommands.
 SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
+WRITE_FRAMES = ("prepare", "annotated-frames")
 TRAINING = ("train", "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them

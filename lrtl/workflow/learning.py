@@ -31,14 +31,15 @@ class LearningCurves:
         ]
 
     def features(self, job: Any) -> dict[str, list[str]]:
-        """Inputs: the weights or the stored features that the network and the cut read."""
+        """Inputs: the sequences, and the weights or features that the network and the cut read."""
         affinity = self._cut(job)["affinity"]
         weights = AFFINITIES[affinity].weights
-        name = self.paths.features_name(
-            job, learnt=False, is_compared=affinity in DINOV2_AFFINITIES
-        )
-        stores = f"results/features/{{dataset}}/{{sequence}}/{name}.zarr"
+        frames = self.paths.scored_frames(job, is_per_frame=True)
+        name = self.paths.features_name(job, False, affinity in DINOV2_AFFINITIES, frames)
+        where = f"{{dataset}}/{frames if name else ''}{{sequence}}"
+        stores = f"results/features/{where}/{name}.zarr"
         return {
+            "sequences": self.paths.every(f"results/datasets/{where}", scored=True)(job),
             "affinity_weights": [f"resources/weights/{weights}"] if weights else [],
             "features": self.paths.every(stores, scored=True)(job) if name else [],
         }

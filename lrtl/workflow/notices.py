@@ -108,7 +108,7 @@ def _left_over(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
             reached[job.name] = job
             waiting += [reader for path in job.outputs for reader in verdicts.readers.get(path, ())]
     folders = {j.home.parent for j in reached.values() if j.command.verb in ("merge", "objects")}
-    found = sorted(path for folder in folders for path in folder.glob("[!.]*") if path.is_dir())
+    found = sorted(path for folder in folders for path in folder.glob("[!.@]*") if path.is_dir())
     if paths := [path for path in found if str(path) not in verdicts.producers]:
         yield "These masks stay as an earlier network made them, and this call does not read them:"
         yield from _listed(paths)

@@ -12,9 +12,8 @@ from snakemake.io import expand, local
 
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import copy_of
-from lrtl.settings.excerpts import split_name, tracks_excerpts, training_excerpts
+from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
-    IMPORTED,
     MATCH_FEATURES,
     ON_STORED_FEATURES,
     PRETRAINED,
@@ -34,10 +33,9 @@ from lrtl.settings.resolve import (
     stores_of,
     tracks_follow,
 )
-from lrtl.settings.stages import SamplesConfig
-from lrtl.workflow.job_flags import JobFlags
 from lrtl.workflow.job_settings import features_for
 from lrtl.workflow.params import PerJob
+from lrtl.workflow.partial_stores import PartialStores
 
 
 def _shipped(run: Path, *names: str) -> list[str]:
@@ -47,7 +45,7 @@ def _shipped(run: Path, *names: str) -> list[str]:
     return [local(str(run / name)) for name in names]
 
 
-class Paths(JobFlags):
+class Paths(PartialStores):
     """The input functions of the rules, which also reach flags and settings through it."""
 
     def every(
@@ -65,7 +63,8 @@ class Paths(JobFlags):
 
         `{flow}` and `{tracks}` are the stores of its experiment, or of its data set, `{components}`
         is the experiment whose components it merges. With `excerpts`, they and `{features}` are
-        the stores that hold only what its training reads.
+        the stores that hold only what its training reads. `{inference_flow}` has only the gaps that
+        segmenting reads, and `{frames}` is the subfolder of a score that needs only some frames.
         """
 
         def of(wildcards: Any) -> list[str]:
@@ -86,31 +85,15 @@ class Paths(JobFlags):
                 }
                 values |= stores_of(self.config, dataset, experiment) | named
                 if excerpts:
-                    values |= self._of_excerpts(wildcards, dataset)
+                    values |= self.training_stores(wildcards, dataset)
+                if "{inference_flow}" in pattern:
+                    values["inference_flow"] = self.inference_flow(wildcards, values["flow"])
+                if "{frames}" in pattern:
+                    values["frames"] = self.scored_frames(wildcards)
                 paths += expand(pattern, **values | {"dataset": dataset})
             return paths
 
         return of
-
-    def _of_excerpts(self, job: Any, dataset: str) -> dict[str, str]:
-        """Name a training run's stores of a dataset, as stores of excerpts where that suffices."""
-        settings = resolve(self.config, dataset, job.experiment)
-        samples, tracks = SamplesConfig(**self.settings(job)["samples"]), settings["tracks"]
-        videos = sum(map(len, self.learnt(job).values()))
-        excerpts = training_excerpts(samples, videos, settings["samples"]["quad_gaps"])
-        names = stores_of(self.config, dataset, job.experiment)
-        names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
-        is_imported = settings["flow"]["estimator"] == IMPORTED["flow"]
-        is_sparse = {
-            "flow": not is_imported and samples.flows_per_image == 1,
-            "tracks": not samples.neighbours
-            and tracks_excerpts(tracks["tracker"], tracks["queries"]),
-            "features": True,
-        }
-        return {
-            kind: f"{name}.{excerpts}" if excerpts and is_sparse[kind] else name
-            for kind, name in names.items()
-        }
 
     def features(self, pattern: str, learnt: bool = False, merging: bool = False) -> PerJob:
         """Input: `every` store of features that a job's network, or its `merging`, reads."""
@@ -196,6 +179,8 @@ class Paths(JobFlags):
         """Input: what a job's tracker looks at, the flow that it follows or the frames."""
         where = f"{wildcards.dataset}/{wildcards.sequence}"
         flow = tracks_follow(self.config, wildcards.dataset, split_name(wildcards.tracks)[0])
+        if flow and self.settings(wildcards)["tracks"]["tracker"] == "chained_flow":
+            flow = self.inference_flow(wildcards, flow)
         return f"results/flow/{where}/{flow}.zarr" if flow else f"results/datasets/{where}"
 
     def matched(self, wildcards: Any) -> dict[str, str]:

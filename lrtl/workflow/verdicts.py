@@ -20,7 +20,15 @@ from lrtl.files.runs import is_converted
 from lrtl.workflow import adoption
 from lrtl.workflow.curves import has_regained_snapshots, is_curve
 from lrtl.workflow.imports import earlier_labels
-from lrtl.workflow.jobs import IGNORE_ANNOTATIONS, SELF_DESCRIBING, SOURCES, TRAINING, Job, portable
+from lrtl.workflow.jobs import (
+    IGNORE_ANNOTATIONS,
+    SELF_DESCRIBING,
+    SOURCES,
+    TRAINING,
+    WRITE_FRAMES,
+    Job,
+    portable,
+)
 from lrtl.workflow.preview import preview_frames
 from lrtl.workflow.records import (
     Digests,
@@ -170,11 +178,13 @@ class Verdicts:
             return self.read_by(reader, _within(job, verdict.kept, path))
         if verdict.unsettled or not (key := self.key_of(job, lineage)):
             return None
-        frames_only = job.command.verb == "prepare" and reader.command.verb in IGNORE_ANNOTATIONS
+        frames_only = job.command.verb in WRITE_FRAMES and reader.command.verb in IGNORE_ANNOTATIONS
         known = lineage.get(lineage_key(key, path, frames_only))
         if not known and "folder" in job.command.flags:
             return self._imported_earlier(job, lineage)
-        return known or (preview_frames(job, key) if frames_only else None)
+        return known or (
+            preview_frames(job, key) if frames_only and job.command.verb == "prepare" else None
+        )
 
     def _imported_earlier(self, job: Job, lineage: Digests) -> str | None:
         """Find the digest of an imported store in the lineage of an earlier release."""

@@ -120,6 +120,24 @@ def test_sparse_and_complete_stores_give_the_same_network(stores, tmp_path, caps
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("batches", ["independent", "frames"])
+def test_the_pairs_of_the_quads_are_all_that_training_reads(stores, tmp_path, batches):
+    folder, samples = stores[0], replace(FEW, quad_gaps=(2, 4), batches=batches)
+    excerpts, flow = training_excerpts(samples, 1), (-4, -2, 2, 4)
+    for name, own in (("quads", {"excerpts": str(excerpts), "only_quads": True}), ("pairs", {})):
+        out = folder / f"{name} {batches}"
+        config = FlowConfig("dis_fast", (64, 80), flow, 1, "float32")
+        estimate_flow(folder / "pan", out / "flow.zarr", config, **own)
+        for kind in ("tracks", "features"):
+            (out / f"{kind}.zarr").symlink_to(folder / f"all/{kind}.zarr")
+    few, every = (
+        weights_from(stores, f"{name} {batches}", tmp_path, samples) for name in ("quads", "pairs")
+    )
+    done = zarr.open_array(folder / f"quads {batches}/flow.zarr/done", mode="r")[:]
+    assert few == every and np.count_nonzero(done) <= 8 * excerpts.number
+
+
+@pytest.mark.long
 def test_a_store_of_other_excerpts_is_refused(stores, tmp_path):
     with pytest.raises(ValueError, match=r"few/features\.zarr has only the excerpts 8x0-1-2-3-4-5"):
         weights_from(stores, "few", tmp_path, replace(FEW, excerpts=0))

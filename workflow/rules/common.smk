@@ -7,9 +7,10 @@ from functools import cache, partial
 from itertools import chain
 
 from lrtl.commands.jobs import own_paths
+from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.machine.cores import CHOSEN_DEVICE
-from lrtl.settings.excerpts import PATTERN as EXCERPTS
+from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.workflow import adapter, local_jobs
 from lrtl.workflow.costs import time_limit
@@ -63,16 +64,19 @@ def count_sequences(dataset):
         return 1
 
 
-def stores_named(names):
-    """Match the names of complete stores, and of those that hold only excerpts."""
-    return "(?:" + "|".join(names) + r")(?:\." + EXCERPTS + ")?"
+def stores_named(names, gaps=""):
+    """Match the names of complete stores, and of those that hold only some gaps or excerpts."""
+    return "(?:" + "|".join(names) + ")(?:" + gaps + r")?(?:\." + EXCERPTS + ")?"
+
+
+WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]}))) + ")"
 
 
 wildcard_constraints:
     file="|".join(ARCHIVES | WEIGHTS),
     dataset="|".join(paths.datasets),
-    sequence="|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]}))),
-    flow=stores_named(ESTIMATORS | config["stores"]["flow"]),
+    sequence="(?:" + ANNOTATED + ")?" + WHOLE,
+    flow=stores_named(ESTIMATORS | config["stores"]["flow"], GAPS),
     tracks=stores_named(
         [*(f"{name}(?:-[0-9]+)?" for name in TRACKERS), *config["stores"]["tracks"]]
     ),

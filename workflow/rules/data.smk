@@ -39,6 +39,8 @@ rule prepare:
         "logs/prepare/{dataset}/{sequence}.log",
     benchmark:
         "benchmarks/prepare/{dataset}/{sequence}.tsv"
+    wildcard_constraints:
+        sequence=WHOLE,
     priority: 3
     conda:
         "../../envs/lrtl.yaml"
@@ -54,5 +56,30 @@ rule prepare:
             --sequence={wildcards.sequence:q} \
             --out {output:q} \
             {params.archive} \
+            2>&1 | tee {log:q}
+        """
+
+
+rule annotated_frames:
+    """Copy the annotated frames of one sequence, for scores that need no others."""
+    input:
+        "results/datasets/{dataset}/{sequence}",
+    output:
+        directory("results/datasets/{dataset}/@annotated/{sequence}"),
+    log:
+        "logs/annotated_frames/{dataset}/{sequence}.log",
+    wildcard_constraints:
+        sequence=WHOLE,
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1000),
+        runtime="10m",
+    shell:
+        r"""
+        lrtl annotated-frames \
+            --sequence {input:q} \
+            --out {output:q} \
             2>&1 | tee {log:q}
         """

@@ -6,10 +6,11 @@ rule score:
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
         masks=paths.every(
-            "results/masks/{dataset}/{experiment}/seed{seed}/{sequence}", scored=True
+            "results/masks/{dataset}/{experiment}/seed{seed}/{frames}{sequence}",
+            scored=True,
         ),
         components=paths.every(
-            "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr",
+            "results/components/{dataset}/{components}/seed{seed}/{frames}{sequence}.zarr",
             scored=True,
         ),
     output:
@@ -51,7 +52,6 @@ rule score_snapshots:
     input:
         unpack(paths.network),
         unpack(learning.features),
-        sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
         backbone_weights=paths.weights("network"),
         # A bucket passes on only declared inputs. On a disk, the job reads the snapshots that are left.
         snapshots=learning.snapshots if IN_BUCKET else [],

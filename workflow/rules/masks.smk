@@ -15,7 +15,8 @@ rule components:
         backbone_weights=paths.weights("network"),
         features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
         flow=paths.every(
-            "results/flow/{dataset}/{sequence}/{flow}.zarr", needed=paths.sees_flow
+            "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+            needed=paths.sees_flow,
         ),
         masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
     output:
@@ -65,7 +66,8 @@ rule merge:
         ),
         sequence="results/datasets/{dataset}/{sequence}",
         flow=paths.every(
-            "results/flow/{dataset}/{sequence}/{flow}.zarr", needed=merge_reads_flow
+            "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+            needed=merge_reads_flow,
         ),
         affinity_weights=paths.weights("affinity"),
         refinement_weights=paths.weights("refinement"),
