@@ -4,11 +4,11 @@ Every frame has a mask; a sequence where one lacks is of an archive that is not 
 """
 
 from collections.abc import Callable, Iterator
-from importlib.resources import files
 from pathlib import Path, PurePosixPath
 
 import numpy as np
 
+from lrtl.datasets.extents import Extent, read_videos
 from lrtl.datasets.layout import VOID, write_sequence
 from lrtl.files.archive import Archive
 from lrtl.files.sources import Source, recorded_sha256
@@ -16,9 +16,10 @@ from lrtl.files.sources import Source, recorded_sha256
 NAME = "davis"
 ARCHIVE = "DAVIS-data.zip"
 ARCHIVES = {ARCHIVE: Source("https://graphics.ethz.ch/Downloads/Data/Davis/DAVIS-data.zip")}
-_DATA = files("lrtl.datasets") / "data"
-SEQUENCES = tuple((_DATA / "davis_all.txt").read_text().split())
-SCORED = tuple((_DATA / "davis_val.txt").read_text().split())
+_VIDEOS = read_videos(NAME)
+EXTENTS = {name: Extent.from_row(row, "frames") for name, row in _VIDEOS.items()}
+SEQUENCES = tuple(_VIDEOS)
+SCORED = tuple(name for name, row in _VIDEOS.items() if row["set"] == "val")
 LENGTH, OVER_FRAMES = 69, False
 
 FRAMES = "DAVIS/JPEGImages/480p"

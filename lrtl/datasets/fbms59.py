@@ -8,14 +8,13 @@ frames once more and is not read. Frames go by the number in their name, which n
 `tennis` has 454 to 919.
 """
 
-import csv
 from collections.abc import Iterator
-from importlib.resources import files
 from pathlib import Path, PurePosixPath
 
 import cv2
 import numpy as np
 
+from lrtl.datasets.extents import Extent, read_videos
 from lrtl.datasets.layout import write_sequence
 from lrtl.files.archive import Archive, by_number
 from lrtl.files.sources import Source, recorded_sha256
@@ -23,8 +22,8 @@ from lrtl.files.sources import Source, recorded_sha256
 NAME = "fbms59"
 _URL = "https://lmb.informatik.uni-freiburg.de/resources/datasets/fbms"
 ARCHIVES = {name: Source(f"{_URL}/{name}") for name in ("FBMS_Trainingset.zip", "FBMS_Testset.zip")}
-_LINES = (files("lrtl.datasets") / "data" / "fbms59.csv").read_text().splitlines()
-PUBLISHED = {row["sequence"]: row for row in csv.DictReader(_LINES)}
+PUBLISHED = read_videos(NAME)
+EXTENTS = {name: Extent.from_row(row, "frames") for name, row in PUBLISHED.items()}
 SEQUENCES = tuple(PUBLISHED)
 SCORED = tuple(name for name, row in PUBLISHED.items() if row["set"] == "Testset")
 LENGTH, OVER_FRAMES = 235, True
@@ -49,19 +48,11 @@ def prepare(sequence: str, archive: Path, out: Path) -> None:
     """Lay out one sequence of its official archive; frames are copied byte by byte.
 
     Raises:
-        ValueError: the archive lacks the sequence, has other numbers of its frames and masks than
-            are published, or a file in it is damaged.
+        ValueError: the archive lacks the sequence, or a file in it is damaged.
     """
     source, published = Archive(archive), _published(sequence)
     frames = by_number(source.frames(published["set"], sequence, (".jpg",)))
     masks = _masks(source, f"{published['set']}/{sequence}/GroundTruth")
-    found = f"{len(frames)} frames and {len(masks)} masks"
-    expected = f"{published['frames']} frames and {published['annotated']} masks"
-    if found != expected:
-        raise ValueError(
-            f"{archive} has {found} of {sequence}, expected {expected}; use the full "
-            "official archive"
-        )
     stems = {number: PurePosixPath(name).stem for number, name in frames.items()}
     dark = DARK_OF.get(sequence, DARK)
     colours = {stems.get(n, str(n)): _colours(source, name, dark) for n, name in masks.items()}

@@ -6,6 +6,7 @@ Each dataset is a module that defines these names:
 - `ARCHIVES`: the source of each official archive, by file name.
 - `SEQUENCES` and `SCORED`: all sequences, and the ones that are scored.
 - `LENGTH`: the average number of frames in a sequence.
+- `EXTENTS`, which is optional: the published `Extent` of each sequence.
 - `OVER_FRAMES`: whether papers average over all frames instead of over sequences.
 - `archive_of`: returns the archive that holds a sequence, or a list of several.
 - `counts`: returns whether an annotated frame is scored under the dataset's own protocol
@@ -23,6 +24,8 @@ from types import ModuleType
 from typing import Any
 
 from lrtl.datasets import clips, davis, davis17m, demo, fbms59, segtrackv2, sprites, ytvos18m
+from lrtl.datasets.extents import Extent
+from lrtl.datasets.layout import Sequence
 from lrtl.datasets.stills import BENCHMARKS
 
 MODULES = (davis, segtrackv2, fbms59, davis17m, ytvos18m, demo, sprites, clips)
@@ -75,8 +78,36 @@ def scored_sequences(dataset: str, data: Path) -> tuple[str, ...]:
     return tuple(record["sequence"] for record in records if record["annotated"])
 
 
+def is_benchmark(dataset: str) -> bool:
+    """Tell whether a dataset is a published one, as opposed to a user's or a synthetic one."""
+    return dataset in DATASETS and bool(DATASETS[dataset].ARCHIVES)
+
+
+def extent_of(dataset: str, sequence: str) -> Extent | None:
+    """Look up the published length and size of a benchmark's sequence."""
+    return getattr(DATASETS.get(dataset), "EXTENTS", {}).get(sequence)
+
+
+def alteration(sequence: Sequence) -> str:
+    """Say how a prepared sequence differs from its benchmark's. The text is empty if they agree."""
+    extent = extent_of(sequence.dataset, sequence.name)
+    differences = extent.differences(sequence) if extent else []
+    return f"{sequence.name} has {' and '.join(differences)}" if differences else ""
+
+
+def warn_if_altered(sequence: Sequence) -> None:
+    """Print a warning if a prepared sequence is a shortened or resized copy of a benchmark's."""
+    if altered := alteration(sequence):
+        print(
+            f"Warning: in {sequence.folder}, {altered}. For scores that compare with the papers', "
+            f"use the official {' and '.join(DATASETS[sequence.dataset].ARCHIVES)}."
+        )
+
+
 def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None = None) -> None:
     """Write the frames and ground truth of a sequence in the common layout.
+
+    A benchmark's sequence gets a warning if its length or size differs from the published one.
 
     Args:
         dataset: the name of the dataset, such as davis.
@@ -86,6 +117,12 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
             dataset, a video or a folder of frames, followed by any folder of annotations. For
             davis, the folder of an unpacked copy may take the archive's place.
     """
+    _lay_out(dataset, sequence, out, archive)
+    if extent_of(dataset, sequence):
+        warn_if_altered(Sequence.open(out))
+
+
+def _lay_out(dataset: str, sequence: str, out: Path, archive: list[Path] | None) -> None:
     if dataset == davis.NAME and archive and archive[0].is_dir():
         from lrtl.datasets.davis_copy import prepare_copy
 

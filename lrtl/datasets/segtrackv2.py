@@ -9,13 +9,12 @@ a list has: the shorter lists may count masks. `worm` has a mask before its firs
 left out. Which of the six penguins the papers' ground truth had is not known; here it has them all.
 """
 
-import csv
-from importlib.resources import files
 from pathlib import Path, PurePosixPath
 
 import numpy as np
 
 from lrtl.datasets import fbms59
+from lrtl.datasets.extents import Extent, read_videos
 from lrtl.datasets.layout import write_sequence
 from lrtl.files.archive import Archive, by_number
 from lrtl.files.images import encode_jpeg
@@ -24,10 +23,10 @@ from lrtl.files.sources import Source, recorded_sha256
 NAME = "segtrackv2"
 ARCHIVE = "SegTrackv2.zip"
 ARCHIVES = {ARCHIVE: Source("https://web.engr.oregonstate.edu/~lif/SegTrack2/SegTrackv2.zip")}
-_LINES = (files("lrtl.datasets") / "data" / "segtrackv2.csv").read_text().splitlines()
-# The frames of each sequence in the published lists of 976 and of 1,066.
-PUBLISHED = {r["sequence"]: {int(r["of_976"]), int(r["of_1066"])} for r in csv.DictReader(_LINES)}
-SEQUENCES = SCORED = tuple(PUBLISHED)
+EXTENTS = {
+    name: Extent.from_row(row, "of_976", "of_1066") for name, row in read_videos(NAME).items()
+}
+SEQUENCES = SCORED = tuple(EXTENTS)
 LENGTH, OVER_FRAMES = 70, True
 counts = fbms59.counts  # which annotated frames count
 
@@ -58,11 +57,9 @@ def prepare(sequence: str, archive: Path, out: Path) -> None:
         for masks in _objects(source, sequence)
     ]
     for number, masks in enumerate(objects, 1):
-        if len(masks) not in PUBLISHED[sequence]:
+        if len(masks) not in EXTENTS[sequence].masks:
             source.check_masks(f"{sequence}, object {number}", len(frames), len(masks))
     annotated = sorted(set().union(*objects))
-    listed = " or ".join(map(str, sorted(PUBLISHED[sequence])))
-    print(f"{sequence} has {len(frames)} frames, published lists have {listed}")
     stems = {number: PurePosixPath(name).stem for number, name in frames.items()}
     write_sequence(
         out,

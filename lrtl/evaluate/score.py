@@ -11,7 +11,7 @@ from PIL import Image
 
 from lrtl.datasets import folder_rules
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
-from lrtl.datasets.registry import DATASETS, scored_sequences
+from lrtl.datasets.registry import DATASETS, scored_sequences, warn_if_altered
 from lrtl.evaluate.crf import scores_after_crf
 from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard, soft_oracle_jaccard
 from lrtl.evaluate.tables import summary
@@ -134,6 +134,7 @@ def score_sequence(folder: Path, masks: Path, components: Path | None = None) ->
         raise ValueError(f"{folder} has no ground truth to score against; leave it out")
     for warning in folder_rules.annotation_warnings(folder):
         print(warning)
+    warn_if_altered(sequence)
     checked_masks(masks, sequence)
     store = ComponentStore.open(components) if components else None
     size, last = sequence.size, len(sequence.frames) - 1

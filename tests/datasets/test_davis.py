@@ -165,4 +165,5 @@ def test_the_real_archive_has_the_published_frames_and_a_mask_of_each(mirror):
     assert set(names) <= set(davis.SEQUENCES)
     found = {name: len(source.frames(davis.FRAMES, name, (".jpg",))) for name in names}
     assert PUBLISHED.items() <= found.items()
+    assert all(davis.EXTENTS[name].frames == (count,) for name, count in found.items())
     assert found == {name: len(source.names(f"{davis.MASKS}/{name}", (".png",))) for name in names}

@@ -103,8 +103,6 @@ NOISE = np.random.default_rng(0).integers(30, 250, (*SIZE, 3))
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({FIRST: None}, "19 frames and 2 masks of cars3, .* 19 frames and 3 masks"),
-        ({"Trainingset/cars3/cars3_0004.jpg": None}, "has 18 frames and 3 masks of cars3"),
         ({FIRST: None, FIRST.replace("001", "020"): encoded(box(0, 0), "PPM")}, "mask 20 .*frame"),
         ({FIRST: b"P6?"}, r"Trainingset.zip: .*cars3_0001_gt.ppm is not a readable image"),
         ({"Trainingset/cars3/cars3_0004.jpg": b"?"}, "frame cars3_0004 cannot be read as an image"),

@@ -72,13 +72,6 @@ def test_six_penguins(tmp_path):
     assert mask[0].tolist() == [1] * 4 + [2] * 4 + [3] * 4 + [4] * 4 + [5] * 4 + [6] * 8 + [0] * 4
 
 
-def test_frames_are_printed_beside_the_published_counts(tmp_path, capsys):
-    """A count that no list has is no error: the lists disagree."""
-    sequence = prepared(tmp_path, girl(20) | cheetah(), "girl")
-    assert len(sequence.frames) == len(sequence.annotated) == 20
-    assert capsys.readouterr().out == "girl has 20 frames, published lists have 21\n"
-
-
 def test_a_mask_before_the_first_frame_is_left_out(tmp_path):
     """The official archive has one of `worm`."""
     sequence = prepared(tmp_path, girl() | mask(0), "girl")
@@ -159,8 +152,8 @@ def test_unknown_sequences_are_answered_with_the_known(tmp_path):
 
 def test_counts_are_the_published_ones():
     assert len(segtrackv2.SEQUENCES) == 14
-    assert sum(min(frames) for frames in segtrackv2.PUBLISHED.values()) == 976
-    assert sum(max(frames) for frames in segtrackv2.PUBLISHED.values()) == 1066
+    assert sum(min(one.frames) for one in segtrackv2.EXTENTS.values()) == 976
+    assert sum(max(one.frames) for one in segtrackv2.EXTENTS.values()) == 1066
 
 
 def test_the_last_frame_counts_in_the_own_protocol_alone():
