@@ -2,12 +2,13 @@
 
 import json
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from lrtl.datasets import clips, davis, folder_rules
-from lrtl.datasets.registry import DATASETS
+from lrtl.datasets.registry import DATASETS, extent_of
+from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
 
 MAX_NAMED = 3  # sequences in a message
@@ -40,7 +41,7 @@ def count_frames(job: Job, folder: Path) -> int:
     return sum(_length(job, folder, name) or average for name in _sequences(job))
 
 
-def describe_guesses(jobs: Iterable[Job], folder: Path) -> list[str]:
+def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
     """Say what the estimates of jobs assume about their sequences."""
     named = {(j.wildcards.get("dataset", ""), j.wildcards.get("sequence", "")): j for j in jobs}
     unknown: dict[str, list[str]] = defaultdict(list)
@@ -57,7 +58,20 @@ def describe_guesses(jobs: Iterable[Job], folder: Path) -> list[str]:
         )
     if any(name and dataset not in DATASETS for dataset, name in named):
         lines.append("The costs of frames and masks are for 854 x 480 pixels, and grow with size.")
+    if any(map(_has_more_excerpts, jobs)):
+        lines.append(
+            f"With fewer than {FEW_VIDEOS} videos, training reads {MIN_WITH_FEW} excerpts of each. "
+            "More videos can therefore take less time."
+        )
     return lines
+
+
+def _has_more_excerpts(job: Job) -> bool:
+    """Tell whether a training reads more excerpts than `samples.excerpts` asks for."""
+    if job.command.verb != "train":
+        return False
+    excerpts, videos = int(job.command.value("excerpts", "0")), job.command.flags["sequences"]
+    return 0 < excerpts < MIN_WITH_FEW and len(videos) < FEW_VIDEOS
 
 
 def _sequences(job: Job) -> list[str]:
@@ -74,4 +88,7 @@ def _length(job: Job, folder: Path, name: str) -> int | None:
     if dataset == clips.NAME and (folder / clips.archive_of(name)).exists():
         return clips.Shot.open(folder / clips.archive_of(name)).length
     about = folder / "results/datasets" / dataset / name / "sequence.json"
-    return len(json.loads(about.read_text())["frames"]) if about.exists() else None
+    if about.exists():
+        return len(json.loads(about.read_text())["frames"])
+    extent = extent_of(dataset, name)
+    return max(extent.frames) if extent else None

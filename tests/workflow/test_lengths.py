@@ -1,4 +1,4 @@
-"""A plan knows the length of a user's videos before they are prepared, or says that it guesses."""
+"""A plan knows the length of videos before they are prepared, or says that it guesses."""
 
 import pytest
 
@@ -29,6 +29,30 @@ def test_a_folder_is_counted_and_an_unreadable_video_is_a_stated_guess(tmp_path)
     (path := tmp_path / "a.mp4").write_text("no video")
     guess = describe_guesses(jobs := planned(path), tmp_path)[0]
     assert f"{count_frames(jobs[1], tmp_path)} frames" in guess and guess.endswith(": a.")
+
+
+@pytest.mark.parametrize(
+    ("dataset", "name", "frames"),
+    [
+        ("davis", "cows", 104),
+        ("fbms59", "cars1", 19),
+        ("fbms59", "tennis", 466),
+        ("davis", "tennis", 70),
+        ("segtrackv2", "worm", 243),
+    ],
+)
+def test_a_benchmark_has_its_lengths_before_it_is_downloaded(tmp_path, dataset, name, frames):
+    job = Job("merge", {"dataset": dataset, "sequence": name}, {}, Command.from_words(["merge"]))
+    assert count_frames(job, tmp_path) == frames and describe_guesses([job], tmp_path) == []
+
+
+@pytest.mark.parametrize(
+    ("excerpts", "videos", "is_said"), [(3, 15, True), (3, 16, False), (0, 2, False), (8, 2, False)]
+)
+def test_a_plan_says_that_few_videos_get_more_excerpts(tmp_path, excerpts, videos, is_said):
+    words = ["train", f"--excerpts={excerpts}", "--sequences", *map(str, range(videos))]
+    lines = describe_guesses([Job("train", {}, {}, Command.from_words(words))], tmp_path)
+    assert any("excerpts" in line for line in lines) == is_said
 
 
 @pytest.mark.long

@@ -8,7 +8,6 @@ import torch
 
 from lrtl.__main__ import RULES, USER_COMMANDS
 from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
-from lrtl.datasets import davis
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.machine import timings
 from lrtl.machine.gpu import Card
@@ -23,7 +22,7 @@ FLOW += " --out results/flow/davis/dog/raft_small.zarr --gaps -2 -1 1 2 --update
 FLOW += " --precision float32"
 TRACKS = "tracks --size 240 424 --radius=20 --stride=4"
 SCORE = "score masks --names dog,goat"
-FRAMES = davis.LENGTH
+FRAMES, GOAT_FRAMES = 60, 90  # of DAVIS's dog and goat
 MEASURE = calibration.measure
 COSTS = {
     ("flow", "raft_small", "CPU"): Cost(2.0, 0.5, None, None, None, "a desk"),
@@ -74,7 +73,7 @@ def test_work_by_hand():
     assert amount(flow_job()) == pytest.approx(FRAMES * 4 * 240 * 424 / 1e6)
     assert amount(flow_job(part="--part 1/4")) == pytest.approx(amount(flow_job()) / 4)
     assert amount(job_of(TRACKS)) == pytest.approx(FRAMES * 60 * 106 * 41 / 1e6)
-    assert amount(job_of(SCORE)) == 2 * FRAMES
+    assert amount(job_of(SCORE)) == FRAMES + GOAT_FRAMES
     train = job_of("train --steps 10 --quads 2 --input-size 100 200")
     assert amount(train) == pytest.approx(10 * 8 * 0.02)
 
@@ -87,7 +86,7 @@ def test_a_probe_is_priced_on_top_of_merging():
 def test_frames_are_counted_where_there_are_some(tmp_path):
     prepare(tmp_path, "dog", 2)
     assert amount(flow_job()) == pytest.approx(2 * 4 * 240 * 424 / 1e6)
-    assert amount(job_of(SCORE)) == 2 + FRAMES
+    assert amount(job_of(SCORE)) == 2 + GOAT_FRAMES
 
 
 def test_a_price_by_hand():
@@ -95,7 +94,8 @@ def test_a_price_by_hand():
     assert row.hours == pytest.approx(2 * work / 3600)
     assert row.disk_gb == pytest.approx(work / 2000)
     assert (row.memory_gb, row.gpu_memory_gb, row.known_from) == (8, 0, "a desk")
-    assert estimate_job(job_of(SCORE), costs=COSTS).hours == pytest.approx(0.2 * FRAMES / 3600)
+    seconds = 0.1 * (FRAMES + GOAT_FRAMES)
+    assert estimate_job(job_of(SCORE), costs=COSTS).hours == pytest.approx(seconds / 3600)
 
 
 def test_updates_and_the_start_of_a_job_are_priced():
