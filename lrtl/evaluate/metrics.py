@@ -164,12 +164,15 @@ def bootstrap_interval(
     return float(low), float(high)
 
 
-def difference_interval(first: np.ndarray, second: np.ndarray) -> tuple[float, float]:
+def difference_interval(
+    first: np.ndarray, second: np.ndarray, weights: np.ndarray | None = None
+) -> tuple[float, float]:
     """The 95 % interval of how much higher the mean of one table of figures is than another's.
 
     Args:
         first, second: (S, n) and (T, n), a row per seed and a column per sequence, the same ones in
             both; of fewer than two sequences the interval is not a number.
+        weights: (n,) of the sequences in the mean; all alike by default.
 
     Sequences are drawn with replacement, for both alike, and so are the seeds of each: 10,000
     times, the same ones every time. One seed says nothing of what another would give.
@@ -183,6 +186,8 @@ def difference_interval(first: np.ndarray, second: np.ndarray) -> tuple[float, f
         return generator.multinomial(count, np.full(count, 1 / count), BOOTSTRAPS) / count
 
     sequences = drawn(first.shape[1])
+    if weights is not None:
+        sequences = sequences * weights / (sequences @ weights)[:, None]
     means = [(drawn(len(values)) @ values * sequences).sum(1) for values in (first, second)]
     low, high = np.percentile(means[0] - means[1], [2.5, 97.5])
     return float(low), float(high)

@@ -10,8 +10,9 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
-from lrtl.datasets.registry import DATASETS
+from lrtl.evaluate.coverage import Coverage, coverage_of
 from lrtl.evaluate.metrics import bootstrap_interval
+from lrtl.evaluate.protocols import is_pooled
 from lrtl.evaluate.tables import over_seeds, over_sequences, read_runs, whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import write_csv, write_text
@@ -40,6 +41,7 @@ def write_paper_table(
     out: Path,
     *,
     protocol_only: bool = False,
+    prepared: list[Path] | None = None,
 ) -> None:
     """Write a table as CSV, a line per row and data set, as text in .md and .tex, and as a page.
 
@@ -63,14 +65,21 @@ def write_paper_table(
         protocol_only: leave out the label-free scores, so that only `as_paper` needs `scores`. The
             deviation and the interval are then those of `J_as_paper`, and `J_paper` is empty unless
             all of the paper's sequences were scored.
+        prepared: the folders of all sequences that the runs used. The column `note` says if they
+            are a subset or an altered copy of a benchmark.
     """
     published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
     published = published[published["table"] == name].rename(columns=PUBLISHED)
+    runs, trains = read_runs(scores), not name.startswith(OF_ALL)
+    coverages = {
+        str(dataset): coverage_of(str(dataset), {*names}, prepared or [], trains)
+        for dataset, names in runs.groupby("dataset", sort=False)["sequence"]
+    }
     if protocol_only:
         named = pd.DataFrame({"row": rows, "experiment": as_paper})
-        _write_under_protocol(named.merge(_under_protocol(read_runs(scores))), published, out)
+        _write_under_protocol(named.merge(_under_protocol(runs)), published, coverages, out)
         return
-    measured = _measured(read_runs(scores))
+    measured = _measured(runs)
     if name.startswith(OF_ALL):
         measured["J_as_paper"] = measured["J"]
         as_paper = [merged or own for merged, own in zip(as_paper, experiments, strict=True)]
@@ -84,8 +93,18 @@ def write_paper_table(
     table = published.merge(repeated, "outer", ["row", "dataset"])
     table = table.sort_values("row", key=lambda names: names.map(order.index), kind="stable")
     table = table[[column for column in COLUMNS if column in table]]
+    _write(table, as_text(table.round(6)), coverages, out)
+
+
+def _write(
+    table: pd.DataFrame, text: pd.DataFrame, coverages: dict[str, Coverage], out: Path
+) -> None:
+    """Write a table and its text, with the notes of its datasets."""
+    notes = {dataset: " ".join(one.notes) for dataset, one in coverages.items() if one.notes}
+    if notes:
+        table = table.assign(note=table["dataset"].map(notes).where(table["experiment"].notna()))
     write_csv(whole_numbers(table), out)
-    write_text(as_text(table.round(6)), out)
+    write_text(text, out, [*notes.values()])
     write_page(out)
 
 
@@ -96,7 +115,7 @@ def _measured(runs: pd.DataFrame) -> pd.DataFrame:
     sequences = over_seeds(runs, [*keys, "sequence"]).groupby(keys)["J"]
     table = table.join(pd.Series(sequences.agg(bootstrap_interval), name="interval"), on=keys)
     table["J_low"], table["J_high"] = table["interval"].str[0], table["interval"].str[1]
-    by_frame = table["dataset"].isin([name for name, data in DATASETS.items() if data.OVER_FRAMES])
+    by_frame = table["dataset"].map(is_pooled)
     released = "J_gt_choice_released"
     table["J_as_paper"] = table[f"{released}_frames"].where(by_frame, table[released])
     return table
@@ -107,12 +126,11 @@ def _under_protocol(runs: pd.DataFrame) -> pd.DataFrame:
     rows = []
     for _, some in runs.groupby(["dataset", "experiment"], sort=False):
         names = some.iloc[0][["dataset", "experiment", "network"]].to_dict()
-        data = DATASETS.get(names["dataset"])
         scores, unions, frames = (
             some.pivot(index="seed", columns="sequence", values=f"{column}_released")
             for column in ("J_gt_choice", "J_oracle", "frames")
         )
-        weights = frames.iloc[0].to_numpy() if data and data.OVER_FRAMES else None
+        weights = frames.iloc[0].to_numpy() if is_pooled(names["dataset"]) else None
         by_seed = pd.Series(np.average(scores, 1, weights))
         low, high = bootstrap_interval(scores.mean().to_numpy(), weights)
         figures = {
@@ -124,27 +142,27 @@ def _under_protocol(runs: pd.DataFrame) -> pd.DataFrame:
             "seeds": len(scores),
             "sequences": len(scores.columns),
             "frames": frames.iloc[0].sum(),
-            "is_complete": bool(data and {*data.SCORED} == {*scores.columns}),
         }
         rows.append(names | figures)
     return pd.DataFrame(rows)
 
 
-def _write_under_protocol(measured: pd.DataFrame, published: pd.DataFrame, out: Path) -> None:
-    """Write measured rows, with the reported result of those that have all sequences."""
-    keys = ["row", "dataset", "is_complete"]
-    table = measured.merge(published.assign(is_complete=True), "left", keys)[PROTOCOL_COLUMNS]
-    write_csv(whole_numbers(table), out)
-    table = table.round(6).rename(columns=lambda column: column.replace("_as_paper", ""))
+def _write_under_protocol(
+    measured: pd.DataFrame, published: pd.DataFrame, coverages: dict[str, Coverage], out: Path
+) -> None:
+    """Write measured rows, with the reported result of those that cover their whole benchmark."""
+    whole = [dataset for dataset, coverage in coverages.items() if coverage.is_comparable]
+    published = published[published["dataset"].isin(whole)]
+    table = measured.merge(published, "left", ["row", "dataset"])[PROTOCOL_COLUMNS]
+    shown = table.round(6).rename(columns=lambda column: column.replace("_as_paper", ""))
     text = {
-        "Row": table["row"],
-        "Dataset": table["dataset"],
-        "J, paper's protocol": [*map(_figure, table.itertuples())],
-        "J in the paper": table["J_paper"].map(_rounded),
-        "Best union": table["J_oracle"].map(_rounded),
+        "Row": shown["row"],
+        "Dataset": shown["dataset"],
+        "J, paper's protocol": [*map(_figure, shown.itertuples())],
+        "J in the paper": shown["J_paper"].map(_rounded),
+        "Best union": shown["J_oracle"].map(_rounded),
     }
-    write_text(pd.DataFrame(text), out)
-    write_page(out)
+    _write(table, pd.DataFrame(text), coverages, out)
 
 
 def as_text(table: pd.DataFrame) -> pd.DataFrame:

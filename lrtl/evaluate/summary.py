@@ -1,10 +1,11 @@
 """The short version of a dataset's table, which the workflow prints when it ends."""
 
+from collections.abc import Sequence
 from pathlib import Path
 
 import pandas as pd
 
-from lrtl.evaluate.protocols import BEST_CHECKPOINT
+from lrtl.evaluate.protocols import BEST_CHECKPOINT, BEST_UNION, BY_SEQUENCE
 from lrtl.files.tables import write_markdown
 
 COLUMNS = {"J": "J", "J_std": "Deviation", "F": "F"}
@@ -15,19 +16,37 @@ PAPER_COLUMNS = {
 }
 
 
-def write_summary(table: pd.DataFrame, csv: Path) -> None:
-    """Write the measured rows of a table as Markdown beside it.
+def write_summary(
+    table: pd.DataFrame, csv: Path, baseline: pd.DataFrame | None = None, notes: Sequence[str] = ()
+) -> None:
+    """Write the measured rows of a table as Markdown beside it, with notes below them.
 
     Rows that were also scored under the paper's protocol come first. Only they get its results.
+    If there are such rows, a paper's `baseline` on the same videos comes last.
     """
     rows = table[table["source"] == "measured"]
     columns = COLUMNS
     if "J_as_paper" in rows:
         rows = rows.sort_values("J_as_paper", key=pd.isna, kind="stable")
-        rows = rows.assign(J_oracle=rows["J_oracle_released"].where(rows["J_as_paper"].notna()))
+        if baseline is not None and len(baseline):
+            rows = pd.concat([rows, baseline.assign(experiment=baseline["source"])])
         columns = {name: text for name, text in PAPER_COLUMNS.items() if name in rows}
-        columns |= COLUMNS | {"J": "J, label-free", "J_oracle": "Best union"}
+        columns |= COLUMNS | {"J": "J, label-free", BEST_UNION: "Best union"}
+        notes = [*notes, *_means_over_videos(rows)]
     figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
-    write_markdown(
-        pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns), csv
-    )
+    text = pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns)
+    write_markdown(text, csv, notes)
+
+
+def _means_over_videos(rows: pd.DataFrame) -> list[str]:
+    """Give the other mean of a benchmark that the paper averages over frames."""
+    ours, theirs = f"J_as_paper{BY_SEQUENCE}", f"J_paper{BY_SEQUENCE}"
+    if ours not in rows:
+        return []
+    means = rows[ours].where(rows["source"] == "measured", rows.get(theirs))
+    named = zip(rows["experiment"], means, strict=True)
+    listed = "; ".join(f"{mean:.1f} for {name}" for name, mean in named if pd.notna(mean))
+    return [
+        "The paper's protocol and the best union average this benchmark over frames. "
+        f"Over videos, J under that protocol is {listed}."
+    ]

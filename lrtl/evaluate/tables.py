@@ -1,17 +1,27 @@
 """Scores -> result tables: means over seeds beside the papers' figures."""
 
-from importlib.resources import files
 from itertools import combinations
 from pathlib import Path
 
 import pandas as pd
 
+from lrtl.evaluate.coverage import coverage_of
 from lrtl.evaluate.metrics import difference_interval, statistics
 from lrtl.evaluate.protocols import (
     BEST_CHECKPOINT,
+    BEST_UNION,
+    BY_SEQUENCE,
+    is_pooled,
     with_best_checkpoint,
     with_paper_protocol,
     with_protocol_differences,
+    with_protocol_means,
+)
+from lrtl.evaluate.reported import (
+    REPORTED,
+    baseline_of,
+    read_reported,
+    reported_means,
     with_reported,
 )
 from lrtl.evaluate.summary import write_summary
@@ -36,6 +46,10 @@ SEQUENCES = [
     *("J_headroom", "F", "F_recall", "F_decay"),
     *("frames", "source"),
 ]
+OPTIONAL = [  # columns that follow those, where a table has them
+    *("J_crf", "J_as_paper", "J_paper", BEST_CHECKPOINT, BEST_UNION, f"J_as_paper{BY_SEQUENCE}"),
+    *(*REPORTED[1:], "note"),
+]
 DIFFERENCES = [
     *("experiment", "compared_with", "J_difference", "low", "high"),
     *("higher_in", "harmed_in", "sequences"),
@@ -52,6 +66,7 @@ def write_tables(
     origins: list[str] | None = None,
     as_paper: list[Path] | None = None,
     learning: list[Path] | None = None,
+    prepared: list[Path] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -61,9 +76,8 @@ def write_tables(
     sequence; `F` the boundary measure; `_recall` and `_decay` of `J` and `F` are of each sequence's
     frames, see `metrics.statistics`, and averaged as these are; `_gt_choice` as in `score`, and
     `_oracle` its `J_soft_union`; `_released` under the released code's protocol. Papers' rows stand
-    below, with their figure under `J_gt_choice`, since there ground truth chose each frame's
-    foreground, and the checkpoint; `J` stays empty, `J_recall` and `J_decay` are of the published
-    figure.
+    below, with their figure under `J_paper`, which compares only with `J_as_paper`. The column
+    `note` says if the scores are of a subset or of an altered copy of a benchmark.
     `J_headroom` is how far a sequence's ten best frames lie above its mean: what they could teach
     the others. Beside each CSV file is a page of the same name, and beside `table` a short Markdown
     version of it.
@@ -77,9 +91,11 @@ def write_tables(
         differences: the CSV file to write, with the difference in J of each pair of experiments.
         origins: EXPERIMENT=TEXT for the column `origin`, which marks our additions.
         as_paper: the CSV files of the runs EXPERIMENT_as_paper. They add the columns `J_as_paper`,
-            under the paper's protocol, and `J_paper`, from LRTL's Table 4, and more differences.
+            under the paper's protocol, and `J_paper`, the reported result, and more differences.
         learning: the CSV files from `lrtl score-snapshots`. They add `J_as_paper_gt_checkpoint`, of
             the snapshot that ground truth chooses in each run, as the authors do.
+        prepared: the folders of all sequences that the runs used. Their lengths and sizes are
+            compared with the benchmark's.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
@@ -91,23 +107,29 @@ def write_tables(
             write_page(csv)
         write_summary(pd.DataFrame(columns=TABLE), table)
         return
-    measured = read_runs(scores)
+    measured, pooled = read_runs(scores), is_pooled(dataset)
+    coverage = coverage_of(dataset, {*measured["sequence"]}, prepared or [])
+    reported = reported_means(dataset, measured, coverage)
     if as_paper:
         measured = with_paper_protocol(measured, read_runs(as_paper))
     if learning:
         curves = pd.concat(read_csv(path, dtype=_NAMES) for path in learning).infer_objects()
-        measured = with_best_checkpoint(measured, curves)
+        measured = with_best_checkpoint(measured, curves, pooled)
     by_experiment = over_seeds(over_sequences(measured), ["experiment"])
     if as_paper:
-        by_experiment = with_reported(by_experiment, dataset)
+        by_experiment = with_protocol_means(by_experiment, measured, pooled)
+        by_experiment = with_reported(by_experiment, reported, coverage)
     stated = dict(one.partition("=")[::2] for one in origins or [])
     by_experiment["origin"] = by_experiment["experiment"].map(stated)
+    if coverage.notes:
+        print(*coverage.notes, sep="\n")
+        by_experiment["note"] = " ".join(coverage.notes)
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
-    write_csv(_with_published(by_experiment, "tables.csv", dataset, TABLE), table)
-    write_summary(by_experiment.round(6), table)
-    published = _with_published(by_sequence, "sequences.csv", dataset, SEQUENCES)
-    write_csv(published, sequences)
-    write_csv(with_protocol_differences(compared(measured), measured), differences)
+    write_csv(_with_published(by_experiment, reported, TABLE), table)
+    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), coverage.notes)
+    published = read_reported("sequences.csv", dataset)
+    write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
+    write_csv(with_protocol_differences(compared(measured), measured, pooled), differences)
     for csv in (table, sequences, differences):
         write_page(csv)
 
@@ -230,13 +252,10 @@ def whole_numbers(table: pd.DataFrame) -> pd.DataFrame:
     return table.round(2).astype(dict.fromkeys(counts, "Int64"))
 
 
-def _with_published(measured: pd.DataFrame, name: str, dataset: str, columns) -> pd.DataFrame:
-    """Append a dataset's published rows, their J under `J_gt_choice`."""
-    published = pd.read_csv(str(files("lrtl.published") / name))
-    published = published[published["dataset"] == dataset].rename(columns={"J": "J_gt_choice"})
-    table = whole_numbers(pd.concat([measured, published], ignore_index=True))
-    optional = ["J_crf", "J_as_paper", "J_paper", BEST_CHECKPOINT]
-    return table[[*columns, *(column for column in optional if column in table)]]
+def _with_published(ours: pd.DataFrame, theirs: pd.DataFrame, columns: list[str]) -> pd.DataFrame:
+    """Append the papers' rows, and select the columns to write."""
+    table = whole_numbers(pd.concat([ours, theirs], ignore_index=True))
+    return table[[*columns, *(column for column in OPTIONAL if column in table)]]
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:

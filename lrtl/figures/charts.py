@@ -68,7 +68,7 @@ def sequences(table: pd.DataFrame, title: str) -> Figure:
         shift = (index + 0.5) * width - 0.4
         axes.bar(places + shift, rows["J"], width, yerr=rows["J_std"], label=experiment)
     for named, rows in published.groupby(["experiment", "source"]):
-        values = rows.set_index("sequence")["J_gt_choice"].reindex(names)
+        values = _reported(rows.set_index("sequence")).reindex(names)
         axes.plot(places, values, "_", **PUBLISHED, label=", ".join(cast(tuple, named)))
     _name_places(axes, names)
     axes.set(ylabel="J", ylim=(0, 100))
@@ -83,7 +83,9 @@ def table(table: pd.DataFrame, title: str) -> Figure:
         "ground-truth choice": table["J_gt_choice"].where(measured),
         "oracle": table["J_oracle"],
     }
-    table = table.assign(J=table["J"].where(measured, table["J_gt_choice"]))
+    if "J_as_paper" in table:
+        marks["paper's protocol"] = table["J_as_paper"]
+    table = table.assign(J=table["J"].where(measured, _reported(table)))
     names = table["experiment"] + ", " + table["network"]
     return bars({"J": _published_below(table, names, "J", marks)}, title, 100)
 
@@ -253,6 +255,12 @@ def _published_below(
     if f"{column}_std" in table:
         rows["error"] = table[f"{column}_std"]
     return pd.DataFrame(rows | (marks or {}) | {PAPER: table[column].where(~measured)})
+
+
+def _reported(table: pd.DataFrame) -> pd.Series:
+    """Select the papers' figures, which tables of earlier releases have under `J_gt_choice`."""
+    earlier = table["J_gt_choice"]
+    return table["J_paper"].fillna(earlier) if "J_paper" in table else earlier
 
 
 def _parts(table: pd.DataFrame) -> tuple[pd.DataFrame, pd.DataFrame]:

@@ -1,7 +1,7 @@
 """Write and read tables. Names in their cells stay text in CSV, Markdown and LaTeX."""
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -42,17 +42,19 @@ def read_csv(path: Path, **options: Any) -> pd.DataFrame:
     return _map_text(pd.read_csv(checked(path), **defaults | options), _unguard)
 
 
-def write_text(text: pd.DataFrame, csv: Path) -> None:
+def write_text(text: pd.DataFrame, csv: Path, notes: Sequence[str] = ()) -> None:
     """Write a table of text as Markdown and LaTeX beside `NAME.csv`: `NAME.md` and `NAME.tex`."""
-    write_markdown(text, csv)
+    write_markdown(text, csv, notes)
     latex = _map_text(text, _as_latex).to_latex(index=False, escape=False)
+    latex += "".join(f"\n{_as_latex(note)}\n" for note in notes)
     with whole_file(csv.with_suffix(".tex")) as temporary:
         temporary.write_text(latex, encoding="utf-8")
 
 
-def write_markdown(text: pd.DataFrame, csv: Path) -> None:
-    """Write a table of text as `NAME.md` beside `NAME.csv`."""
+def write_markdown(text: pd.DataFrame, csv: Path, notes: Sequence[str] = ()) -> None:
+    """Write a table of text as `NAME.md` beside `NAME.csv`, with a paragraph for each note."""
     markdown = _map_text(text, _as_markdown).to_markdown(index=False, disable_numparse=True)
+    markdown += "".join(f"\n\n{_as_markdown(note)}" for note in notes)
     with whole_file(csv.with_suffix(".md")) as temporary:
         temporary.write_text(f"{markdown}\n", encoding="utf-8")
 

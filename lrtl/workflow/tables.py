@@ -4,19 +4,14 @@ from typing import Any
 
 from snakemake.io import expand
 
+from lrtl.datasets.registry import is_benchmark
 from lrtl.settings.labels import OF_ALL, row_labels, with_paper_merging
-from lrtl.settings.methods import (
-    AFFINITIES,
-    DINOV2_AFFINITIES,
-    PAPER_AFFINITIES,
-    RIGID,
-    SYNTHETIC,
-    network_entry,
-)
+from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
 from lrtl.workflow.params import PerJob, each_of, folder_of
 from lrtl.workflow.paths import Paths
+from lrtl.workflow.protocol_rows import ProtocolRows
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 
@@ -26,6 +21,7 @@ class Tables:
 
     def __init__(self, paths: Paths) -> None:
         self.paths, self.config = paths, paths.config
+        self.rows_under_protocol = ProtocolRows(paths).of
 
     def rows(self, pattern: str, as_papers: bool = True) -> PerJob:
         """Build an input function that expands a pattern for every run in a paper's table.
@@ -80,27 +76,15 @@ class Tables:
             seed=run_seeds(self.config, job.dataset),
         )
 
-    def rows_under_protocol(self, job: Any) -> list[str]:
-        """List the rows of a main table that are also scored under the paper's protocol.
-
-        A row is left out if that needs another kind of backbone than its network has.
-        """
-
-        def has_features(name: str) -> bool:
-            settings = resolve(self.config, "davis", name)
-            network = network_entry(settings["network"]["network"])
-            if (affinity := settings["merge"]["affinity"]) in DINOV2_AFFINITIES:
-                return "features" in network.reads
-            dino = {AFFINITIES[one].weights for one in PAPER_AFFINITIES} - {None}
-            return affinity in PAPER_AFFINITIES and network.weights in dino
-
-        if job.dataset != "davis":
-            return []
-        tables = filter(None, map(self.config["paper_tables"].get, ("lrtl_table4", "additions")))
-        scored = {name for table in tables for name in table["rows"].values()}
-        rows = [name for name in self.order(job) if name in scored]
-        merged = {name: as_paper(self.config, name) for name in rows}
-        return [name for name in rows if merged[name] != name and has_features(merged[name])]
+    def prepared(self, job: Any) -> list[str]:
+        """Input: the sequences of benchmarks that a table's rows are scored or trained on."""
+        table = self.config["paper_tables"].get(job.get("table"))
+        paths = []
+        for dataset in filter(is_benchmark, table["datasets"] if table else [job.dataset]):
+            trains = any(run_of(self.config, dataset, n)[0] == dataset for n in self.order(job))
+            names = self.paths.sequences(dataset, scored=not trains)
+            paths += [f"results/datasets/{dataset}/{name}" for name in names]
+        return paths
 
     def labels(self, wildcards: Any) -> str:
         """Build the flags that label each row of a paper's table, and name its paper's merging."""

@@ -28,7 +28,8 @@ def paper_table(folder, name, rows, runs, as_paper=None):
     experiments = list(rows.values())
     write_paper_table(name, list(rows), experiments, as_paper or experiments, scores, out)
     table = pd.read_csv(out)
-    assert table.columns.tolist() == COLUMNS
+    is_whole = all({*names} == {*DATASETS[run[0]].SCORED} for run, names in runs.items())
+    assert table.columns.tolist() == COLUMNS + ["note"] * (not is_whole)
     return table.set_index(["row", "dataset"])
 
 

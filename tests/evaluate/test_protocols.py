@@ -1,9 +1,10 @@
-"""The DAVIS table's columns under the paper's protocol."""
+"""A table's columns under the paper's protocol."""
 
 import pandas as pd
 import pytest
 from snakemake.iocontainers import Wildcards
 
+from lrtl.datasets.davis import SCORED
 from lrtl.evaluate.tables import write_tables
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers
@@ -20,7 +21,7 @@ def write(folder, count, other_count):
     for runs, sequences in ((RUNS, count), (AS_PAPER, other_count)):
         paths.append([folder / f"{name}.csv" for name in runs])
         for path, (name, values) in zip(paths[-1], runs.items(), strict=True):
-            write_scores(path, dict.fromkeys(range(sequences), values), "davis", name, 0)
+            write_scores(path, dict.fromkeys(SCORED[:sequences], values), "davis", name, 0)
     write_tables("davis", paths[0], *(folder / f"{n}.csv" for n in "tsd"), as_paper=paths[1])
 
 
@@ -28,7 +29,7 @@ def write(folder, count, other_count):
 @pytest.mark.parametrize(("count", "reported"), [(20, ["78.5", "82.2"]), (2, ["", ""])])
 def test_table_4_comes_first_and_meets_the_paper_only_on_its_sequences(tmp_path, count, reported):
     write(tmp_path, count, count)
-    header, _, *lines = (tmp_path / "t.md").read_text().splitlines()
+    header, _, *lines = (tmp_path / "t.md").read_text().splitlines()[:5]
     assert [[cell.strip() for cell in line.split("|")[1:5]] for line in (header, *lines)] == [
         ["Row", "J, paper's protocol", "J in the paper", "J, label-free"],
         ["flow_only", "63.3", reported[0], "65.0"],  # of 0.6, 0.6 and the complement of 0.3
@@ -64,5 +65,5 @@ def test_a_printed_score_is_rounded_once(tmp_path, iou, printed):
     for path in paths:
         write_scores(path, {"dog": [iou] * 5}, "davis", path.stem, 0)
     write_tables("davis", paths[:1], *(tmp_path / f"{n}.csv" for n in "tsd"), as_paper=paths[1:])
-    row = (tmp_path / "t.md").read_text().splitlines()[-1]
+    row = (tmp_path / "t.md").read_text().splitlines()[2]
     assert [cell.strip() for cell in row.split("|")[1:5]] == ["lrtl", printed, "", printed]

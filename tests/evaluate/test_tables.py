@@ -36,8 +36,9 @@ def tables(folder, runs, dataset="demo"):
     out = [folder / f"{name}.csv" for name in ("table", "sequences", "differences")]
     write_tables(dataset, scores, *out)
     table, per_sequence = (pd.read_csv(path, dtype={"sequence": str}) for path in out[:2])
-    assert table.columns.tolist() == TABLE
-    assert per_sequence.columns.tolist() == SEQUENCES
+    reported = ["J_paper", "J_paper_recall", "J_paper_decay"] * (dataset == "davis")
+    assert table.columns.tolist() == TABLE + reported + ["note"] * (dataset == "davis")
+    assert per_sequence.columns.tolist() == SEQUENCES + reported
     return table, per_sequence
 
 
@@ -130,24 +131,24 @@ def test_headroom_is_of_the_ten_best_frames_that_count(tmp_path):
     assert sequences["J_headroom"].tolist() == [30, 0]
 
 
-def test_papers_figures_are_those_chosen_by_ground_truth(tmp_path):
+def test_papers_figures_have_columns_of_their_own(tmp_path):
     table, sequences = tables(tmp_path, {("lrtl", 0): {"cat": CAT}}, "davis")
     papers = table[table["source"] != "measured"].set_index(["experiment", "network"])
-    assert papers["J"].isna().all() and papers["J_gt_choice_released"].isna().all()
+    assert papers[["J", "J_gt_choice", "J_gt_choice_released", "J_recall"]].isna().all(axis=None)
     assert papers["seeds"].isna().all() and set(papers["sequences"]) == {20}
     assert set(papers.index.get_level_values("network")) <= set(NETWORKS)
-    figures = papers["J_gt_choice"]
+    figures = papers["J_paper"]
     assert figures["flow_only", "maskformer_dino"] == 78.5
     assert figures["tracks_only", "maskformer_dino"] == 71.9
     assert figures["lrtl", "maskformer_dino"] == 82.2
     assert figures["gwm", "unet"] == 78.3 and figures["lrtl", "unet"] == 80.6
     gwm = sequences[(sequences["source"] != "measured") & (sequences["experiment"] == "gwm")]
     assert len(gwm) == gwm["sequence"].nunique() == 20
-    assert gwm["J_gt_choice"].mean() == pytest.approx(figures["gwm", "maskformer_dino"], abs=0.06)
+    assert gwm["J_paper"].mean() == pytest.approx(figures["gwm", "maskformer_dino"], abs=0.06)
     whole = papers.loc["gwm", "maskformer_dino"]
-    assert (whole["J_recall"], whole["J_decay"]) == (95.3, 5.8)
-    assert gwm["J_recall"].mean() == pytest.approx(95.3, abs=0.4)
-    assert gwm["J_decay"].mean() == pytest.approx(5.8, abs=0.06)
+    assert (whole["J_paper_recall"], whole["J_paper_decay"]) == (95.3, 5.8)
+    assert gwm["J_paper_recall"].mean() == pytest.approx(95.3, abs=0.4)
+    assert gwm["J_paper_decay"].mean() == pytest.approx(5.8, abs=0.06)
     assert papers["F_recall"].isna().all()
 
 
@@ -158,7 +159,8 @@ def test_published_sequences_have_the_published_averages(dataset, count):
     rows, means = (pd.read_csv(str(folder / name)) for name in ("sequences.csv", "tables.csv"))
     rows = rows[rows["dataset"] == dataset]
     chosen = means["source"].isin(rows["source"]) & (means["dataset"] == dataset)
-    whole = means[chosen].set_index("experiment")["J"]
+    whole = means[chosen].set_index("experiment")
+    whole = whole["J_by_sequence"].fillna(whole["J"])
     assert set(rows["sequence"]) == set(DATASETS[dataset].SCORED) and len(rows) == 2 * count
     for experiment in ("gwm", "gwm_crf"):
         J = rows.loc[rows["experiment"] == experiment, "J"]

@@ -139,6 +139,13 @@ def test_speeds_have_no_upper_end():
     assert marks(figure, "published") == [6.4]
 
 
+def test_a_table_marks_the_papers_protocol_and_its_reported_results():
+    table = TABLE.assign(J_gt_choice=[62.0, 64.0, np.nan], J_paper=[78.5, 82.2, 79.5])
+    figure = charts.table(table.assign(J_as_paper=[55.0, 56.0, np.nan]), "davis")
+    drawn = [line.get_xdata().tolist() for line in figure.axes[0].lines[-2:]]
+    np.testing.assert_equal(drawn, [[55, 56, np.nan], [np.nan, np.nan, 79.5]])
+
+
 def test_sequences_have_a_bar_for_each_experiment():
     rows = pd.DataFrame(
         {

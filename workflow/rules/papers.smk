@@ -4,7 +4,8 @@
 rule paper_table:
     """Repeat a table of a paper, its figures beside."""
     input:
-        tables.rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        scores=tables.rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        prepared=tables.prepared,
     output:
         csv="results/tables/{table}.csv",
         markdown="results/tables/{table}.md",
@@ -30,14 +31,16 @@ rule paper_table:
     params:
         rows=tables.labels,
         experiments=tables.order,
+        read=given("prepared"),
     shell:
         r"""
         lrtl paper-table \
             --name {wildcards.table} \
             {params.rows} \
             --experiments {params.experiments} \
-            --scores {input:q} \
+            --scores {input.scores:q} \
             --out {output.csv:q} \
+            {params.read} \
             2>&1 | tee {log:q}
         """
 
@@ -45,7 +48,10 @@ rule paper_table:
 use rule paper_table as paper_protocol with:
     # Repeat a table under its paper's protocol alone, which needs no label-free masks.
     input:
-        tables.protocol_rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        scores=tables.protocol_rows(
+            "results/scores/{dataset}/{experiment}/seed{seed}.csv"
+        ),
+        prepared=tables.prepared,
     output:
         csv="results/tables/{table}_as_paper.csv",
         markdown="results/tables/{table}_as_paper.md",
@@ -66,12 +72,14 @@ use rule paper_table as paper_protocol with:
     params:
         rows=lambda wildcards: f"--protocol-only {tables.labels(wildcards)}",
         experiments=tables.order,
+        read=given("prepared"),
 
 
 use rule table as paper_sequences with:
     # Repeat a table of single sequences; what a row has of all of them stands beside.
     input:
         scores=tables.rows("results/scores/{dataset}/{experiment}/seed{seed}.csv"),
+        prepared=tables.prepared,
     output:
         table="results/tables/{table}_means.csv",
         sequences="results/tables/{table}.csv",

@@ -18,6 +18,7 @@ rule table:
             "results/scores/{dataset}/{experiment}/seed{seed}.csv"
         ),
         learning=learning.of_table,
+        prepared=tables.prepared,
     output:
         table="results/{dataset}_table.csv",
         summary="results/{dataset}_table.md",
@@ -57,7 +58,7 @@ rule table:
         dataset=tables.of_dataset,
         order=tables.order,
         origins=tables.origins,
-        read=given("as_paper", "learning"),
+        read=given("as_paper", "learning", "prepared"),
     shell:
         r"""
         lrtl table \
