@@ -32,10 +32,11 @@ def reported_means(dataset: str, runs: pd.DataFrame, coverage: Coverage) -> pd.D
     frames = runs.groupby("sequence")["frames_released"].first()
     if coverage.is_complete or coverage.is_altered or each.empty:
         return whole
-    rows, keys = [], ["experiment", "network", "source"]
-    for (experiment, network, source), scores in each.groupby(keys, sort=False):
+    rows = []
+    for _, scores in each.groupby(["experiment", "network", "source"], sort=False):
         figures = scores.set_index("sequence")["J_paper"].reindex(frames.index)
-        row = {"experiment": experiment, "network": network, "source": f"{source}{SAME_VIDEOS}"}
+        row = scores.iloc[0][["experiment", "network", "source"]].to_dict()
+        row["source"] += SAME_VIDEOS
         row |= {"sequences": len(figures), "J_paper": figures.mean()}
         if is_pooled(dataset):
             row[f"J_paper{BY_SEQUENCE}"] = row["J_paper"]
