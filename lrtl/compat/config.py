@@ -57,6 +57,15 @@ def defaults_under(defaults: Layer, config: Layer) -> Layer:
     return defaults | kept | {"tables": {}}
 
 
+def has_label_free_table(config: Layer, dataset: str) -> bool:
+    """Tell whether a project has defaults from before 0.8.0, when only DAVIS had both protocols.
+
+    The other protocol could need features or components that its user has deleted.
+    """
+    release = config.get("defaults") or "0.8.0"
+    return dataset != "davis" and [*map(int, release.split("."))] < [0, 8]
+
+
 def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
     """Rewrite a config of format version 1 in today's keys, and leave any other as it is.
 

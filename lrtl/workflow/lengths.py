@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lrtl.datasets import clips, davis, folder_rules
+from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.registry import DATASETS, extent_of
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
@@ -76,7 +77,8 @@ def _has_more_excerpts(job: Job) -> bool:
 
 def _sequences(job: Job) -> list[str]:
     if job.command.verb == "score-snapshots":
-        return [Path(path).name for path in job.command.flags["sequences"]]
+        folder = f"results/datasets/{job.wildcards.get('dataset')}/"
+        return [path.removeprefix(folder) for path in job.command.flags["sequences"]]
     names = job.command.value("names")
     return names.split(",") if names else [job.wildcards.get("sequence", "")]
 
@@ -90,5 +92,5 @@ def _length(job: Job, folder: Path, name: str) -> int | None:
     about = folder / "results/datasets" / dataset / name / "sequence.json"
     if about.exists():
         return len(json.loads(about.read_text())["frames"])
-    extent = extent_of(dataset, name)
-    return max(extent.frames) if extent else None
+    extent = extent_of(dataset, name.removeprefix(ANNOTATED))
+    return max(extent.masks if name.startswith(ANNOTATED) else extent.frames) if extent else None

@@ -11,7 +11,7 @@ from lrtl.settings.origin import origin
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
 from lrtl.workflow.params import PerJob, each_of, folder_of
 from lrtl.workflow.paths import Paths
-from lrtl.workflow.protocol_rows import ProtocolRows
+from lrtl.workflow.protocol_rows import protocol_rows
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 
@@ -21,7 +21,6 @@ class Tables:
 
     def __init__(self, paths: Paths) -> None:
         self.paths, self.config = paths, paths.config
-        self.rows_under_protocol = ProtocolRows(paths).of
 
     def rows(self, pattern: str, as_papers: bool = True) -> PerJob:
         """Build an input function that expands a pattern for every run in a paper's table.
@@ -75,6 +74,10 @@ class Tables:
             experiment=[as_paper(self.config, name) for name in self.rows_under_protocol(job)],
             seed=run_seeds(self.config, job.dataset),
         )
+
+    def rows_under_protocol(self, job: Any) -> list[str]:
+        """List the rows of a main table that are also scored under the paper's protocol."""
+        return protocol_rows(self.config, job.dataset) if self.paths.has_scores(job) else []
 
     def prepared(self, job: Any) -> list[str]:
         """Input: the sequences of benchmarks that a table's rows are scored or trained on."""

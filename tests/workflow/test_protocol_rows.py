@@ -10,19 +10,13 @@ from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers
 from lrtl.workflow.paths import Paths
-from lrtl.workflow.records import Record, write_record
-from lrtl.workflow.submission import SUBMISSION
 from lrtl.workflow.tables import Tables
 from tests.workflow.projects import add_sequence
-
-STORES = {"components": "results/components.zarr", "features": "results/features.zarr"}
-RUN, SCORES = "results/runs/fbms59/lrtl/seed0", "results/scores/fbms59/lrtl_as_paper/seed0.csv"
 
 
 @pytest.fixture(autouse=True)
 def empty(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv(SUBMISSION, raising=False)
 
 
 def tables(**settings):
@@ -62,25 +56,8 @@ def test_a_folder_gets_the_protocol_if_it_is_annotated(tmp_path, is_annotated):
     assert found == ["lrtl"] * is_annotated
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("deleted", [*STORES.values(), f"{RUN}/weights.safetensors"])
-def test_deleted_data_is_computed_again_only_on_request(deleted, caplog, monkeypatch):
-    def has_protocol():
-        return "lrtl" in rows("fbms59", preset="laptop", sequences="cars1")
-
-    masks = Path("results/masks/fbms59/lrtl/seed0/cars1")
-    for path in (*STORES.values(), f"{RUN}/weights.safetensors", masks / "0.png"):
-        touch(path)
-    touch(SCORES.replace("_as_paper", ""))
-    write_record(masks, Record(STORES, {}, {}, {}))
-    assert has_protocol()
-    Path(deleted).unlink()
-    assert not has_protocol() and deleted in caplog.text and SCORES in caplog.text
-    touch(deleted)  # as another job of the same call may do before a node starts the table
-    monkeypatch.setenv(SUBMISSION, "settings.json")
-    assert not has_protocol()
-    touch(SCORES)
-    assert has_protocol()
+def test_an_upgrade_alone_adds_no_protocol():
+    assert rows("fbms59", defaults="0.7.0") == [] and "lrtl" in rows("davis", defaults="0.7.0")
 
 
 def test_a_table_checks_the_videos_that_its_rows_read():
