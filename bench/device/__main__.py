@@ -1,12 +1,17 @@
 """What a GPU computes and how fast, into {out}/device.csv: `python -m bench.device`.
 
 Columns: `part, name, value, unit, bound, reference, device`. Rows are written as they come; a part
-that was finished is not done again, and a training goes on from its checkpoint. A part that fails
-and a value above its bound end the call with status 1, when all others are done. Packages that read
-videos, which nothing here does, may be missing; a part that lacks another is left out and says so.
+that was finished on this card is not done again, and a training goes on from its checkpoint. The
+card is the one that a job would take. Without a GPU, only --short runs. A part that fails, a value
+above its bound and an unfinished comparison end the call with status 1, when all others are done.
+Packages that read videos, which nothing here does, may be missing; a part that lacks another is
+left out and says so.
 """
 
 import argparse
+import math
+import os
+import platform
 import sys
 import time
 import traceback
@@ -39,13 +44,19 @@ except ModuleNotFoundError:
 import torch  # noqa: E402
 
 from bench.device.agreement import agreement  # noqa: E402
+from bench.device.paper import cotracker  # noqa: E402
 from bench.device.rows import Rows  # noqa: E402
 from bench.device.speed import halves, losses, raft, trackers  # noqa: E402
 from bench.device.synthetic import best_row, proposers  # noqa: E402
 from bench.device.training import training  # noqa: E402
+from lrtl.machine.cores import CHOSEN_DEVICE  # noqa: E402
+from lrtl.machine.device import device as job_device  # noqa: E402
+from lrtl.machine.gpu import gpu_remedy, list_cards  # noqa: E402
+from lrtl.machine.packages import TRACKER_CODE  # noqa: E402
 
+COMPARISONS = agreement, cotracker, proposers  # with the CPU; only --minutes limits them
 # Minutes each may take, in the order of what is most worth knowing; the last have what is left.
-PARTS = {agreement: 1, losses: 1, raft: 1, halves: 1, trackers: 0.5, proposers: 1}
+PARTS = dict.fromkeys(COMPARISONS, math.inf) | {losses: 1, raft: 1, halves: 1, trackers: 0.5}
 PARTS |= {training: 60, best_row: 90}
 
 
@@ -59,7 +70,7 @@ class Call(NamedTuple):
 
 
 def main() -> int:
-    """Run the parts that are not finished; 1 if a value is above its bound."""
+    """Run the parts that are not finished; 1 if the device has not passed."""
     parser = argparse.ArgumentParser(prog="python -m bench.device", description=__doc__)
     parser.add_argument("--out", type=Path, default=Path("results"), help="folder of device.csv")
     kept = "folder of stores and checkpoints"
@@ -69,8 +80,13 @@ def main() -> int:
     names = [part.__name__ for part in PARTS]
     parser.add_argument("--parts", nargs="+", choices=names, default=names)
     arguments = parser.parse_args()
-    device = torch.device("cuda" if torch.cuda.is_available() else "cpu")
-    machine = torch.cuda.get_device_name() if device.type == "cuda" else "cpu"
+    try:
+        device = choose_device(arguments.short)
+    except ValueError as error:
+        print(f"FAILED: {error}")
+        return 1
+    machine = name_of(device)
+    print(f"Device: {device}, {machine}" if device.type == "cuda" else f"Device: {device}")
     size = "short" if arguments.short else "whole"
     rows = Rows(arguments.out / "device.csv", f"{machine}, torch {torch.__version__}, {size}")
     end = time.monotonic() + 60 * arguments.minutes
@@ -78,14 +94,52 @@ def main() -> int:
         if part.__name__ in arguments.parts and not rows.finished(part.__name__):
             until = end if arguments.short else min(time.monotonic() + 60 * minutes, end)
             run(part, Call(device, arguments.short, arguments.work / size, until), rows)
-    return rows.summary()
+    return judge(rows, arguments.parts, arguments.short)
+
+
+def choose_device(short: bool) -> torch.device:
+    """Open the device that a job would use.
+
+    Raises:
+        ValueError: it does not work, or it is no GPU and the call is not short.
+    """
+    device = job_device()
+    if device.type == "cuda" or short:
+        return device
+    if chosen := os.environ.get(CHOSEN_DEVICE):  # by the user, or after a warning about the GPU
+        remedy = f"free or repair the GPU if there is a warning, or unset {CHOSEN_DEVICE}={chosen}"
+    else:
+        remedy = f"{gpu_remedy(list_cards())}. On a cluster, run this on a GPU node with srun"
+    raise ValueError(
+        f"jobs would use no GPU on {platform.node()}; {remedy}. Only --short runs on a CPU."
+    )
+
+
+def name_of(device: torch.device) -> str:
+    """Name a card with its UUID, so that its rows do not count for another one of its model."""
+    if device.type != "cuda":
+        return device.type
+    card = torch.cuda.get_device_properties(device)
+    return f"{card.name} (GPU-{card.uuid})"
+
+
+def judge(rows: Rows, asked: list[str], short: bool) -> int:
+    """Require the comparisons that were asked for, and name the others if they are unfinished."""
+    names = [part.__name__ for part in COMPARISONS]
+    required = [name for name in names if name in asked]
+    if short and not TRACKER_CODE["cotracker"].is_installed():
+        required = [name for name in required if name != "cotracker"]
+    status = rows.summary(required)
+    if not status and (left_out := [name for name in names if not rows.finished(name)]):
+        print(f"This is no full check. Not compared with the CPU: {', '.join(left_out)}")
+    return status
 
 
 def run(part, call: Call, rows: Rows) -> None:
     """Write the rows of a part until its time is up."""
     name, start = part.__name__, time.monotonic()
     if start >= call.until:
-        print(f"{name}: left out, the time is up")
+        print(f"{name}: left out, the time is up; call again, or raise --minutes")
         return
     rows.begin(name)
     try:
@@ -95,7 +149,9 @@ def run(part, call: Call, rows: Rows) -> None:
                 print(f"{name}: cut, its time is up")
                 return
     except ModuleNotFoundError as error:
-        print(f"{name}: the rest is left out, {error}; pip install {error.name}")
+        code = TRACKER_CODE.get(str(error.name).partition(".")[0])
+        remedy = code.install if code else f"pip install {error.name}"
+        print(f"{name}: the rest is left out, {error}; {remedy}")
         return
     except InterruptedError as error:
         print(f"{name}: {error}")

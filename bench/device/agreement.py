@@ -4,6 +4,7 @@ Losses and the U-Net are compared with float64 on the CPU. Convolutions and matr
 full float32 here, not in TF32, which torch takes for convolutions by default.
 """
 
+from collections.abc import Iterator
 from contextlib import contextmanager
 
 import torch
@@ -12,14 +13,19 @@ from torch import Tensor
 CPU = torch.device("cpu")
 
 
-@contextmanager
 def full_float32():
     """No TF32."""
+    return tf32(False)
+
+
+@contextmanager
+def tf32(allowed: bool) -> Iterator[None]:
+    """Allow or forbid TF32 in convolutions and matrix products."""
     flags = torch.backends.cudnn, torch.backends.cuda.matmul
     before = [flag.allow_tf32 for flag in flags]
     try:
         for flag in flags:
-            flag.allow_tf32 = False
+            flag.allow_tf32 = allowed
         yield
     finally:
         for flag, value in zip(flags, before, strict=True):
@@ -28,6 +34,8 @@ def full_float32():
 
 def agreement(call):
     """Rows of relative errors, in pixels for flow."""
+    from bench.device.paper import maskformer_step, trajectory_calls  # it imports this module
+
     with full_float32():
         yield from losses(call)
         yield from ranks(call)
@@ -35,6 +43,8 @@ def agreement(call):
         yield from network(call)
         yield from patches(call)
         yield from steps(call)
+        yield from trajectory_calls(call)
+        yield from maskformer_step(call)
 
 
 def losses(call):

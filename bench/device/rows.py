@@ -1,6 +1,7 @@
 """The table of figures, written row by row."""
 
 import csv
+from collections.abc import Sequence
 from pathlib import Path
 
 COLUMNS = ["part", "name", "value", "unit", "bound", "reference", "device"]
@@ -34,13 +35,18 @@ class Rows:
         self._save()
         print(f"{part}: {name} {value:.4g} {unit}", "" if bound is None else f"(bound {bound:g})")
 
-    def summary(self) -> int:
-        """Say where the table is and what is above its bound: 1 if anything is."""
-        above = [r for r in self.rows if r["bound"] and not float(r["value"]) <= float(r["bound"])]
+    def summary(self, required: Sequence[str] = ()) -> int:
+        """Judge this device's rows: 1 if one is above its bound or a required part unfinished."""
+        own = [row for row in self.rows if row["device"] == self.device]
+        above = [r for r in own if r["bound"] and not float(r["value"]) <= float(r["bound"])]
         for row in above:
             print(f"ABOVE ITS BOUND: {row['name']} is {row['value']}, bound {row['bound']}")
-        print(f"{len(self.rows)} rows in {self.path}, {len(above)} above their bound")
-        return int(bool(above))
+        table = f"{len(own)} rows of {self.device} in {self.path}"
+        if unfinished := [part for part in required if not self.finished(part)]:
+            print(f"FAILED: {table}, with unfinished comparisons: {', '.join(unfinished)}")
+        else:
+            print(f"{'FAILED: ' if above else ''}{table}, {len(above)} above their bound")
+        return int(bool(above or unfinished))
 
     def _of(self, part: str) -> list[dict]:
         return [row for row in self.rows if (row["part"], row["device"]) == (part, self.device)]

@@ -2,6 +2,7 @@
 
 import statistics
 import time
+from collections.abc import Callable
 from functools import partial
 from types import SimpleNamespace
 
@@ -9,7 +10,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from bench.device.agreement import estimate, full_float32, relative
+from bench.device.agreement import estimate, full_float32, relative, tf32
 
 ROUNDS = 3  # timed, in turn, after one that is not
 
@@ -130,7 +131,7 @@ def raft(call):
                 ]
             )
         name = "raft_small" if small else "raft_large"
-        case = f"{updates} updates, {size[0]} x {size[1]}, gaps +-1 and +-2 of 5 frames, TF32"
+        case = f"{updates} updates, {size[0]} x {size[1]}, gaps +-1 and +-2 of 5 frames, float32"
         ours, *theirs = seconds(call, shared, *others.values())
         yield f"{name}_pairs_per_second", len(PAIRS) / ours, "1/s", case
         for other, taken in zip(others, theirs, strict=True):
@@ -185,11 +186,18 @@ def _compared(call, name: str, function, ways: dict, unit: str, error):
     with full_float32():
         expected = function()
         yield f"{name}_float32_seconds", seconds(call, function)[0], "s"
-    for way, precision in ways.items():
-        yield f"{name}_{way}_error", error(function(precision), expected), unit, "full float32"
-    timed = seconds(call, *(lambda p=p: function(p) for p in ways.values()))
+    runs = {way: partial(_in_way, function, way, precision) for way, precision in ways.items()}
+    for way, run in runs.items():
+        yield f"{name}_{way}_error", error(run(), expected), unit, "full float32"
+    timed = seconds(call, *runs.values())
     for way, taken in zip(ways, timed, strict=True):
         yield f"{name}_{way}_seconds", taken, "s"
+
+
+def _in_way(function: Callable[[str], Tensor], way: str, precision: str) -> Tensor:
+    """Call a function with a precision. Only the way `tf32` has TF32, which jobs turn off."""
+    with tf32(way == "tf32"):
+        return function(precision)
 
 
 def _pixels(found: Tensor, expected: Tensor) -> float:
@@ -214,7 +222,7 @@ def _network_step(call, ways: dict):
 
     yield from _compared(call, "unet_step", step, ways, "relative", relative)
     for way, precision in ways.items():
-        for peak in memory(call, lambda precision=precision: step(precision)):
+        for peak in memory(call, partial(_in_way, step, way, precision)):
             yield f"unet_step_{way}_memory", peak, "GB", f"width {width}, {images} of {size}"
 
 

@@ -1,6 +1,7 @@
 """The checks of a GPU, short and on a CPU, and on a machine that lacks packages."""
 
 import csv
+import os
 import subprocess
 import sys
 import time
@@ -33,7 +34,8 @@ def call(folder: Path, *arguments: str, missing: tuple = ()) -> tuple[str, list[
     where = ["--short", "--out", str(folder), "--work", str(folder / "work"), *arguments]
     script = LACKING.format(missing=missing, arguments=where)
     command = [sys.executable, "-c", script]
-    run = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    on_cpu = os.environ | {"LRTL_DEVICE": "cpu"}
+    run = subprocess.run(command, cwd=ROOT, env=on_cpu, capture_output=True, text=True)
     assert run.returncode == 0, run.stdout + run.stderr
     with (folder / "device.csv").open(newline="") as file:
         return run.stdout, list(csv.DictReader(file))
@@ -45,15 +47,16 @@ def test_all_parts_end_on_a_cpu_and_are_not_done_twice(tmp_path):
     finished = [row["part"] for row in rows if row["name"] == "finished"]
     assert finished == [
         "agreement",
+        "proposers",
         "losses",
         "raft",
         "halves",
-        "proposers",
         "training",
         "best_row",
     ]
     assert "trackers: the rest is left out" in printed
     assert "0 above their bound" in printed
+    assert printed.splitlines()[-1].endswith("Not compared with the CPU: cotracker")
     assert {row["name"] for row in rows} >= {"J", "training_steps", "raft_large_over_unshared"}
     assert {row["name"] for row in rows} >= {"J_shipped", "J_with_segmenter", "J_trained"}
     _, again = call(tmp_path, "--parts", *finished)
