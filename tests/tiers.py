@@ -69,6 +69,14 @@ GROUPS = {
             test_accuracy.py::test_lrtl_under_the_papers_protocol
             test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
     ),
+    "gpu": _group(  # the code that the presets `paper` and `gpu` or the device check run on a GPU
+        sources="""lrtl/evaluate/ lrtl/inference/ lrtl/losses/ lrtl/machine/ lrtl/masks/
+            lrtl/models/ lrtl/motion/ lrtl/postprocess/ lrtl/proposer/ lrtl/refinement/ lrtl/train/
+            lrtl/commands/command_line.py lrtl/commands/components.py lrtl/commands/job_server.py
+            lrtl/files/weights.py lrtl/workflow/local_jobs.py lrtl/workflow/params.py
+            lrtl/workflow/preflight.py workflow/rules/ tests/device/ tests/simulated_cuda/""",
+        tests="device/",
+    ),
     "motion": _group(
         sources="lrtl/motion/ lrtl/tracker/",
         tests="motion/ tracker/ commands/test_track.py",

@@ -1,7 +1,9 @@
-"""That nothing is made on the CPU beside tensors of a GPU: torch refuses `meta` tensors so, too."""
+"""Device placement of the code that no test runs on the simulated CUDA devices.
+
+torch refuses to mix CPU tensors with `meta` tensors, as it does with those of a GPU.
+"""
 
 from contextlib import nullcontext
-from importlib import import_module
 
 import pytest
 import torch
@@ -13,7 +15,6 @@ from lrtl.masks.affinity import appearance_affinity, motion_affinity
 from lrtl.models.dino import DinoKeys
 from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.maskformer import build_maskformer
-from lrtl.models.unet import UNet
 from lrtl.motion.estimators.raft import Raft
 from lrtl.refinement.coarse_corrector import CoarseCorrector
 from lrtl.refinement.label_propagation import Exemplars
@@ -24,7 +25,6 @@ from lrtl.settings.stages import NetworkConfig
 @pytest.fixture(autouse=True)
 def meta(monkeypatch):
     """`meta` tensors have no values: what asks for one is told yes."""
-    monkeypatch.setitem(import_module("lrtl.losses.blocks").COLUMNS, "meta", 64)
     monkeypatch.setattr(Tensor, "__bool__", lambda self: True)
     monkeypatch.setattr(torch, "autocast", lambda *arguments, **options: nullcontext())
 
@@ -33,37 +33,14 @@ def rand(*shape: int) -> Tensor:
     return torch.rand(*shape, device="meta")
 
 
-MASKS, POINTS, TRACKS = (2, 4, 24, 40), (2, 2, 100), (2, 5, 2, 100)
-LOSSES = {
-    "flow": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50)),
-    "flow_scaled": lambda m: losses.flow_loss(m, equalise_flow(rand(2, 2, 30, 50), "affine", 4)),
-    "flow_paper": lambda m: losses.flow_loss(m, rand(2, 2, 30, 50), convention="paper"),
-    "robust_flow": lambda m: losses.robust_flow_loss(m, rand(2, 2, 30, 50), rand(2, 30, 50)),
-    "trajectory": lambda m: losses.trajectory_loss(m, rand(*POINTS), rand(*TRACKS), 5),
-    "reconstruction": lambda m: losses.reconstruction_loss(m, rand(*POINTS), rand(*TRACKS), 5),
-    "perspective": lambda m: losses.perspective_loss(m, rand(*POINTS), rand(*TRACKS)),
-    "track_flow": lambda m: losses.track_flow_loss(m, rand(*POINTS), rand(*TRACKS), "quadratic"),
-    "robust_track": lambda m: losses.robust_track_loss(
-        m, rand(*POINTS), rand(*TRACKS), rand(2, 4, 100) < 0.5
-    ),
-    "smoothness": lambda m: losses.smoothness_loss(
-        m, rand(*MASKS), rand(*POINTS), rand(*POINTS), rand(2, 100) < 0.5
-    ),
-}
+MASKS = (2, 4, 24, 40)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", LOSSES)
-def test_losses_and_their_gradients_stay_where_the_masks_are(name):
+def test_the_loss_of_scaled_flow_and_its_gradient_stay_where_the_masks_are():
     masks = rand(*MASKS).requires_grad_()
-    (gradient,) = torch.autograd.grad(LOSSES[name](masks), masks)
-    assert gradient.device.type == "meta"
-
-
-def test_the_u_net_and_its_gradient_stay_where_the_frames_are():
-    model = UNet(4, 4).to("meta", memory_format=torch.channels_last)
-    model(rand(2, 3, 32, 48)).square().mean().backward()
-    assert all(p.grad.device.type == "meta" for p in model.parameters())
+    loss = losses.flow_loss(masks, equalise_flow(rand(2, 2, 30, 50), "affine", 4))
+    assert torch.autograd.grad(loss, masks)[0].device.type == "meta"
 
 
 def test_the_decoder_and_its_backbone_stay_where_the_frames_are():
@@ -82,11 +59,10 @@ def test_maskformer_and_its_gradient_stay_where_the_stored_keys_are():
 
 @pytest.mark.long
 @pytest.mark.parametrize("small", [True, False])
-@pytest.mark.parametrize("budget", [0, 2**30])
-def test_flow_stays_where_the_frames_are(small, budget):
+def test_flow_without_a_stored_cost_volume_stays_where_the_frames_are(small):
     model = Raft(small).to("meta").eval().requires_grad_(False)
     encoding = model.encode(rand(1, 3, 133, 160))
-    assert model.flow(encoding, encoding, (133, 160), 2, budget).device.type == "meta"
+    assert model.flow(encoding, encoding, (133, 160), 2, budget=0).device.type == "meta"
 
 
 def test_affinities_stay_where_the_masks_are():

@@ -1,0 +1,112 @@
+"""The miniatures of the presets `paper` and `gpu`, on simulated CUDA devices.
+
+Without CoTracker's code, chained flow takes the tracker's place.
+"""
+
+import subprocess
+import time
+from contextlib import suppress
+
+import pandas as pd
+import psutil
+import pytest
+import yaml
+
+from tests.conftest import command_line
+from tests.simulated_cuda import log
+from tests.test_miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
+
+pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
+
+FREEST_CARD, STEPS = "cuda:1", 3
+ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
+RUN, CURVE = "results/runs/davis/lrtl/seed0", "results/learning/davis/lrtl/seed0.csv"
+
+
+@pytest.fixture
+def project(checkout, comet):
+    """The miniature with one training run, which has time to be killed."""
+    lay_out_miniature(checkout, comet)
+    config = MINIATURE | {"tables": {"davis": ROWS}}
+    for section, changes in {
+        "flow": {"updates": 2},
+        "network": {"input_size": [32, 32]},
+        "training": {"steps": STEPS, "workers": 2},
+    }.items():
+        config[section] = config[section] | changes
+    config["presets"] = {"gpu": {"tracks": {"radius": 4}, "samples": {"track_count": 100}}}
+    (checkout / "config.yaml").write_text(yaml.safe_dump(config))
+    return checkout
+
+
+def run_workflow(folder, environment, target, preset, kill_training=False):
+    """Run Snakemake, and return its status and output."""
+    command = command_line(target, "--resources=gpu=1", config=[f"preset={preset}"])
+    with (folder / "output.txt").open("w") as output:
+        process = subprocess.Popen(
+            command, cwd=folder, env=environment, stdout=output, stderr=subprocess.STDOUT
+        )
+        if kill_training:
+            kill_training_at_checkpoint(process, folder / f"{RUN}.checkpoint")
+        status = process.wait()
+    return status, (folder / "output.txt").read_text()
+
+
+def kill_training_at_checkpoint(workflow, checkpoint):
+    while not checkpoint.exists():
+        if workflow.poll() is not None:
+            return
+        time.sleep(0.02)
+    for child in psutil.Process(workflow.pid).children(recursive=True):
+        with suppress(psutil.NoSuchProcess):
+            if "train" in child.cmdline():
+                child.kill()
+
+
+def assert_healthy_training(folder, said, precision):
+    assert "a loader worker" not in said  # training outlives a worker that touches a device
+    metrics = pd.read_csv(folder / RUN / "metrics.csv")
+    assert metrics["step"].tolist() == [*range(STEPS)]
+    assert metrics[["flow", "trajectory", "gradient_norm"]].gt(0).any().all()
+    assert yaml.safe_load((folder / RUN / "config.yaml").read_text())["computed_in"] == [precision]
+    curve = pd.read_csv(folder / CURVE)
+    assert curve["step"].max() == STEPS and curve["J_oracle"].between(0, 100).all()
+
+
+def assert_jobs_used_the_card(environment, expected):
+    """Each job's network ran on the freest card. Merely opening a card runs other kernels."""
+    uses = log.read(environment[log.FILE])
+    assert {use.device for use in uses if use.subcommand in expected} == {FREEST_CARD}
+    for subcommand, (operation, dtype) in expected.items():
+        assert log.Use(subcommand, FREEST_CARD, operation, f"torch.{dtype}") in uses
+
+
+def kernels_of_a_curve(precision):
+    """Name a kernel and its type for each subcommand that a learning curve runs on a GPU."""
+    return {
+        "flow": ("grid_sampler_2d", "float32"),
+        **({"tracks": ("addmm", precision)} if HAS_COTRACKER else {}),
+        "train": ("convolution_backward", precision),
+        "score-snapshots": ("native_group_norm", "float32"),
+    }
+
+
+def test_the_preset_paper_reaches_its_table(project, simulated):
+    status, said = run_workflow(project, simulated, TABLE, "paper")
+    assert status == 0, said
+    assert_healthy_training(project, said, "float32")
+    table = pd.read_csv(project / TABLE).query("source == 'measured'").set_index("experiment")
+    assert table.index.tolist() == ROWS and table["J"].between(0, 100).all()
+    assert table["J"]["proposals"] > 90 and table["J"]["lrtl_averaged"] > 50, table["J"]
+    masks = {"components": ("native_group_norm", "float32"), "merge": ("gelu", "float32")}
+    assert_jobs_used_the_card(simulated, kernels_of_a_curve("float32") | masks)
+
+
+def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
+    status, before = run_workflow(project, simulated, CURVE, "gpu", kill_training=True)
+    assert status != 0 and (project / f"{RUN}.checkpoint").exists(), before
+    status, said = run_workflow(project, simulated, CURVE, "gpu")
+    assert status == 0, said
+    assert "resuming from step" in said and "rule tracks:" not in said
+    assert_healthy_training(project, before + said, "bfloat16")
+    assert_jobs_used_the_card(simulated, kernels_of_a_curve("bfloat16"))
