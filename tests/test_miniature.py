@@ -24,6 +24,8 @@ from tests.parity.inputs import random_state
 pytestmark = pytest.mark.long
 
 TABLE = "results/davis_table.csv"
+SMALL_CURVE = "results/learning/davis/small/seed0.csv"
+SMALL_SCORES = "results/scores/davis/small_as_paper/seed0.csv"
 FRAMES, STEPS = 5, 2
 HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
 TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
@@ -47,8 +49,20 @@ MINIATURE = {
     "experiments": {
         "proposals": {"flow": "dis"},
         "lrtl_averaged": {"of": "lrtl", "merge": {"affinity": "proposals", "proposed": 0.5}},
+        # MaskFormer's masks stay uniform in two steps. This U-Net learns distinct components.
+        "small": {
+            "flow": "dis",
+            "network": {"network": "unet", "width": 4},
+            "samples": {"flow_size": [32, 64]},
+            "losses": {"trajectory_weight": 0.0, "smoothness_weight": 0.0},
+            "training": {
+                **{"steps": 40, "learning_rate": 0.02, "gradient_clip": 5.0},
+                **{"ema_every": 0, "checkpoint_every": 40, "workers": 0},
+            },
+        },
     },
     "tables": {"davis": ROWS},
+    "paper_tables": {"small": {"datasets": ["davis"], "rows": {"U-Net": "small"}}},
 }
 
 
@@ -82,7 +96,7 @@ def assert_the_curve_scores_the_run(folder, row):
     """The only snapshot is the last one, so the curve repeats the paper's merging of the run.
 
     These masks are so uniform that rounding decides their cut. So the settings and weights of the
-    two cuts are compared here, and their results in evaluate/test_learning.py.
+    two cuts are compared here, and their results for the experiment `small`.
     """
     path = folder / "results/learning/davis/lrtl/seed0.csv"
     (curve,) = pd.read_csv(path).itertuples()
@@ -93,6 +107,12 @@ def assert_the_curve_scores_the_run(folder, row):
     for key in ("affinity", "affinity_floor"):
         assert scored.settings[key] == merged.settings[key]
     assert scored.inputs["--affinity_weights 0"] == merged.inputs["--affinity_weights 0"]
+
+
+def assert_the_curve_ends_with_the_score_of_the_merged_masks(folder):
+    last = pd.read_csv(folder / SMALL_CURVE).sort_values("step").iloc[-1]
+    merged = 100 * pd.read_csv(folder / SMALL_SCORES).query("released")["J_gt_choice"].mean()
+    assert merged > 50 and last["J_as_paper"] == pytest.approx(merged, abs=0.5)
 
 
 def assert_whole_table(folder):
@@ -113,10 +133,12 @@ def assert_whole_table(folder):
 
 def test_the_default_preset_reaches_its_table(checkout, comet):
     lay_out_miniature(checkout, comet)
-    run = snakemake(checkout, TABLE, "--resources=gpu=1", config=["preset=paper"])
+    targets = TABLE, SMALL_CURVE, SMALL_SCORES
+    run = snakemake(checkout, *targets, "--resources=gpu=1", config=["preset=paper"])
     said = run.stdout + run.stderr
     assert run.returncode == 0, said
     assert_whole_table(checkout)
+    assert_the_curve_ends_with_the_score_of_the_merged_masks(checkout)
     assert not HAS_COTRACKER or said.index(f"{TRACKER}.zarr") < said.index("raft_large.zarr")
     assert ("preflight check" in said) != torch.cuda.is_available()
     # Forks share their imports and their hash seed. No record may depend on either.
