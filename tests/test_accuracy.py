@@ -36,7 +36,8 @@ EXPECTED = {
     "sam2": {"horsejump-low": 90.7},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
-FRAMES = {"segment": 16, "refine": 16, "laptop": 12, "lrtl": 12, "sam2": 10}
+FRAMES = {"segment": 16, "refine": 16, "laptop": 30, "lrtl": 12, "sam2": 10}
+SECOND_LOOK_GAIN = 0.5  # points of J on the smaller object
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 50 videos
 # The published recipe on a twenty-fifth of its schedule, with half its batch.
 RECIPE = {
@@ -124,6 +125,7 @@ def assert_j_is_held(method, masks, folder):
     print(report := f"J of {method} is {measured}, expected {expected}")
     losses = [expected[clip] - measured[clip] for clip in expected]
     assert max(losses) <= CLIP_MARGIN and np.mean(losses) <= MEAN_MARGIN, report
+    return measured
 
 
 @pytest.fixture(scope="module")
@@ -172,14 +174,21 @@ def test_refinement_keeps_a_moving_box_and_leaves_out_a_still_dancer(archive):
 @pytest.mark.usefixtures("archive", "dinov2_weights")
 def test_the_preset_laptop(laptop_clips, mirror):
     assert_j_is_held("laptop", by_workflow(laptop_clips, "lrtl", mirror), laptop_clips)
+    assert (
+        "of 60 frames to train on"
+        in (laptop_clips / "work/logs/train/mine/lrtl/seed0.log").read_text()
+    )
 
 
 @pytest.mark.long
 @pytest.mark.usefixtures("archive", "dinov2_weights")
-@pytest.mark.parametrize("experiment", ["lrtl_as_paper", "lrtl_second_look_as_paper"])
-def test_lrtl_under_the_papers_protocol(laptop_clips, mirror, experiment):
+def test_lrtl_under_the_papers_protocol(laptop_clips, mirror):
     """No proposer repairs these masks. The border chooses their side, not the ground truth."""
-    assert_j_is_held(experiment, by_workflow(laptop_clips, experiment, mirror), laptop_clips)
+    once, twice = (
+        assert_j_is_held(name, by_workflow(laptop_clips, name, mirror), laptop_clips)
+        for name in ("lrtl_as_paper", "lrtl_second_look_as_paper")
+    )
+    assert twice["horsejump-low"] - once["horsejump-low"] > SECOND_LOOK_GAIN
     run = laptop_clips / "work/results/runs/mine/lrtl/seed0"
     assert "failure" not in yaml.safe_load((run / "config.yaml").read_text())
 

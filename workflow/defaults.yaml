@@ -238,6 +238,7 @@ merge:
   # `proposals`, or `gap_proposals`, which also finds slow objects. fitted_proposals uses the latter,
   # and also suits faint components.
   # dinov2 compares stored keys, and dinov2_salience also how much DINOv2 attends to them.
+  # dinov2_contrast also compares how much they differ from the keys of the frame's border.
   # attention chooses the components that DINOv2 attends to most.
   affinity: fitted_proposals
   # Feature similarities are at least this large (released: 1.0e-6).

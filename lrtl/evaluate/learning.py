@@ -53,7 +53,9 @@ def score_snapshots(
     out: Path,
     plot: Path,
     *,
-    affinity: Literal["dino_vits8", "dino_vitb8", "dinov2", "dinov2_salience", "colour"],
+    affinity: Literal[
+        "dino_vits8", "dino_vitb8", "dinov2", "dinov2_salience", "dinov2_contrast", "colour"
+    ],
     affinity_floor: Annotated[float, Field(gt=0, lt=1)],
     affinity_weights: Path | None = None,
     backbone_weights: Path | None = None,

@@ -13,6 +13,10 @@ ALIKE = 0.2  # affinity of two motions that are two standard deviations of the n
 SEEN = 0.01  # share of a frame from which on a component has its full say
 SALIENT_ATTENTION = 2.0  # times the mean of a frame
 KEY_LENGTH = 0.5  # beside the salience, which has unit length
+# The same for `with_contrast`, chosen on the training videos of DAVIS and FBMS-59.
+STRONG_ATTENTION = 4.0  # times the mean of a frame
+MIN_CONTRAST = 0.5  # in standard deviations of a frame's similarities to its border
+CONTRAST_KEY_LENGTH, CONTRAST_LENGTH = 0.3, 0.35
 
 
 def motion_affinity(masks: Tensor, flow: Tensor) -> Tensor:
@@ -65,6 +69,21 @@ def with_salience(keys: Tensor, attention: Tensor) -> Tensor:
     """
     is_salient = attention > SALIENT_ATTENTION
     return torch.cat([KEY_LENGTH * F.normalize(keys.float(), dim=1), is_salient, ~is_salient], 1)
+
+
+def with_contrast(keys: Tensor, attention: Tensor) -> Tensor:
+    """Extend keys (F, C, h, w) by strong attention (F, 1, h, w), and by contrast with the border.
+
+    DINOv2 attends to few parts of a large or plain object, such as a face but not the coat. Such
+    parts still differ from the mean key of the frame's border. The result is (F, C + 4, h, w).
+    """
+    keys, is_salient = F.normalize(keys.float(), dim=1), attention > STRONG_ATTENTION
+    border = keys.sum((2, 3)) - keys[..., 1:-1, 1:-1].sum((2, 3))  # (F, C)
+    similarity = torch.einsum("fchw,fc->fhw", keys, border)[:, None]
+    deviation, mean = torch.std_mean(similarity, (2, 3), keepdim=True)
+    stands_out = similarity < mean - MIN_CONTRAST * deviation
+    contrast = CONTRAST_LENGTH * torch.cat([stands_out, ~stands_out], 1)
+    return torch.cat([CONTRAST_KEY_LENGTH * keys, is_salient, ~is_salient, contrast], 1)
 
 
 def heard(affinity: Tensor, area: Tensor) -> Tensor:

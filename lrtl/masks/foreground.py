@@ -10,7 +10,14 @@ from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets.layout import Sequence
-from lrtl.masks.affinity import appearance_affinity, evidence, heard, motion_affinity, with_salience
+from lrtl.masks.affinity import (
+    appearance_affinity,
+    evidence,
+    heard,
+    motion_affinity,
+    with_contrast,
+    with_salience,
+)
 from lrtl.masks.fitted import MAX_FRAMES, STRIDE, fit_foreground
 from lrtl.masks.merge import extents, like_proposals, merge_components, most_salient, overlaps
 from lrtl.masks.static_regions import drop_static_regions, is_still_scene, weaken_static_pixels
@@ -29,6 +36,7 @@ BLOCK = 64  # frames whose components and flow are held together
 # The weight of the proposals where DINOv2 pays little attention. The proposer of one gap takes
 # ripples for objects. That of several gaps seldom does, so it can outvote the attention.
 UNATTENDED_WEIGHT = {"proposals": 0.05, "gap_proposals": 0.3}
+EXTENDED = {"dinov2_salience": with_salience, "dinov2_contrast": with_contrast}  # of stored keys
 Compare = Callable[[Tensor, range], tuple[Tensor, ...]]  # of masks (n, K, h, w) and their frames
 CLIP = 20.0  # px of an 854 x 480 frame, largest flow against its median: beyond, flow is a guess
 
@@ -216,7 +224,7 @@ def compare_stored(
     affinities = []
     for soft, t in zip(masks.split(1), frames, strict=True):
         keys, attention = (torch.tensor(x)[None] for x in store.read(t, "keys", "attention"))
-        keys = with_salience(keys, attention) if affinity == "dinov2_salience" else keys.float()
+        keys = EXTENDED[affinity](keys, attention) if affinity in EXTENDED else keys.float()
         per_patch = F.interpolate(soft, keys.shape[-2:], mode="area")
         affinities.append(appearance_affinity(per_patch, keys, floor))
     return torch.cat(affinities), *extents(masks)

@@ -213,6 +213,7 @@ AFFINITIES = {
     "dino_vitb8": Method(_FEATURES, "dino_vitbase8_pretrain.pth"),
     "dinov2": Method("lrtl.masks.foreground:by_stored_features"),
     "dinov2_salience": Method("lrtl.masks.foreground:by_stored_features"),
+    "dinov2_contrast": Method("lrtl.masks.foreground:by_stored_features"),
     "colour": Method(_FEATURES),
 }
 # The affinities that read a proposer's components, and the experiment that predicts those.
@@ -221,7 +222,8 @@ PROPOSERS = {
     "gap_proposals": "gap_proposals",
     "fitted_proposals": "gap_proposals",
 }
-DINOV2_AFFINITIES = ("dinov2", "dinov2_salience")  # our substitutes for the papers' features
+# Our substitutes for the papers' features.
+DINOV2_AFFINITIES = ("dinov2", "dinov2_salience", "dinov2_contrast")
 ON_STORED_FEATURES = (*DINOV2_AFFINITIES, "fitted_proposals")  # they read them for any network
 PAPER_AFFINITIES = ("dino_vits8", "dino_vitb8", *DINOV2_AFFINITIES)
 

@@ -50,7 +50,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     save_random_dinov2(project)
     for name, size in SIZES.items():
         (data / "JPEGImages" / name).mkdir(parents=True)
-        for t in range(8):
+        for t in range(30 if name == "007" else 8):  # only the longer video has excerpts
             frame = cv2.resize(comet.frame(t)[..., ::-1], size[::-1])
             cv2.imwrite(data / "JPEGImages" / name / f"{t}.jpg", frame)
 
@@ -58,6 +58,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     for name, size in SIZES.items():
         assert read_mask(project / "results/masks/mine/lrtl/seed0" / name / "7.png").shape == size
     run = project / "results/runs/mine/lrtl/seed0"
+    assert "of 38 frames to train on" in (project / "logs/train/mine/lrtl/seed0.log").read_text()
     trained = (run / "weights.safetensors").stat().st_mtime_ns
 
     annotation = data / "Annotations" / next(iter(SIZES)) / "3.png"

@@ -88,7 +88,7 @@ experiments:
       short: *colours
       laptop:
         network: {network: kmeans_dinov2, input_size: [160, 288]}
-        merge: {affinity: dinov2_salience}
+        merge: {affinity: dinov2_contrast}
   kmeans_2: {<<: *clusters, network: {network: kmeans_dino, components: 2, input_size: [128, 224]}}
   spectral_2:
     <<: *clusters
@@ -97,7 +97,7 @@ experiments:
       cpu: &graph {network: {network: spectral_colour}, merge: {affinity: colour}}
       fast: *graph
       short: *graph
-      laptop: {network: {network: spectral_dinov2, input_size: [160, 288]}, merge: {affinity: dinov2_salience}}
+      laptop: {network: {network: spectral_dinov2, input_size: [160, 288]}, merge: {affinity: dinov2_contrast}}
 
 paper_tables:
   gwm_table1:

@@ -1,7 +1,7 @@
 # The top-level keys that differ at the preset laptop. Your config.yaml overrides them.
 
 # DINOv2's features are stored anyway, so the cut needs no further weights.
-paper_merge: {affinity: dinov2_salience}
+paper_merge: {affinity: dinov2_contrast}
 
 tables:
   davis: [

@@ -2,3 +2,16 @@
 
 settings:
   complete_stores: true
+  experiments:
+    kmeans_2: &by_salience {presets: {laptop: {merge: {affinity: dinov2_salience}}}}
+    kmeans_4: *by_salience
+    spectral_2: *by_salience
+
+at_preset:
+  laptop:
+    paper_merge: {affinity: dinov2_salience}
+
+faults:
+  - setting: merge.affinity
+    value: dinov2_salience
+    text: Outside DAVIS, the paper's cut often joins a part of an object to the background.
