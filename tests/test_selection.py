@@ -88,7 +88,7 @@ def ci(tmp_path):
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
     (tools := tmp_path / ".venv/bin").mkdir(parents=True)
     scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
-    for name, script in (scripts | {"chromium": "", "slurmctld": ""}).items():
+    for name, script in (scripts | dict.fromkeys(["chromium", "g++", "slurmctld"], "")).items():
         (tools / name).write_text(f"#!/bin/sh\n{script}\n")
         (tools / name).chmod(0o755)
 

@@ -87,7 +87,7 @@ class Paths(PartialStores):
                 if excerpts:
                     values |= self.training_stores(wildcards, dataset)
                 if "{inference_flow}" in pattern:
-                    values["inference_flow"] = self.inference_flow(wildcards, values["flow"])
+                    values["inference_flow"] = self.inference_flow(wildcards, str(values["flow"]))
                 if "{frames}" in pattern:
                     values["frames"] = self.scored_frames(wildcards)
                 paths += expand(pattern, **values | {"dataset": dataset})
