@@ -2,7 +2,7 @@
 
 Each expected J was measured in float32, and is the lower one of two copies of the frames: the
 official archive, and one encoded again at JPEG quality 78. `lrtl*` and `sam2` were measured on the
-latter alone. A higher J passes.
+latter alone, and so was `laptop`, in bfloat16. A higher J passes.
 """
 
 import json
@@ -29,7 +29,7 @@ from tests.conftest import ROOT, environment, fetch_or_skip
 EXPECTED = {
     "segment": {"dance-jump": 87.2, "horsejump-low": 77.1, "stroller": 85.6},
     "refine": {"horsejump-low": 85.6, "swing": 86.2},
-    "laptop": {"bus": 93.5, "horsejump-low": 80.5},
+    "laptop": {"bus": 95.0, "horsejump-low": 84.8},
     "lrtl_as_paper": {"bus": 93.8, "horsejump-low": 76.7},
     "lrtl_second_look_as_paper": {"bus": 93.8, "horsejump-low": 78.5},
     "lrtl": {"stroller": 83.3},
