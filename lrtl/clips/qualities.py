@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
-from lrtl.settings.layers import overlay
+from lrtl.settings.layers import ROOT, layered, overlay
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
 from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
@@ -101,7 +101,8 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        return self._with_own(overlay(shipped_config(self.release), self.fine_tuning))
+        defaults = layered(ROOT, release=self.release) if self.release else shipped_config()
+        return self._with_own(overlay(defaults, self.fine_tuning))
 
     @cached_property
     def fine_tuning(self) -> Config:

@@ -25,9 +25,9 @@ logger = logging.getLogger(__name__)
 
 
 @cache
-def shipped_config(release: str | None = None) -> Config:
-    """Load today's defaults, or those of a release; the result must not be changed."""
-    return layered(ROOT, release=release)
+def shipped_config() -> Config:
+    """Load the shipped defaults; the result must not be changed."""
+    return layered(ROOT)
 
 
 class _ConfigFile:
