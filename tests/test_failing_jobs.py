@@ -22,6 +22,7 @@ CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES}", ALONE]
 TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",
     "prepare": "results/datasets/fbms59/bear01",
+    "annotated_frames": "results/datasets/fbms59/@annotated/cars1",
     "flow_part": "results/flow/fbms59/bear02/raft_refined.part1",
     "flow": "results/flow/fbms59/cars1/raft_refined.zarr",
     "tracks_part": "results/tracks/fbms59/cars2/chained_flow.part1",

@@ -23,7 +23,7 @@ PEOPLE = USER_COMMANDS  # its name up to version 0.4.0
 RULES = {
     "fetch": "lrtl.commands.fetch:fetch",
     "prepare": "lrtl.datasets.registry:prepare",
-    "annotated-frames": "lrtl.datasets.annotated_frames:write_annotated_frames",
+    "annotated-frames": "lrtl.datasets.sparse:write_annotated_frames",
     "flow": "lrtl.motion.flow:estimate_flow",
     "tracks": "lrtl.motion.tracks:track_sequence",
     "features": "lrtl.models.feature_store:write_features",

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.datasets.annotated_frames import ANNOTATED
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.machine.timings import Timing
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end

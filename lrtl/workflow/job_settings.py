@@ -6,10 +6,10 @@ A job is given by its wildcards: `dataset`, `sequence`, `experiment`, `seed`, an
 
 from typing import Any
 
-from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.methods import MERGING, NETWORKS, Method, Network, network_entry
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import METHODS, resolve, resolve_store, run_of, sequence_names

@@ -7,8 +7,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from lrtl.datasets import clips, davis, folder_rules
-from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.registry import DATASETS, extent_of
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
 

@@ -6,7 +6,7 @@ With `complete_stores`, flow has all gaps and scores come from masks of all fram
 from collections.abc import Iterable
 from typing import Any
 
-from lrtl.datasets.annotated_frames import ANNOTATED
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.excerpts import tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED, network_entry

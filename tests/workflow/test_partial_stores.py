@@ -8,8 +8,8 @@ import yaml
 from snakemake.iocontainers import Wildcards
 
 from lrtl.datasets import fbms59
-from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.layout import Sequence
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.files.images import encode_jpeg
 from lrtl.workflow.paths import Paths
 from tests.compat.fixtures import change_config

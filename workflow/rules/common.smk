@@ -7,8 +7,8 @@ from functools import cache, partial
 from itertools import chain
 
 from lrtl.commands.jobs import own_paths
-from lrtl.datasets.annotated_frames import ANNOTATED
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
