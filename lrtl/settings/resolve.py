@@ -29,7 +29,7 @@ AS_PAPER = "_as_paper"
 # The keys of an experiment that give it components of its own.
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_look")
 # The workflow adds this key to a config; see `Project` in lrtl/workflow/project.py.
-KEPT_TRACKS = "kept_tracks"
+KEPT_WINDOWS = "kept_windows"
 
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
 
@@ -63,7 +63,7 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
         for name in SECTIONS
     }
     tracks, samples, network = settings["tracks"], settings["samples"], settings["network"]
-    if kept := config.get(KEPT_TRACKS, {}).get(dataset):
+    if kept := config.get(KEPT_WINDOWS, {}).get(dataset):
         _keep_tracks(tracks, kept, layers)
     # Where `auto` changes nothing, a run keeps the value that its record has.
     shifts = tracks.get("windows") == "shifted" and weighs_tracks(settings["losses"])

@@ -20,7 +20,7 @@ from lrtl.files.whole import RECORD, whole_file
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.releases import KEY, PRE_RELEASE, check_release, version_order
-from lrtl.settings.resolve import KEPT_TRACKS
+from lrtl.settings.resolve import KEPT_WINDOWS
 from lrtl.workflow.records import read_json
 from lrtl.workflow.replacing import RESULTS
 
@@ -45,7 +45,7 @@ class Project(NamedTuple):
 
     release: str
     # By dataset, the stores of tracks that keep the windows and tracker from before 0.7.0.
-    kept_tracks: dict[str, list[str]]
+    kept_windows: dict[str, list[str]]
 
 
 def find_project(folder: Path = Path()) -> Project | None:
@@ -58,9 +58,9 @@ def find_project(folder: Path = Path()) -> Project | None:
     if not path.exists():
         return _from_outputs(folder / RESULTS)
     stated = read_yaml(path)
-    kept = stated.get(KEPT_TRACKS, {})
+    kept = stated.get(KEPT_WINDOWS, {})
     if not isinstance(kept, dict) or not all(isinstance(names, list) for names in kept.values()):
-        raise ValueError(f"{path}: {KEPT_TRACKS} is not valid; restore the file, or delete it")
+        raise ValueError(f"{path}: {KEPT_WINDOWS} is not valid; restore the file, or delete it")
     return Project(check_release(stated.get(KEY), str(path)), kept)
 
 
@@ -68,7 +68,7 @@ def record_project(project: Project) -> None:
     """Write the record of the current folder, unless it has one."""
     if PROJECT_FILE.exists():
         return
-    kept = {KEPT_TRACKS: project.kept_tracks} if project.kept_tracks else {}
+    kept = {KEPT_WINDOWS: project.kept_windows} if project.kept_windows else {}
     try:
         with whole_file(PROJECT_FILE) as path:
             path.write_text(HEADER + yaml.safe_dump({KEY: project.release} | kept), "utf-8")
@@ -88,10 +88,10 @@ def _from_outputs(results: Path) -> Project | None:
     if not known:
         return None
     release = max(earlier or known, key=version_order)
-    return Project(release, _kept_tracks(results) if release == FIRST_SHIFTING else {})
+    return Project(release, _kept_windows(results) if release == FIRST_SHIFTING else {})
 
 
-def _kept_tracks(results: Path) -> dict[str, list[str]]:
+def _kept_windows(results: Path) -> dict[str, list[str]]:
     """Find the stores of earlier releases that version 0.7.0 has not mostly replaced."""
     earlier, lead = set[tuple[str, str]](), Counter[tuple[str, str]]()
     for path, version, attributes in _described(results, TRACK_STORES):

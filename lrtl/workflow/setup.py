@@ -17,7 +17,7 @@ from lrtl.settings.layers import layered
 from lrtl.settings.loading import user_config
 from lrtl.settings.overridden import Keys, read_stated
 from lrtl.settings.releases import KEY
-from lrtl.settings.resolve import KEPT_TRACKS, merged_as_papers
+from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
 from lrtl.workflow.defaults_notices import Defaults
@@ -67,7 +67,7 @@ def _read_config(workflow: Any) -> Defaults:
     project = find_project()
     config = load(given.config, project.release if project else lrtl.__version__)
     project = project or Project(config[KEY], {})
-    config[KEPT_TRACKS] = project.kept_tracks if config[KEY] == project.release else {}
+    config[KEPT_WINDOWS] = project.kept_windows if config[KEY] == project.release else {}
     workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
     return Defaults(project, config, partial(load, {**given.config, KEY: lrtl.__version__}))
 

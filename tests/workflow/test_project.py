@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 import lrtl
-from lrtl.settings.resolve import KEPT_TRACKS, resolve, resolve_store
+from lrtl.settings.resolve import KEPT_WINDOWS, resolve, resolve_store
 from lrtl.workflow.project import PROJECT_FILE, Project, find_project, record_project
 from tests.compat.fixtures import COMMITS, VERSIONS, change_config, unpack
 from tests.dry_runs import dry_run
@@ -47,7 +47,7 @@ def test_the_record_outlasts_the_outputs(tmp_path, monkeypatch):
     write_store(tmp_path, "davis/dog/long_flow.zarr", "0.4.0")
     record_project(Project("0.4.0", {}))
     assert find_project() == project
-    for text in ("", "defaults: 0.7", "defaults: 99.0.0", "{defaults: 0.7.0, kept_tracks: 1}"):
+    for text in ("", "defaults: 0.7", "defaults: 99.0.0", "{defaults: 0.7.0, kept_windows: 1}"):
         PROJECT_FILE.write_text(text)
         with pytest.raises(ValueError, match=str(PROJECT_FILE)):
             find_project()
@@ -66,7 +66,7 @@ def test_tracks_that_0_7_0_kept_stay_in_use_beside_its_own(tmp_path):
     project = find_project(tmp_path)
     assert project == Project("0.7.0", {"davis": ["cotracker2", "long_flow"]})
 
-    paper = read_config(**{KEPT_TRACKS: project.kept_tracks})
+    paper = read_config(**{KEPT_WINDOWS: project.kept_windows})
     assert resolve(paper, "davis")["tracks"]["windows"] == "reflected"
     assert resolve(paper, "fbms59")["tracks"]["windows"] == "shifted"
     assert resolve_store(paper, "davis", "tracks", "longer")["tracks"]["windows"] == "shifted"
