@@ -14,9 +14,9 @@ SEEN = 0.01  # share of a frame from which on a component has its full say
 SALIENT_ATTENTION = 2.0  # times the mean of a frame
 KEY_LENGTH = 0.5  # beside the salience, which has unit length
 # The same for `with_contrast`, chosen on the training videos of DAVIS and FBMS-59.
-STRONG_ATTENTION = 4.0  # times the mean of a frame
-MIN_CONTRAST = 0.5  # in standard deviations of a frame's similarities to its border
-CONTRAST_KEY_LENGTH, CONTRAST_LENGTH = 0.3, 0.35
+STRONG_ATTENTION = 3.0  # times the mean of a frame
+MIN_CONTRAST = 0.25  # in standard deviations of a frame's similarities to its border
+CONTRAST_KEY_LENGTH, CONTRAST_LENGTH = 0.15, 0.25
 
 
 def motion_affinity(masks: Tensor, flow: Tensor) -> Tensor:
