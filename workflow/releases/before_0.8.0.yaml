@@ -10,8 +10,3 @@ settings:
 at_preset:
   laptop:
     paper_merge: {affinity: dinov2_salience}
-
-faults:
-  - setting: merge.affinity
-    value: dinov2_salience
-    text: Outside DAVIS, the paper's cut often joins a part of an object to the background.
