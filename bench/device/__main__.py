@@ -1,7 +1,7 @@
 """What a GPU computes and how fast, into {out}/device.csv: `python -m bench.device`.
 
 Columns: `part, name, value, unit, bound, reference, device`. Rows are written as they come; a part
-that was finished on this card is not done again, and a training goes on from its checkpoint. The
+that was finished on this card is not done again, and training resumes from its checkpoint. The
 card is the one that a job would take. Without a GPU, only --short runs. A part that fails, a value
 above its bound and an unfinished comparison end the call with status 1, when all others are done.
 Packages that read videos, which nothing here does, may be missing; a part that lacks another is
