@@ -2,6 +2,7 @@
 #
 #   resources/archives/{archive}  resources/weights/{file}                    rules/data.smk
 #   results/datasets/{dataset}/{sequence}/                      frames, masks
+#   results/excerpts/{dataset}/{sequence}/{excerpts}.json                     rules/excerpts.smk
 #   results/flow/{dataset}/{sequence}/{flow}.zarr                             rules/motion.smk
 #   results/tracks/{dataset}/{sequence}/{tracks}.zarr
 #   results/features/{dataset}/{sequence}/{features}.zarr                     rules/features.smk
@@ -44,6 +45,7 @@ rule all:
 
 include: "workflow/rules/common.smk"
 include: "workflow/rules/data.smk"
+include: "workflow/rules/excerpts.smk"
 include: "workflow/rules/motion.smk"
 include: "workflow/rules/features.smk"
 include: "workflow/rules/train.smk"

@@ -6,7 +6,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from lrtl.clips.cuts import mark_cuts
+from lrtl.activity.cuts import mark_cuts
 
 HALF = 10  # frames on each side of a disturbance or a cut
 

@@ -55,11 +55,13 @@ set-resources:
 groups:
   prepare: prepare
   annotated_frames: prepare
+  excerpts: prepare
   components: components_{experiment}
   merge: merge_{experiment}
   objects: pictures_{experiment}
   pictures: pictures_{experiment}
   motion_sheet: sheets
+  excerpt_sheet: sheets
   score: tables
   table: tables
   landscape: tables

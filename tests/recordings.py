@@ -6,9 +6,9 @@ import av
 import cv2
 import numpy as np
 
+from lrtl.activity.camera import ALIGN_AREA
 from lrtl.inference.survey import Survey, Surveyor
 from lrtl.masks.pixels import reduce
-from lrtl.postprocess.fixed_camera.camera import ALIGN_AREA
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 
 RED, GREEN, DARK = (210, 40, 40), (40, 210, 40), (20, 20, 60)

@@ -23,6 +23,8 @@ TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",
     "prepare": "results/datasets/fbms59/bear01",
     "annotated_frames": "results/datasets/fbms59/@annotated/cars1",
+    "excerpts": "results/excerpts/fbms59/cars1/3x0-1-5-6.json",
+    "excerpt_sheet": "results/pictures/fbms59/excerpts/cars2/3x0-1-5-6.png",
     "flow_part": "results/flow/fbms59/bear02/raft_refined.part1",
     "flow": "results/flow/fbms59/cars1/raft_refined.zarr",
     "tracks_part": "results/tracks/fbms59/cars2/chained_flow.part1",

@@ -38,15 +38,16 @@ GROUPS = {
             workflow/test_laptop.py test_accuracy.py::test_lrtl_segment""",
     ),
     "masks": _group(
-        sources="""lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/ lrtl/postprocess/
-            lrtl/proposer/ lrtl/settings/steps.py docs/tables/footage_clips.csv""",
+        sources="""lrtl/activity/ lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/
+            lrtl/postprocess/ lrtl/proposer/ lrtl/settings/steps.py
+            docs/tables/footage_clips.csv""",
         tests="""inference/ masks/ models/ objects/ postprocess/ proposer/ test_accuracy.py
             test_footage.py commands/test_instant.py commands/test_recordings.py
             commands/test_resuming.py compat/test_networks.py""",
     ),
     "clips": _group(
-        sources="""lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/ lrtl/datasets/clips.py
-            lrtl/settings/pretrained.py lrtl/settings/user.py""",
+        sources="""lrtl/activity/ lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/
+            lrtl/datasets/clips.py lrtl/settings/pretrained.py lrtl/settings/user.py""",
         tests="clips/ commands/ figures/ media/ compat/test_outputs.py",
     ),
     "workflow": _group(
@@ -69,7 +70,7 @@ GROUPS = {
     "training": _group(
         sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/motion/
             lrtl/published/ lrtl/refinement/ lrtl/settings/ lrtl/synthetic/ lrtl/tracker/
-            lrtl/train/""",
+            lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
             test_refinement_line.py test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
@@ -85,8 +86,8 @@ GROUPS = {
         tests="device/",
     ),
     "motion": _group(
-        sources="lrtl/motion/ lrtl/tracker/",
-        tests="motion/ tracker/ commands/test_track.py",
+        sources="lrtl/activity/ lrtl/motion/ lrtl/tracker/",
+        tests="activity/ motion/ tracker/ commands/test_track.py",
     ),
     "setup": _group(
         sources="lrtl/datasets/ lrtl/machine/ docs/extending.md examples/",

@@ -22,6 +22,8 @@ preflight: true
 # With true, flow is estimated at all of flow.gaps, and all frames are segmented for a score. With
 # false, jobs leave out the gaps that nothing reads, and the frames that a score does not need.
 complete_stores: false
+# With events, excerpts lie where something moves. With even, they lie as in version 0.7.0.
+excerpt_choice: events
 # With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
 # `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
@@ -113,8 +115,8 @@ samples:
   window_sides: both
   # This fraction of the tracks is sampled in proportion to their speed relative to the camera.
   moving_share: 0.0
-  # Above 0, a network on stored features is trained on this many quads of each video, and at least
-  # 8 if there are fewer than 16 videos. Features, flow and tracks are computed only for these.
+  # Above 0, a network on stored features is trained on this many quads of each video, or on fewer
+  # if its motion is brief. Features, flow and tracks are computed only for these.
   # Pseudo-labels, and trackers that follow stored flow, keep all frames.
   excerpts: 0
 

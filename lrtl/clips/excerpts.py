@@ -1,14 +1,16 @@
 """Choose a bounded sample of a call's shots, on which a network is trained."""
 
+from collections.abc import Iterator
 from dataclasses import replace
-from math import prod
+from itertools import islice
 
 import numpy as np
 
+from lrtl.activity.measure import Activity, measure_activity
+from lrtl.activity.placing import place_excerpts
 from lrtl.datasets.clips import EXCERPT_MARK, Shot
-from lrtl.masks.pixels import reduce
-from lrtl.motion.excerpts import THUMBNAIL, active_frames, busiest
 from lrtl.postprocess.window import spread_over
+from lrtl.settings.excerpts import Excerpts
 
 EXCERPT_FRAMES = 50  # somewhat more than a window of the trajectory loss
 FINE_TUNING_FRAMES = 20  # for a network that starts from the bundled one
@@ -32,7 +34,8 @@ def choose_excerpts(shots: list[Shot], length: int = EXCERPT_FRAMES) -> list[Sho
 
 def _excerpts(shot: Shot, count: int, length: int) -> list[Shot]:
     excerpts, numbers = [], shot.numbers
-    for start in busiest(_active(shot), count, length) if shot.length > length else [0]:
+    shape = Excerpts(count, tuple(range(length)))
+    for start in place_excerpts(_activity(shot), shape) if shot.length > length else [0]:
         first, last = numbers[start], numbers[start : start + length][-1]
         damaged = tuple(span for span in shot.damaged if first < span[0] < last)
         name = f"{shot.name}{EXCERPT_MARK}{first}"
@@ -40,5 +43,8 @@ def _excerpts(shot: Shot, count: int, length: int) -> list[Shot]:
     return excerpts
 
 
-def _active(shot: Shot) -> np.ndarray:
-    return active_frames(reduce(picture, prod(THUMBNAIL)) for picture in shot.pictures())
+def _activity(shot: Shot) -> Activity:
+    def read(indices: range) -> Iterator[np.ndarray]:
+        return islice(shot.pictures(), 0, None, indices.step)
+
+    return measure_activity(read, shot.length, shot.rate, [])

@@ -22,7 +22,8 @@ import numpy as np
 from tqdm import tqdm
 
 import lrtl
-from lrtl.clips.cuts import mark_cuts
+from lrtl.activity.camera import ALIGN_AREA
+from lrtl.activity.cuts import mark_cuts
 from lrtl.clips.ignored import Ignored, painter
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal
@@ -31,7 +32,6 @@ from lrtl.masks.pixels import reduce, reduced_size
 from lrtl.media.bars import EVERY, NO_BARS, Lit, lit_lines
 from lrtl.media.decoding import Frame, aspect_of, content_of, frame_rate, name_frames, read_frames
 from lrtl.media.paths import name_of
-from lrtl.postprocess.fixed_camera.camera import ALIGN_AREA
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import spans
 from lrtl.postprocess.window import Pair, Stretch

@@ -12,6 +12,7 @@ WORKFLOW_STEPS = {
     "fetch": "Download a dataset archive or pretrained weights.",
     "prepare": "Unpack the frames and ground truth of a sequence.",
     "annotated-frames": "Copy the annotated frames of a sequence.",
+    "excerpts": "Choose the excerpts of a sequence.",
     "flow": "Estimate the optical flow of a sequence.",
     "tracks": "Track a grid of points through a sequence.",
     "features": "Compute the DINOv2 features of a sequence.",

@@ -9,6 +9,7 @@ from matplotlib.figure import Figure
 
 from lrtl.datasets.layout import Sequence
 from lrtl.figures import charts
+from lrtl.figures.excerpts import excerpt_sheet
 from lrtl.figures.features import feature_sheet
 from lrtl.figures.learning import learning_curve
 from lrtl.figures.motion import flow_sheet, track_sheet
@@ -49,9 +50,9 @@ CHARTS = [
 ]
 METRICS = "metrics.csv"  # of a run
 SHOWN = (
-    "a prepared sequence; a store of flow, tracks, features or components; a folder of masks or "
-    "objects; a run or its metrics.csv; a CSV file of scores, of a table, per sequence, of "
-    "differences, of a landscape or of speeds"
+    "a prepared sequence or its excerpts; a store of flow, tracks, features or components; a "
+    "folder of masks or objects; a run or its metrics.csv; a CSV file of scores, of a table, per "
+    "sequence, of differences, of a landscape or of speeds"
 )
 
 
@@ -119,6 +120,8 @@ def _show_folder(path: Path, sequence: Sequence | None, out: Path) -> None:
         feature_sheet(FeatureStore.open(path), name, out)
     elif (path / "components/zarr.json").exists():
         component_sheet(ComponentStore.open(path), sequence, path.resolve().stem, out)
+    elif path.suffix == ".json" and sequence:
+        excerpt_sheet(path, sequence, out)
     elif path.is_dir() and any(path.glob("*.png")):
         segment_sheet(checked(path), sequence, out)
     else:

@@ -25,7 +25,7 @@ from lrtl.clips.segmentation import Segmentation
 from lrtl.commands.jobs import ROOT, Failed, Stopped, run
 from lrtl.commands.plan import read_dry_run
 from lrtl.commands.progress import Progress
-from lrtl.datasets.clips import Shot, archive_of
+from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
 from lrtl.files.images import read_ids
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
@@ -159,6 +159,8 @@ def snakemake_arguments(
     if excerpts:
         used, total = (sum(shot.length for shot in some) for some in (excerpts, shots))
         logger.info(f"The network is trained on {used} of {total} frames, and segments all")
+        spans = (f"{e.first} to {e.last} of {e.name.rpartition(EXCERPT_MARK)[0]}" for e in excerpts)
+        logger.info(f"Its excerpts are the frames {', '.join(spans)}")
     for shot in (*shots, *excerpts):
         shot.save((work / archive_of(shot.name)).parent)
     stores = {}

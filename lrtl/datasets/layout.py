@@ -68,6 +68,11 @@ class Sequence:
         """Frame `index` as RGB (H, W, 3) uint8."""
         return read_image(self.folder / "frames" / f"{self.frames[index]}.jpg", self.size)
 
+    def draft(self, index: int, size: tuple[int, int]) -> np.ndarray:
+        """Decode a frame quickly, at a reduced size of at least (h, w)."""
+        path = self.folder / "frames" / f"{self.frames[index]}.jpg"
+        return read_pixels(path, "RGB", None, str(path), "prepare it again", least=size)
+
     def mask(self, index: int) -> np.ndarray | None:
         """Ids (H, W) uint8 of objects of a frame, 0 the background, `VOID`; None without truth."""
         if self.frames[index] not in self.annotated:

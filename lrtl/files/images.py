@@ -144,10 +144,15 @@ def encode_jpeg(frame: np.ndarray) -> bytes:
     return data.tobytes()
 
 
-def read_pixels(file, mode: str | None, size, what: str, remedy: str) -> np.ndarray:
-    """Decode an image file to `mode`, or to ids where it is None; errors speak of `what`."""
+def read_pixels(file, mode: str | None, size, what: str, remedy: str, least=None) -> np.ndarray:
+    """Decode an image file to `mode`, or to ids where it is None; errors speak of `what`.
+
+    With a size (h, w) as `least`, a JPEG is decoded at a smaller scale that is at least as large.
+    """
     try:
         with open_image(file, what) as image:
+            if least:
+                image.draft(mode, least[::-1])
             if mode is None and image.mode not in ("P", "L", "1"):
                 raise ValueError(
                     f"{what} has {len(image.getbands())} channels, expected an indexed or grey PNG "

@@ -17,14 +17,11 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.masks.pixels import difference
+from lrtl.activity.noise import differs
 from lrtl.postprocess.fixed_camera.stretches import StretchFinder
 from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
-MIN_CHANGE, MAX_NOISE = 10, 18  # grey levels by which a pixel of a thumbnail changes
-NOISE_QUANTILE, NOISE_FACTOR = 0.9, 3  # between those, noise is this multiple of that quantile
-MIN_PIXELS = 2  # a thumbnail has changed if this many pixels differ
 MIN_PAUSE = 4  # usual intervals between two frames; a variable rate has shorter ones
 
 
@@ -53,7 +50,7 @@ class Surveyor:
 
     def add(self, image: np.ndarray, thumbnail: np.ndarray) -> None:
         """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
-        if self.latest is None or _differs(thumbnail, self.latest):
+        if self.latest is None or differs(thumbnail, self.latest):
             self.latest, self.changed = thumbnail, self.count
         if self.count - self.changed <= IDLE_AFTER:
             self.active.append(self.count)
@@ -77,11 +74,3 @@ def find_pauses(times: Sequence[float]) -> dict[int, int]:
         return {}
     steps = np.rint(steps / np.quantile(steps[steps > 0], 0.5, method="lower"))
     return {int(t) + 1: int(steps[t]) - 1 for t in np.flatnonzero(steps >= MIN_PAUSE)}
-
-
-def _differs(one: np.ndarray, other: np.ndarray) -> bool:
-    change = difference(one, other)
-    if np.count_nonzero(change > MAX_NOISE) >= MIN_PIXELS:
-        return True
-    limit = max(MIN_CHANGE, NOISE_FACTOR * float(np.quantile(change[::4, ::4], NOISE_QUANTILE)))
-    return bool(np.count_nonzero(change > limit) >= MIN_PIXELS)

@@ -15,7 +15,7 @@ from lrtl.machine.device import device
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder, Features
 from lrtl.models.feature_updates import UpdatingEncoder
 from lrtl.models.inputs import network_input
-from lrtl.motion.excerpts import stored_frames
+from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.settings.stages import CELL, PATCH, EncodedFraction, NetworkConfig
 from lrtl.settings.types import Size, require
 
@@ -104,6 +104,7 @@ def write_features(
     encoded_fraction: EncodedFraction = 1.0,
     *,
     excerpts: str | None = None,
+    positions: Path | None = None,
 ) -> None:
     """Compute the DINOv2 features of a sequence. An interrupted call resumes.
 
@@ -115,6 +116,7 @@ def write_features(
         encoded_fraction: below 1, most frames have only this fraction of their patches encoded, or
             more where much moves. The other patches' features follow the flow.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
+        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
     """
     require(all(side % PATCH == 0 for side in size), "size", size, f"multiples of {PATCH} px")
     is_valid = not excerpts or encoded_fraction == 1
@@ -124,18 +126,23 @@ def write_features(
     attributes = _origin(video, size, weights) | {"version": lrtl.__version__}
     if encoded_fraction < 1:
         attributes["encoded_fraction"] = encoded_fraction
-    attributes |= {"excerpts": excerpts} if excerpts else {}
-    store = FeatureStore.build(out, shape, attributes)
-    _fill(store, video, FeatureEncoder(weights), size, encoded_fraction)  # frees the backbone
-    store.finish()
+    starts = first_frames(video, excerpts, positions)
+    store = FeatureStore.build(out, shape, attributes | describe(excerpts, starts, positions))
+    frames = stored_frames(len(video.frames), excerpts, starts)
+    _fill(store, video, frames, FeatureEncoder(weights), size, encoded_fraction)
+    store.finish()  # the backbone is freed by now
 
 
 @torch.inference_mode()
 def _fill(
-    store: FeatureStore, video: Sequence, encoder: FeatureEncoder, size: Size, fraction: float
+    store: FeatureStore,
+    video: Sequence,
+    frames: list[int],
+    encoder: FeatureEncoder,
+    size: Size,
+    fraction: float,
 ) -> None:
     """Encode each unfinished span from its first frame, so that resuming changes no feature."""
-    frames = stored_frames(video, store.attributes.get("excerpts"))
     length = SPAN if fraction < 1 else 1
     spans = [frames[first : first + length] for first in range(0, len(frames), length)]
     spans = [span for span in spans if not all(map(store.is_done, span))]

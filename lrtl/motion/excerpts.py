@@ -1,70 +1,70 @@
-"""Spread excerpts over the parts of a video in which something changes.
+"""The stored positions of a video's excerpts, which all jobs on that video read."""
 
-The choice depends only on the frames, so all jobs on a video agree on it.
-"""
-
-from collections.abc import Iterable
-from itertools import pairwise
-
-import cv2
-import numpy as np
+import json
+from pathlib import Path
+from typing import Any, NamedTuple, Self
 
 from lrtl.datasets.layout import Sequence
-from lrtl.files.images import resize_frame, with_aspect
+from lrtl.files.formats import FORMAT, check_format
+from lrtl.files.whole import checked, whole_file
+from lrtl.motion.even_excerpts import excerpt_starts
 from lrtl.settings.excerpts import Excerpts
 
-THUMBNAIL = (90, 160)  # an area, which takes the aspect ratio of the frames
-MIN_CHANGE, MIN_CHANGED_PIXELS = 16, 8  # grey levels and pixels, from which a thumbnail is active
-MAX_THUMBNAILS = 256  # of a prepared sequence
+
+class Positions(NamedTuple):
+    """The excerpts of one video."""
+
+    excerpts: str  # their number at most, and their frames
+    starts: list[int] | None  # the index of each one's first frame; None means all frames
+    moves: bool  # whether anything moves in the video
+    content: str  # see `Sequence.content`
+
+    def save(self, path: Path) -> None:
+        """Write a JSON file."""
+        with whole_file(path) as temporary:
+            temporary.write_text(json.dumps(self._asdict() | {"format": FORMAT}) + "\n", "utf-8")
+
+    @classmethod
+    def open(cls, path: Path, video: Sequence) -> Self:
+        """Read the file of a video.
+
+        Raises:
+            ValueError: it is damaged, or belongs to other frames.
+        """
+        remedy = "delete it and run its rule again"
+        try:
+            check_format(stated := json.loads(checked(path).read_bytes()), path)
+            found = cls(*(stated[name] for name in cls._fields))
+        except (OSError, KeyError, TypeError, AttributeError, json.JSONDecodeError) as error:
+            raise ValueError(f"{path} does not describe excerpts ({error}); {remedy}") from error
+        if found.content != video.content:
+            raise ValueError(f"{path} was made from other frames than {video.name}; {remedy}")
+        return found
 
 
-def excerpt_starts(video: Sequence, excerpts: Excerpts) -> list[int] | None:
-    """Choose the first frame of each excerpt. The result is None if a video is too short for them.
+def first_frames(video: Sequence, excerpts: str | None, path: Path | None) -> list[int] | None:
+    """Interpret the flags `--excerpts` and `--positions`. None means all frames.
 
-    Training reads all frames of such a video.
+    Raises:
+        ValueError: the file is of other excerpts.
     """
-    count = len(video.frames)
-    places = count - excerpts.span + 1
-    if places <= excerpts.number:
-        return None
-    stride = max(excerpts.span - 1, -(-count // MAX_THUMBNAILS))
-    size, sampled = with_aspect(THUMBNAIL, video.size, 1), [*range(0, count - 1, stride), count - 1]
-    changes = active_frames(resize_frame(video.frame(t), size) for t in sampled)[1:]
-    active = changes.repeat(stride)[excerpts.span // 2 - 1 :][:places]  # at an excerpt's middle
-    return busiest(active | ~active.any(), excerpts.number, 1)
+    if path is None:
+        return excerpt_starts(video, Excerpts.parse(excerpts)) if excerpts else None
+    if (found := Positions.open(path, video)).excerpts != excerpts:
+        raise ValueError(
+            f"{path} has the excerpts {found.excerpts}, but this job reads "
+            f"{excerpts or 'all frames'}; pass another file, or change --excerpts"
+        )
+    return found.starts
 
 
-def stored_frames(video: Sequence, excerpts: str | None) -> list[int]:
-    """List the frames of a store with the flag `--excerpts`, or all frames without it."""
-    if excerpts and (starts := excerpt_starts(video, shape := Excerpts.parse(excerpts))):
-        return sorted({start + frame for start in starts for frame in shape.frames})
-    return [*range(len(video.frames))]
+def stored_frames(count: int, excerpts: str | None, starts: list[int] | None) -> list[int]:
+    """List the frames of a video's excerpts, or all `count` frames if it has none."""
+    if excerpts and starts:
+        return sorted({start + t for start in starts for t in Excerpts.parse(excerpts).frames})
+    return [*range(count)]
 
 
-def busiest(active: np.ndarray, count: int, length: int) -> list[int]:
-    """Find where to start `count` excerpts, given which of a video's frames (F,) are active.
-
-    The excerpts are spread evenly over the active frames. One that would hold idle frames moves to
-    the nearest place with the most active ones. They do not overlap, so there may be fewer.
-
-    >>> busiest(np.ones(200, bool), 2, 50), busiest(np.arange(900) // 50 == 7, 2, 50)
-    ([25, 125], [350])
-    """
-    held = np.convolve(active, np.ones(min(length, len(active))), "valid")
-    frames = np.flatnonzero(active) if active.any() else np.arange(len(active))
-    places, starts = np.arange(len(held)), []
-    for part in range(count):
-        wanted = frames[(2 * part + 1) * len(frames) // (2 * count)] - length // 2
-        scores = held - abs(places - wanted) / (2 * length)
-        start = int(scores.argmax())
-        if not starts or held[start] > 0:
-            starts.append(start)
-            held[abs(places - start) < length] = -np.inf
-    return sorted(starts)
-
-
-def active_frames(thumbnails: Iterable[np.ndarray]) -> np.ndarray:
-    """Tell which RGB thumbnails (F,) differ from the one before. The first is like the second."""
-    greys = (cv2.cvtColor(one, cv2.COLOR_RGB2GRAY) for one in thumbnails)
-    changed = [np.count_nonzero(cv2.absdiff(*pair) > MIN_CHANGE) for pair in pairwise(greys)]
-    return np.array(changed[:1] + changed) >= MIN_CHANGED_PIXELS
+def describe(excerpts: str | None, starts: list[int] | None, path: Path | None) -> dict[str, Any]:
+    """Give the attributes of a store of excerpts."""
+    return ({"excerpts": excerpts} if excerpts else {}) | ({"starts": starts} if path else {})

@@ -13,7 +13,7 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
-from lrtl.motion.excerpts import excerpt_starts, stored_frames
+from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
@@ -32,6 +32,7 @@ def estimate_flow(
     folder: Path | None = None,
     excerpts: str | None = None,
     only_quads: bool = False,
+    positions: Path | None = None,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
@@ -45,6 +46,7 @@ def estimate_flow(
         folder: for the estimator `imported_flow`, the folder that holds Flows_gap1 and the like.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
         only_quads: of the excerpts, store only the pairs of frames that quads of these gaps have.
+        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
@@ -53,7 +55,8 @@ def estimate_flow(
     if config.estimator == IMPORTED["flow"]:
         return ESTIMATORS[config.estimator](frames, folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
-    pairs = _wanted_pairs(frames, gaps, excerpts, only_quads)
+    starts = first_frames(frames, excerpts, positions)
+    pairs = _wanted_pairs(count, gaps, excerpts, starts, only_quads)
     with open_workers(config, threads) as workers:
         made_by = {
             "estimator": config.estimator,
@@ -64,7 +67,7 @@ def estimate_flow(
             "content": frames.content,
             "version": lrtl.__version__,
         }
-        made_by |= {"excerpts": excerpts} if excerpts else {}
+        made_by |= describe(excerpts, starts, positions)
         store = FlowStore.build(out, count, size, made_by)
         _fill(store, frames, share.of(count), pairs, workers)
     if share.is_all:
@@ -72,13 +75,13 @@ def estimate_flow(
 
 
 def _wanted_pairs(
-    video: Sequence, gaps: list[int], excerpts: str | None, only_quads: bool
+    count: int, gaps: list[int], excerpts: str | None, starts: list[int] | None, only_quads: bool
 ) -> set[tuple[int, int]]:
     """List the pairs of frames whose flow a store holds."""
-    if only_quads and excerpts and (starts := excerpt_starts(video, Excerpts.parse(excerpts))):
+    if only_quads and excerpts and starts:
         pairs = Excerpts.parse(excerpts).pairs(gaps)
         return {(start + one, start + other) for start in starts for one, other in pairs}
-    stored = {*stored_frames(video, excerpts)}
+    stored = {*stored_frames(count, excerpts, starts)}
     return {(frame, frame + gap) for frame in stored for gap in gaps if frame + gap in stored}
 
 

@@ -11,7 +11,7 @@ from tqdm import tqdm
 
 import lrtl
 from lrtl.datasets.layout import Sequence
-from lrtl.motion.excerpts import stored_frames
+from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.grids import query_grid
 from lrtl.motion.parts import Part
 from lrtl.motion.shared import share_tracks
@@ -31,6 +31,7 @@ def track_sequence(
     *,
     folder: Path | None = None,
     excerpts: str | None = None,
+    positions: Path | None = None,
 ) -> None:
     """Track the query grid of every frame of a sequence into a Zarr store.
 
@@ -45,6 +46,7 @@ def track_sequence(
         folder: for the tracker `imported_tracks`, the folder that holds Tracks.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
             It needs a tracker that reads frames, and the queries every_frame.
+        positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
     """
     if excerpts and not tracks_excerpts(config.tracker, config.queries):
         raise ValueError(f"{config.tracker} with these queries tracks all frames; omit --excerpts")
@@ -69,13 +71,14 @@ def track_sequence(
         **tracker.made_by,
         "version": lrtl.__version__,
     }
-    attributes |= {"excerpts": excerpts} if excerpts else {}
+    starts = first_frames(Sequence.open(source), excerpts, positions) if excerpts else None
+    attributes |= describe(excerpts, starts, positions)
     store = TrackStore.build(out, frames, 2 * config.radius + 1, points, attributes)
     windows = [tracked_window(i, config, frames) for i in range(frames)]
     if config.queries == "shared":
         share_tracks(tracker, windows, config, store, share)
     else:
-        stored = stored_frames(Sequence.open(source), excerpts) if excerpts else range(frames)
+        stored = stored_frames(frames, excerpts, starts)
         todo = [t for t in stored if t in share.of(frames) and not store.is_done(t)]
         for frame in tqdm(todo, desc=f"tracks {store.path.parent.name}", unit="frame"):
             grid = query_grid(size, config.stride, frame)

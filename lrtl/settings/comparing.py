@@ -76,7 +76,7 @@ def same_run(stored: Record, wanted: Record) -> bool:
             same = was == now or (key in ("content", "data") and key not in stored)
         if not same:
             return False
-    return stored.get("gaps") == wanted.get("gaps")
+    return all(stored.get(key) == wanted.get(key) for key in ("gaps", "starts"))
 
 
 def _shown(words: tuple[str, ...]) -> str:

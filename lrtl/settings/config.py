@@ -173,6 +173,8 @@ class Config(Sections):
     """Whether a failed preflight check stops the run. If not, it is a warning."""
     complete_stores: bool = False
     """Whether flow has gaps that no job reads, and scores come from masks of all frames."""
+    excerpt_choice: Literal["events", "even"] = "events"
+    """With even, excerpts lie as in 0.7.0, and fewer than 16 videos get at least 8 each."""
     pretrained_lrtl: bool = True
     """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
     clips: list[str]

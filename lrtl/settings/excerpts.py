@@ -9,9 +9,7 @@ from lrtl.settings.stages import SamplesConfig
 
 PATTERN = r"[1-9][0-9]*x0(?:-[0-9]+)+"  # of `str(Excerpts)`
 GAPS = r"\.gaps[1-9][0-9]*(?:-[1-9][0-9]*)*"  # in the name of flow that has only these, both ways
-# Stores are named after their excerpts. With only two sizes of dataset, a new video seldom renames
-# those of the others.
-FEW_VIDEOS, MIN_WITH_FEW = 16, 8
+FEW_VIDEOS, MIN_WITH_FEW = 16, 8  # `excerpt_choice: even` gives fewer videos this many excerpts
 
 
 class Excerpts(NamedTuple):
@@ -52,18 +50,20 @@ class Excerpts(NamedTuple):
 
 
 def training_excerpts(
-    samples: SamplesConfig, videos: int, gaps: Iterable[int] | None = None
+    samples: SamplesConfig, videos: int | None = None, gaps: Iterable[int] | None = None
 ) -> Excerpts | None:
-    """Describe the excerpts of a run on some number of videos; None if it reads all frames.
+    """Describe the excerpts of a run; None if it reads all frames.
 
-    An excerpt holds a quad of each gap. `gaps` takes the place of `samples.quad_gaps`.
+    An excerpt holds a quad of each gap. `gaps` takes the place of `samples.quad_gaps`. Only
+    `excerpt_choice: even` depends on the number of `videos`.
     """
     if not samples.excerpts:
         return None
     pair = 0, *(gaps or samples.quad_gaps)
     offsets = 0, samples.quad_offset, min(samples.quad_offset, samples.context)
     frames = sorted({offset + gap for offset in offsets for gap in pair})
-    return Excerpts(max(samples.excerpts, MIN_WITH_FEW * (videos < FEW_VIDEOS)), tuple(frames))
+    least = MIN_WITH_FEW if videos and videos < FEW_VIDEOS else 0
+    return Excerpts(max(samples.excerpts, least), tuple(frames))
 
 
 def tracks_excerpts(tracker: str, queries: str) -> bool:

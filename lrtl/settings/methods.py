@@ -71,7 +71,7 @@ ESTIMATORS = {
     "raft_refined": Method("lrtl.motion.estimators.refined:RefinedFlow", "raft-small.pth"),
     "arflow": Method(_PYRAMIDS, "arflow_sintel_pwclite_ar.tar"),
     "pwc_net": Method(_PYRAMIDS, "pwc_net.pth.tar"),
-    "imported_flow": Method("lrtl.motion.checked_import:import_checked_flow"),
+    "imported_flow": Method("lrtl.activity.checked_import:import_checked_flow"),
     "dis_fast": Method("lrtl.motion.estimators.dis:DisFlow"),
     "dis": Method("lrtl.motion.estimators.dis:DisFlow"),
 }
@@ -90,7 +90,7 @@ TRACKERS = {
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "long_dis": Method("lrtl.tracker.long_dis:LongDis", "dinov2_small.safetensors"),
     "rendered": Method("lrtl.motion.trackers.rendered:RenderedTracks"),
-    "imported_tracks": Method("lrtl.motion.checked_import:import_checked_tracks"),
+    "imported_tracks": Method("lrtl.activity.checked_import:import_checked_tracks"),
     "cotracker2": Method(_COTRACKER, "cotracker2.pth", "cotracker"),
     "cotracker3_offline": Method(_COTRACKER, "scaled_offline.pth", "cotracker"),
     "cotracker3_online": Method(_COTRACKER, "scaled_online.pth", "cotracker"),

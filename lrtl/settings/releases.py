@@ -4,7 +4,8 @@
 
 - `settings` is laid over the config. As in a JSON merge patch, null removes a key.
 - `at_preset` has further top-level keys for single presets, like `workflow/presets/`.
-- `faults` lists the earlier values that were wrong, each with a sentence for the user.
+- `faults` lists the earlier values that were wrong, each with a sentence for the user. A
+  top-level key affects the jobs that have its `flag`.
 
 A preset or experiment that a release lacked has the defaults of the first release that had it.
 """

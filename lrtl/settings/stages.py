@@ -166,7 +166,7 @@ class SamplesConfig:
     excerpts: NonNegativeInt = 0
     """Above 0, training reads this many quads of each video, in place of all frames.
 
-    With fewer than 16 videos, it reads at least 8. The workflow then computes features, flow and
+    A video whose motion is brief gets fewer. The workflow then computes features, flow and
     tracks only there. It ignores this setting for pseudo-labels, trackers that follow stored flow,
     and networks without stored features.
     """

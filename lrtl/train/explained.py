@@ -39,7 +39,8 @@ def judge_network(model: nn.Module, batches: Iterable[Batch]) -> dict[str, Any]:
         return {"explained_flow": explained}
     failure = (
         f"its masks explain only {explained:.0%} of the motion that is not the camera's; look at "
-        "its components with lrtl show, and train with the flow loss, more videos or more steps"
+        "its components and excerpts with lrtl show, and train with the flow loss, more videos, "
+        "more steps or a higher samples.excerpts"
     )
     return {"explained_flow": explained, "failure": failure}
 

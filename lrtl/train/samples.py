@@ -48,6 +48,7 @@ class Motion:
     targets: np.ndarray | None = None  # (F, h, w) uint8, the share of foreground in 255, likewise
     gaps: tuple[int, ...] | None = None  # of its flow; None: `samples.quad_gaps`
     starts: list[int] | None = None  # the first frames of its quads; None: all frames
+    is_placed: bool = False  # whether `lrtl excerpts` chose those
 
     @property
     def followed(self) -> TrackStore:

@@ -22,7 +22,7 @@ from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
-from lrtl.motion.excerpts import excerpt_starts
+from lrtl.motion.excerpts import first_frames
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.methods import NETWORKS
@@ -51,6 +51,7 @@ def train_segmenter(
     targets: list[Path] | None = None,
     gaps: list[str] | None = None,
     features: list[Path] | None = None,
+    positions: list[Path] | None = None,
 ) -> None:
     """Train a segmenter on the motion of its sequences; SIGTERM saves a checkpoint and ends it.
 
@@ -69,6 +70,7 @@ def train_segmenter(
             further teachers may follow in the same order; their labels are averaged.
         gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
         features: one feature store per sequence, if the network is trained on stored features.
+        positions: one file of `lrtl excerpts` per sequence. Without them, excerpts lie as in 0.7.0.
     """
     if "features" in network.reads and len(features or []) != len(sequences):
         raise ValueError(
@@ -80,24 +82,28 @@ def train_segmenter(
         raise ValueError(
             f"{len(targets)} --targets for {len(flow)} sequences; pass the same number for each"
         )
+    if positions and len(positions) != len(sequences):
+        raise ValueError(
+            f"{len(positions)} --positions for {len(sequences)} sequences; pass one each"
+        )
     masks = [targets[index :: len(flow)] for index in range(len(flow))]
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
     motions = []
-    for video, path, store, folder, at, stored in zip(
+    for video, path, store, folder, at, stored, placed in zip(
         map(Sequence.open, sequences),
         flow,
         followed,
         masks,
         own,
         features or [None] * len(flow),
+        positions or [None] * len(flow),
         strict=True,
     ):
         motion = Motion.load(video, FlowStore.open(path), store, network, folder, at, stored)
-        excerpts = training_excerpts(samples, len(sequences), at)
-        _check_excerpts(motion, excerpts)
-        motions.append(
-            replace(motion, starts=excerpt_starts(video, excerpts) if excerpts else None)
-        )
+        excerpts = training_excerpts(samples, None if placed else len(sequences), at)
+        starts = first_frames(video, excerpts and str(excerpts), placed)
+        _check_excerpts(motion, excerpts, starts if placed else ())
+        motions.append(replace(motion, starts=starts, is_placed=bool(placed)))
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
     views = None
     if samples.augment and features:
@@ -108,7 +114,7 @@ def train_segmenter(
     train(motions, *stages, seed, out, stop_at_sigterm(), start, data, views)
 
 
-def _check_excerpts(motion: Motion, excerpts: Excerpts | None) -> None:
+def _check_excerpts(motion: Motion, excerpts: Excerpts | None, starts: object) -> None:
     """Refuse a store of other excerpts. A complete store serves any."""
     for store in (motion.frames, motion.flow, motion.tracks):
         if not (isinstance(store, Store) and store.is_sparse):
@@ -117,6 +123,11 @@ def _check_excerpts(motion: Motion, excerpts: Excerpts | None) -> None:
             raise ValueError(
                 f"{store.path} has only the excerpts {held}, but this run reads "
                 f"{excerpts or 'all frames'}; pass a complete store, or change --excerpts"
+            )
+        if store.attributes.get("starts", ()) != starts:
+            raise ValueError(
+                f"{store.path} has its excerpts at other frames than this run; pass the same "
+                "--positions to both"
             )
 
 
@@ -156,6 +167,8 @@ def train(
     }
     if any(motion.gaps for motion in motions):
         settings["gaps"] = [motion.gaps and list(motion.gaps) for motion in motions]
+    if any(motion.is_placed for motion in motions):
+        settings["starts"] = [motion.starts for motion in motions]
     torch.manual_seed(seed)
     model = NETWORKS[network.network](network)
     if start:

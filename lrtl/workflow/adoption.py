@@ -29,7 +29,7 @@ from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
 from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
-from lrtl.workflow.records import ignored_flags, unread_inputs
+from lrtl.workflow.records import ignored_flags, read_json, unread_inputs
 
 Record = Mapping[str, Any]  # the description in an output
 Planned = Mapping[str, Job]  # the job that makes each path of the workflow
@@ -126,6 +126,8 @@ def changes(command: Command, planned: Planned) -> list[str]:
     version = check_format(record, out)
     if version < OLDEST_REUSED:
         return [f"format version {version} is no longer reused"]
+    if _lies_elsewhere(record, command):
+        return ["its excerpts are at other frames"]
     if command.verb in TRAINING:
         return [*dict.fromkeys(_run_changes(record, command, planned))]
     compare = {"prepare": _sequence_changes, "features": _feature_changes}
@@ -144,6 +146,15 @@ def _description(verb: str, out: Path) -> Record:
     if verb == "prepare":
         return json.loads((out / "sequence.json").read_bytes())
     return store_attributes(out)
+
+
+def _lies_elsewhere(record: Record, command: Command) -> bool:
+    """Compare the positions of the excerpts in a store or run with a command's files."""
+    files = [read_json(Path(path)) for path in command.flags.get("positions", [])]
+    if not (files and "starts" in record):
+        return bool(files) != ("starts" in record)
+    stated = record["starts"] if command.verb in TRAINING else [record["starts"]]
+    return any(one and one["starts"] != own for one, own in zip(files, stated, strict=False))
 
 
 def _command_changes(job: Job, before: LastRun | None) -> list[str]:

@@ -37,7 +37,7 @@ METHOD_FLAGS = {
     "components": "backbone_weights",
     "merge": "affinity",
 }
-PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare")
+PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare", "excerpts")
 PER_FRAME += ("score", "score-selection", "score-snapshots")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
@@ -62,6 +62,7 @@ PER_JOB_FLAGS = (
         "sheet",
         "start",
         "gaps",
+        "positions",
     ),
 )
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{ANNOTATED})?[^/]+)")

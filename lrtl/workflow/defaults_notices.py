@@ -55,11 +55,17 @@ class Defaults(NamedTuple):
 
     def _faults(self, jobs: Iterable[Job]) -> Iterator[str]:
         """Name the wrong values that jobs read, and that they would not read with new defaults."""
+        jobs = [*jobs]
         kinds = {(job.command.verb, *_subject(job)) for job in jobs}
         faults = [one for path in layer_files(ROOT) for one in read_yaml(path).get("faults", ())]
         with suppress(ValueError):  # the user's settings may not fit the newest defaults
             configs = self.config, self.newest()
             for fault in faults:
+                if "flag" in fault:
+                    now, new = (one.get(fault["setting"]) for one in configs)
+                    is_read = any(job.command.value(fault["flag"], "0") != "0" for job in jobs)
+                    yield from [fault["text"]] * (is_read and now == fault["value"] != new)
+                    continue
                 section, key = fault["setting"].split(".")
                 for subcommand, *subject in kinds:
                     if section in SECTIONS_READ.get(subcommand, ()):

@@ -42,7 +42,7 @@ class JobFlags(JobSettings):
         Snakemake does not compare these either, so tracks in a bucket outlast a new default.
         """
         is_shifted = self.settings(wildcards)["tracks"].get("windows") == "shifted"
-        files = given("weights", "sequence", "features")(wildcards, input)
+        files = given("weights", "sequence", "features", "positions")(wildcards, input)
         return f"{files} --windows=shifted" if is_shifted else files
 
     def mirror(self, _wildcards: Any, output: Any) -> str:

@@ -23,7 +23,7 @@ TRAINING = ("train", "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
 RESUMABLE = (*EXPENSIVE, "components")
-IGNORE_ANNOTATIONS = (*RESUMABLE, "merge", "objects", "speed")  # they read only frames
+IGNORE_ANNOTATIONS = (*RESUMABLE, "excerpts", "merge", "objects", "speed")  # they read only frames
 SECTIONS_READ = {  # by subcommand
     **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
     "train": ("samples", "network", "losses", "training"),

@@ -69,7 +69,7 @@ def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
 
 def _has_more_excerpts(job: Job) -> bool:
     """Tell whether a training reads more excerpts than `samples.excerpts` asks for."""
-    if job.command.verb != "train":
+    if job.command.verb != "train" or "positions" in job.command.flags:
         return False
     excerpts, videos = int(job.command.value("excerpts", "0")), job.command.flags["sequences"]
     return 0 < excerpts < MIN_WITH_FEW and len(videos) < FEW_VIDEOS

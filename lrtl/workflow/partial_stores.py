@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from lrtl.datasets.sparse import ANNOTATED
-from lrtl.settings.excerpts import tracks_excerpts, training_excerpts, with_gaps
+from lrtl.settings.excerpts import Excerpts, tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED, network_entry
 from lrtl.settings.resolve import at_preset, components_of, resolve, resolve_store, stores_of
@@ -18,12 +18,22 @@ from lrtl.workflow.job_flags import JobFlags
 class PartialStores(JobFlags):
     """The names of the stores and sequences that a job reads."""
 
+    @property
+    def places_excerpts(self) -> bool:
+        """Whether the rule `excerpts` chooses the excerpts."""
+        return self.config.get("excerpt_choice") == "events"
+
+    def excerpts(self, job: Any, dataset: str) -> Excerpts | None:
+        """Describe the excerpts that a training run reads of a dataset."""
+        gaps = resolve(self.config, dataset, job.experiment)["samples"]["quad_gaps"]
+        videos = None if self.places_excerpts else sum(map(len, self.learnt(job).values()))
+        return training_excerpts(SamplesConfig(**self.settings(job)["samples"]), videos, gaps)
+
     def training_stores(self, job: Any, dataset: str) -> dict[str, str]:
         """Name a training run's flow, tracks and features of a dataset."""
         settings, own = resolve(self.config, dataset, job.experiment), self.settings(job)
         samples, tracks = SamplesConfig(**own["samples"]), settings["tracks"]
-        gaps, videos = settings["samples"]["quad_gaps"], sum(map(len, self.learnt(job).values()))
-        excerpts = training_excerpts(samples, videos, gaps)
+        gaps, excerpts = settings["samples"]["quad_gaps"], self.excerpts(job, dataset)
         names = stores_of(self.config, dataset, job.experiment)
         names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
         is_followed = tracks["tracker"] in FOLLOW_FLOW and self.reads_tracks(job)

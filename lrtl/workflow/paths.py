@@ -108,6 +108,18 @@ class Paths(PartialStores):
 
         return of
 
+    def positions(self, job: Any) -> list[str]:
+        """Input: the files that place the excerpts of a training run, or of a store."""
+        if not self.places_excerpts:
+            return []
+        if job.get("experiment"):
+            shapes = {dataset: self.excerpts(job, dataset) for dataset in self.learnt(job)}
+            found = [(d, s, shapes[d]) for d, names in self.learnt(job).items() for s in names]
+        else:
+            store = job.get("flow") or job.get("tracks") or job.fraction
+            found = [(job.dataset, job.sequence, split_name(store)[1])]
+        return [f"results/excerpts/{d}/{s}/{shape}.json" for d, s, shape in found if shape]
+
     def targets(self, pattern: str) -> PerJob:
         """Input: the masks that a training learns from, of the first seed or of a `consensus`."""
 

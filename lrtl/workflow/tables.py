@@ -5,10 +5,12 @@ from typing import Any
 from snakemake.io import expand
 
 from lrtl.datasets.registry import is_benchmark
+from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, with_paper_merging
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
+from lrtl.settings.stages import SamplesConfig
 from lrtl.workflow.params import PerJob, each_of, folder_of
 from lrtl.workflow.paths import Paths
 from lrtl.workflow.protocol_rows import protocol_rows
@@ -214,10 +216,13 @@ class Tables:
                 continue  # an untrained network has no training curves
             curves = f"results/pictures/{runs}_curves.png"
             products += expand(curves, dataset=on, experiment=of, seed=seeds)
+            shape = training_excerpts(SamplesConfig(**resolve(self.config, on, of)["samples"]))
+            if shape and on == dataset and self.paths.places_excerpts:
+                products += [f"results/pictures/{on}/excerpts/{s}/{shape}.png" for s in sequences]
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"
         products += expand(sheets, sequence=sequences, dataset=dataset)
         if self.paths.datasets[dataset].SCORED:
             tables = ["{}_table.csv", "pictures/{}_comparison.png"]
             tables += ["{}_landscape.csv"] if dataset == "demo" else []
             products += [f"results/{name.format(dataset)}" for name in tables]
-        return products
+        return [*dict.fromkeys(products)]

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 
 import lrtl
+from lrtl.activity.measure import Activity
 from lrtl.clips import excerpts
 from lrtl.clips.excerpts import EXCERPT_FRAMES, MAX_EXCERPTS, choose_excerpts
 from lrtl.clips.qualities import Options
@@ -34,7 +35,7 @@ def passing(count, first, end):
 @pytest.mark.parametrize("seed", range(5))
 def test_the_sample_is_bounded_and_has_no_frame_twice(seed, monkeypatch):
     rng = np.random.default_rng(seed)
-    monkeypatch.setattr(excerpts, "_active", lambda shot: rng.random(shot.length) < 0.5)
+    monkeypatch.setattr(excerpts, "_activity", lambda shot: Activity(rng.random(shot.length), []))
     lasts = 3 * rng.integers(20, 3000, rng.integers(1, 60))
     changes = {"every": 3, "damaged": ((30, 36),)}
     shots = [replace(SHOT, name=f"{n}", last=int(last), **changes) for n, last in enumerate(lasts)]

@@ -11,7 +11,7 @@ import torch
 from PIL import Image
 
 import lrtl
-from lrtl.clips.cuts import mark_cuts
+from lrtl.activity.cuts import mark_cuts
 from lrtl.commands.segment import segment_clips
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_ids

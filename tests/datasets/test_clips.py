@@ -13,7 +13,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.clips.cuts import mark_cuts
+from lrtl.activity.cuts import mark_cuts
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_clips
 from lrtl.clips.shots import ShotReader, find_shots

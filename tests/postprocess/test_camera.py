@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from lrtl.postprocess.fixed_camera.camera import Stabiliser
+from lrtl.activity.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.stretches import Reference, find_stretches
 from tests import scenes
 from tests.recordings import lit, yard

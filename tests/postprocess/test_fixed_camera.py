@@ -6,13 +6,13 @@ import numpy as np
 import pytest
 
 import lrtl
+from lrtl.activity.camera import match_exposure
 from lrtl.evaluate.metrics import jaccard
 from lrtl.masks.pixels import boxes_around
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.background import _quantile, fit_background
-from lrtl.postprocess.fixed_camera.camera import match_exposure
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw

@@ -8,15 +8,18 @@ import pytest
 import zarr
 from snakemake.iocontainers import Wildcards
 
+from lrtl.activity.excerpts import write_excerpts
 from lrtl.commands.show import show
-from lrtl.datasets.layout import write_sequence
+from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.models.feature_store import FeatureStore, write_features
-from lrtl.motion.excerpts import MAX_THUMBNAILS, excerpt_starts
+from lrtl.motion.even_excerpts import MAX_THUMBNAILS, excerpt_starts
+from lrtl.motion.excerpts import Positions
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.excerpts import Excerpts, training_excerpts
+from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
 from lrtl.workflow.paths import Paths
@@ -59,7 +62,8 @@ def test_excerpts_lie_where_something_happens():
     ("experiment", "sequences", "own", "names"),
     [
         ("lrtl", None, {}, "raft_small.3x0-1-5-6 long_dis.3x0-1-5-6"),
-        ("lrtl", "bear,dog", {}, "raft_small.8x0-1-5-6 long_dis.8x0-1-5-6"),
+        ("lrtl", "bear,dog", {}, "raft_small.3x0-1-5-6 long_dis.3x0-1-5-6"),
+        ("lrtl", "bear", {"samples": {"excerpts": 6}}, "raft_small.6x0-1-5-6 long_dis.6x0-1-5-6"),
         ("lrtl", None, {"samples": {"excerpts": 0}}, "raft_small long_dis"),
         ("lrtl", None, {"tracks": {"tracker": "long_flow"}}, "raft_small long_flow"),
         ("lrtl", None, {"tracks": {"queries": "shared"}}, "raft_small.3x0-1-5-6 long_dis"),
@@ -79,6 +83,15 @@ def test_the_workflow_asks_for_the_stores_that_training_reads(experiment, sequen
     assert paths.every("{flow} {tracks}", learnt=True, excerpts=True)(run) == [names]
 
 
+@pytest.mark.parametrize(("release", "number", "files"), [("0.7.0", 8, 0), ("0.8.0", 3, 2)])
+def test_only_an_earlier_project_keeps_the_earlier_excerpts(release, number, files):
+    paths = Paths(
+        layered(ROOT, overrides={"preset": "laptop", "sequences": "bear,dog", "defaults": release})
+    )
+    run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
+    assert paths.excerpts(run, "davis").number == number and len(paths.positions(run)) == files
+
+
 @pytest.fixture(scope="module")
 def stores(comet, tmp_path_factory):
     """A pan by a pixel a frame, with its complete stores in `all` and its sparse ones in `few`."""
@@ -93,19 +106,24 @@ def stores(comet, tmp_path_factory):
     own = {"tracker": "long_dis", "size": (128, 160), "radius": 4, "stride": 8, "weights": weights}
     tracks = TracksConfig(**read_config()["tracks"] | own)
     flow = FlowConfig("dis_fast", (64, 80), (-2, -1, 1, 2), 1, "float32")
-    for name, excerpts in (("all", None), ("few", str(training_excerpts(FEW, 1)))):
+    write_excerpts(pan, positions := folder / "positions.json", str(training_excerpts(FEW)))
+    for name, own in {
+        "all": {},
+        "few": {"excerpts": str(training_excerpts(FEW, 1))},
+        "placed": {"excerpts": str(training_excerpts(FEW)), "positions": positions},
+    }.items():
         out = folder / name
-        estimate_flow(pan, out / "flow.zarr", flow, excerpts=excerpts)
-        track_sequence(pan, out / "tracks.zarr", tracks, excerpts=excerpts)
-        write_features(pan, out / "features.zarr", weights, network.frame_size, excerpts=excerpts)
+        estimate_flow(pan, out / "flow.zarr", flow, **own)
+        track_sequence(pan, out / "tracks.zarr", tracks, **own)
+        write_features(pan, out / "features.zarr", weights, network.frame_size, **own)
     return folder, network
 
 
-def weights_from(stores, name, out, samples, losses=LOSSES):
+def weights_from(stores, name, out, samples, losses=LOSSES, **more):
     folder, network = stores
     read = {kind: [folder / name / f"{kind}.zarr"] for kind in ("flow", "tracks", "features")}
     stages = {"samples": samples, "network": network, "losses": losses, "training": TRAINING}
-    train_segmenter([folder / "pan"], out=out / name, seed=0, **stages, **read)
+    train_segmenter([folder / "pan"], out=out / name, seed=0, **stages, **read, **more)
     return (out / name / "weights.safetensors").read_bytes()
 
 
@@ -135,6 +153,19 @@ def test_the_pairs_of_the_quads_are_all_that_training_reads(stores, tmp_path, ba
     )
     done = zarr.open_array(folder / f"quads {batches}/flow.zarr/done", mode="r")[:]
     assert few == every and np.count_nonzero(done) <= 8 * excerpts.number
+
+
+@pytest.mark.long
+def test_all_jobs_read_the_stored_positions(stores, tmp_path, capsys):
+    path = stores[0] / "positions.json"
+    few, every = (
+        weights_from(stores, n, tmp_path, FEW, positions=[path]) for n in ("placed", "all")
+    )
+    assert few == every and "18 of 70 frames" in capsys.readouterr().out
+    found = Positions.open(path, Sequence.open(stores[0] / "pan"))
+    found._replace(starts=[0, 20, 40]).save(moved := tmp_path / "moved.json")
+    with pytest.raises(ValueError, match=r"placed/features\.zarr has its excerpts at other frames"):
+        weights_from(stores, "placed", tmp_path / "moved", FEW, positions=[moved])
 
 
 @pytest.mark.long

@@ -2,6 +2,7 @@
 
 settings:
   complete_stores: true
+  excerpt_choice: even
   experiments:
     kmeans_2: &by_salience {presets: {laptop: {merge: {affinity: dinov2_salience}}}}
     kmeans_4: *by_salience
@@ -10,3 +11,9 @@ settings:
 at_preset:
   laptop:
     paper_merge: {affinity: dinov2_salience}
+
+faults:
+  - setting: excerpt_choice
+    value: even
+    flag: excerpts
+    text: A clock, leaves or a long empty stretch can keep the moving object out of all excerpts.

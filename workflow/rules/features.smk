@@ -10,6 +10,7 @@ rule features:
     input:
         sequence="results/datasets/{dataset}/{sequence}",
         weights="resources/weights/dinov2_small.safetensors",
+        positions=paths.positions,
     output:
         directory(
             "results/features/{dataset}/{sequence}/dinov2-{height}x{width}{fraction}.zarr"
@@ -31,6 +32,7 @@ rule features:
     params:
         device=device_flag,
         encoded=lambda job: FEATURE_FLAGS[job.fraction[:1]].format(job.fraction[1:]),
+        read=given("positions"),
     shell:
         r"""
         lrtl features \
@@ -40,6 +42,7 @@ rule features:
             --size {wildcards.height} {wildcards.width} \
             --threads {threads} \
             {params.encoded} \
+            {params.read} \
             {params.device} \
             2>&1 | tee {log:q}
         """

@@ -20,6 +20,7 @@ rule flow:
         sequence="results/datasets/{dataset}/{sequence}",
         weights=paths.weights("flow"),
         imported=own_flow.files,
+        positions=paths.positions,
         parts=paths.parts("results/flow/{dataset}/{sequence}/{flow}.part{part}"),
     output:
         directory("results/flow/{dataset}/{sequence}/{flow}.zarr"),
@@ -37,7 +38,7 @@ rule flow:
         device=device_flag,
         settings=paths.flags("flow"),
         folder=own_flow.folder,
-        weights=given("weights"),
+        weights=given("weights", "positions"),
         store=lambda wildcards, output: output[0],
         part="",
     shell:
@@ -60,6 +61,7 @@ use rule flow as flow_part with:
         sequence="results/datasets/{dataset}/{sequence}",
         weights=paths.weights("flow"),
         imported=own_flow.files,
+        positions=paths.positions,
     output:
         temp(touch("results/flow/{dataset}/{sequence}/{flow}.part{part}")),
     log:
@@ -70,7 +72,7 @@ use rule flow as flow_part with:
         device=device_flag,
         settings=paths.flags("flow"),
         folder=own_flow.folder,
-        weights=given("weights"),
+        weights=given("weights", "positions"),
         store="results/flow/{dataset}/{sequence}/{flow}.zarr",
         part=lambda wildcards: f"--part {wildcards.part}/{config['split']}",
 
@@ -82,6 +84,7 @@ rule tracks:
         source=paths.tracked,
         weights=paths.weights("tracks"),
         imported=own_tracks.files,
+        positions=paths.positions,
         parts=paths.parts("results/tracks/{dataset}/{sequence}/{tracks}.part{part}"),
     output:
         directory("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
@@ -122,6 +125,7 @@ use rule tracks as tracks_part with:
         source=paths.tracked,
         weights=paths.weights("tracks"),
         imported=own_tracks.files,
+        positions=paths.positions,
     output:
         temp(touch("results/tracks/{dataset}/{sequence}/{tracks}.part{part}")),
     log:

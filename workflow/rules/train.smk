@@ -17,6 +17,7 @@ rule train:
         features=paths.features(
             "results/features/{dataset}/{sequence}/{features}.zarr", learnt=True
         ),
+        positions=paths.positions,
         backbone_weights=paths.weights("network"),
         start=paths.start,
         targets=paths.targets("results/masks/{dataset}/{targets}/seed{seed}/{sequence}"),
@@ -62,7 +63,7 @@ rule train:
         settings=paths.flags("samples", "network", "losses", "training"),
         pace=paths.pace,
         gaps=paths.gaps,
-        read=given("tracks", "features", "backbone_weights", "start", "targets"),
+        read=given("tracks", "features", "backbone_weights", "start", "targets", "positions"),
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""

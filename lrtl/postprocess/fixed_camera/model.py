@@ -7,13 +7,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.masks.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
-from lrtl.postprocess.fixed_camera.background import (
-    MARGIN,
-    Background,
-    fit_background,
-)
-from lrtl.postprocess.fixed_camera.camera import (
+from lrtl.activity.camera import (
     MAX_SHAKE,
     Stabiliser,
     align,
@@ -21,6 +15,12 @@ from lrtl.postprocess.fixed_camera.camera import (
     match_exposure,
     to_frame,
     to_reference,
+)
+from lrtl.masks.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
+from lrtl.postprocess.fixed_camera.background import (
+    MARGIN,
+    Background,
+    fit_background,
 )
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, redraw, subtract

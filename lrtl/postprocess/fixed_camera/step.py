@@ -9,9 +9,9 @@ from typing import Any
 import cv2
 import numpy as np
 
+from lrtl.activity.camera import Stabiliser
 from lrtl.masks.pixels import reduced_size
 from lrtl.postprocess.fixed_camera.background import Background, find_swaying
-from lrtl.postprocess.fixed_camera.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import (
     Model,

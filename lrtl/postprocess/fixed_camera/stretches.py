@@ -13,8 +13,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.masks.pixels import difference, reduce
-from lrtl.postprocess.fixed_camera.camera import (
+from lrtl.activity.camera import (
     ALIGN_AREA,
     FEW_FRAMES,
     MAX_SHAKE,
@@ -25,6 +24,7 @@ from lrtl.postprocess.fixed_camera.camera import (
     match_exposure,
     to_reference,
 )
+from lrtl.masks.pixels import difference, reduce
 from lrtl.postprocess.window import Pair, Stretch, spread_over
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model

@@ -3,6 +3,7 @@
 import cv2
 import numpy as np
 
+from lrtl.activity.noise import novelty
 from lrtl.masks.pixels import (
     boxes_around,
     close,
@@ -10,7 +11,6 @@ from lrtl.masks.pixels import (
     disc,
     fill_holes,
     label,
-    largest_channel,
     local_deviation,
     mean_by,
     outline_ratio,
@@ -46,14 +46,13 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
     distance, tolerance = difference(frame, background.image), background.tolerance
     if not cv2.countNonZero(cv2.subtract(distance, tolerance)):
         return moving & background.unknown
-    outside = cv2.max(cv2.subtract(frame, background.high), cv2.subtract(background.low, frame))
-    novelty = largest_channel(outside)
+    outside = novelty(frame, background.low, background.high)
     rim = cv2.convertScaleAbs(cv2.dilate(distance, disc(2)), alpha=BLURRED_RIM)
     changed = (distance > cv2.max(tolerance, rim)) & ~background.unknown
     # Moving leaves and grass only shift nearby colours, so a change needs a new colour or motion.
-    novel = cv2.dilate((novelty > tolerance).view(np.uint8), disc(1)).view(bool)
+    novel = cv2.dilate((outside > tolerance).view(np.uint8), disc(1)).view(bool)
     changed &= novel | moving & ~background.misleading
-    seeds = changed & (novelty // SEED_FACTOR > tolerance)
+    seeds = changed & (outside // SEED_FACTOR > tolerance)
 
     # Each object is cleaned up in a box of its own, because most of a frame is background.
     objects, bridge = moving & background.unknown, max(2, round(BRIDGE * max(moving.shape)))

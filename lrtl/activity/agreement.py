@@ -10,12 +10,13 @@ from typing import Any, NamedTuple
 import cv2
 import numpy as np
 
+from lrtl.activity.noise import MIN_CHANGE
 from lrtl.files.images import resize_frame
 from lrtl.motion.chaining import pixel_grid, warp
 
 MAX_SIDE_PX, MIN_SIDE_PX = 480, 48  # of the frames as they are compared
 PATCH_RADIUS_PX = 4
-MAX_POINTS = 6000
+MAX_POINTS = 6000  # those at which the frames differ are preferred
 MAX_MATCH_ERROR = 0.2  # 1 minus the correlation of two patches that match clearly
 # Another displacement is refuted if it is this far from such a match, and has this much more error.
 MIN_DISTANCE_PX, MIN_RELATIVE_DISTANCE = 0.7, 0.3
@@ -59,9 +60,12 @@ def weigh_motion(
     finest = np.minimum(size, first.shape[:2])
     height, width = (max(round(n), MIN_SIDE_PX) for n in finest * min(MAX_SIDE_PX / max(finest), 1))
     first, second = (_grey(frame, (height, width)) for frame in (first, second))
-    chosen = np.random.default_rng(0).permutation(starts.shape[1])[:MAX_POINTS]
     scale = np.divide((width, height), size[::-1]).astype(np.float32)[:, None, None]
-    starts, ends = ((one[:, chosen, None] + 0.5) * scale - 0.5 for one in (starts, ends))
+    starts, ends = ((one[..., None] + 0.5) * scale - 0.5 for one in (starts, ends))
+    changed = cv2.blur((cv2.absdiff(first, second) > MIN_CHANGE).astype(np.float32), (5, 5))
+    x, y = starts[..., 0].clip(0, [[width - 1], [height - 1]]).round().astype(int)
+    chosen = np.argsort(np.random.default_rng(0).random(len(x)) - changed[y, x])[:MAX_POINTS]
+    total, starts, ends = starts.shape[1], starts[:, chosen], ends[:, chosen]
     matches = starts + warp(_reference_flow(first, second), starts)
     returned = matches + warp(_reference_flow(second, first), matches)
     found = _distance(matches, starts)
@@ -79,7 +83,7 @@ def weigh_motion(
     confirmed = (moving & ~refuted) | (differs & _beats(given, np.minimum(least, static)))
     lengths = _distance(ends, starts)
     overlooked = refuted & (lengths < found - tolerance) & (lengths.max() > MIN_MOTION_PX)
-    allowance = min(overlooked.sum(), MAX_OVERLOOKED_FRACTION * len(chosen))
+    allowance = min(overlooked.sum(), MAX_OVERLOOKED_FRACTION * total)
     return Evidence(int(confirmed.sum()), int(refuted.sum() - allowance))
 
 

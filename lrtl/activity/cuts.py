@@ -50,6 +50,18 @@ def mark_cuts(
     yield from ((item, False) for item in waiting)
 
 
+def find_cuts(read: Callable[[int], np.ndarray], count: int) -> list[int]:
+    """List the cuts of `mark_cuts`, but read all frames only where the picture changes."""
+    probed = [*range(0, count - 1, MIN_SHOT_FRAMES), count - 1]
+    coarse = (cv2.resize(read(t), COARSE, interpolation=cv2.INTER_AREA) for t in probed)
+    is_read = np.zeros(count + 2, bool)  # with a frame before the first and one after the last
+    for (first, last), pair in zip(pairwise(probed), pairwise(coarse), strict=True):
+        if _difference(*pair) > MIN_CUT_CHANGE / 2:
+            is_read[1:-1][max(first - MIN_SHOT_FRAMES, 0) : last + MIN_SHOT_FRAMES] = True
+    spans = np.flatnonzero(np.diff(is_read)).reshape(-1, 2).tolist()
+    return [t for span in spans for t, is_cut in mark_cuts(range(*span), read) if is_cut]
+
+
 def _jumps(small: Sequence[np.ndarray]) -> bool:
     """Tell whether the picture changes suddenly between the two halves of some frames."""
     t = len(small) // 2

@@ -1,14 +1,20 @@
 """Wrong motion is reported, and the right motion of difficult video is not."""
 
+import cv2
 import numpy as np
 import pytest
+import torch
 
-from lrtl.datasets.layout import Sequence
+from lrtl.activity.agreement import weigh_motion
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.files.images import encode_jpeg
 from lrtl.files.verify import verify
 from lrtl.files.whole import WARNINGS
-from lrtl.motion.agreement import weigh_motion
 from lrtl.motion.chaining import pixel_grid
+from lrtl.motion.flow import estimate_flow
+from lrtl.settings.stages import FlowConfig
 from tests.motion.own_files import SIZE, picture, run_import, write_motion, write_video
+from tests.recordings import yard
 
 NOISE = np.random.default_rng(1).normal(0, 1, (2, *SIZE, 3))
 CONDITIONS = {
@@ -65,3 +71,34 @@ def test_one_cut_is_no_reason_for_a_warning(tmp_path, monkeypatch):
     monkeypatch.setattr(Sequence, "frame", lambda _, t: picture(3 * t, seed=t // 4))
     write_motion(tmp_path, names)
     assert not (run_import("flow", write_video(tmp_path, names), tmp_path) / WARNINGS).exists()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("side", "factor"), [(30, 1), (30, -1), (14, 1), (14, -1), (14, 0), (0, 0)]
+)
+def test_the_flow_of_a_brief_visit_is_checked(tmp_path, caplog, side, factor):
+    scene, fur, frames = yard(320, 180), picture(0, seed=2)[:side, :side], []
+    for t in range(60):
+        frame, flow = scene.copy(), np.zeros((180, 320, 2), np.float32)
+        if 23 <= t < 34:
+            frame[70:, 4 * t :][:side, :side], flow[70:, 4 * t :][:side, :side, 0] = fur, 4 * factor
+        frames.append((f"{t:05d}", encode_jpeg(frame)))
+        for gap in (gap for gap in (1, -1) if 0 <= t + gap < 60):
+            (folder := tmp_path / f"Flows_gap{gap}/dog").mkdir(parents=True, exist_ok=True)
+            cv2.writeOpticalFlow(str(folder / f"{t:05d}.flo"), gap * flow)
+    write_sequence(tmp_path / "dog", "mine", "dog", frames, [], {})
+    config = FlowConfig("imported_flow", (180, 320), (-1, 1), 1, "float32")
+    estimate_flow(tmp_path / "dog", tmp_path / "flow.zarr", config, folder=tmp_path)
+    assert ("does not explain" in caplog.text) == (side > 0 and factor != 1)
+    assert ("could not be checked" in caplog.text) == (side == 0)
+
+
+@pytest.mark.long
+def test_inverted_visibility_is_reported(tmp_path):
+    write_motion(tmp_path)
+    for path in tmp_path.glob("Tracks/*.pt"):
+        stored = torch.load(path)
+        torch.save(stored | {"vis": ~stored["vis"]}, path)
+    store = run_import("tracks", write_video(tmp_path), tmp_path)
+    assert "not visible in their own frame" in (store / WARNINGS).read_text()

@@ -5,25 +5,30 @@ which the workflow repeats them.
 """
 
 import logging
+from bisect import bisect
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import numpy as np
 
+from lrtl.activity.agreement import MARGIN_POINTS, weigh_motion
+from lrtl.activity.measure import sequence_activity
+from lrtl.activity.placing import place_excerpts
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.own_motion import flow_folder, tracks_folder
 from lrtl.files.whole import WARNINGS, whole_file
-from lrtl.motion.agreement import weigh_motion
 from lrtl.motion.chaining import pixel_grid
 from lrtl.motion.importing import import_flow, import_tracks
 from lrtl.motion.parts import Part
 from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import FlowConfig, TracksConfig
 
 Points = tuple[np.ndarray, np.ndarray]  # (2, N) in a frame, and in the frame a gap later
-PAIRS_PER_GAP = 8
+MOVING_PAIRS, SPACED_PAIRS = 4, 6  # of each gap
 TRACK_GAPS = (1, -1, 4, -4)  # slow motion shows only over several frames
 REMEDY = "compute it on these very frames, as x and y in pixels of the size that each file states"
+INVERTED = "`vis` must be true where a point is visible, so invert it if it holds occlusion"
 
 logger = logging.getLogger(__name__)
 
@@ -40,7 +45,7 @@ def import_checked_flow(
     def points(frame: int, gap: int) -> Points:
         return grid, grid + store.read(frame, gap).reshape(2, -1)
 
-    if misfits := _misfits(video, config.gaps, points, config.size):
+    if misfits := _misfits(video, config.gaps, points, config.size, "flow"):
         folders = ", ".join(str(flow_folder(root, video.name, gap)) for gap in misfits)
         warnings.insert(0, _describe(folders, video, misfits))
     _report(out, warnings)
@@ -62,8 +67,12 @@ def import_checked_tracks(
         return positions[query_index][:, visible], positions[row][:, visible]
 
     size = store.attributes["height"], store.attributes["width"]
-    if misfits := _misfits(video, TRACK_GAPS, points, size):
-        warnings.insert(0, _describe(f"{tracks_folder(root) / video.name}-*.pt", video, misfits))
+    files = f"{tracks_folder(root) / video.name}-*.pt"
+    if misfits := _misfits(video, TRACK_GAPS, points, size, "tracks"):
+        warnings.insert(0, _describe(files, video, misfits))
+    read = map(store.read, _spread(range(len(video.frames)), SPACED_PAIRS))
+    if np.concatenate([visibility[own] for _, visibility, _, own in read]).mean() < 0.5:
+        warnings.insert(0, f"Most points in {files} are not visible in their own frame; {INVERTED}")
     _report(out, warnings)
 
 
@@ -72,20 +81,37 @@ def _misfits(
     gaps: Iterable[int],
     points: Callable[[int, int], Points],
     size: tuple[int, int],
+    kind: str,
 ) -> dict[int, list[int]]:
-    """Find the gaps at which too many pairs of frames refute the motion, with the first frames."""
-    misfits = {}
+    """Find the gaps whose pairs of frames refute the motion, with the first frames of those pairs.
+
+    Some pairs lie where something moves. The others are evenly spaced, for the camera.
+    """
+    activity, misfits, has_evidence = sequence_activity(video), {}, False
     for gap in gaps:
-        frames = range(max(-gap, 0), len(video.frames) - max(gap, 0))
-        spread = np.linspace(frames.start, frames.stop - 1, min(len(frames), PAIRS_PER_GAP))
+        pair = Excerpts(MOVING_PAIRS, (0, abs(gap)))
+        firsts = {*place_excerpts(activity, pair)}
+        firsts |= {*_spread(range(len(video.frames) - abs(gap)), SPACED_PAIRS)}
+        shots = {t: {bisect(activity.cuts, t + offset) for offset in pair.frames} for t in firsts}
         pairs = {
             t: weigh_motion(video.frame(t), video.frame(t + gap), *points(t, gap), size)
-            for t in map(round, spread)
+            for t in sorted(first - min(gap, 0) for first in firsts if len(shots[first]) == 1)
         }
-        refuting = [t for t, evidence in pairs.items() if evidence.is_against]
-        if len(refuting) > len(pairs) / 3:
-            misfits[gap] = refuting
+        has_evidence |= sum(map(sum, pairs.values())) > MARGIN_POINTS
+        against = [t for t, one in pairs.items() if one.refuted > one.confirmed]
+        lead = sum(pairs[t].refuted - pairs[t].confirmed for t in against)
+        confirming = sum(one.confirmed > one.refuted for one in pairs.values())
+        if lead > MARGIN_POINTS and 2 * len(against) > confirming:
+            misfits[gap] = against
+    if not has_evidence:
+        reason = "because too little moves at its points"
+        logger.warning(f"The imported {kind} of {video.name} could not be checked, {reason}")
     return misfits
+
+
+def _spread(frames: range, count: int) -> list[int]:
+    places = np.linspace(0, len(frames) - 1, min(len(frames), count))
+    return [frames[round(place)] for place in places]
 
 
 def _describe(files: str, video: Sequence, misfits: dict[int, list[int]]) -> str:

@@ -145,7 +145,7 @@ def is_fixed(frames: Sequence[np.ndarray]) -> bool:
     small = [shrink(_grey(frame), ALIGN_AREA // 4).astype(np.float32) for frame in frames]
     small = np.stack([cv2.GaussianBlur(one, (0, 0), 1) for one in small])
     changes = small - np.median(small, 0)
-    details = changes - np.stack([cv2.blur(one, (15, 15)) for one in changes])
+    details = np.stack([*map(without_shading, changes)])
     change, allowed = np.median(np.abs([changes, details]), 1).min(0), MAX_RESTLESS
     if len(frames) < FEW_FRAMES:  # their median is close to each, whatever the camera does
         change = np.minimum(np.ptp(changes, axis=0), np.ptp(details, axis=0))
@@ -154,6 +154,11 @@ def is_fixed(frames: Sequence[np.ndarray]) -> bool:
     steady = (contrast > VISIBLE) & (change < 0.25 * contrast)
     restless = change > np.maximum(VISIBLE, 0.5 * contrast)
     return bool(restless.mean() < max(allowed, steady.mean()))
+
+
+def without_shading(change: np.ndarray) -> np.ndarray:
+    """Remove the smooth part of a signed difference (h, w, ...), which lighting explains."""
+    return change - cv2.blur(change, (15, 15))
 
 
 def _grey(frame: np.ndarray) -> np.ndarray:

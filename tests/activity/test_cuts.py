@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from bench.cuts import HALF, bumped, captioned, flashed
-from lrtl.clips.cuts import mark_cuts
+from lrtl.activity.cuts import mark_cuts
 from tests import scenes
 
 

@@ -1,0 +1,206 @@
+"""Find brief visits in recordings of real cut-outs and real scenes from DAVIS's training videos.
+
+python -m bench.visits choose DAVIS-data.zip WORK --first 100   # the excerpts on the visitor
+python -m bench.visits film DAVIS-data.zip FOLDER 100 101       # a dataset for the workflow
+python -m bench.visits cost DAVIS-data.zip WORK 5000            # time and memory of the choice
+
+Seeds below 100 are for tuning. Each seed has one of `TROUBLES` for certain, and others by chance.
+"""
+
+import resource
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import av
+import cv2
+import numpy as np
+import pandas as pd
+from cyclopts import App
+
+from bench.cut_outs import cut_out, empty_scene, read
+from lrtl.activity.measure import sequence_activity
+from lrtl.activity.placing import place_excerpts
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.media.decoding import decode
+from lrtl.motion.even_excerpts import excerpt_starts
+from lrtl.settings.excerpts import Excerpts
+
+SIZE = (480, 270)
+SCENES = [
+    "tennis",
+    "rollerblade",
+    "car-turn",
+    "hike",
+    "hockey",
+    "motorbike",
+    "bear",
+    "lucia",
+    "paragliding",
+    "swing",
+]
+VISITORS = [
+    "hike",
+    "lucia",
+    "bear",
+    "car-turn",
+    "horsejump-low",
+    "elephant",
+    "rhino",
+    "flamingo",
+    "dog-agility",
+]
+TROUBLES = ("clock", "leaves", "light", "handled", "cuts", "slow motion")
+MIN_SHOWN = 0.5  # fraction of the visitor's largest area, from which a frame shows it
+
+app = App()
+
+
+class Recording:
+    """One visit to a fixed camera. Its frames can be drawn in any order."""
+
+    def __init__(self, archive: Path, seed: int, length: int | None = None) -> None:
+        self.archive, self.seed, rng = archive, seed, np.random.default_rng(seed)
+        self.troubles = [
+            name for n, name in enumerate(TROUBLES) if n == seed % 6 or rng.random() < 0.3
+        ]
+        self.rate, self.length = int(rng.choice([10, 15, 25, 30])), int(rng.integers(300, 1500))
+        self.length, self.slowed = length or self.length, 4 if "slow motion" in self.troubles else 1
+        self.scenes = [self._scene(name) for name in rng.choice(SCENES, 3, replace=False)]
+        self.cuts = np.sort(rng.integers(20, self.length - 20, 2 * ("cuts" in self.troubles)))
+        stay = min(round(self.rate * self.slowed * 0.5 * 6 ** rng.random()), self.length // 4)
+        self.visit = range(first := int(rng.integers(self.length - stay)), first + stay)
+        self.visitor, self.height = rng.choice(VISITORS), 0.08 * 5 ** rng.random()
+        self.course = rng.uniform((0.15, 0.35), (0.85, 0.75), (2, 2)) * SIZE
+        self.course[1] += (self.course[0] - self.course[1]) * (1 - 1 / self.slowed)
+        self.bush, self.noise = rng.uniform((0, 0), (0.75, 0.7)) * SIZE, rng.uniform(1, 5)
+        self.phases, self.switch = rng.uniform(0, 7, 6), rng.integers(self.length)
+        self.handling = rng.choice([0, self.length - 3 * self.rate])  # its first frame
+        self.grain = rng.standard_normal((2 * SIZE[1], SIZE[0], 1), np.float32)
+
+    def _scene(self, name: str) -> np.ndarray:
+        return cv2.resize(empty_scene(self.archive, name), SIZE, interpolation=cv2.INTER_AREA)
+
+    def frame(self, t: int) -> tuple[np.ndarray, np.ndarray]:
+        """Draw a frame (H, W, 3) uint8, and the visitor's mask."""
+        seconds, rng = t / self.rate / self.slowed, np.random.default_rng([self.seed, t])
+        frame = self.scenes[np.searchsorted(self.cuts, t, "right")].astype(np.float32)
+        alpha = np.zeros(SIZE[::-1], np.float32)
+        if "leaves" in self.troubles:
+            self._sway(frame, seconds)
+        if t in self.visit:
+            drawn = self._visitor(t - self.visit.start)
+            frame, alpha = drawn[..., :3] + (1 - drawn[..., 3:]) * frame, drawn[..., 3].copy()
+        if "light" in self.troubles:  # the shadow of a cloud, a switch, and a flash
+            x = np.linspace(0, 5, SIZE[0], dtype=np.float32)[:, None]
+            cloud = 1 - 0.3 * np.sin(x - 0.8 * seconds).clip(0) * (np.sin(seconds / 5) > 0.5)
+            frame *= cloud * (0.6 if t >= self.switch else 1) * (1.6 if t % 211 == 100 else 1)
+        if "handled" in self.troubles and 0 <= (held := (t - self.handling) / self.rate) < 3:
+            frame, alpha = (self._handle(one, held) for one in (frame, alpha))
+        frame += self.noise * self.grain[rng.integers(SIZE[1]) :][: SIZE[1]]
+        frame = frame.clip(0, 255).astype(np.uint8)
+        if "clock" in self.troubles:
+            text = time.strftime("%H:%M:%S", time.gmtime(3590 + t // self.rate))
+            frame[-22:], text = 0, text + f".{t % self.rate:02d}" * (self.seed % 4 == 0)
+            cv2.putText(frame, text, (330, SIZE[1] - 5), 0, 0.6, (255, 255, 255), 2, cv2.LINE_AA)
+        return frame, alpha > 0.5
+
+    def _sway(self, frame: np.ndarray, seconds: float) -> None:
+        """Draw a bush that sways in gusts."""
+        (x, y), (rows, columns) = self.bush.astype(int), np.mgrid[:80, :120].astype(np.float32)
+        gust = 0.15 + max(np.sin(seconds / 2 + self.phases[0]), 0) ** 2
+        bend = 4 * gust * np.sin(6 * seconds + rows / 15 + columns / 25).astype(np.float32)
+        leaves = read(self.archive, "bear", 0)[0][:160:2, 600:840:2]
+        maps = np.float32([columns + bend, rows + bend / 2])
+        frame[y : y + 80, x : x + 120] = cv2.remap(leaves, *maps, cv2.INTER_LINEAR, None, 2)
+
+    def _visitor(self, t: int) -> np.ndarray:
+        pose = min(t * 24 // (self.rate * self.slowed), 14)
+        first, picture = (cut_out(self.archive, self.visitor, n) for n in (0, pose))
+        scale = self.height * SIZE[1] / first[..., 3].any(1).sum()
+        alpha = picture[..., 3:] / np.float32(255)
+        picture = np.dstack([picture[..., :3] * alpha, alpha])
+        picture = cv2.resize(picture, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
+        place = self.course[0] + (self.course[1] - self.course[0]) * t / len(self.visit)
+        shift = place - np.argwhere(picture[..., 3] > 0.5).mean(0)[::-1]
+        return cv2.warpAffine(picture, np.c_[np.eye(2), shift], SIZE)
+
+    def _handle(self, image: np.ndarray, held: float) -> np.ndarray:
+        """Turn, tilt and blur a picture, as a hand does that sets up or fetches the camera."""
+        moves = np.sin(np.pi * held / 3) * np.sin(held * np.arange(3, 9) + self.phases)
+        matrix = np.eye(3) + np.array([[0, 0.2, 60], [0.2, 0, 40], [4e-4, 4e-4, 0]]) * np.resize(
+            moves, (3, 3)
+        )
+        return cv2.blur(cv2.warpPerspective(image, matrix, SIZE, None, 1, 2), (5, 2))
+
+    def film(self, path: Path) -> Iterator[tuple[int, np.ndarray]]:
+        """Write H.264, and yield the masks of the visit with their frames."""
+        with av.open(path, "w") as file:
+            stream = file.add_stream("libx264", self.rate, {"crf": "23", "preset": "ultrafast"})
+            stream.width, stream.height, stream.thread_count = *SIZE, 1
+            for t in range(self.length):
+                frame, mask = self.frame(t)
+                file.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
+                yield from [(t, mask)] * (t in self.visit)
+            file.mux(stream.encode())
+
+
+def prepare(recording: Recording, folder: Path) -> Sequence:
+    """Film a recording, and prepare it as the workflow would."""
+    if not folder.exists():
+        with TemporaryDirectory() as work:
+            masks = [(f"{t:05d}", np.uint8(m)) for t, m in recording.film(Path(work, "a.mp4"))]
+            frames = enumerate(map(encode_jpeg, decode(Path(work, "a.mp4"))))
+            named = ((f"{t:05d}", data) for t, data in frames)
+            write_sequence(folder, "visits", folder.name, named, masks, {}, recording.rate)
+    return Sequence.open(folder)
+
+
+@app.command
+def choose(archive: Path, work: Path, first: int = 0, count: int = 36, excerpts: str = "8x0-1-5-6"):
+    """Count the excerpts that show the visitor, for today's choice and for that of 0.7.0."""
+    shape, rows = Excerpts.parse(excerpts), []
+    for seed in range(first, first + count):
+        video = prepare(recording := Recording(archive, seed), work / str(seed))
+        areas = {int(name): np.sum(video.mask(int(name))) for name in video.annotated}
+        shown = {t for t, area in areas.items() if area >= MIN_SHOWN * max(areas.values())}
+        for choice, starts in {
+            "events": place_excerpts(sequence_activity(video), shape),
+            "even": excerpt_starts(video, shape) or [],
+        }.items():
+            hits = sum(len({start + t for t in shape.frames} & shown) >= 2 for start in starts)
+            rows.append((choice, seed, ", ".join(recording.troubles), hits, len(starts)))
+    table = pd.DataFrame(rows, columns=["choice", "seed", "troubles", "hits", "excerpts"])
+    print(table[table["choice"] == "events"].to_string(index=False))
+    table["shown"], table["on it"] = table["hits"] > 0, table["hits"] / table["excerpts"]
+    table["mostly on it"] = table["on it"] > 0.5
+    print((100 * table.groupby("choice")[["shown", "on it", "mostly on it"]].mean()).round(1))
+
+
+@app.command
+def film(archive: Path, folder: Path, *seeds: int):
+    """Write a dataset for each seed, with ground truth for the frames of its visit."""
+    for seed in seeds:
+        (masks := folder / f"{seed}/Annotations/visit").mkdir(parents=True)
+        for t, mask in Recording(archive, seed).film(folder / f"{seed}/visit.mp4"):
+            write_mask(masks / f"{t:05d}.png", np.uint8(mask))
+
+
+@app.command
+def cost(archive: Path, work: Path, frames: int, seed: int = 0):
+    """Time the choice, and the decoding alone. Run it again for the memory without the filming."""
+    video = prepare(Recording(archive, seed, frames), work / f"{seed}-{frames}")
+    start, before = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    place_excerpts(sequence_activity(video), Excerpts.parse("8x0-1-5-6"))
+    middle, peak = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    for t in range(frames):
+        video.frame(t)
+    print(f"choice {middle - start:.1f} s, decoding {time.process_time() - middle:.1f} s")
+    print(f"peak {peak / 1024:.0f} MB, of which the choice adds {(peak - before) / 1024:.0f} MB")
+
+
+if __name__ == "__main__":
+    cv2.setNumThreads(1)
+    app()

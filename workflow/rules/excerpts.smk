@@ -1,0 +1,56 @@
+# Frames -> the positions of the excerpts that training reads, and a picture of them.
+
+
+rule excerpts:
+    """Choose the excerpts of one sequence, once for all stores and training runs."""
+    input:
+        "results/datasets/{dataset}/{sequence}",
+    output:
+        "results/excerpts/{dataset}/{sequence}/{excerpts}.json",
+    log:
+        "logs/excerpts/{dataset}/{sequence}/{excerpts}.log",
+    wildcard_constraints:
+        excerpts=EXCERPTS,
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1000),
+        runtime="1h",
+    shell:
+        r"""
+        lrtl excerpts \
+            --sequence {input:q} \
+            --out {output:q} \
+            --excerpts {wildcards.excerpts} \
+            2>&1 | tee {log:q}
+        """
+
+
+rule excerpt_sheet:
+    """Draw the excerpts of one sequence."""
+    input:
+        sequence="results/datasets/{dataset}/{sequence}",
+        positions="results/excerpts/{dataset}/{sequence}/{excerpts}.json",
+    output:
+        report(
+            "results/pictures/{dataset}/excerpts/{sequence}/{excerpts}.png",
+            caption="../report/excerpts.rst",
+            category="Pictures",
+            subcategory="{dataset}",
+            labels={"picture": "excerpts {excerpts}", "sequence": "{sequence}"},
+        ),
+    log:
+        "logs/excerpt_sheet/{dataset}/{sequence}/{excerpts}.log",
+    wildcard_constraints:
+        excerpts=EXCERPTS,
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(2000),
+        runtime="10m",
+    shell:
+        r"""
+        lrtl show {input.positions:q} --sequence {input.sequence:q} --out {output:q} \
+            2>&1 | tee {log:q}
+        """
