@@ -1,15 +1,17 @@
 """Find brief visits in recordings of real cut-outs and real scenes from DAVIS's training videos.
 
 python -m bench.visits choose DAVIS-data.zip WORK --first 100   # the excerpts on the visitor
-python -m bench.visits film DAVIS-data.zip FOLDER 100 101       # a dataset for the workflow
+python -m bench.visits train DAVIS-data.zip WORK 103 106 111    # J after training at laptop
 python -m bench.visits cost DAVIS-data.zip WORK 5000            # time and memory of the choice
 
 Seeds below 100 are for tuning. Each seed has one of `TROUBLES` for certain, and others by chance.
 """
 
-import resource
+import subprocess
 import time
+import tracemalloc
 from collections.abc import Iterator
+from itertools import cycle, islice, product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -17,18 +19,24 @@ import av
 import cv2
 import numpy as np
 import pandas as pd
+import yaml
 from cyclopts import App
 
 from bench.cut_outs import cut_out, empty_scene, read
 from lrtl.activity.measure import sequence_activity
 from lrtl.activity.placing import place_excerpts
+from lrtl.commands.jobs import SNAKEMAKE
 from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.evaluate.learning import SCORES, score_snapshots
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.media.decoding import decode
 from lrtl.motion.even_excerpts import excerpt_starts
-from lrtl.settings.excerpts import Excerpts
+from lrtl.settings.excerpts import MIN_WITH_FEW, Excerpts
+from lrtl.settings.layers import ROOT
+from lrtl.settings.loading import load_config
+from lrtl.settings.resolve import resolve
 
-SIZE = (480, 270)
+SIZE, QUAD = (480, 270), (0, 1, 5, 6)
 SCENES = [
     "tennis",
     "rollerblade",
@@ -61,13 +69,13 @@ app = App()
 class Recording:
     """One visit to a fixed camera. Its frames can be drawn in any order."""
 
-    def __init__(self, archive: Path, seed: int, length: int | None = None) -> None:
+    def __init__(self, archive: Path, seed: int) -> None:
         self.archive, self.seed, rng = archive, seed, np.random.default_rng(seed)
         self.troubles = [
             name for n, name in enumerate(TROUBLES) if n == seed % 6 or rng.random() < 0.3
         ]
         self.rate, self.length = int(rng.choice([10, 15, 25, 30])), int(rng.integers(300, 1500))
-        self.length, self.slowed = length or self.length, 4 if "slow motion" in self.troubles else 1
+        self.slowed = 4 if "slow motion" in self.troubles else 1
         self.scenes = [self._scene(name) for name in rng.choice(SCENES, 3, replace=False)]
         self.cuts = np.sort(rng.integers(20, self.length - 20, 2 * ("cuts" in self.troubles)))
         stay = min(round(self.rate * self.slowed * 0.5 * 6 ** rng.random()), self.length // 4)
@@ -159,16 +167,16 @@ def prepare(recording: Recording, folder: Path) -> Sequence:
 
 
 @app.command
-def choose(archive: Path, work: Path, first: int = 0, count: int = 36, excerpts: str = "8x0-1-5-6"):
+def choose(archive: Path, work: Path, first: int = 0, count: int = 36, number: int = 3):
     """Count the excerpts that show the visitor, for today's choice and for that of 0.7.0."""
-    shape, rows = Excerpts.parse(excerpts), []
+    shape, rows = Excerpts(number, QUAD), []
     for seed in range(first, first + count):
         video = prepare(recording := Recording(archive, seed), work / str(seed))
         areas = {int(name): np.sum(video.mask(int(name))) for name in video.annotated}
         shown = {t for t, area in areas.items() if area >= MIN_SHOWN * max(areas.values())}
         for choice, starts in {
             "events": place_excerpts(sequence_activity(video), shape),
-            "even": excerpt_starts(video, shape) or [],
+            "even": excerpt_starts(video, Excerpts(max(number, MIN_WITH_FEW), QUAD)) or [],
         }.items():
             hits = sum(len({start + t for t in shape.frames} & shown) >= 2 for start in starts)
             rows.append((choice, seed, ", ".join(recording.troubles), hits, len(starts)))
@@ -180,25 +188,52 @@ def choose(archive: Path, work: Path, first: int = 0, count: int = 36, excerpts:
 
 
 @app.command
-def film(archive: Path, folder: Path, *seeds: int):
-    """Write a dataset for each seed, with ground truth for the frames of its visit."""
-    for seed in seeds:
-        (masks := folder / f"{seed}/Annotations/visit").mkdir(parents=True)
-        for t, mask in Recording(archive, seed).film(folder / f"{seed}/visit.mp4"):
-            write_mask(masks / f"{t:05d}.png", np.uint8(mask))
+def train(archive: Path, work: Path, *seeds: int, number: int = 3):
+    """Train `lrtl` on each recording alone, and score its visit. RAFT is beside the archive."""
+    for seed, choice in product(seeds, ("even", "events")):
+        if not (project := work.resolve() / f"project-{seed}").exists():
+            (masks := project / "data/Annotations/visit").mkdir(parents=True)
+            for t, mask in Recording(archive, seed).film(project / "data/visit.mp4"):
+                write_mask(masks / f"{t:05d}.png", np.uint8(mask))
+        mine = {"folder": "data", "samples": {"excerpts": number}}
+        config = {"preset": "laptop", "excerpt_choice": choice, "datasets": {"mine": mine}}
+        config |= {"mirror": str(archive.resolve().parent)}
+        (project / "config.yaml").write_text(yaml.safe_dump(config))
+        weights, visit = "results/runs/mine/lrtl/seed0/weights.safetensors", "mine/@annotated/visit"
+        features = f"results/features/{visit}/dinov2-420x756.zarr"
+        call = [*SNAKEMAKE, f"--snakefile={ROOT}/Snakefile", "--cores=1", weights, features]
+        subprocess.run(call, cwd=project, check=True, capture_output=True)
+        merging = load_config(project)["paper_merge"]
+        score_snapshots(
+            project / weights,
+            [project / "results/datasets" / visit],
+            out := project / f"{choice}-{number}.csv",
+            out.with_suffix(".png"),
+            affinity=merging["affinity"],
+            affinity_floor=resolve(load_config(project), "mine", "lrtl")["merge"]["affinity_floor"],
+            backbone_weights=project / "resources/weights/dinov2_small.safetensors",
+            features=[project / features],
+        )
+        print(seed, choice, pd.read_csv(out).iloc[-1][SCORES].to_dict(), flush=True)
 
 
 @app.command
-def cost(archive: Path, work: Path, frames: int, seed: int = 0):
-    """Time the choice, and the decoding alone. Run it again for the memory without the filming."""
-    video = prepare(Recording(archive, seed, frames), work / f"{seed}-{frames}")
-    start, before = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    place_excerpts(sequence_activity(video), Excerpts.parse("8x0-1-5-6"))
-    middle, peak = time.process_time(), resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+def cost(archive: Path, work: Path, frames: int, seed: int = 100):
+    """Time the choice, and the decoding alone, on a recording that is looped to some length."""
+    short, folder = prepare(Recording(archive, seed), work / str(seed)), work / f"{seed}-{frames}"
+    if not folder.exists():
+        files = islice(cycle(sorted(short.folder.glob("frames/*.jpg"))), frames)
+        named = ((f"{t:05d}", path.read_bytes()) for t, path in enumerate(files))
+        write_sequence(folder, "visits", folder.name, named, [], {}, short.rate)
+    video, start = Sequence.open(folder), time.process_time()
+    place_excerpts(sequence_activity(video), Excerpts(3, QUAD))
+    middle = time.process_time()
     for t in range(frames):
         video.frame(t)
     print(f"choice {middle - start:.1f} s, decoding {time.process_time() - middle:.1f} s")
-    print(f"peak {peak / 1024:.0f} MB, of which the choice adds {(peak - before) / 1024:.0f} MB")
+    tracemalloc.start()
+    place_excerpts(sequence_activity(video), Excerpts(3, QUAD))
+    print(f"the choice's arrays take at most {tracemalloc.get_traced_memory()[1] / 1e6:.1f} MB")
 
 
 if __name__ == "__main__":
