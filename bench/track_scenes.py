@@ -27,6 +27,8 @@ KINDS = (
     "passing lookalikes",
     "occlusion",
     "small objects",
+    "leaving points",  # a fast pan carries them out of the frame, and back
+    "repeating texture",  # the same, along tiles that differ only a little
 )
 FRAMES, HEIGHT, WIDTH = 21, 480, 854
 TIMES = np.arange(FRAMES)
@@ -67,7 +69,7 @@ def draw_scene(archive: Path, seed: int) -> Scene:
     """Film a scene, with pictures from DAVIS-data.zip."""
     rng, kind = np.random.default_rng(seed), KINDS[seed % len(KINDS)]
     event = int(rng.integers(5, 10))  # the frame at which the camera and the picture change
-    layers = [_background(archive, rng, event), *_objects(archive, rng, kind)]
+    layers = [_background(archive, rng, event, kind), *_objects(archive, rng, kind)]
     exposure = np.linspace(-0.5, 0.5, 7) if kind == "motion blur" else [0]
     frames = [
         np.mean([_composite(layers, t + lag) for lag in (exposure if t >= event else [0])], 0)
@@ -109,11 +111,17 @@ def _path(rng: np.random.Generator, speed: float, event: int) -> np.ndarray:
     return before * TIMES.clip(max=event) + after * (TIMES - event).clip(0)
 
 
-def _background(archive: Path, rng: np.random.Generator, event: int) -> Layer:
+def _background(archive: Path, rng: np.random.Generator, event: int, kind: str) -> Layer:
     photo = read(archive, rng.choice(SCENES), rng.integers(20))[0]
     photo = np.pad(photo, ((200, 200), (200, 200), (0, 0)), "reflect")
+    if kind == "repeating texture":
+        tiles = np.tile(photo[400:490, 550:660], (10, 12, 1))[: len(photo), : photo.shape[1]]
+        photo = 0.85 * tiles + 0.15 * photo
     picture = np.dstack([photo, np.ones(photo.shape[:2])]).astype(np.float32)
     turns = 1.2 * np.exp(complex(*rng.uniform(-0.003, 0.003, 2)) * TIMES)
+    if kind in ("leaving points", "repeating texture"):
+        way = rng.uniform(16, 26) * rng.choice([1, -1]) * np.exp(1j * rng.uniform(-0.3, 0.3))
+        return Layer(picture, CENTRE + way * (event + 4 - abs(TIMES - event - 4)), turns, 60)
     return Layer(picture, CENTRE + _path(rng, rng.uniform(3, 9), event), turns, 30)
 
 

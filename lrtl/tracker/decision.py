@@ -15,6 +15,7 @@ SAME_PLACE = 4.0  # px within which two sources agree
 PRECISION = 2.0  # px of a good prediction
 DISTANCE_WEIGHT = 0.8  # certainty that a match loses per logarithm of the area that it was found in
 MIN_LEAD = 6.0  # factor by which the odds of a visible place exceed those of a conflicting one
+OUTSIDE_WEIGHT = 3.0  # certainty that a point is out of view, per logarithm of its distance
 NO_EVIDENCE = -30.0  # the certainty of a source that has nothing to offer
 
 
@@ -39,6 +40,15 @@ def decide(places: np.ndarray, certainties: np.ndarray) -> tuple[np.ndarray, np.
 def surprise(distance: np.ndarray | float, spread: float = PRECISION) -> np.ndarray:
     """Return the certainty that a match loses at a distance from a prediction of some spread."""
     return DISTANCE_WEIGHT * np.log((spread**2 + distance**2) / PRECISION**2)
+
+
+def absence(places: np.ndarray, spreads: np.ndarray | float, size: tuple[int, ...]) -> np.ndarray:
+    """Return the certainty, from zero up, that places (..., 2) lie outside a frame of (H, W).
+
+    A source inside the frame loses that much, unless it is a match without any lookalike.
+    """
+    beyond = np.maximum(-places, places - size[1::-1] + 1).max(-1)
+    return OUTSIDE_WEIGHT * np.log(np.maximum(beyond / spreads, 1) ** 2)
 
 
 def reach(match: float, opponent: float) -> float:

@@ -8,7 +8,7 @@ import numpy as np
 from scipy.optimize import linear_sum_assignment
 from scipy.special import expit
 
-from lrtl.tracker.decision import NO_EVIDENCE, PRECISION, SAME_PLACE, decide, reach, surprise
+from lrtl.tracker.decision import NO_EVIDENCE, PRECISION, SAME_PLACE, absence, decide, reach, surprise
 from lrtl.tracker.fields import is_inside
 from lrtl.tracker.looks import Blob, Look, Match, Patch
 from lrtl.tracker.surroundings import Surroundings
@@ -73,6 +73,7 @@ class Follower:
         self.chain = point  # the place of the first pass in the previous frame
         self.distrust = 0.0  # the certainty that the chain has lost by missing the matches
         self.error = FIRST_ERROR if self.look else 1.0  # of the usual match; none counts as 1
+        self.rigidity = 0.0  # how well its look has matched lately, from 0 to 1
         self.candidates: list[Match] = []  # the far matches in the previous frame
         self.recent: list[Sighting] = []  # in the last two frames
 
@@ -97,9 +98,10 @@ class Follower:
         far = min(reach(usual, max(one.certainty for one in (checked, *found))), MAX_REACH)
         is_sought = far > (NEAR_REACH if found else PRECISION)
         self.candidates = self._far_matches(look, frames, gain, far) if is_sought else []
-        for match in self.candidates:
+        for match in self.candidates:  # a look is unique only nearby
             distance = self._distance(match.place, self.place + self.speed)
-            found.append(Source.of(match, self._surprise(distance)))
+            absent = float(absence(chain.place, SAME_PLACE * self.scale, frames[1].shape))
+            found.append(Source.of(match, self._surprise(distance) + absent))
         return [checked, *self._distinct(found)]
 
     def settle(self, frame: np.ndarray, sources: list[Source]) -> tuple[np.ndarray, float]:
@@ -134,6 +136,7 @@ class Follower:
         share = min(certainty / CERTAIN, 1)
         self.surroundings.update(frame, place, share)
         self.error += share * ADAPTATION * ((match.error if match else 1) - self.error)
+        self.rigidity += share * ADAPTATION * ((1 - match.error if match else 0) ** 2 - self.rigidity)
         miss = math.log1p((self._distance(place, self.chain) / SAME_PLACE) ** 2)
         self.distrust += share * ADAPTATION * (DISTRUST_WEIGHT * miss - self.distrust)
         if match:
@@ -157,7 +160,7 @@ class Follower:
         certain = (one.place for one in matches if one.certainty > CERTAIN)
         if all(self._distance(place, chain.place) > 1 for place in certain):
             change = MIN_CHANGE + CHANGE_PER_ERROR * self.error + CHANGE_PER_FRAME * self.missed
-            certainty -= self.surroundings.doubt(frame, chain.place, change)
+            certainty -= self.surroundings.doubt(frame, chain.place, change, self.rigidity)
         return Source(chain.place, certainty)
 
     def _near_matches(self, look: Look, frame: np.ndarray, chain: Source) -> Iterator[Source]:

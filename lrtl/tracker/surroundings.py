@@ -44,10 +44,11 @@ class Surroundings:
         """Expect light that has changed by a factor (3,) per colour."""
         self.colour = self.colour * gain
 
-    def doubt(self, frame: np.ndarray, place: np.ndarray, usual: float) -> float:
+    def doubt(self, frame: np.ndarray, place: np.ndarray, usual: float, rigidity: float) -> float:
         """Return the certainty that a chain loses, because its place (2,) looks different.
 
-        A change of the texture by `usual`, as 1 - correlation, costs a certainty of one.
+        For a point of `rigidity` 1, a change of the texture by `usual`, as 1 - correlation, costs a
+        certainty of one. Fur and limbs change much in plain view, so 0 costs only the logarithm.
         """
         colours = cv2.blur(cut_square(frame, place, self.slack), (3, 3))[1:-1, 1:-1].reshape(-1, 3)
         gains = np.log((colours + DARK) / (np.minimum(self.colour, 255) + DARK))
@@ -59,7 +60,8 @@ class Surroundings:
             soft = [cv2.GaussianBlur(one, (0, 0), BLUR) for one in (window, texture)]
             blurred = min(_difference(soft[0], texture), _difference(window, soft[1]))
             change = min(change, BLUR_CHANGE + blurred)
-        return float(of_colour.min()) + change / usual
+        ratio = max(change, 0) / usual
+        return float(of_colour.min()) + rigidity * ratio + (1 - rigidity) * math.log1p(ratio)
 
     def update(self, frame: np.ndarray, place: np.ndarray, weight: float) -> None:
         """Adapt to a place at which the point is visible, with a weight from 0 to 1."""

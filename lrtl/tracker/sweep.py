@@ -11,8 +11,9 @@ import numpy as np
 
 from lrtl.tracker.appearance import Picture, describe, dissimilarity
 from lrtl.tracker.chains import between, most_certain, walk
-from lrtl.tracker.decision import NO_EVIDENCE, Claims, decide, surprise
-from lrtl.tracker.fields import LOST, follow_field, is_inside
+from lrtl.tracker.course import Courses
+from lrtl.tracker.decision import NO_EVIDENCE, Claims, absence, decide, surprise
+from lrtl.tracker.fields import LOST, follow_field, is_inside, sample
 from lrtl.tracker.links import KEY_STRIDE, Links
 from lrtl.tracker.support import OFFSETS, consensus, with_support
 
@@ -62,6 +63,7 @@ class Sweep:
             "templates": [],  # (n, S) likewise
             "thresholds": [],  # (n,) of a match with those
             "doubts": [],  # (n, age) the certainty that features and conflicts took from `history`
+            "courses": [[], [], []],  # see `Courses`
         }
 
     def run(self, spread: Callable[..., Iterator] = map) -> Iterator[list[Piece]]:
@@ -100,7 +102,7 @@ class Sweep:
             self._begin(frame, self.points[:, rows], previous, key)
         new.pop(previous, None)  # these are followed like the older points
         reached = self._follow(index, new)
-        before, after = state["doubts"][:, 0], self._recognise(reached, index)
+        before, after = state["doubts"][:, 0], self._recognise(reached, index, self._courses(index))
         starts = [(t, rows, with_support(self.points[:, rows])) for t, rows in new.items()]
         if len(older := np.flatnonzero(self.way * self.frames <= self.way * previous)):
             starts.append((previous, older, state["history"][0][:, older]))
@@ -131,6 +133,9 @@ class Sweep:
         }.items():
             state[name] = np.concatenate([state[name], values]) if len(state[name]) else values
         entry = self._walk(supported, frame, previous)
+        begun = Courses.start(consensus(entry)[:2].T, self._speeds(points, frame, frame + self.way))
+        pairs = zip(state["courses"], begun, strict=True)
+        state["courses"] = [np.concatenate([old, new]) if len(old) else new for old, new in pairs]
         supported[2] = UNKNOWN
         state["history"] = [
             np.concatenate([one, supported if age else entry], 1)
@@ -156,16 +161,30 @@ class Sweep:
         best[2, best[2] < LOST] *= DECAY
         return best.reshape(own.shape).astype(np.float32)
 
-    def _recognise(self, reached: np.ndarray, index: int) -> np.ndarray:
+    def _courses(self, index: int) -> Courses:
+        """Predict the begun points in a key frame, from where each was last visible."""
+        courses = Courses(*self.state["courses"])
+        for frame in range(self.keys[index - 1], self.keys[index], self.way):
+            courses = courses.moved(self.links.camera(frame, frame + self.way))
+        return courses
+
+    def _speeds(self, points: np.ndarray, frame: int, adjacent: int) -> np.ndarray:
+        """Measure how far (n,) points (2, n) move against the camera between two frames."""
+        steps = sample(self.links.step(frame, adjacent), points)[:, :2].T
+        camera = self.links.camera(frame, adjacent)
+        return np.linalg.norm(points + steps - camera[:, :2] @ points - camera[:, 2:], axis=0)
+
+    def _recognise(self, reached: np.ndarray, index: int, courses: Courses) -> np.ndarray:
         """Decide between the chains (3, n, K) to a key frame and the matches of their templates.
 
-        A point whose match wins is moved in place.
+        A point whose match wins is moved in place, and so is one that is out of view.
 
         Returns:
             The certainty (n,) that features and conflicts take from the resulting chains.
         """
         key, history, (centres, of_flow) = self.keys[index], self.state["history"], _rate(reached)
         of_chains = of_flow - DISSIMILARITY_WEIGHT * self._dissimilarity(centres, key)
+        of_chains -= (absent := absence(courses.places, courses.spreads, self.links.size))
         matches, of_matches = self._matches(centres, index)
         places, certainties = np.stack([centres[:2].T, matches.T], 1), np.c_[of_chains, of_matches]
         wanted = places[np.arange(len(places)), certainties.argmax(1)]
@@ -181,7 +200,14 @@ class Sweep:
         reached[2, moves] = MATCHED_VARIANCE
         for earlier in history:
             earlier[2, moves] = UNKNOWN
-        return (_rate(reached)[1] - certainty).clip(0)
+        is_out = (absent > 0) & (certainty <= 0)
+        reached[:, is_out] = with_support(courses.places[is_out].T)
+        reached[2, is_out] = UNKNOWN
+        (x, y, _), of_flow = _rate(reached)
+        seen = Courses.start(np.c_[x, y], self._speeds(np.stack([x, y]), key, key - self.way))
+        is_visible = (certainty > 0) & is_inside(x, y, self.links.size)
+        self.state["courses"] = [*courses.where(is_visible, seen)]
+        return (of_flow - certainty).clip(0)
 
     def _matches(self, centres: np.ndarray, index: int) -> tuple[np.ndarray, np.ndarray]:
         """Search a key frame for lost and strayed points (3, n): places (2, n) and certainties."""
