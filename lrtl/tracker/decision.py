@@ -42,12 +42,15 @@ def surprise(distance: np.ndarray | float, spread: float = PRECISION) -> np.ndar
     return DISTANCE_WEIGHT * np.log((spread**2 + distance**2) / PRECISION**2)
 
 
-def absence(places: np.ndarray, spreads: np.ndarray | float, size: tuple[int, ...]) -> np.ndarray:
+def absence(
+    places: np.ndarray, spreads: np.ndarray | float, size: tuple[int, ...], margin: float = 0
+) -> np.ndarray:
     """Return the certainty, from zero up, that places (..., 2) lie outside a frame of (H, W).
 
-    A source inside the frame loses that much, unless it is a match without any lookalike.
+    A source inside the frame loses that much, unless it is a match without a lookalike in the whole
+    frame. A `margin` along the frame's edge counts as outside.
     """
-    beyond = np.maximum(-places, places - size[1::-1] + 1).max(-1)
+    beyond = np.maximum(-places, places - size[1::-1] + 1).max(-1) + margin
     return OUTSIDE_WEIGHT * np.log(np.maximum(beyond / spreads, 1) ** 2)
 
 

@@ -8,7 +8,15 @@ import numpy as np
 from scipy.optimize import linear_sum_assignment
 from scipy.special import expit
 
-from lrtl.tracker.decision import NO_EVIDENCE, PRECISION, SAME_PLACE, absence, decide, reach, surprise
+from lrtl.tracker.decision import (
+    NO_EVIDENCE,
+    PRECISION,
+    SAME_PLACE,
+    absence,
+    decide,
+    reach,
+    surprise,
+)
 from lrtl.tracker.fields import is_inside
 from lrtl.tracker.looks import Blob, Look, Match, Patch
 from lrtl.tracker.surroundings import Surroundings
@@ -17,6 +25,7 @@ from lrtl.tracker.surroundings import Surroundings
 MAX_STEP = 20.0  # of a lookalike between two frames
 MAX_REACH = 80.0  # of a far search
 NEAR_REACH = 8.0  # a far search with less reach is skipped if there is a near match
+EDGE = 8.0  # of the frame, within which a look is partly out of view
 MAX_BLOB_RADIUS = 12.0  # the first pass follows larger things, and a point's place on them
 MAX_REACH_PIXELS = 320  # of the video, which bounds the cost of a search
 
@@ -24,6 +33,7 @@ MAX_REACH_PIXELS = 320  # of the video, which bounds the cost of a search
 MATCH_CERTAINTY = 8.0  # if it is perfect, and at a predicted place
 ERROR_WEIGHT = 7.0  # that the worst accepted match has lost
 MAX_FAR_ERROR = 0.65  # of a match at a place that nothing predicts
+LOOKALIKE_WEIGHT = 1.5  # that a far match loses per logarithm of the lookalikes that could be there
 RIVAL_MARGIN = 0.3  # by which a lookalike's error may differ between two frames
 EQUAL_ERROR = 0.2  # of a match that is as exact as the first pass would be at full resolution
 
@@ -75,6 +85,7 @@ class Follower:
         self.error = FIRST_ERROR if self.look else 1.0  # of the usual match; none counts as 1
         self.rigidity = 0.0  # how well its look has matched lately, from 0 to 1
         self.candidates: list[Match] = []  # the far matches in the previous frame
+        self.lookalikes = 0  # the most other matches that one far search has found
         self.recent: list[Sighting] = []  # in the last two frames
 
     def sources(
@@ -98,10 +109,8 @@ class Follower:
         far = min(reach(usual, max(one.certainty for one in (checked, *found))), MAX_REACH)
         is_sought = far > (NEAR_REACH if found else PRECISION)
         self.candidates = self._far_matches(look, frames, gain, far) if is_sought else []
-        for match in self.candidates:  # a look is unique only nearby
-            distance = self._distance(match.place, self.place + self.speed)
-            absent = float(absence(chain.place, SAME_PLACE * self.scale, frames[1].shape))
-            found.append(Source.of(match, self._surprise(distance) + absent))
+        for match in self.candidates:
+            found.append(Source.of(match, self._far_loss(match, chain, frames[1].shape)))
         return [checked, *self._distinct(found)]
 
     def settle(self, frame: np.ndarray, sources: list[Source]) -> tuple[np.ndarray, float]:
@@ -136,10 +145,13 @@ class Follower:
         share = min(certainty / CERTAIN, 1)
         self.surroundings.update(frame, place, share)
         self.error += share * ADAPTATION * ((match.error if match else 1) - self.error)
-        self.rigidity += share * ADAPTATION * ((1 - match.error if match else 0) ** 2 - self.rigidity)
+        self.rigidity += (
+            share * ADAPTATION * ((1 - match.error if match else 0) ** 2 - self.rigidity)
+        )
         miss = math.log1p((self._distance(place, self.chain) / SAME_PLACE) ** 2)
         self.distrust += share * ADAPTATION * (DISTRUST_WEIGHT * miss - self.distrust)
         if match:
+            self.candidates = []  # those elsewhere are lookalikes
             self.speed = self.speed + (place - self.place - self.speed) / (1 + self.missed)
             self.look = match.look
             self.recent.append((match.error, match.look, self.speed))
@@ -198,7 +210,18 @@ class Follower:
         gains = np.vstack([1 / (1 + costs[:1]), (1 - costs[1:]).clip(0)])
         rows, columns = linear_sum_assignment(gains, maximize=True)
         claimed = columns[(rows > 0) & (gains[rows, columns] > 0)]
+        self.lookalikes = max(self.lookalikes, len(claimed), len(matches) - 1)
         return [match for column, match in enumerate(matches) if column not in claimed]
+
+    def _far_loss(self, match: Match, chain: Source, size: tuple[int, ...]) -> float:
+        """Return the certainty that a far match loses for its distance, and for other explanations.
+
+        A lookalike explains the match. The frame's edge explains why there is none at the chain.
+        """
+        distance, margin = self._distance(match.place, self.place + self.speed), EDGE * self.scale
+        confused = LOOKALIKE_WEIGHT * math.log1p(self.lookalikes * (distance / MAX_STEP) ** 2)
+        absent = float(absence(chain.place, SAME_PLACE * self.scale, size, margin))
+        return self._surprise(distance) + confused + absent
 
     def _surprise(self, distance: float) -> float:
         """Return the certainty that a match loses at a distance from the extrapolated place."""

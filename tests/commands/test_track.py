@@ -241,6 +241,22 @@ def test_a_point_is_found_again_after_sixty_frames(mirror, dinov2_weights, monke
     np.testing.assert_allclose(tracks[-1], path[-1] + offsets, atol=1)
 
 
+@pytest.mark.long
+def test_a_pan_along_like_windows_hides_the_points_that_leave(mirror, dinov2_weights, monkeypatch):
+    monkeypatch.setattr(track, "_weights", lambda _: [mirror / "raft-small.pth", dinov2_weights])
+    wall = scenes.texture(0, 100, 140, (180, 640), 3).astype(np.uint8)
+    for x in range(15, 600, 56):
+        wall[30:66, x : x + 28] = 230
+        wall[33:63, x + 3 : x + 13] = wall[33:63, x + 15 : x + 25] = 50
+    frames = np.stack([wall[:, 11 * t :][:, :320] for t in range(14)])
+    for t in range(13):
+        frames[t, :, 270 - 22 * t :][:, :16] = 60  # a nearer pole
+    truth = np.array([(29, 48), (85, 48), (197, 48)]) - np.arange(14)[:, None, None] * (11, 0)
+    (tracks,), (visible,) = lrtl.track(frames, np.insert(truth[0], 0, 0, 1))
+    assert visible[-1].tolist() == [False, False, True]
+    assert np.linalg.norm(tracks - truth, axis=2)[visible].max() < 8  # a window is 56 px away
+
+
 def test_only_fast_motion_gets_the_larger_flow(monkeypatch):
     class Raft:
         """Its flow is 2 px along both axes, which contradicts itself from frame 1 to 2."""

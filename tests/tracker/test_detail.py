@@ -97,6 +97,26 @@ def test_right_tracks_survive_a_change_of_light_or_focus(change):
     assert errors.max() < 2 and visible[7:].mean() > 0.9
 
 
+def test_a_point_on_changing_fur_stays_visible():
+    frames = [scenes.texture(t, 95, 145, (90, 160), 1.5)[..., :1].repeat(3, 2) for t in range(8)]
+    frames = [np.uint8(one) for one in frames]
+    places = np.tile(np.mgrid[30:140:20, 30:70:15].reshape(2, -1).T, (8, 1, 1)).astype(float)
+    certainties = np.full(places.shape[:2], 2.5)
+    [*follow_in_detail(enumerate(frames), np.zeros(18), places, certainties, scale=1.5)]
+    assert (certainties[1:] > 0).mean() > 0.95
+
+
+def test_a_hidden_point_does_not_jump_to_a_tile_that_is_uncovered():
+    wall = np.tile(scenes.texture(1, 20, 235, (40, 50), 4).astype(np.uint8), (1, 7, 1))
+    frames = [wall.copy() for _ in range(10)]
+    for t in range(2, 10):
+        frames[t][:, 150 : 260 if t < 5 else 200] = 90
+    places, certainties = np.tile([175.0, 20], (10, 1, 1)), np.full((10, 1), -5.0)
+    certainties[:2] = 5
+    [*follow_in_detail(enumerate(frames), np.zeros(1), places, certainties, scale=1.5)]
+    assert certainties[1] > 0 and (certainties[2:] < 0).all()
+
+
 def test_hidden_points_keep_the_places_of_the_first_pass():
     errors, visible = stopping_pan(lambda frame: 0 * frame)
     assert errors.max() < 1 and visible[7:].mean() < 0.2
