@@ -11,7 +11,7 @@ from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import fit_model, key_frames_suffice, motion_matters
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
-from lrtl.postprocess.fixed_camera.subtraction import subtract
+from lrtl.postprocess.fixed_camera.subtraction import redraw, subtract
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from tests.conftest import merge_config
 from tests.recordings import RED
@@ -81,6 +81,31 @@ def test_a_gap_that_opens_between_swaying_leaves_is_no_object():
     model = model_of(gaps, swaying=mask_of(np.s_[:]))
     assert objects(gaps[1], model_of(gaps)).any() and not objects(gaps[1], model).any()
     assert not model.background.misleading[:, :50].any()  # flow sways there, but nothing changes
+
+
+@pytest.mark.parametrize("way", [1, -1], ids=["stops", "leaves"])
+def test_an_object_that_rests_is_not_taken_for_leaves(way):
+    frames, moving = [painted()] * 7 + [painted(BOX)] * 5, [NOTHING] * 7 + [mask_of(BOX)] * 5
+    model = model_of(frames[::way], moving[::way], swaying=mask_of(np.s_[:]))
+    assert objects(painted(BOX), model, mask_of(BOX))[BOX].mean() > 0.95
+
+
+def test_a_slow_wave_without_a_motion_mask_is_no_object():
+    model = model_of([painted()] * 7 + [painted(BOX)] * 5, swaying=mask_of(np.s_[:]))
+    assert not objects(painted(BOX), model).any()
+
+
+def test_appearance_adds_nothing_where_the_background_is_unchanged():
+    changed, with_mannequin = mask_of(BOX) > 0, mask_of(np.s_[30:60, 60:130]) > 0
+    redrawn = redraw(painted(BOX), painted(), changed, with_mannequin, 0.25, only_shadows=True)
+    assert redrawn[BOX].all() and not redrawn[:, 104:].any()
+
+
+@pytest.mark.parametrize(("grey", "stays"), [(15, True), (70, False), (200, True)])
+def test_appearance_removes_only_what_a_shadow_explains(grey, stays):
+    frame, half = painted(BOX, colour=grey), mask_of(np.s_[30:60, 60:80]) > 0
+    redrawn = redraw(frame, painted(), mask_of(BOX) > 0, half, 0.25, only_shadows=True)
+    assert redrawn[45, 90] == stays
 
 
 @pytest.mark.parametrize(("step", "sways"), [(1, True), (8, False)], ids=["leaves", "a player"])

@@ -35,6 +35,7 @@ MAX_SHADING = 0.1  # relative variation of a floor's brightness; a hazy or dim s
 MAX_CROSSED = 0.5  # fraction of its outline that may ever change
 MIN_BLOB = 10  # pixels
 GHOST_FACTOR = 1.3  # a ghost's outline is this much stronger in the background than in the frame
+MAX_SWITCHES = 3  # between changed and unchanged, where an object passes once and then rests
 MAX_SWAY = 0.03  # extent of swaying, as a fraction of the longer side
 MIN_SWINGS = 1.8  # length of a swaying pixel's path, in multiples of its extent
 
@@ -110,6 +111,7 @@ def fit_background(
         restless &= (differences <= typical).any(0)
     swaying = restless & (cv2.resize(swaying.astype(np.float32), size) > 0.5)
     swaying = cv2.dilate(swaying.view(np.uint8), around).view(bool)
+    swaying &= ~cv2.dilate(_find_stays(differences > typical, moving), around).view(bool)
     count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
     unknown = (regions > 0) & (mean_by(regions, count, swaying) < 0.7)[regions]
     low, high = image.copy(), image.copy()
@@ -131,6 +133,19 @@ def find_swaying(flows: Sequence[np.ndarray]) -> np.ndarray:
         low, high = np.minimum(low, position), np.maximum(high, position)
     extent = np.hypot(*(high - low))
     return (path > MIN_SWINGS * extent) & (extent < MAX_SWAY * side)
+
+
+def _find_stays(changed: np.ndarray, moving: np.ndarray) -> np.ndarray:
+    """Find where (h, w) uint8 an object came and stayed, given changes and motion masks (n, h, w).
+
+    Noisy flow on a resting object looks like swaying, but leaves come and go many times. A slow
+    wave stays too, but motion masks seldom mark it.
+    """
+    is_brief_or_constant = abs(changed.mean(0) - 0.5) >= 0.5 - MIN_UNCOVERED
+    switches = np.diff(changed, axis=0).sum(0)
+    stays = (switches <= MAX_SWITCHES) & (switches < changed.sum(0)) & ~is_brief_or_constant
+    stays &= (changed & moving).sum(0) > MIN_UNCOVERED * len(changed)
+    return cv2.morphologyEx(stays.view(np.uint8), cv2.MORPH_OPEN, disc(2))
 
 
 def _moved(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:

@@ -31,7 +31,7 @@ MAX_OUTLINE_RATIO = 0.6
 BRIDGE = 0.015  # widest gap that a motion mask closes, as a fraction of the longer side
 MIN_REDRAWN = 0.004  # fraction of the frame; a smaller object has a more precise difference
 SURE_TINT = 0.3  # change of colour that is no shadow, as a fraction of the brighter colour
-SURE_BRIGHTENING = 1.15  # factor on the brightness that is no shadow
+MIN_SHADOW, MAX_SHADOW = 0.3, 1.15  # factors on the brightness that a shadow may explain
 
 
 def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> np.ndarray:
@@ -74,8 +74,10 @@ def redraw(
     """Give the large blobs of `subtract` the shape of their motion masks, which lack most shadows.
 
     A blob stays as it is unless the IoU of the two masks (h, w) bool there exceeds `min_overlap`.
-    So do pixels whose hue in the frame is far from that in the background image, and with
-    `only_shadows`, those that are brighter than it.
+    So do pixels whose hue in the frame is far from that in the background image.
+
+    `only_shadows` is for a mask from appearance, which must not overrule the background model. It
+    removes only what a shadow can explain, and adds only pixels beside the blob.
     """
     if not moving.any():
         return objects
@@ -86,12 +88,14 @@ def redraw(
     )
     agrees = (both > min_overlap * union) & (area > MIN_REDRAWN * objects.size)
     redrawn = objects ^ (objects ^ moving) & look_up(agrees, blobs)
+    if only_shadows:
+        redrawn &= cv2.dilate(objects.view(np.uint8), disc(bridge)).view(bool)
     removed = np.divmod(np.flatnonzero(objects & ~redrawn), objects.shape[1])  # quick to index by
     now, before = (one[removed] + np.float32(4) for one in (frame, image))
     kept = redrawn.copy()
     factor, tint = _tint(now, before)
     is_tinted = tint > SURE_TINT * np.maximum(now, before).mean(1)
-    kept[removed] = is_tinted | (only_shadows & (factor > SURE_BRIGHTENING))
+    kept[removed] = is_tinted | (only_shadows & ((factor < MIN_SHADOW) | (factor > MAX_SHADOW)))
     return redrawn | kept & cv2.medianBlur(kept.view(np.uint8), 5).view(bool)
 
 
