@@ -12,9 +12,8 @@ import numpy as np
 
 from lrtl.motion.points import values_at
 from lrtl.objects.long_tracks import Tracks
+from lrtl.objects.necks import find_pieces
 
-MAX_TRACKS = 1500  # tracks clustered per block; time and memory grow with the square
-MIN_LIFE = 3  # frames of such a track
 BUNDLES = 48
 SMOOTHED_FRAMES = 5  # length of the moving average of velocities
 VELOCITY_WEIGHT = 15  # frames, after which a difference in velocity counts as a distance
@@ -34,6 +33,7 @@ class Trajectories:
     areas: np.ndarray  # (N, F) cells for which a track stands
     colours: np.ndarray  # (N, 3)
     components: np.ndarray  # (N, K) summed over frames; K is 0 without a segmenter
+    pieces: np.ndarray  # (N, f, D) see `find_pieces`
 
     @classmethod
     def of(
@@ -41,13 +41,10 @@ class Trajectories:
         frames: Sequence[Tracks],
         regions: Sequence[np.ndarray],
         components: Sequence[np.ndarray],
+        names: np.ndarray,
     ) -> "Trajectories":
-        """Collect a sample of the tracks of frames with regions (h, w), mostly the long ones."""
-        names, lives = np.unique(np.concatenate([one.names for one in frames]), return_counts=True)
-        priority = lives * np.random.default_rng(0).uniform(0.1, 1, len(names))
-        chosen = np.argsort(-priority)[:MAX_TRACKS]
-        chosen = np.sort(chosen[lives[chosen] >= MIN_LIFE])
-        names, shape = names[chosen], (len(chosen), len(frames))
+        """Collect the tracks with some rising names (N,) from frames with regions (h, w)."""
+        shape = len(names), len(frames)
         positions, labels, areas = np.full(shape, UNSEEN), np.zeros(shape, int), np.zeros(shape)
         colours = np.zeros((len(names), 3))
         totals = np.zeros((len(names), len(components[0]) if components else 0))
@@ -60,7 +57,18 @@ class Trajectories:
             colours[rows] += tracks.colours.T
             if components:
                 totals[rows] += components[t].T[sampled]
-        return cls(names, positions, labels, areas, colours / lives[chosen, None], totals)
+        colours /= np.isfinite(positions).sum(1, keepdims=True)
+        return cls(
+            names, positions, labels, areas, colours, totals, find_pieces(positions, regions)
+        )
+
+    def only(self, chosen: np.ndarray) -> "Trajectories":
+        """Select tracks by a mask (N,). They then stand for the whole area of their regions."""
+        some = Trajectories(*(values[chosen] for values in vars(self).values()))
+        places = self.regions * self.regions.shape[1] + np.arange(self.regions.shape[1])
+        totals, places = np.bincount(places.ravel(), self.areas.ravel()), places[chosen]
+        some.areas = totals[places] / np.bincount(places.ravel())[places]
+        return some
 
     @property
     def velocities(self) -> np.ndarray:

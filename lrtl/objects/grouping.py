@@ -1,8 +1,8 @@
 """Merge bundles of long tracks into objects. Things that move differently over time stay apart.
 
 The closest pair of groups is merged first, unless the evidence says that they are two objects. The
-evidence is the time that they spend in different regions, the shear between them, their
-colours, and the components of a trained segmenter if there is one. Shear is measured against each
+evidence is the time that they spend in different regions, a narrow neck, the shear between them,
+their colours, and the components of a trained segmenter. Shear is measured against each
 group's own deformation, so a slight difference separates two cars, while a swinging leg stays with
 its walker. Groups that were ever clearly apart are never merged, however alike they move and look.
 """
@@ -15,11 +15,14 @@ import numpy as np
 
 from lrtl.motion.points import values_at
 from lrtl.objects.bundles import Trajectories, find_bundles
+from lrtl.objects.necks import narrowing
 from lrtl.settings.stages import ObjectsConfig
 
 # Log-odds of two objects: for each e-fold of the frames apart and of the shear, for disjoint
 # colours, for disjoint components, and without any of these. They are tuned on real clips.
 APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, COMPONENT_ODDS, PRIOR_ODDS = 2.0, 1.3, 2.9, 10.0, -6.6
+NECK_ODDS = 4.2  # for the thinnest neck between two groups
+NECK_CONTRAST = 0.45  # of their colours; below it, a neck may be a notch that an occluder leaves
 CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
 CLEAR_FRAMES = 3  # two groups with that gap in this many frames are never merged
 CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached part
@@ -60,7 +63,7 @@ class Groups:
         self, tracks: Trajectories, known: np.ndarray, images: Sequence[np.ndarray]
     ) -> None:
         self.of_track, self.linkage = find_bundles(tracks)
-        self.regions, self.images = tracks.regions, images
+        self.regions, self.pieces, self.images = tracks.regions, tracks.pieces, images
         member = self.of_track == np.arange(len(self.linkage.masses))[:, None]
         steps = tracks.velocities
         seen = ~np.isnan(steps)
@@ -116,10 +119,13 @@ class Groups:
         slip, noise, lever = np.average([slip, noise, lever], 1, weights)
         first, second = self._places(one, other)
         apart = first.sum(1) * second.sum(1) - (first * second).sum(1)
+        contrast = 1 - self.likeness(one, other)
+        own, others = (self.pieces[self.of_track == group] for group in (one, other))
         return float(
             APART_ODDS * np.log1p(apart @ weights)
             + SHEAR_ODDS * np.log1p(slip / (noise * lever * MIN_SHEAR))
-            + COLOUR_ODDS * (1 - self.likeness(one, other))
+            + NECK_ODDS * narrowing(own, others, weights) * min(contrast / NECK_CONTRAST, 1)
+            + COLOUR_ODDS * contrast
             + COMPONENT_ODDS * (1 - _overlap(*self.components[[one, other]]))
             + PRIOR_ODDS
         )

@@ -4,7 +4,7 @@
    48 small bundles.
 2. Bundles are merged unless their shear, their colours, their time apart or the components of a
    segmenter say that they are two objects. Shear is measured against each group's own deformation,
-   so two cars separate while a leg stays with its walker.
+   so two cars separate while a leg stays with its walker. Samples of the tracks vote on this.
 3. The groups cut the regions of the whole block, so objects are also separate before they part.
 4. A group continues the object on which most of its tracks lay, or one that was hidden on its
    course.
@@ -19,6 +19,7 @@ from lrtl.motion.points import values_at
 from lrtl.objects.bundles import Trajectories
 from lrtl.objects.grouping import group_tracks, tally
 from lrtl.objects.long_tracks import Tracks, cell_side, nearest_track, on_grid
+from lrtl.objects.voting import sample_tracks, vote
 from lrtl.settings.stages import ObjectsConfig
 
 
@@ -38,15 +39,15 @@ def label_tracks(
         config: what counts as an object.
         components: (K, N) at the tracks of each frame, if a segmenter has predicted any.
     """
-    sample = Trajectories.of(frames, regions, components)
-    names = np.unique(np.concatenate([one.names for one in frames]))
-    groups, objects = (
-        np.zeros(len(names), int),
-        [known.get(name, 0) for name in sample.names.tolist()],
-    )
-    groups[names.searchsorted(sample.names)] = 1 + group_tracks(
-        sample, np.array(objects, int), regions, config
-    )
+    names, lives = np.unique(np.concatenate([one.names for one in frames]), return_counts=True)
+    samples, groups = sample_tracks(lives), np.zeros(len(names), int)
+    tracks = Trajectories.of(frames, regions, components, names[used := samples.any(0)])
+    objects = np.array([known.get(name, 0) for name in tracks.names.tolist()], int)
+
+    def group(sample: np.ndarray) -> np.ndarray:
+        return group_tracks(tracks.only(sample), objects[sample], regions, config)
+
+    groups[used] = vote(samples[:, used], lives[used], group)
     rows = [names.searchsorted(one.names) for one in frames]
     places = [values_at(cells, one.positions) for one, cells in zip(frames, regions, strict=True)]
     # The other tracks join the only group of their region, and carry it to frames without any.

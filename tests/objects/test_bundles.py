@@ -6,7 +6,8 @@ import pytest
 from lrtl.objects import bundles
 from lrtl.objects.bundles import Trajectories, find_bundles
 from lrtl.objects.grouping import group_tracks
-from lrtl.objects.long_tracks import Tracker, Tracks
+from lrtl.objects.long_tracks import Tracker
+from lrtl.objects.necks import find_pieces
 from tests.objects.test_linking import CONFIG, points_of
 
 TIME = np.arange(30)
@@ -23,7 +24,8 @@ def two_sets(first=STILL, second=STILL, colour=0, apart=np.s_[:0], shown=(ALWAYS
     positions = positions.reshape(18, 30)
     seen, colours = ~np.isnan(positions), np.repeat([[0] * 3, [colour] * 3], 9, 0)
     parts = positions, regions.reshape(18, 30) * seen, 30.0 * seen, colours, np.zeros((18, 0))
-    return Trajectories(np.arange(18), *parts), [np.tile([1, 2], (40, 20))] * 30
+    images = [np.tile([1, 2], (40, 20))] * 30
+    return Trajectories(np.arange(18), *parts, find_pieces(positions, images)), images
 
 
 def count_objects(*paths, **cues):
@@ -47,11 +49,15 @@ def test_intermingled_tracks_are_bundled_by_each_cue(cue, are_split, monkeypatch
     assert {*first}.isdisjoint(second) == are_split
 
 
-def test_a_sample_prefers_long_tracks(monkeypatch):
-    monkeypatch.setattr(bundles, "MAX_TRACKS", 5)
-    every = Tracks(np.arange(50), *(np.zeros((rows, 50)) for rows in (2, 2, 3)))
-    frames = [every] * 3 + [every.only(every.names < 5)] * 40
-    assert Trajectories.of(frames, [np.ones((1, 1), int)] * 43, ()).names.tolist() == [*range(5)]
+@pytest.mark.parametrize(
+    ("neck", "colour", "count"), [(3, 90, 2), (21, 90, 1), (0, 90, 1), (3, 0, 1)]
+)
+def test_a_narrow_neck_separates_groups_of_different_colours(neck, colour, count):
+    tracks, _ = two_sets(STILL, 30 + 0.15j * (TIME - 15), colour=colour)
+    image = np.zeros((40, 80), int)
+    image[11:32, 11:32] = image[11:32, 41:62] = image[21 - neck // 2 :][:neck, 20:50] = 1
+    tracks.pieces = find_pieces(tracks.positions, [image] * 30)
+    assert len({*group_tracks(tracks, np.zeros(18, int), [image] * 30, CONFIG)}) == count
 
 
 @pytest.mark.parametrize(("colour", "apart", "count"), [(0, 0, 1), (90, 0, 2), (0, 6, 2)])

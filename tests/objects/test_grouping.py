@@ -188,9 +188,8 @@ def test_shared_frames_and_frames_apart_are_those_of_a_loop():
     rng = np.random.default_rng(0)
     seen, regions = rng.random((6, 9)) < 0.8, rng.integers(1, 3, (6, 9))
     positions = np.where(seen, rng.normal(size=(6, 9)) + 1j, UNSEEN)
-    tracks = Trajectories(
-        np.arange(6), positions, regions, seen * 1.0, np.zeros((6, 3)), np.zeros((6, 0))
-    )
+    unused = np.zeros((6, 3)), np.zeros((6, 0)), np.zeros((6, 9, 1))
+    tracks = Trajectories(np.arange(6), positions, regions, seen * 1.0, *unused)
     shared, _, apart = _linkage(tracks).sums
     for i, j in np.ndindex(6, 6):
         both = [t for t in range(8) if seen[[i, j], t : t + 2].all()]
