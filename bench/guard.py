@@ -2,6 +2,7 @@
 
 python -m bench.guard FOLDER... [--refine] [--variant trim] [--update]
 
+It also lists a fall of the means, and each clip on which `--refine` is far below the default.
 Beside each video GROUP/NAME.mp4, NAME.npz has the arrays `frames` (indices) and `ids`.
 """
 
@@ -20,7 +21,8 @@ from bench.footage import ROOT, UNSCORED, clip_score, object_score, read_annotat
 
 COMMITTED = ROOT / "docs/tables/footage_clips.csv"
 KEYS, SCORES = ["method", "group", "clip"], ["J", "J per object"]
-MAX_FALL = 5
+MAX_FALL, MAX_MEAN_FALLS = 5, {"J": 0.3, "J per object": 1}
+DEFAULT, REFINED, MAX_BELOW_DEFAULT = "lrtl segment", "lrtl segment --refine", 3
 # The steps through the frames and through the columns. None of these changes what a clip shows.
 VARIANTS = {
     "none": (slice(None), 1),
@@ -41,7 +43,7 @@ def score_clip(clip, refine=False, variant="none", **options):
     masks, objects = (np.asarray(one)[shown] for one in (result.masks, result.objects))
     masks, objects, truth = (one * (truth != UNSCORED) for one in (masks, objects, truth))
     return {
-        "method": "lrtl segment" + " --refine" * refine,
+        "method": REFINED if refine else DEFAULT,
         "group": clip.parent.name,
         "clip": clip.stem,
         "J": round(clip_score(masks, truth > 0), 1),
@@ -50,14 +52,40 @@ def score_clip(clip, refine=False, variant="none", **options):
     }
 
 
+def with_earlier(rows, committed):
+    return pd.DataFrame(rows).merge(pd.read_csv(committed), "left", KEYS, suffixes=("", " before"))
+
+
+def updated(rows, committed):
+    return pd.concat([pd.read_csv(committed), pd.DataFrame(rows)]).groupby(KEYS, sort=False).last()
+
+
 def falls(rows, committed=COMMITTED):
     """Describe each score that lies more than `MAX_FALL` below its earlier one, or has none."""
-    both = pd.DataFrame(rows).merge(pd.read_csv(committed), "left", KEYS, suffixes=("", " before"))
+    both = with_earlier(rows, committed)
     return [f"{clip}: no earlier score" for clip in both["clip"][both["J before"].isna()]] + [
         f"{clip}: {name} fell from {before} to {now}"
         for name in SCORES
         for clip, now, before in both[["clip", name, f"{name} before"]].to_numpy()
         if now < before - MAX_FALL
+    ]
+
+
+def mean_falls(rows, committed=COMMITTED):
+    """Describe each mean that has fallen, which small losses on many clips can cause."""
+    both = with_earlier(rows, committed)
+    lost = {name: (both[f"{name} before"] - both[name]).mean() for name in SCORES}
+    return [f"the mean {n} fell by {lost[n]:.1f}" for n in SCORES if lost[n] > MAX_MEAN_FALLS[n]]
+
+
+def below_default(rows, committed=COMMITTED):
+    """Describe the clips that `--refine` harms. The method that was not run keeps its scores."""
+    scores = updated(rows, committed)["J"].unstack("method").reindex(columns=[DEFAULT, REFINED])
+    scores = scores.loc[[*{(row["group"], row["clip"]): None for row in rows}]]
+    return [
+        f"{clip}: J is {refined} with --refine, and {default} without"
+        for (_, clip), default, refined in scores.itertuples()
+        if refined < default - MAX_BELOW_DEFAULT
     ]
 
 
@@ -76,9 +104,10 @@ def guard(
     if not rows:
         sys.exit("The folders have no videos GROUP/NAME.mp4.")
     fallen = falls(rows, committed)
+    if variant == "none":  # the other variants differ from the table by chance
+        fallen += mean_falls(rows, committed) + below_default(rows, committed)
     if update:
-        table = pd.concat([pd.read_csv(committed), pd.DataFrame(rows)])
-        table.groupby(KEYS, sort=False).last().to_csv(committed)
+        updated(rows, committed).to_csv(committed)
     sys.exit("\n".join(fallen) or None)
 
 
