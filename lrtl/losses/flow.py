@@ -8,7 +8,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.blocks import blocks
-from lrtl.losses.shapes import check_shapes
+from lrtl.losses.inputs import check_inputs
 
 MODELS = {"constant": 1, "affine": 3, "quadratic": 6}  # leading polynomials of the basis
 MAX_GAIN = 10.0  # of `equalise_flow`
@@ -23,7 +23,7 @@ def flow_loss(
     Args:
         masks: (B, K, h, w) soft masks that sum to one; upsampled bilinearly to the flow's size.
         flow: (B, 2, H, W) in pixels of a 854 x 480 frame.
-        model: a key of `MODELS`.
+        model: `constant`, `affine` or `quadratic`.
         convention: for soft masks m, `released`, as the code: models fitted to squared residuals
             weighted by m^2, and the residual of their sum, weighted by m; `paper`, Eq. 2 of LRTL:
             the residuals of each segment, their squares weighted by m^2 in fit and loss and summed
@@ -33,7 +33,7 @@ def flow_loss(
         Scalar, squared pixels; for `paper` and `gwm_paper` too a mean over pixels and directions.
 
     Raises:
-        ValueError: masks and flow do not fit together.
+        ValueError: the masks are logits, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import flow_loss
@@ -44,7 +44,7 @@ def flow_loss(
     >>> [round(flow_loss(masks, flow).item(), 1) for masks in (halves, halves * 0 + 0.5)]
     [0.0, 3.1]
     """
-    check_shapes(masks=(masks, "B K h w"), flow=(flow, "B 2 H W"))
+    check_inputs(masks=(masks, "B K h w"), flow=(flow, "B 2 H W"))
     basis = quadratic_basis(*flow.shape[-2:], masks.device)[: MODELS[model]]  # (P, HW)
     flow = flow.to(masks.dtype).contiguous()
     if convention == "released":

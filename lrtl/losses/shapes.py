@@ -1,5 +1,7 @@
 """What every loss asks of the tensors that it is given."""
 
+from itertools import permutations
+
 from torch import Tensor
 
 
@@ -23,5 +25,13 @@ def check_shapes(**tensors: tuple[Tensor, str]) -> None:
         if not fits:
             known = [str(size or axis) for axis, size in zip(axes, expected, strict=True)]
             said = f"({', '.join(axes)})" + f" = ({', '.join(known)})" * (known != axes)
-            raise ValueError(f"{name} are {shape}, expected {said}")
+            raise ValueError(f"{name} are {shape}, expected {said}{_remedy(name, shape, expected)}")
         sizes |= dict(zip(axes, shape, strict=True))
+
+
+def _remedy(name: str, shape: tuple[int, ...], expected: list[int | None]) -> str:
+    """Suggest the first order of axes in which a shape fits."""
+    for order in permutations(range(len(shape))) if len(shape) == len(expected) else ():
+        if all(size in (None, shape[axis]) for size, axis in zip(expected, order, strict=True)):
+            return f"; if the axes are swapped, pass {name}.permute{order}"
+    return ""

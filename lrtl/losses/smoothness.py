@@ -3,8 +3,8 @@
 import torch
 from torch import Tensor
 
+from lrtl.losses.inputs import check_inputs
 from lrtl.losses.sampling import sample_masks
-from lrtl.losses.shapes import check_shapes
 
 
 def smoothness_loss(
@@ -25,18 +25,19 @@ def smoothness_loss(
     Args:
         masks: (B, K, H, W) soft masks of the frames the tracks start from.
         later: (B, K, H, W) soft masks of the other frames.
-        points: (B, 2, N) where the tracks are in `masks`, see `sample_masks`.
+        points: (B, 2, N) each track's (x, y) in the masks' frame, from -1 to 1. Pixel x of a frame
+            of width W is at (2 x + 1) / W - 1.
         later_points: (B, 2, N) where they are in `later`.
         visible: (B, N) bool, whether a track is visible in both.
         variant: `paper`, or `released`, as the code: B is four pairs of each quad, and a pair's
             differences are averaged by the visibility of its place in every quad of the batch.
-        convention: how masks are read at the points, see `sample_masks`.
+        convention: `exact`, or `released` to sample the masks as the authors' code does.
 
     Returns:
         Scalar; zero for a pair without a common track.
 
     Raises:
-        ValueError: the tensors do not fit together.
+        ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import smoothness_loss
@@ -51,7 +52,7 @@ def smoothness_loss(
     """
     first = {"masks": (masks, "B K H W"), "points": (points, "B 2 N")}
     second = {"later": (later, "B K H W"), "later_points": (later_points, "B 2 N")}
-    check_shapes(**first, **second, visible=(visible, "B N"))
+    check_inputs(**first, **second, visible=(visible, "B N"))
     here = sample_masks(masks, points, convention)
     difference = here - sample_masks(later, later_points, convention)  # (B, K, N)
     squared = difference.square().sum(1)  # (B, N)

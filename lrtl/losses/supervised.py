@@ -4,6 +4,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from lrtl.losses.inputs import check_inputs
 from lrtl.losses.shapes import check_shapes
 
 DICE_WEIGHT = 0.5
@@ -49,7 +50,7 @@ def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tens
     >>> [round(target_loss(masks, torch.full((1, 8, 8), share)).item(), 2) for share in (0.0, 1.0)]
     [0.22, 1.61]
     """
-    check_shapes(masks=(masks, "B K h w"), targets=(targets, "B H W"))
+    check_inputs(masks=(masks, "B K h w"), targets=(targets, "B H W"))
     height, width = masks.shape[-2:]
     targets = F.adaptive_avg_pool2d(targets, (height, width))
     half = masks.shape[1] // 2

@@ -4,8 +4,8 @@ import torch
 from torch import Tensor
 
 from lrtl.losses.flow import MODELS, monomials, squared_residuals
+from lrtl.losses.inputs import check_inputs
 from lrtl.losses.sampling import sample_segments
-from lrtl.losses.shapes import check_shapes
 
 CENTRE = (427.0, 240.0)  # px of a 854 x 480 frame; only the rounding depends on it
 
@@ -22,16 +22,17 @@ def track_flow_loss(
 
     Args:
         masks: (B, K, H, W) soft masks, any size.
-        points: (B, 2, N) where the tracks are in the masks' frame, see `sample_masks`.
+        points: (B, 2, N) each track's (x, y) in the masks' frame, from -1 to 1. Pixel x of a frame
+            of width W is at (2 x + 1) / W - 1.
         tracks: (B, T, 2, N) positions in pixels of a 854 x 480 frame.
-        model: a key of `lrtl.losses.flow.MODELS`.
-        convention: how masks are read at the points, see `sample_masks`.
+        model: `constant`, `affine` or `quadratic`.
+        convention: `exact`, or `released` to sample the masks as the authors' code does.
 
     Returns:
         Scalar, squared pixels a frame.
 
     Raises:
-        ValueError: the tensors do not fit together.
+        ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import track_flow_loss
@@ -40,7 +41,7 @@ def track_flow_loss(
     >>> round(track_flow_loss(masks, points, together, "affine").item(), 3)
     0.0
     """
-    check_shapes(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
+    check_inputs(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
     weights = sample_segments(masks, points, convention).square()  # (B, K, N)
     steps = tracks.diff(dim=1).to(masks.dtype)  # (B, T - 1, 2, N)
     places = (tracks.double() - tracks.new_tensor(CENTRE)[:, None]) / CENTRE[0]  # (B, T, 2, N)

@@ -2,23 +2,14 @@
 
 Each track is weighted by the mask value at its query point, and what is beyond a low rank in the
 weighted matrix of a segment is penalised. All take the mean over segments and images.
-
-Args of all:
-    masks: (B, K, H, W) soft masks, any size.
-    points: (B, 2, N) where the tracks are in the masks' frame, and
-    convention: how masks are read there, see `lrtl.losses.sampling`.
-    tracks: (B, T, 2, N) positions in pixels of a 854 x 480 frame.
-
-Raised by all:
-    ValueError: the tensors do not fit together.
 """
 
 import torch
 from torch import Tensor
 
 from lrtl.losses.blocks import blocks
+from lrtl.losses.inputs import check_inputs
 from lrtl.losses.sampling import sample_segments
-from lrtl.losses.shapes import check_shapes
 
 RELEASED_TRACKS = 70_000  # tracks per image in the released code, the scale of its weight
 PERSPECTIVE_RANK = 4  # of W_t X diag(1/d), the cameras and the homogeneous points of Eq. 5
@@ -34,8 +25,19 @@ def trajectory_loss(
     Scaled by sqrt(70000 / N), so that a weight means what it means in the released code, which
     always draws 70,000 tracks, whatever N is here.
 
+    Args:
+        masks: (B, K, H, W) probabilities of K segments, at any size.
+        points: (B, 2, N) each track's (x, y) in the masks' frame, from -1 to 1. Pixel x of a frame
+            of width W is at (2 x + 1) / W - 1.
+        tracks: (B, T, 2, N) positions in pixels. The paper's weights are for an 854 x 480 frame.
+        rank: the number of singular values that are not penalised.
+        convention: `exact`, or `released` to sample the masks as the authors' code does.
+
     Returns:
         Scalar in the units of `tracks`, in the dtype of `masks`.
+
+    Raises:
+        ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import trajectory_loss
@@ -63,8 +65,19 @@ def reconstruction_loss(
     That is the sum of the squared singular values beyond it (Eckart and Young). Scaled by
     70000 / N, as squares are.
 
+    Args:
+        masks: (B, K, H, W) probabilities of K segments, at any size.
+        points: (B, 2, N) each track's (x, y) in the masks' frame, from -1 to 1. Pixel x of a frame
+            of width W is at (2 x + 1) / W - 1.
+        tracks: (B, T, 2, N) positions in pixels. The paper's weights are for an 854 x 480 frame.
+        rank: the number of singular values that are not penalised.
+        convention: `exact`, or `released` to sample the masks as the authors' code does.
+
     Returns:
         Scalar, squared units of `tracks`, in the dtype of `masks`.
+
+    Raises:
+        ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import reconstruction_loss
@@ -88,8 +101,18 @@ def perspective_loss(
     scale of its columns: d needs no estimate, and the best fit is the truncation to rank 4. The
     masks weight whole homogeneous columns, the 1 in pixels too. Scaled by 70000 / N.
 
+    Args:
+        masks: (B, K, H, W) probabilities of K segments, at any size.
+        points: (B, 2, N) each track's (x, y) in the masks' frame, from -1 to 1. Pixel x of a frame
+            of width W is at (2 x + 1) / W - 1.
+        tracks: (B, T, 2, N) positions in pixels. The paper's weights are for an 854 x 480 frame.
+        convention: `exact`, or `released` to sample the masks as the authors' code does.
+
     Returns:
         Scalar, squared units of `tracks`, in the dtype of `masks`.
+
+    Raises:
+        ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
 
     >>> import torch
     >>> from lrtl.losses import perspective_loss
@@ -135,7 +158,7 @@ def with_monomials(tracks: Tensor, points: Tensor, rank: int) -> Tensor:
 
 def _segments(masks: Tensor, points: Tensor, tracks: Tensor, convention: str) -> Tensor:
     """The weights (B, K, N) of tracks that belong to the masks."""
-    check_shapes(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
+    check_inputs(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
     return sample_segments(masks, points, convention)
 
 

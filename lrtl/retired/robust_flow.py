@@ -9,7 +9,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.flow import quadratic_basis, squared_residuals
-from lrtl.losses.shapes import check_shapes
+from lrtl.losses.inputs import check_inputs
 from lrtl.retired.robust_tracks import NOISE
 from lrtl.settings.stages import LossConfig
 
@@ -40,7 +40,7 @@ def robust_flow_loss(masks: Tensor, flow: Tensor, trust: Tensor, dropped: float 
     >>> round(robust_flow_loss(masks, flow, torch.ones(1, 48, 80)).item(), 3)
     1.0
     """
-    check_shapes(masks=(masks, "B K h w"), flow=(flow, "B 2 H W"), trust=(trust, "B H W"))
+    check_inputs(masks=(masks, "B K h w"), flow=(flow, "B 2 H W"), trust=(trust, "B H W"))
     basis = quadratic_basis(*flow.shape[-2:], masks.device)
     whole = trust.to(masks.dtype).flatten(1)[:, None]  # (B, 1, HW)
     segments = F.interpolate(masks, flow.shape[-2:], mode="bilinear").flatten(2) * whole

@@ -13,6 +13,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.flow import monomials
+from lrtl.losses.inputs import check_inputs
 from lrtl.losses.sampling import sample_segments
 from lrtl.losses.shapes import check_shapes
 
@@ -49,7 +50,7 @@ def robust_track_loss(
     >>> round(robust_track_loss(masks, points, tracks, valid).item(), 3)
     1.0
     """
-    check_shapes(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
+    check_inputs(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
     steps = tracks.diff(dim=1)
     check_shapes(steps=(steps, "B S 2 N"), valid=(valid, "B S N"))
     images = zip(sample_segments(masks, points, convention), points, steps, valid, strict=True)
