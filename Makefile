@@ -63,7 +63,7 @@ gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
 	python -c "import PIL.Image; PIL.Image.open('$(SPRITES)').convert('RGB').save('docs/gallery/sprites01.jpg')"
 	python -m bench.footage gallery docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
-	python -m bench.readme results/readme docs/gallery/readme.jpg
+	python -m bench.readme results/readme docs/gallery/readme.webp
 	lrtl track lrtl/datasets/data/box.mp4 -o results/readme_tracks
 	python -c "import av, numpy, PIL.Image; shown = [f.to_ndarray(format='rgb24') for f in av.open('results/readme_tracks/box_tracks.mp4').decode()]; \
 		PIL.Image.fromarray(numpy.hstack([shown[0], shown[len(shown) // 2], shown[-1]])).save('docs/gallery/tracks.jpg')"

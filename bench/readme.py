@@ -1,6 +1,6 @@
-"""Draw the README's picture from the output folder of `lrtl segment box.mp4 --quality lrtl`.
+"""Draw the README's animation from the output folder of `lrtl segment box.mp4 --quality lrtl`.
 
-python -m bench.readme OUT docs/gallery/readme.jpg
+python -m bench.readme OUT docs/gallery/readme.webp
 """
 
 from pathlib import Path
@@ -8,6 +8,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 from cyclopts import run
+from PIL import Image
 
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.overlays import draw_segmentation, object_areas
@@ -18,24 +19,21 @@ from lrtl.files.images import read_ids
 from lrtl.models.components import ComponentStore
 from lrtl.motion.store import TrackStore
 
-WIDTH, REACH = 400, 12  # of a panel in pixels, and of a trail in frames
+RESULTS = "pipeline/together/results"
+WIDTH, REACH = 320, 8  # of a panel in pixels, and of a trail in frames
 
 
 def captioned(picture, caption, height):
-    text = np.asarray(render_text(caption, 19, (30, 30, 30)))
+    text = np.asarray(render_text(caption, 17, (30, 30, 30)))
     panel = np.full((height + 36, WIDTH + 6, 3), 255, np.uint8)
     panel[:height, 3:-3] = cv2.resize(picture, (WIDTH, height), interpolation=cv2.INTER_AREA)
     panel[height + 5 :][: len(text), 3:][:, : text.shape[1]] = text
     return panel
 
 
-def draw(out: Path, picture: Path, frame: int = 24):
-    """Draw one frame with its tracks, its components and its objects.
-
-    The clip's last frame, which training did not use, is saved beside the picture as photo.jpg.
-    """
-    results = out / "pipeline/together/results"
-    store = TrackStore.open(next(results.glob("tracks/clips/*/long_flow.zarr")))
+def panels_of(out, store, frame):
+    """Draw one frame of an excerpt with its tracks, its components and its objects."""
+    results = out / RESULTS
     video = Sequence.open(results / "datasets/clips" / store.path.parent.name)  # the excerpt
     positions, visible, window, _ = store.read(frame)
     times, rows = np.unique(window, return_index=True)
@@ -55,8 +53,16 @@ def draw(out: Path, picture: Path, frame: int = 24):
     }
     height = round(WIDTH * video.height / video.width)
     whole = np.hstack([captioned(panel, caption, height) for caption, panel in panels.items()])
-    cv2.imwrite(str(picture), whole[..., ::-1], [cv2.IMWRITE_JPEG_QUALITY, 85])
-    clip = Sequence.open(results / "datasets/clips/box")
+    return Image.fromarray(whole)
+
+
+def draw(out: Path, picture: Path):
+    """Play the first excerpt forward and back. The clip's last frame is saved as photo.jpg."""
+    store = TrackStore.open(min((out / RESULTS).glob("tracks/clips/*/long_flow.zarr")))
+    first, *others = (panels_of(out, store, t) for t in range(0, store.attributes["frames"], 2))
+    others += others[-2::-1]
+    first.save(picture, append_images=others, duration=110, loop=0, quality=55)
+    clip = Sequence.open(out / RESULTS / "datasets/clips/box")
     cv2.imwrite(str(picture.with_name("photo.jpg")), clip.frame(len(clip.frames) - 1)[..., ::-1])
 
 

@@ -1,6 +1,7 @@
 """Any of the project's trackers against TAP-Vid's annotated tracks (Doersch et al. 2022).
 
 python -m bench.real_tracks score TRACKS ARCHIVE WEIGHTS WORK --trackers long_flow
+python -m bench.real_tracks ratio DAVIS-data.zip WEIGHTS WORK --tracker my_tracker:LucasKanade
 python -m bench.real_tracks cost ARCHIVE WEIGHTS WORK camel
 python -m bench.real_tracks draw ARCHIVE WEIGHTS WORK camel 20 tracks.png
 
@@ -29,17 +30,24 @@ import torch
 from cyclopts import App
 
 import lrtl
+from bench.cut_outs import read
 from bench.lucas_kanade import lucas_kanade
+from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.evaluate.partitions import compare_partitions
 from lrtl.files.images import resize_frame
 from lrtl.models.feature_store import write_features
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.grids import query_grid
+from lrtl.motion.reading import read_tracks
+from lrtl.motion.store import TrackStore
 from lrtl.motion.tracks import track_sequence
+from lrtl.motion.windows import track_queries, tracked_window
+from lrtl.settings.custom import is_custom, load_custom
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, MATCH_FEATURES, TRACKERS
 from lrtl.settings.resolve import resolve
-from lrtl.settings.stages import FlowConfig, TracksConfig
+from lrtl.settings.stages import FlowConfig, SamplesConfig, TracksConfig
 
 SIDE, THRESHOLDS = 256, (1, 2, 4, 8, 16)  # TAP-Vid measures errors in pixels of a square frame
 QUERY_STRIDE = 5  # frames between the queries of its strided mode
@@ -112,7 +120,8 @@ def inputs(tracker, weights, folder):
     config = TracksConfig(**laptop()["tracks"] | {"tracker": tracker})
     frames, flow, features = (folder / name for name in ("frames", "flow.zarr", "features.zarr"))
     if tracker not in FOLLOW_FLOW:
-        return frames, replace(config, weights=weights / TRACKERS[tracker].weights)
+        file = tracker in TRACKERS and TRACKERS[tracker].weights
+        return frames, replace(config, weights=weights / file if file else None)
     if not flow.exists():
         estimate_flow(frames, flow, flow_config(weights))
     if tracker not in MATCH_FEATURES:
@@ -120,6 +129,10 @@ def inputs(tracker, weights, folder):
     if not features.exists():
         write_features(frames, features, weights / "dinov2_small.safetensors", FEATURES)
     return flow, replace(config, sequence=frames, features=features)
+
+
+def open_tracker(tracker, weights, folder):
+    return (TRACKERS.get(tracker) or load_custom(tracker))(*inputs(tracker, weights, folder))
 
 
 def follow(tracker, frame, points):
@@ -136,8 +149,8 @@ def follow(tracker, frame, points):
 
 def from_frames(tracker, weights, folder, frame, points):
     """Do what `follow` does for a tracker's name, including any flow and features."""
-    if tracker in TRACKERS:
-        return follow(TRACKERS[tracker](*inputs(tracker, weights, folder)), frame, points)
+    if tracker in TRACKERS or is_custom(tracker):
+        return follow(open_tracker(tracker, weights, folder), frame, points)
     video = Sequence.open(folder / "frames")
     frames, scale = [*map(video.frame, range(len(video.frames)))], video.size[::-1]
     queries = points[np.arange(len(frame)), frame] * scale - 0.5
@@ -171,7 +184,7 @@ def score(
     """Print the scores of each video that the archive has, and their means.
 
     Args:
-        trackers: those of the workflow, `command` for `lrtl track`, or `lucas_kanade`.
+        trackers: those of the workflow, module:name, `command` for `lrtl track`, or `lucas_kanade`.
         only: names of videos, separated by commas.
         frames: use only this many first frames of each video, and the queries in them.
         every: use one in this many of those frames, which makes all motion faster.
@@ -195,6 +208,36 @@ def score(
     table = pd.DataFrame(rows).T.sort_index()
     for part in (table, table.groupby(level=0).mean()):
         print(part.round(2).to_string(), end="\n\n")
+
+
+@app.command
+def ratio(archive: Path, weights: Path, work: Path, tracker: str = "long_dis", every: int = 3):
+    """Divide the true mask's trajectory loss by that of one segment, on DAVIS's training videos.
+
+    Tracks alone can teach a mask only if this is below 1. It is measured in each middle frame.
+
+    Args:
+        tracker: one of the workflow, or your own module:name.
+        every: use one in this many videos.
+    """
+    settings, ratios = laptop(), {}
+    samples, config = SamplesConfig(**settings["samples"]), TracksConfig(**settings["tracks"])
+    for name in sorted({*davis.SEQUENCES} - {*davis.SCORED})[::every]:
+        prepare(archive, work / name)
+        follower = open_tracker(tracker, weights, work / name)
+        frames, (height, width) = follower.frames, follower.size
+        grid, t = query_grid(follower.size, config.stride, 0), frames // 2
+        window, about = tracked_window(t, config, frames), {"height": height, "width": width}
+        with TemporaryDirectory() as folder:
+            shape = frames, len(window[0]), grid.shape[1]
+            store = TrackStore.build(Path(folder, "a.zarr"), *shape, settings["tracks"] | about)
+            track_queries(follower, grid, t, *window, store)
+            tracks = read_tracks(store, t, samples, "exact")
+        mask, rank = torch.from_numpy(read(archive, name, t)[1] > 0), settings["losses"]["rank"]
+        if losses := compare_partitions(tracks, mask, samples.track_filter, rank, t):
+            ratios[name] = losses["true"]
+    print((found := pd.Series(ratios)).round(2).to_string())
+    print(f"median {found.median():.2f}; below 1 in {sum(found < 1)} of {len(found)} videos")
 
 
 @app.command
@@ -227,7 +270,7 @@ def draw(
 ):
     """Draw a frame's grid 0, 5, 10 and 20 frames later, in its own colours. Hidden is white."""
     video = Sequence.open(prepare(archive, work / name))
-    follower = TRACKERS[tracker](*inputs(tracker, weights, work / name))
+    follower = open_tracker(tracker, weights, work / name)
     grid, last = query_grid(follower.size, 8, 0), min(frame + 20, follower.frames - 1)
     positions, visible = follower.track(grid, frame, frame, last)
     x, y = grid.astype(int)

@@ -6,12 +6,13 @@ from typing import TYPE_CHECKING
 from lrtl.compat import modules as _moved_modules
 
 __version__ = "0.8.0"
-__all__ = ["Segmented", "Tracks", "predict", "segment", "track"]
+__all__ = ["Segmented", "Tracks", "predict", "segment", "track", "training_batches"]
 
 _moved_modules.install()
 
 if TYPE_CHECKING:
     from lrtl.clips.tracking.shots import Tracks
+    from lrtl.commands.batches import training_batches
     from lrtl.commands.python_api import Segmented, predict, segment
     from lrtl.commands.track import track
 else:
@@ -19,8 +20,8 @@ else:
     def __getattr__(name: str) -> object:
         """Import the Python API on first use, because importing torch takes seconds."""
         if name in __all__:
-            module = "track" if name in ("Tracks", "track") else "python_api"
-            return getattr(import_module(f"lrtl.commands.{module}"), name)
+            module = {"Tracks": "track", "track": "track", "training_batches": "batches"}.get(name)
+            return getattr(import_module(f"lrtl.commands.{module or 'python_api'}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
 
     def __dir__() -> list[str]:

@@ -13,12 +13,10 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import pytest
-import yaml
 from scipy.ndimage import binary_fill_holes
 
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import read_mask
-from lrtl.motion.store import TrackStore
 from tests.conftest import ROOT, SMALLER
 
 pytestmark = pytest.mark.long
@@ -52,7 +50,7 @@ def change(path: Path, old: str, new: str, times: int | None = 1) -> None:
     path.write_text(text.replace(old, new))
 
 
-def follow(checkout: Path, title: str) -> int:
+def follow(checkout: Path, title: str, site: Path | None = None) -> int:
     """Do what a section of the text says; the number of lines changed in existing files."""
     text = (ROOT / "docs/extending.md").read_text()
     section = text.partition(f"\n## {title}\n")[2].partition("\n## ")[0]
@@ -63,22 +61,24 @@ def follow(checkout: Path, title: str) -> int:
         if kind == "python":
             assert not (checkout / names[-1]).exists()
             (checkout / names[-1]).write_text(body)
+        elif kind == "yaml":
+            (checkout / names[-1]).write_text(body)
         elif kind == "diff":
             lines = body.splitlines(keepends=True)
             sides = ["".join(line[1:] for line in lines if line[0] in (" ", s)) for s in "-+"]
             change(checkout / names[-1], *sides)
             added += sum(line.startswith("+") for line in lines)
         else:
-            run(checkout, body)
+            run(checkout, body, site)
     return added
 
 
-def run(checkout: Path, command: str) -> None:
-    """Run a command of the text with the code of the copy."""
+def run(checkout: Path, command: str, site: Path | None = None) -> None:
+    """Run a command of the text with the code of the copy, or of a `site` of packages."""
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
-    modules = ":".join(filter(None, [str(checkout), os.environ.get("PYTHONPATH")]))
+    modules = ":".join(filter(None, [str(site or checkout), os.environ.get("PYTHONPATH")]))
     environment = os.environ | {"PATH": path, "PYTHONPATH": modules}
-    environment["LRTL_TEST_COPY"] = str(checkout)  # see tests/warm
+    environment["LRTL_TEST_COPY"] = str(site or checkout)  # see tests/warm
     done = subprocess.run(
         ["bash", "-euc", command], cwd=checkout, capture_output=True, text=True, env=environment
     )
@@ -95,15 +95,6 @@ def test_a_dataset(checkout):
     assert table["frames"][0] == 24
 
 
-def test_a_network(checkout):
-    assert follow(checkout, "A network") == 3
-    settings = yaml.safe_load(
-        (checkout / "results/runs/demo/dilated/seed0/config.yaml").read_text()
-    )
-    assert settings["network"]["network"] == "dilated"
-    assert len(pd.read_csv(checkout / "results/scores/demo/dilated/seed0.csv")) == 12
-
-
 def test_a_post_processing_step(checkout):
     assert follow(checkout, "A post-processing step") == 5
     folder = checkout / "results/masks/demo/proposals/seed0/comet"
@@ -111,13 +102,3 @@ def test_a_post_processing_step(checkout):
     masks = [read_mask(path) > 0 for path in folder.glob("*.png")]
     assert len(masks) == 12 and np.any(masks)
     assert all(np.array_equal(mask, binary_fill_holes(mask)) for mask in masks)
-
-
-def test_a_tracker(checkout):
-    assert follow(checkout, "A tracker") == 1
-    store = TrackStore.open(checkout / "results/tracks/demo/comet/lucas_kanade.zarr")
-    assert store.attributes["tracker"] == "lucas_kanade"
-    positions, visibility, _, index = store.read(6)
-    moved = np.abs(positions[index + 1] - positions[index]).max(0)  # (N,)
-    assert visibility[index + 1].mean() > 0.5
-    assert 0 < np.median(moved[visibility[index + 1]]) < 5

@@ -202,6 +202,22 @@ def test_names_and_paths_stay_text(tmp_path, slurm):
     assert (project / flow).exists() and not [*tmp_path.rglob("ran")]
 
 
+def test_a_node_runs_the_code_of_its_project(tmp_path, slurm):
+    project = ask_every_second(lay_out_project(tmp_path / "project"))
+    (project / "own.py").write_text(
+        "import torch\nnet = lambda config: torch.nn.Conv2d(3, config.components, 4, 4)\n"
+        "loss = lambda masks, batch, config: masks.square().mean()\n"
+    )
+    own = "{network: {network: 'own:net'}, losses: {custom_loss: 'own:loss', custom_weight: 1}}"
+    edit(project, "experiments:", f"experiments:\n  own: {own}")
+    target, config = f"results/components/mine/own/seed0/{NAME}.zarr", ["preset=short"]
+    assert snakemake(project, target, "--omit-from=train", config=config).returncode == 0
+    run = snakemake(project, *THROUGH_SLURM, "--retries=0", target, config=config)
+    assert run.returncode == 0, run.stdout + run.stderr
+    assert "custom" in (project / RUN.format("own") / "metrics.csv").read_text()
+    assert "Nothing to be done" in snakemake(project, "-n", target, config=config).stdout
+
+
 def test_a_node_runs_only_its_job_with_the_settings_of_its_submission(tmp_path, slurm):
     project, config = ask_every_second(lay_out_project(tmp_path / "project")), ["preset=short"]
     start, weights = (f"{RUN.format(name)}/weights.safetensors" for name in ("first", "second"))

@@ -12,15 +12,21 @@ from tests.conftest import ROOT
 pytestmark = pytest.mark.long
 
 
-@pytest.fixture(scope="module")
-def run(tmp_path_factory):
-    """Run Python in an empty folder, by which `lrtl` is that of a new wheel."""
-    wheels, site, empty = (tmp_path_factory.mktemp(name) for name in ("wheels", "site", "empty"))
+def install_wheel(tmp_path_factory):
+    """Build the wheel, and return the folder that it is installed in."""
+    wheels, site = (tmp_path_factory.mktemp(name) for name in ("wheels", "site"))
     pip = [sys.executable, "-m", "pip", "--quiet"]
     build = ["wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", wheels, ROOT]
     subprocess.run([*pip, *build], check=True)
     (wheel,) = wheels.glob("lrtl-*.whl")
     subprocess.run([*pip, "install", "--no-deps", "--target", site, wheel], check=True)
+    return site
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    """Run Python in an empty folder, by which `lrtl` is that of a new wheel."""
+    site, empty = install_wheel(tmp_path_factory), tmp_path_factory.mktemp("empty")
     environment = os.environ | {"PYTHONPATH": str(site)}
 
     def of(*arguments: str, folder: Path = empty) -> subprocess.CompletedProcess:

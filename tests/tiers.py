@@ -56,7 +56,7 @@ GROUPS = {
             lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
             slurm/ workflow/report/ workflow/rules/ workflow/releases/""",
         tests="""compat/ machine/ settings/ workflow/ test_failing_jobs.py test_line.py
-            test_refinement_line.py test_report.py test_slurm.py""",
+            test_own_code.py test_refinement_line.py test_report.py test_slurm.py""",
     ),
     "stored": _group(
         sources="""lrtl/datasets/ lrtl/evaluate/ lrtl/files/ lrtl/inference/ lrtl/models/
@@ -72,7 +72,7 @@ GROUPS = {
             lrtl/published/ lrtl/refinement/ lrtl/settings/ lrtl/synthetic/ lrtl/tracker/
             lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
-            test_refinement_line.py test_accuracy.py::test_the_preset_laptop
+            test_own_code.py test_refinement_line.py test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
             test_accuracy.py::test_the_quality_lrtl_and_a_copy_of_its_network
             test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
@@ -91,7 +91,8 @@ GROUPS = {
     ),
     "setup": _group(
         sources="lrtl/datasets/ lrtl/machine/ docs/extending.md examples/",
-        tests="datasets/ portability/ test_examples.py test_extending.py test_wheel.py",
+        tests="""datasets/ portability/ test_examples.py test_extending.py test_own_code.py
+            test_wheel.py""",
     ),
 }
 

@@ -146,6 +146,8 @@ network:
   key_noise: 0.0
   # At inference, dino_decoder scales up a frame's faint logits until those of some pixel span this range.
   logit_range: 0.0
+  # With true, your own network, named as module:name, also takes DINOv2's stored keys.
+  stored_features: false
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
   # The remaining keys are for refiners. These count exemplars per object and background queries.
@@ -207,6 +209,9 @@ losses:
   target_confidence: 0.0
   # The weight of pseudo-labels falls to zero over this many steps. 0 keeps it constant.
   target_fade: 0
+  # Your own loss, as module:name, and its weight; see docs/extending.md.
+  custom_loss: none
+  custom_weight: 0.0
 
 training:
   # The authors' code trains for 20000 steps.

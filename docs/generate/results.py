@@ -15,10 +15,10 @@ NO_COMMAND = "No command:"  # starts the `command` of a figure that the project 
 FOOTNOTE = "† No command of this project repeats this figure."
 AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
 TRAINED = {
-    "`lrtl`": "LRTL at `preset=laptop`",
-    "`flow_only`": "The same network, trained on flow alone",
-    "`lrtl_second_look`": "LRTL, applied again to a crop around the object",
-    "`lrtl_rescaled`": "LRTL with our rescaled losses",
+    "`lrtl`": "`lrtl`: LRTL at `preset=laptop`",
+    "`flow_only`": "`flow_only`: the same network, trained on flow alone",
+    "`lrtl_second_look`": "`lrtl_second_look`: applied again to a crop around the object",
+    "`lrtl_rescaled`": "`lrtl_rescaled`: with our rescaled losses",
 }
 # The README's table repeats these cells: (table, row, column) -> its own (row, column).
 HEADLINE = {

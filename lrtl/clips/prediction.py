@@ -38,7 +38,7 @@ from lrtl.media.streams import Say, quiet
 from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.settings.methods import WEIGHTS as SOURCES
-from lrtl.settings.methods import network_entry
+from lrtl.settings.methods import network_in
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 from lrtl.settings.user import find_mirror
 
@@ -141,7 +141,7 @@ def segment_frames(
 def has_seen_close_ups(run: Path) -> bool:
     """Tell whether a run was trained on the augmented views of `lrtl.train.views`."""
     stored = yaml.safe_load((run / CONFIG).read_text("utf-8"))
-    reads_features = "features" in network_entry(stored["network"]["network"]).reads
+    reads_features = "features" in network_in(stored["network"]).reads
     return reads_features and bool(stored.get("samples", {}).get("augment"))
 
 
@@ -149,7 +149,7 @@ def _backbone_of(run: Path) -> Path | None:
     """Find a run's pretrained backbone: in the workflow folder around it, or else by its name."""
     try:
         network = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]
-        wanted, name = network["backbone_weights"], network_entry(network["network"]).weights
+        wanted, name = network["backbone_weights"], network_in(network).weights
     except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
         return None  # `load_run` says what is wrong
     if not wanted:

@@ -75,6 +75,7 @@ def write_components(
         "version": lrtl.__version__,
     }
     about |= {"second_look": True} if second_look else {}
+    about |= {"stored_features": True} if network.stored_features else {}
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import
 

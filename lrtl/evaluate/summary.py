@@ -1,12 +1,13 @@
 """The short version of a dataset's table, which the workflow prints when it ends."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import pandas as pd
 
 from lrtl.evaluate.protocols import BEST_CHECKPOINT, BEST_UNION, BY_SEQUENCE
 from lrtl.files.tables import write_markdown
+from lrtl.settings.origin import CUSTOM
 
 COLUMNS = {"J": "J", "J_std": "Deviation", "F": "F"}
 PAPER_COLUMNS = {
@@ -36,6 +37,26 @@ def write_summary(
     figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
     text = pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns)
     write_markdown(text, csv, notes)
+
+
+def describe_custom_rows(pairs: pd.DataFrame, origins: Mapping[str, str]) -> Iterator[str]:
+    """Compare each row of a user's own code with `lrtl`, given the differences of all pairs."""
+    measures = {
+        "under the paper's protocol": [f"J_as_paper_{n}" for n in ("difference", "low", "high")],
+        "label-free": ["J_difference", "low", "high"],
+    }
+    for _, pair in pairs.iterrows():
+        sign = -1 if pair["experiment"] == "lrtl" else 1
+        name, other = [pair["experiment"], pair["compared_with"]][::sign]
+        if other != "lrtl" or origins.get(name) != CUSTOM:
+            continue
+        parts = []
+        for text, columns in measures.items():
+            mean, *ends = sign * pair.reindex(columns).astype(float)
+            is_known = pair["sequences"] > 1 and pd.notna(ends).all()
+            interval = f" (95 % interval {min(ends):.1f} to {max(ends):.1f})" if is_known else ""
+            parts += [f"{mean:+.1f}{interval} {text}"] if pd.notna(mean) else []
+        yield f"J of {name} minus lrtl: {', and '.join(parts)}."
 
 
 def _means_over_videos(rows: pd.DataFrame) -> list[str]:

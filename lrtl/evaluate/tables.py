@@ -24,7 +24,7 @@ from lrtl.evaluate.reported import (
     reported_means,
     with_reported,
 )
-from lrtl.evaluate.summary import write_summary
+from lrtl.evaluate.summary import describe_custom_rows, write_summary
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
 
@@ -126,10 +126,12 @@ def write_tables(
         by_experiment["note"] = " ".join(coverage.notes)
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
     write_csv(_with_published(by_experiment, reported, TABLE), table)
-    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), coverage.notes)
+    pairs = with_protocol_differences(compared(measured), measured, pooled)
+    notes = [*describe_custom_rows(pairs, stated), *coverage.notes]
+    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), notes)
     published = read_reported("sequences.csv", dataset)
     write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
-    write_csv(with_protocol_differences(compared(measured), measured, pooled), differences)
+    write_csv(pairs, differences)
     for csv in (table, sequences, differences):
         write_page(csv)
 

@@ -19,7 +19,7 @@ from lrtl.motion.windows import rows_of
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, frames_of
-from lrtl.settings.methods import network_entry
+from lrtl.settings.methods import network_in
 from lrtl.settings.stages import ObjectsConfig
 
 logger = logging.getLogger(__name__)
@@ -60,7 +60,7 @@ def write_objects(
         )
     folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
     predicted = ComponentStore.open(components) if components else None
-    is_cue = bool(predicted and network_entry(predicted.attributes.get("network")).hints_objects)
+    is_cue = bool(predicted and network_in(predicted.attributes).hints_objects)
     scene, tracked = _read_scene(folder)
     fixed = frames_of(scene, "fixed_camera") | frames_of(scene, "only_specks")
     for t, name in enumerate(tqdm(video.frames, f"objects {video.name}")):

@@ -1,6 +1,7 @@
 """Load and apply a run, which is a folder with `weights.safetensors` and `config.yaml`."""
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from pkgutil import resolve_name
 
@@ -14,8 +15,10 @@ from lrtl.files.formats import LaterFormatError, check_format, migrate_run
 from lrtl.files.runs import CONFIG, WEIGHTS
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
+from lrtl.models.building import build_network
 from lrtl.models.interface import Inputs, Predict
-from lrtl.settings.methods import NETWORKS, network_entry
+from lrtl.settings.custom import is_custom, trusted
+from lrtl.settings.methods import network_entry, network_in
 from lrtl.settings.stages import NetworkConfig
 from lrtl.settings.types import explain
 
@@ -32,7 +35,8 @@ def load_run(
         backbone_weights: the pretrained backbone, if the network has one.
 
     Raises:
-        ValueError: the run is unfinished or damaged, or was trained on another backbone.
+        ValueError: the run is unfinished or damaged, was trained on another backbone, or has a
+            user's network that `LRTL_TRUSTED` does not list.
     """
     run = weights.parent
     if not weights.exists():
@@ -53,19 +57,21 @@ def load_run(
         reason = explain(error) if isinstance(error, ValidationError) else error
         remedy = f"make it again, in the workflow with --forcerun {weights}"
         raise ValueError(f"{run} is not a finished run ({reason}); {remedy}") from error
+    if is_custom(network.network):
+        network = replace(network, network=trusted(network.network, run))
     if not network_entry(network.network).predict:
         remedy = "set merge.outlines to learned in an experiment that has masks"
         raise ValueError(f"{run} only refines boundaries; {remedy}")
     found = checked_sha256(network.backbone_weights)
     if found != expected:
-        name = network_entry(network.network).weights
+        name = network_in(settings).weights
         made = f"{run} was trained on the backbone weights {name} with sha256 {expected}"
         if backbone_weights is None:
             remedy = "pass that file as backbone_weights"
             raise ValueError(f"{made}; {remedy}")
         remedy = "fetch the file again, or make the run again"
         raise ValueError(f"{made}, {backbone_weights} has {found}; {remedy}")
-    model = NETWORKS[network.network](network)
+    model = build_network(network)
     try:
         model.load_state_dict(tensors)
     except RuntimeError as error:
@@ -80,7 +86,7 @@ def predict_components(
     model: nn.Module, network: NetworkConfig, inputs: Inputs, frames: Sequence[int]
 ) -> Iterator[Tensor]:
     """Yield the components (K, h, w) of some frames, with the function that a network names."""
-    predict: Predict = resolve_name(str(network_entry(network.network).predict))
+    predict: Predict = resolve_name(str(network_in(vars(network)).predict))
     return predict(model, network, inputs, frames)
 
 

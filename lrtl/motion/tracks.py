@@ -18,6 +18,7 @@ from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import track_queries, tracked_window
 from lrtl.settings.comparing import DEFAULTS
+from lrtl.settings.custom import load_custom
 from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
@@ -54,7 +55,8 @@ def track_sequence(
         return TRACKERS[config.tracker](
             Sequence.open(source), folder, out, config, Part.parse(part)
         )
-    tracker, share = TRACKERS[config.tracker](source, config), Part.parse(part)
+    build = TRACKERS.get(config.tracker) or load_custom(config.tracker)
+    tracker, share = build(source, config), Part.parse(part)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
     stated = ("weights", "sequence", "features", "size")  # by the tracker, or by height and width
@@ -68,7 +70,7 @@ def track_sequence(
         **settings,
         "height": size[0],
         "width": size[1],
-        **tracker.made_by,
+        **getattr(tracker, "made_by", {}),
         "version": lrtl.__version__,
     }
     starts = first_frames(Sequence.open(source), excerpts, positions) if excerpts else None

@@ -86,5 +86,11 @@ def track_queries(
     """Track points (2, N) queried at `frame` through a window, and store their tracks."""
     first, last = int(window.min()), int(window.max())
     positions, visibility = tracker.track(points, frame, first, last)
+    shape = last - first + 1, *points.shape
+    if (np.shape(positions), np.shape(visibility)) != (shape, shape[::2]):
+        raise ValueError(
+            f"{type(tracker).__name__}.track returned {np.shape(positions)} and "
+            f"{np.shape(visibility)}; return positions {shape} and visibility {shape[::2]}"
+        )
     rows = window - first
     store.write(frame, positions[rows], visibility[rows], window, query_index)

@@ -5,6 +5,7 @@ from dataclasses import MISSING, fields
 from typing import Any
 
 from lrtl.files.formats import migrate_run, same_store, without_release
+from lrtl.settings.custom import is_custom
 from lrtl.settings.stages import PACE, SECTIONS, weighs_tracks
 
 Record = Mapping[str, Any]
@@ -56,7 +57,8 @@ def unread_settings(run: Record) -> tuple[str, ...]:
     unread = ["encoded_fraction", *(() if weighs_tracks(run.get("losses") or {}) else OF_TRACKS)]
     if canonical((run.get("training") or {}).get("ema_every")) == ("0",):
         unread.append("ema_cap")
-    if canonical((run.get("network") or {}).get("network")) != ("dino_decoder",):
+    (network,) = canonical((run.get("network") or {}).get("network"))
+    if network != "dino_decoder" and not is_custom(network):
         unread += ["key_noise", "logit_range"]
     return tuple(unread)
 

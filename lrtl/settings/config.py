@@ -25,8 +25,9 @@ from pydantic import (
 from lrtl.compat.config import expand_merges, without_merges
 from lrtl.datasets.registry import DATASETS, folders_of
 from lrtl.datasets.stills import BENCHMARKS
+from lrtl.settings.custom import KEYS, is_custom, store_name
 from lrtl.settings.layers import CONFIG, layered
-from lrtl.settings.methods import RIGID, SYNTHETIC
+from lrtl.settings.methods import RIGID, SYNTHETIC, TRACKERS
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import run_of
 from lrtl.settings.stages import SECTIONS
@@ -242,6 +243,7 @@ def check(config: dict) -> None:
         raise ValueError(f"config.{explain(error)}{remedy}") from error
     _check_datasets(config)
     aliases = expand_merges(config)
+    _add_custom_stores(config)
     for where, section, overlay in _overlays(config):
         follows = ["flow"] if where.startswith("stores.tracks.") else []
         stated = {key: value for key, value in overlay.items() if key not in follows}
@@ -300,6 +302,26 @@ def _check_datasets(config: dict) -> None:
             require(other in known, where, other, f"one of {', '.join(known)}")
     for name in folders:
         config["tables"].setdefault(name, [*FOLDER_ROWS])
+
+
+def custom_settings(config: dict) -> Iterator[tuple[dict, str]]:
+    """Yield each section that names a user's code, with the key of that name."""
+    for _, section, overlay in _overlays(config):
+        if section in KEYS and is_custom(overlay.get(KEYS[section])):
+            yield overlay, KEYS[section]
+
+
+def _add_custom_stores(config: dict) -> None:
+    """Give each of a user's trackers a store, whose name suits a file."""
+    names = [section[key] for section, key in custom_settings(config) if key == "tracker"]
+    for stated in config["experiments"].values():
+        if is_custom(name := stated.get("tracks")):
+            names.append(name)
+            stated["tracks"] = store_name(name)
+    for name in names:
+        store = config["stores"]["tracks"].setdefault(store_name(name), {"tracker": name})
+        if store.get("tracker") != name or store_name(name) in TRACKERS:
+            raise ValueError(f"config: {name} would share the store {store_name(name)}; rename it")
 
 
 def _converted(section: str, key: str, value: Any) -> Any:

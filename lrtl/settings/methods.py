@@ -4,12 +4,14 @@ A method is one line here. Its code is imported when it is called, so that the w
 this table at every start, waits neither for torch nor for code that is not chosen.
 """
 
+from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any, Literal, NamedTuple
 
 from lrtl.files.sources import ReplaceableSource, Source
+from lrtl.settings.custom import is_custom
 
 
 class Method(NamedTuple):
@@ -190,6 +192,13 @@ def network_entry(name: str | None) -> Network:
         kind = _proposer if name in SEE_FLOW else _refiner
         return kind(*entry, predict="lrtl.retired.networks:predict")
     return Network(*entry)
+
+
+def network_in(settings: Mapping[str, Any]) -> Network:
+    """Describe the network of a section `network` or of a store's attributes, without an import."""
+    name = settings.get("network")
+    on_features = is_custom(name) and settings.get("stored_features")
+    return _on_features("") if on_features else network_entry(name)
 
 
 SYNTHETIC = "synthetic"  # the dataset of runs on synthetic videos

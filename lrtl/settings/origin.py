@@ -2,12 +2,13 @@
 
 from typing import Any
 
+from lrtl.settings.custom import uses_custom
 from lrtl.settings.methods import network_entry
 from lrtl.settings.resolve import components_of, resolve
 from lrtl.settings.stages import LossConfig, MergeConfig
 
 PAPERS, MODIFIED, OURS = "papers' losses", "papers' losses (modified)", "our addition"
-BASELINE = "no motion"
+BASELINE, CUSTOM = "no motion", "your code"
 
 
 def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
@@ -16,6 +17,8 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
     The network's size, the choice of foreground components and the boundary step do not count.
     """
     settings = resolve(config, dataset, experiment)
+    if uses_custom(settings):
+        return CUSTOM
     network = network_entry(settings["network"]["network"])
     losses, merge = LossConfig(**settings["losses"]), MergeConfig(**settings["merge"])
     is_proposer = "flow" in network.reads and not network.per_object

@@ -10,6 +10,7 @@ from unicodedata import normalize
 import yaml
 
 from lrtl.datasets.registry import DATASETS, datasets_of
+from lrtl.settings.custom import is_custom, store_name, uses_custom
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
     ESTIMATORS,
@@ -71,7 +72,9 @@ def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]
         samples["boundary"] = "paper"
     on_features = network_entry(network["network"]).reads == ("features",)
     needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
-    if samples.get("excerpts") and (needs_all or not on_features):
+    if samples.get("excerpts") and (
+        needs_all or not (on_features or is_custom(network["network"]))
+    ):
         samples["excerpts"] = 0
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
@@ -159,11 +162,17 @@ def _merge_of(config: dict, experiment: str) -> dict:
     return {key: value for layer in layers for key, value in layer.items()}
 
 
+def custom_rows(config: dict) -> list[str]:
+    """List the rows of the datasets' tables that run a user's own code."""
+    rows = ((dataset, name) for dataset, names in config["tables"].items() for name in names)
+    return [name for dataset, name in rows if uses_custom(resolve(config, dataset, name))]
+
+
 def merged_as_papers(config: dict) -> dict[str, dict]:
     """The experiments `as_paper` speaks of, for every row of a paper's table."""
     rows = [name for table in config["paper_tables"].values() for name in table["rows"].values()]
     merge, merged = config["paper_merge"], {}
-    for name in rows:
+    for name in (*rows, *custom_rows(config)):
         if as_paper(config, name) != name:
             has_crf = _merge_of(config, name).get("outlines") == "crf"  # which GWM reports too
             own = {"outlines": "crf"} if has_crf else {}
@@ -176,7 +185,7 @@ def stores_of(config: dict, dataset: str, experiment: str | None = None) -> dict
     usual, named = resolve(config, dataset), {}
     for _, layer in _stated(config, experiment) if experiment else []:
         named |= {kind: layer[kind] for kind in METHODS if layer.get(kind)}
-    return {kind: usual[kind][method] for kind, (method, _) in METHODS.items()} | named
+    return {kind: store_name(usual[kind][key]) for kind, (key, _) in METHODS.items()} | named
 
 
 def _stated(config: dict, experiment: str) -> list[tuple[str, dict]]:

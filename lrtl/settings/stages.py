@@ -22,9 +22,19 @@ from lrtl.settings.methods import (
     TRACKERS,
     TRACKING,
     network_entry,
+    network_in,
 )
 from lrtl.settings.rigid import FeasibilityConfig, MoviConfig
-from lrtl.settings.types import STRICT, Components, OneOf, Precision, Share, Size, require
+from lrtl.settings.types import (
+    STRICT,
+    Components,
+    OneOf,
+    OneOfOrCustom,
+    Precision,
+    Share,
+    Size,
+    require,
+)
 
 CLUSTERED = 16  # components at most whose 2^K groupings correlation clustering compares
 RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three times
@@ -67,7 +77,7 @@ class FlowConfig:
 class TracksConfig:
     """Point tracks."""
 
-    tracker: Annotated[str, OneOf(TRACKERS)]
+    tracker: Annotated[str, OneOfOrCustom(TRACKERS)]
     """The point tracker."""
     size: Size
     """Height and width in px of the tracker's input. Trackers that follow flow use its size."""
@@ -168,7 +178,7 @@ class SamplesConfig:
 
     A video whose motion is brief gets fewer. The workflow then computes features, flow and
     tracks only there. It ignores this setting for pseudo-labels, trackers that follow stored flow,
-    and networks without stored features.
+    and built-in networks without stored features.
     """
 
     def __post_init__(self) -> None:
@@ -212,7 +222,7 @@ def choose_decoder(network: str, decoder: str) -> str:
 class NetworkConfig:
     """The segmentation network."""
 
-    network: Annotated[str, OneOf(NETWORKS)]
+    network: Annotated[str, OneOfOrCustom(NETWORKS)]
     """The architecture."""
     width: PositiveInt
     """Channels of the first level. A refiner narrower than 64 has a coarse correction head."""
@@ -255,6 +265,8 @@ class NetworkConfig:
 
     Eq. 4 alone leaves masks so faint that no component passes 0.5. Confident masks do not change.
     """
+    stored_features: bool = False
+    """Whether your own network also takes DINOv2's stored keys."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "decoder", choose_decoder(self.network, self.decoder))
@@ -265,7 +277,7 @@ class NetworkConfig:
     @property
     def reads(self) -> tuple[str, ...]:
         """The network's inputs, among frames, features, flow and masks."""
-        return network_entry(self.network).reads
+        return network_in(vars(self)).reads
 
     @property
     def frame_size(self) -> tuple[int, int]:
@@ -346,8 +358,15 @@ class LossConfig:
     """Whether the unpenalised singular vectors of Eq. 3 and 4 are polynomials of position."""
     flow_scale: NonNegativeFloat = 0.0
     """Above 0, each image's flow is scaled to this flow loss as one segment, in px^2."""
+    custom_loss: Annotated[str, OneOfOrCustom(["none"])] = "none"
+    """Your own loss, as module:name."""
+    custom_weight: NonNegativeFloat = 0.0
+    """Weight of your own loss."""
 
     def __post_init__(self) -> None:
+        is_named = self.custom_loss != "none"
+        expected = "a weight above 0 for custom_loss" if is_named else "0 without a custom_loss"
+        require(is_named == bool(self.custom_weight), "custom_weight", self.custom_weight, expected)
         weights = {key: value for key, value in vars(self).items() if key.endswith("_weight")}
         require(any(weights.values()), "loss weights", weights, "one above 0")
 

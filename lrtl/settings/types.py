@@ -4,7 +4,9 @@ from collections.abc import Collection
 from typing import Annotated, Any, Literal
 
 from pydantic import ConfigDict, Field, ValidationError
-from pydantic_core import CoreSchema, core_schema
+from pydantic_core import CoreSchema, PydanticCustomError, core_schema
+
+from lrtl.settings.custom import is_custom
 
 Share = Annotated[float, Field(ge=0, le=1)]
 Side = Annotated[int, Field(ge=16)]
@@ -23,6 +25,21 @@ class OneOf:
     def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
         """Have pydantic compare with the names."""
         return core_schema.literal_schema(list(self.names))
+
+
+class OneOfOrCustom(OneOf):
+    """A name out of some, or the `module:name` of a user's code."""
+
+    def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
+        """Have pydantic call `check`."""
+        return core_schema.no_info_after_validator_function(self.check, core_schema.str_schema())
+
+    def check(self, name: str) -> str:
+        """Return a name that is valid."""
+        if name in self.names or is_custom(name):
+            return name
+        names = {"names": ", ".join(map(repr, self.names))}
+        raise PydanticCustomError("unknown_name", "{names} or your own module:name", names)
 
 
 class TargetError(ValueError):

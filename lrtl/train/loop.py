@@ -31,6 +31,7 @@ from lrtl.train.loader import Steps, read_ahead
 from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.snapshots import Snapshots
+from lrtl.train.watching import METRICS, Watcher
 
 WARMUP_START = 1e-6  # of the learning rate
 REMEDY = "lower training.learning_rate"
@@ -49,6 +50,7 @@ def fit(
     stop: Event | None = None,
     keeps_snapshots: bool = False,
     judge: Callable[[nn.Module], dict[str, Any]] | None = None,
+    shows_masks: bool = False,
 ) -> None:
     """Train a model and save its averaged weights.
 
@@ -73,6 +75,7 @@ def fit(
         stop: once it is set, the running step is finished, a checkpoint is saved and the run ends.
         keeps_snapshots: whether the run also gets its averaged weights at intervals.
         judge: describes the trained model for `config.yaml`. A `failure` there is a warning.
+        shows_masks: whether the model maps `frames` to logits, which TensorBoard then shows.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
@@ -103,6 +106,7 @@ def fit(
     snapshots = Snapshots(out, average, training.steps, settings, (state or {}).get(SNAPSHOTS))
     # The first collapse is kept, because a run that regains its contrast can still be poor.
     collapse, has_warned = (state or {}).get("collapse"), False
+    watcher = Watcher(out, training.steps, (state or {}).get("pictures", {}))
 
     outputs: list[Any] = []  # of the current step
 
@@ -114,13 +118,13 @@ def fit(
     def save(step: int) -> None:
         state = {name: part.state_dict() for name, part in parts.items()}
         about = {"metrics": metrics, "precisions": precisions, "step": step, "code": code}
-        about |= {SNAPSHOTS: snapshots.state, "collapse": collapse}
+        about |= {SNAPSHOTS: snapshots.state, "collapse": collapse, "pictures": watcher.pictures}
         save_checkpoint(checkpoint, {**state, **about, "settings": settings})
 
     step, steps = start, range(start, training.steps)  # `step` is the next one to take
     batches = read_ahead(Steps(batch, seed), steps, training.workers, on_gpu, stop)
     bar = tqdm(desc="train", total=steps.stop, initial=start, unit="step")
-    with _cancelling_deadline(stop), closing(batches), bar:
+    with _cancelling_deadline(stop), closing(batches), closing(watcher), bar:
         for arrays in batches:
             tensors = {name: x.to(where, non_blocking=on_gpu) for name, x in arrays.items()}
             # Dropout, too, depends on seed and step alone; a CPU takes 32 bits of a seed.
@@ -131,6 +135,8 @@ def fit(
                 read_metrics(unread, out)  # the first step that diverged is named
                 _explain(error, f"{out}, step {step}", outputs, tensors)
                 raise
+            if shows_masks:
+                watcher.draw(step, tensors["frames"], outputs[0])
             outputs.clear()
 
             rate = learning_rate(step, training)
@@ -147,6 +153,7 @@ def fit(
             if saving or step == steps.stop or step % READ_EVERY == 0:
                 metrics += read_metrics(unread, out)
                 unread = []
+                watcher.update(metrics)
                 bar.set_postfix({n: f"{metrics[-1][n]:.3g}" for n in terms}, refresh=False)
                 collapse = collapse or find_collapse(metrics, training)
                 if collapse and not has_warned:
@@ -161,7 +168,7 @@ def fit(
             save(step)
             raise InterruptedError(f"stopped; run again, it goes on from step {step}")
 
-    write_csv(pd.DataFrame(metrics), out / "metrics.csv")
+    write_csv(pd.DataFrame(metrics), out / METRICS)
     outcome: dict[str, Any] = {"computed_in": precisions}
     outcome |= snapshots.publish() if keeps_snapshots else {}
     outcome |= {"collapse": collapse} if collapse else {}

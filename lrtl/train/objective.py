@@ -1,6 +1,7 @@
 """What training minimises: the weighted sum of losses that the config asks for."""
 
 from collections.abc import Callable
+from functools import cache, partial
 
 from torch import Tensor
 
@@ -15,10 +16,13 @@ from lrtl.losses import (
 )
 from lrtl.losses.flow import equalise_flow
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
+from lrtl.settings.custom import load_custom, unpinned
 from lrtl.settings.stages import LossConfig
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
 RAMP_START = 0.001  # of the smoothness loss's weight, the released code's
+
+_load_once = cache(load_custom)  # so that an edit during a run does not end it
 
 
 def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step: int = 0) -> dict:
@@ -30,57 +34,25 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         losses: a loss without a weight is not computed.
         step: of the training, for the smoothness loss's ramp and for targets that fade.
     """
-    use = losses.track_use
-    matrices = masks.shape[1] if losses.over_components == "sum" else 1
-    terms = {}
-    batch, ranked = _prepared(batch, losses) if losses.reads_tracks else (batch, batch)
-    if losses.flow_weight:
-        flows = [batch[name] for name in ("flow", "second_flow") if name in batch]
-        if losses.flow_scale:
-            flows = [equalise_flow(flow, losses.flow_model, losses.flow_scale) for flow in flows]
-        values = [flow_loss(masks, flow, losses.flow_model, losses.flow_loss) for flow in flows]
-        terms["flow"] = losses.flow_weight, sum(values) / len(values)
-    if losses.robust_flow_weight:
-        from lrtl.retired.robust_flow import robust_flow_term
-
-        value = robust_flow_term(masks, batch, losses)
-        terms["robust_flow"] = losses.robust_flow_weight, value
-    if losses.trajectory_weight:
-        value = matrices * _of_tracks(trajectory_loss, masks, ranked, losses.rank, use)
-        terms["trajectory"] = losses.trajectory_weight, value
-    if losses.smoothness_weight:
-        weight = losses.smoothness_weight * smoothness_ramp(step, losses.smoothness_ramp)
-        terms["smoothness"] = weight, _smoothness(masks, batch, losses)
-    if losses.reconstruction_weight:
-        value = matrices * _of_tracks(reconstruction_loss, masks, ranked, losses.rank, use)
-        terms["reconstruction"] = losses.reconstruction_weight, value
-    if losses.perspective_weight:
-        value = matrices * _of_tracks(perspective_loss, masks, batch, use)
-        terms["perspective"] = losses.perspective_weight, value
-    if losses.track_flow_weight:
-        value = _of_tracks(track_flow_loss, masks, batch, losses.flow_model, use)
-        terms["track_flow"] = losses.track_flow_weight, value
-    if losses.robust_track_weight:
-        from lrtl.retired.robust_tracks import robust_track_loss
-
-        value = _of_tracks(robust_track_loss, masks, batch, use, reads=(*TRACKS, "valid"))
-        terms["robust_track"] = losses.robust_track_weight, value
-    if losses.target_weight:
-        left = max(1 - step / losses.target_fade, 0) if losses.target_fade else 1
-        value = target_loss(masks, batch["targets"].float() / 255, losses.target_confidence)
-        terms["target"] = left * losses.target_weight, value
-    loss = sum(weight * value for weight, value in terms.values())
-    return {"loss": loss} | {name: value for name, (_, value) in terms.items()}
+    batch = _prepared(batch, losses) if losses.reads_tracks else batch
+    factors = {
+        "smoothness": smoothness_ramp(step, losses.smoothness_ramp),
+        "target": max(1 - step / losses.target_fade, 0) if losses.target_fade else 1,
+    }
+    weights = {name: getattr(losses, f"{name}_weight") for name in TERMS}
+    terms = {name: TERMS[name](masks, batch, losses) for name in TERMS if weights[name]}
+    loss = sum(weights[name] * factors.get(name, 1) * value for name, value in terms.items())
+    return {"loss": loss} | terms
 
 
-def _prepared(batch: dict[str, Tensor], losses: LossConfig) -> tuple[dict, dict]:
-    """The batch with its tracks scaled, and the same for the losses that have `losses.rank`."""
+def _prepared(batch: dict[str, Tensor], losses: LossConfig) -> dict[str, Tensor]:
+    """The batch with its tracks scaled, and `ranked` tracks for the losses that have a rank."""
     tracks, length = batch["tracks"], batch["tracks"].shape[1]
     if losses.polynomial_basis:
         tracks = with_monomials(tracks, batch["points"], losses.rank)
     if losses.track_scale:
         tracks = equalise_tracks(tracks, losses.rank, losses.track_scale)
-    return batch | {"tracks": tracks[:, :length]}, batch | {"tracks": tracks}
+    return batch | {"tracks": tracks[:, :length], "ranked": tracks}
 
 
 def smoothness_ramp(step: int, steps: int) -> float:
@@ -110,3 +82,74 @@ def _smoothness(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> 
     points = batch["points"], batch["later_points"]
     variants = losses.smoothness, losses.track_use
     return 4 * smoothness_loss(masks, later, *points, batch["visible"], *variants)
+
+
+def _flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    flows = [batch[name] for name in ("flow", "second_flow") if name in batch]
+    if losses.flow_scale:
+        flows = [equalise_flow(flow, losses.flow_model, losses.flow_scale) for flow in flows]
+    first, *others = (flow_loss(masks, flow, losses.flow_model, losses.flow_loss) for flow in flows)
+    return sum(others, first) / len(flows)
+
+
+def _low_rank(loss: Callable, masks: Tensor, batch: dict, losses: LossConfig) -> Tensor:
+    value = _of_tracks(
+        loss, masks, batch, losses.rank, losses.track_use, reads=("points", "ranked")
+    )
+    return _matrices(masks, losses) * value
+
+
+def _perspective(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    return _matrices(masks, losses) * _of_tracks(perspective_loss, masks, batch, losses.track_use)
+
+
+def _matrices(masks: Tensor, losses: LossConfig) -> int:
+    return masks.shape[1] if losses.over_components == "sum" else 1
+
+
+def _track_flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    return _of_tracks(track_flow_loss, masks, batch, losses.flow_model, losses.track_use)
+
+
+def _robust_flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    from lrtl.retired.robust_flow import robust_flow_term
+
+    return robust_flow_term(masks, batch, losses)
+
+
+def _robust_track(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    from lrtl.retired.robust_tracks import robust_track_loss
+
+    return _of_tracks(robust_track_loss, masks, batch, losses.track_use, reads=(*TRACKS, "valid"))
+
+
+def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    return target_loss(masks, batch["targets"].float() / 255, losses.target_confidence)
+
+
+def _custom(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
+    value, name = _load_once(losses.custom_loss)(masks, batch, losses), unpinned(losses.custom_loss)
+    if not isinstance(value, Tensor) or value.numel() != 1:
+        found = tuple(value.shape) if isinstance(value, Tensor) else type(value).__name__
+        raise ValueError(f"{name} returned {found}; return a scalar tensor, such as a mean")
+    if masks.requires_grad and not value.requires_grad:
+        remedy = (
+            "compute it from the masks, without detach or argmax; for zero, use 0 * masks.sum()"
+        )
+        raise ValueError(f"{name} has no gradient; {remedy}")
+    return value.reshape(())
+
+
+# Each has the weight NAME_weight. They are summed in this order, which decides the rounding.
+TERMS: dict[str, Callable[[Tensor, dict[str, Tensor], LossConfig], Tensor]] = {
+    "flow": _flow,
+    "robust_flow": _robust_flow,
+    "trajectory": partial(_low_rank, trajectory_loss),
+    "smoothness": _smoothness,
+    "reconstruction": partial(_low_rank, reconstruction_loss),
+    "perspective": _perspective,
+    "track_flow": _track_flow,
+    "robust_track": _robust_track,
+    "target": _target,
+    "custom": _custom,
+}

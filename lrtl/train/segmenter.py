@@ -16,20 +16,18 @@ from torch import nn
 import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
-from lrtl.files.store import Store
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
+from lrtl.models.building import build_network
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
-from lrtl.motion.excerpts import first_frames
-from lrtl.motion.store import FlowStore, TrackStore
-from lrtl.settings.excerpts import Excerpts, training_excerpts
-from lrtl.settings.methods import NETWORKS
+from lrtl.motion.store import FlowStore
 from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.collapse import mask_statistics
 from lrtl.train.explained import BATCHES, judge_network
 from lrtl.train.loop import fit, stop_at_sigterm
+from lrtl.train.motions import open_motions
 from lrtl.train.objective import loss_terms
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
@@ -72,63 +70,18 @@ def train_segmenter(
         features: one feature store per sequence, if the network is trained on stored features.
         positions: one file of `lrtl excerpts` per sequence. Without them, excerpts lie as in 0.7.0.
     """
-    if "features" in network.reads and len(features or []) != len(sequences):
-        raise ValueError(
-            f"{network.network} is trained on stored features; pass --features, with a store of "
-            "`lrtl features` for each sequence"
-        )
-    followed = [TrackStore.open(path) for path in tracks] if tracks else [None] * len(flow)
-    if len(targets := targets or []) % len(flow):
-        raise ValueError(
-            f"{len(targets)} --targets for {len(flow)} sequences; pass the same number for each"
-        )
-    if positions and len(positions) != len(sequences):
-        raise ValueError(
-            f"{len(positions)} --positions for {len(sequences)} sequences; pass one each"
-        )
-    masks = [targets[index :: len(flow)] for index in range(len(flow))]
-    own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
-    motions = []
-    for video, path, store, folder, at, stored, placed in zip(
-        map(Sequence.open, sequences),
-        flow,
-        followed,
-        masks,
-        own,
-        features or [None] * len(flow),
-        positions or [None] * len(flow),
-        strict=True,
-    ):
-        motion = Motion.load(video, FlowStore.open(path), store, network, folder, at, stored)
-        excerpts = training_excerpts(samples, None if placed else len(sequences), at)
-        starts = first_frames(video, excerpts and str(excerpts), placed)
-        _check_excerpts(motion, excerpts, starts if placed else ())
-        motions.append(replace(motion, starts=starts, is_placed=bool(placed)))
+    targets = targets or []
+    stores = flow, tracks, targets, gaps, features, positions
+    motions = open_motions(samples, network, sequences, *stores)
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
     views = None
     if samples.augment and features:
         if not (targets and losses.target_weight):
             raise ValueError("augmented views need pseudo-labels; pass --targets and their weight")
+        masks = [targets[index :: len(flow)] for index in range(len(flow))]
         views = Views([*map(Sequence.open, sequences)], masks, network, seed)
     stages = samples, network, losses, training
     train(motions, *stages, seed, out, stop_at_sigterm(), start, data, views)
-
-
-def _check_excerpts(motion: Motion, excerpts: Excerpts | None, starts: object) -> None:
-    """Refuse a store of other excerpts. A complete store serves any."""
-    for store in (motion.frames, motion.flow, motion.tracks):
-        if not (isinstance(store, Store) and store.is_sparse):
-            continue
-        if (held := store.attributes["excerpts"]) != str(excerpts):
-            raise ValueError(
-                f"{store.path} has only the excerpts {held}, but this run reads "
-                f"{excerpts or 'all frames'}; pass a complete store, or change --excerpts"
-            )
-        if store.attributes.get("starts", ()) != starts:
-            raise ValueError(
-                f"{store.path} has its excerpts at other frames than this run; pass the same "
-                "--positions to both"
-            )
 
 
 def train(
@@ -170,7 +123,7 @@ def train(
     if any(motion.is_placed for motion in motions):
         settings["starts"] = [motion.starts for motion in motions]
     torch.manual_seed(seed)
-    model = NETWORKS[network.network](network)
+    model = build_network(network)
     if start:
         model.load_state_dict(load_file(checked(start)))
     samples = replace(samples, augment=False) if views else samples
@@ -201,7 +154,19 @@ def train(
         )
 
     text = settings_text(settings)
-    fit(model, draw, objective, training, seed, text, out, stop, keeps_snapshots=True, judge=judge)
+    fit(
+        model,
+        draw,
+        objective,
+        training,
+        seed,
+        text,
+        out,
+        stop,
+        keeps_snapshots=True,
+        judge=judge,
+        shows_masks=True,
+    )
 
 
 def adapted(
@@ -228,6 +193,7 @@ def adapted(
     weighted = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")}
     others = weighted - set(OF_FLOW)
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
+    losses["custom_loss"] = "none"
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)
     samples = settings["samples"] | {"batches": "frames", "quad_gaps": gaps, "excerpts": 0}

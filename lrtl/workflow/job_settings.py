@@ -10,7 +10,8 @@ from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.datasets.sparse import ANNOTATED
-from lrtl.settings.methods import MERGING, NETWORKS, Method, Network, network_entry
+from lrtl.settings.custom import unpinned
+from lrtl.settings.methods import MERGING, Method, Network, network_entry, network_in
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import METHODS, resolve, resolve_store, run_of, sequence_names
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
@@ -95,7 +96,7 @@ class JobSettings:
         """
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
         network = resolve(self.config, *run)["network"]
-        if "features" not in network_entry(network["network"]).reads:
+        if "features" not in network_in(network).reads:
             return features_for(self.settings(wildcards)["flow"]["size"]) if is_compared else None
         trained = NetworkConfig(**network)
         size = (trained if learnt else trained.at_inference).frame_size
@@ -116,21 +117,27 @@ class JobSettings:
     def architecture(self, wildcards: Any) -> str:
         """The network that a job uses: that of its run, which may be of another data set."""
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-        return resolve(self.config, *run)["network"]["network"]
+        return unpinned(resolve(self.config, *run)["network"]["network"])
+
+    def entry(self, wildcards: Any) -> Network:
+        """Describe that network."""
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        return network_in(resolve(self.config, *run)["network"])
 
     def tells_apart(self, wildcards: Any) -> bool:
         """Whether a job's components are objects, or a cue for separating objects."""
-        entry = network_entry(self.architecture(wildcards))
+        entry = self.entry(wildcards)
         return entry.per_object or entry.hints_objects
 
     def method(self, section: str, wildcards: Any) -> Method | Network:
         """What does a job's work: its estimator, tracker or network, or a part of its merging."""
         if section == "network":
-            return NETWORKS[self.architecture(wildcards)]
+            return self.entry(wildcards)
         if section in MERGING:
             return MERGING[section][self.settings(wildcards)["merge"].get(section, "none")]
-        name, methods = METHODS[section]
-        return methods[self.settings(wildcards)[section][name]]
+        key, methods = METHODS[section]
+        name = self.settings(wildcards)[section][key]
+        return methods.get(name, Method(name))
 
     def merges_by_network(self, wildcards: Any) -> bool:
         """Whether any part of a job's merging runs a published network."""

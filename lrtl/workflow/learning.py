@@ -4,7 +4,7 @@ from typing import Any
 
 from lrtl.files.runs import SNAPSHOTS, WEIGHTS
 from lrtl.settings.flags import to_flags
-from lrtl.settings.methods import AFFINITIES, DINOV2_AFFINITIES, PAPER_AFFINITIES, network_entry
+from lrtl.settings.methods import AFFINITIES, DINOV2_AFFINITIES, PAPER_AFFINITIES
 from lrtl.settings.resolve import AS_PAPER, at_preset, components_of, run_of, run_seeds
 from lrtl.settings.types import TargetError
 from lrtl.workflow.tables import Tables
@@ -46,7 +46,7 @@ class LearningCurves:
 
     def snapshots(self, job: Any) -> list[str]:
         """Input: the folder of the snapshots, if the job's run is one that keeps them."""
-        if network_entry(self.paths.architecture(job)).is_pretrained:
+        if self.paths.entry(job).is_pretrained:
             return []
         return [self.paths.network(job)["weights"].replace(WEIGHTS, SNAPSHOTS)]
 

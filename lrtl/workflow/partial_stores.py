@@ -9,7 +9,7 @@ from typing import Any
 from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.excerpts import Excerpts, tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
-from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED, network_entry
+from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.settings.resolve import at_preset, components_of, resolve, resolve_store, stores_of
 from lrtl.settings.stages import SamplesConfig
 from lrtl.workflow.job_flags import JobFlags
@@ -70,7 +70,7 @@ class PartialStores(JobFlags):
         if self._is_complete or not is_sparse:
             return ""
         is_per_frame = is_per_frame or is_paper_merging(self.settings(job)["merge"])
-        reads_image = {*network_entry(self.architecture(job)).reads} <= {"frames", "features"}
+        reads_image = {*self.entry(job).reads} <= {"frames", "features"}
         is_enough = is_per_frame and reads_image and not self._adapts(job.dataset, job.experiment)
         return ANNOTATED if is_enough else ""
 

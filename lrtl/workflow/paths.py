@@ -19,7 +19,6 @@ from lrtl.settings.methods import (
     PRETRAINED,
     PROPOSERS,
     SYNTHETIC,
-    network_entry,
 )
 from lrtl.settings.pretrained import fine_tunes, is_allowed
 from lrtl.settings.resolve import (
@@ -147,7 +146,7 @@ class Paths(PartialStores):
 
     def sees_flow(self, wildcards: Any) -> bool:
         """Whether a job's network sees flow, or learns from it."""
-        reads = network_entry(self.architecture(wildcards)).reads
+        reads = self.entry(wildcards).reads
         return "flow" in reads or ("masks" not in reads and bool(self.adapt(wildcards)))
 
     def refined(self, pattern: str) -> PerJob:
@@ -181,7 +180,7 @@ class Paths(PartialStores):
             if not (proposer := PROPOSERS.get(self.settings(wildcards)["merge"]["affinity"])):
                 return []
             run = f"{proposer}/seed{first_seed(self.config, wildcards.dataset)}"
-            if network_entry(self.architecture(wildcards)).is_pretrained:
+            if self.entry(wildcards).is_pretrained:
                 run = "{components}/seed{seed}"
             return self.every(pattern.replace("{run}", run))(wildcards)
 

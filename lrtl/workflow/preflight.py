@@ -15,6 +15,7 @@ from lrtl.files.sources import recorded, recorded_sha256
 from lrtl.machine import gpu
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
 from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
+from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.methods import TRACKERS
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
 from lrtl.workflow.jobs import TRAINING, Command, Job
@@ -70,6 +71,9 @@ def _missing_packages(jobs: Sequence[Job]) -> Iterator[Finding]:
             name = package.module.partition(".")[0]
             problem = f"{user} needs the package {name}. Its licence is {package.licence}."
             yield Finding(problem, package.install)
+    named = {job.command.value(key) for job in jobs for key in KEYS.values()}
+    for problem, remedy in sorted({*filter(None, map(why_missing, filter(is_custom, named)))}):
+        yield Finding(f"{problem}.", remedy)
 
 
 def _packages(command: Command) -> Iterator[tuple[str, Package]]:

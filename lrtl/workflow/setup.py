@@ -12,7 +12,8 @@ from lrtl.datasets.registry import DATASETS
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.machine.system import is_macos, require_unix
 from lrtl.machine.timings import FOLDER, TIMINGS
-from lrtl.settings.config import check
+from lrtl.settings.config import check, custom_settings
+from lrtl.settings.custom import TRUSTED, pinned
 from lrtl.settings.layers import layered
 from lrtl.settings.loading import user_config
 from lrtl.settings.overridden import Keys, read_stated
@@ -44,6 +45,8 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     stated = defaults.config if defaults else submitted or {}
     _hide_password(workflow, stated)
     config |= stated
+    networks = {section[key] for section, key in custom_settings(stated) if key == "network"}
+    os.environ[TRUSTED] = ",".join(sorted(networks))
     attach(workflow, stated)
     if workflow.is_main_process:
         workflow.lrtl_adapter.stated = _own_settings(workflow)
@@ -77,6 +80,8 @@ def _load(
 ) -> dict[str, Any]:
     config = layered(root, files, overrides, release)
     check(config)
+    for section, key in custom_settings(config):
+        section[key] = pinned(section[key])
     if is_macos():
         _refuse_names_that_differ_in_case([*config["datasets"], *DATASETS])
     config["experiments"] |= merged_as_papers(config)

@@ -5,12 +5,14 @@ from lrtl.workflow.imported import Imported
 own_flow, own_tracks = Imported(paths, "flow"), Imported(paths, "tracks")
 tracker_of = partial(paths.method, "tracks")
 flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
-tracks_gpu = lambda job: int(
-    ON_GPU and bool(tracker_of(job).weights or paths.matched(job))
+# A user's own tracker may run a network too.
+is_learned = (
+    lambda job: tracker_of(job).weights or tracker_of(job) not in TRACKERS.values()
 )
+tracks_gpu = lambda job: int(ON_GPU and bool(is_learned(job) or paths.matched(job)))
 links_frames = lambda job: tracker_of(job) == TRACKERS["long_dis"] or paths.matched(job)
 tracks_memory = lambda job: (
-    4000 if links_frames(job) else 16000 if tracker_of(job).weights else 2000
+    4000 if links_frames(job) else 16000 if is_learned(job) else 2000
 )
 
 

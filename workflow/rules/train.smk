@@ -63,7 +63,9 @@ rule train:
         settings=paths.flags("samples", "network", "losses", "training"),
         pace=paths.pace,
         gaps=paths.gaps,
-        read=given("tracks", "features", "backbone_weights", "start", "targets", "positions"),
+        read=given(
+            "tracks", "features", "backbone_weights", "start", "targets", "positions"
+        ),
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""

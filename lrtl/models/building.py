@@ -1,0 +1,43 @@
+"""Build the network that some settings name, whether it is built in or a user's own."""
+
+from functools import partial
+from typing import Any
+
+import torch.nn.functional as F
+from torch import Tensor, nn
+
+from lrtl.models.feature_encoder import FeatureEncoder
+from lrtl.settings.custom import load_custom, unpinned
+from lrtl.settings.methods import NETWORKS
+from lrtl.settings.stages import NetworkConfig
+
+
+def build_network(config: NetworkConfig) -> nn.Module:
+    """Build a network. Hooks adapt a user's own, so its weights keep their names."""
+    if config.network in NETWORKS:
+        return NETWORKS[config.network](config)
+    model = load_custom(config.network)(config)
+    if not isinstance(model, nn.Module):
+        found = type(model).__name__
+        raise ValueError(f"{unpinned(config.network)} returned {found}; return a torch.nn.Module")
+    if config.stored_features:
+        model.register_forward_pre_hook(partial(_encode, FeatureEncoder(config.backbone_weights)))
+    model.register_forward_hook(partial(_resize, config))
+    return model
+
+
+def _encode(encoder: FeatureEncoder, _model: nn.Module, inputs: tuple) -> tuple[Tensor, Tensor]:
+    """Compute the features of pictures that have no stored ones, such as photos and crops."""
+    colours, keys = inputs if len(inputs) == 2 else encoder.colours_and_keys(*inputs)
+    return colours.float(), keys.float()
+
+
+def _resize(config: NetworkConfig, _model: nn.Module, inputs: tuple, logits: Any) -> Tensor:
+    """Give logits of any height and width the size that the built-in networks predict."""
+    count, _, *size = inputs[0].shape
+    found = tuple(logits.shape) if isinstance(logits, Tensor) else type(logits).__name__
+    if len(found) != 4 or found[:2] != (count, config.components):
+        expected = f"logits ({count}, {config.components}, h, w), for config.components segments"
+        raise ValueError(f"{unpinned(config.network)} returned {found}; return {expected}")
+    size = [side // 2 for side in size] if config.stored_features else size
+    return logits if [*found[2:]] == size else F.interpolate(logits, size, mode="bilinear")

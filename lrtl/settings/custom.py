@@ -1,0 +1,101 @@
+"""A user's own loss, network or tracker, which a setting names as `module:name`.
+
+The workflow pins each name to its code, as `module:name@digest`. An edit then changes a setting, so
+the cache, checkpoints and partial stores notice it like any other change.
+"""
+
+import logging
+import os
+import re
+import sys
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any
+
+from lrtl.files.user_code import code_digest, find_source
+
+_DOTTED = r"[^\W\d]\w*(?:\.[^\W\d]\w*)*"
+CUSTOM = re.compile(rf"{_DOTTED}:{_DOTTED}(?:@[0-9a-f]+)?")
+KEYS = {"losses": "custom_loss", "network": "network", "tracks": "tracker"}  # by section
+TRUSTED = "LRTL_TRUSTED"  # this variable lists the networks that a stored run may import
+
+logger = logging.getLogger(__name__)
+
+
+def is_custom(name: object) -> bool:
+    """Tell whether a setting's value names a user's code."""
+    return isinstance(name, str) and bool(CUSTOM.fullmatch(name))
+
+
+def uses_custom(settings: Mapping[str, Mapping[str, Any]]) -> bool:
+    """Tell whether the sections of an experiment name any code of a user."""
+    return any(is_custom(settings[section].get(key)) for section, key in KEYS.items())
+
+
+def unpinned(name: str) -> str:
+    """Remove the digest from a name."""
+    return name.partition("@")[0]
+
+
+def pinned(name: str) -> str:
+    """Give a name the digest of its code as it is now."""
+    return f"{unpinned(name)}@{code_digest(*unpinned(name).split(':'))}"
+
+
+def store_name(method: str) -> str:
+    """Name the store of an estimator or a tracker.
+
+    >>> store_name("long_dis"), store_name("mine.trackers:Fast@12ab")
+    ('long_dis', 'mine_trackers_fast')
+    """
+    return re.sub("[^a-z0-9]", "_", unpinned(method).lower()) if is_custom(method) else method
+
+
+def why_missing(name: str) -> tuple[str, str] | None:
+    """Return the problem and its remedy, if the module of a name cannot be imported."""
+    module = name.partition(":")[0]
+    found, own = find_source(module), Path(*module.split(".")).with_suffix(".py").absolute()
+    if own.is_file() and (found is None or found.resolve() != own.resolve()):
+        return f"{own} is hidden by another module of that name", "rename your file"
+    if found is None:
+        return f"{unpinned(name)} needs the file {own}", "create it, or install its package"
+    return None
+
+
+def load_custom(name: str) -> Callable[..., Any]:
+    """Import a user's function or class. Never pass it a name that comes from stored data.
+
+    Raises:
+        ValueError: the code is missing, or differs from the name's digest.
+    """
+    plain = unpinned(name)
+    if missing := why_missing(name):
+        raise ValueError("; ".join(missing))
+    if name not in (plain, pinned(name)):
+        raise ValueError(f"{plain} was edited after this job was planned; call snakemake again")
+    if str(Path.cwd()) not in sys.path:
+        sys.path.append(str(Path.cwd()))  # last, so that no file of the project hides a library
+    module, attributes = plain.split(":")
+    found = resolve_name(f"{module}:")
+    for attribute in attributes.split("."):
+        found = getattr(found, attribute, None)
+    if not callable(found):
+        where = find_source(module)
+        raise ValueError(f"{where} has no function or class {attributes}; correct {plain}")
+    return found
+
+
+def trusted(stored: str, run: Path) -> str:
+    """Find the name by which the user allows a stored run's network to be imported.
+
+    Raises:
+        ValueError: `TRUSTED` does not list it.
+    """
+    names, plain = os.environ.get(TRUSTED, "").replace(",", " ").split(), unpinned(stored)
+    if not (name := next((one for one in names if unpinned(one) == plain), None)):
+        remedy = f"if you trust that code, set {TRUSTED}={plain}, and work in its folder"
+        raise ValueError(f"{run} needs the network {plain}, which is not part of lrtl; {remedy}")
+    if not why_missing(name) and stored not in (plain, pinned(name)):
+        logger.warning(f"{plain} was edited after {run} was trained.")
+    return name
