@@ -23,13 +23,14 @@ def build_network(config: NetworkConfig) -> nn.Module:
     if config.stored_features:
         model.register_forward_pre_hook(partial(_encode, FeatureEncoder(config.backbone_weights)))
     model.register_forward_hook(partial(_resize, config))
+    vars(model)["keeps_layout"] = True  # `fit` would put channels last, where `view` may fail
     return model
 
 
 def _encode(encoder: FeatureEncoder, _model: nn.Module, inputs: tuple) -> tuple[Tensor, Tensor]:
     """Compute the features of pictures that have no stored ones, such as photos and crops."""
     colours, keys = inputs if len(inputs) == 2 else encoder.colours_and_keys(*inputs)
-    return colours.float(), keys.float()
+    return colours.float().contiguous(), keys.float().contiguous()
 
 
 def _resize(config: NetworkConfig, _model: nn.Module, inputs: tuple, logits: Any) -> Tensor:

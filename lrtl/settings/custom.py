@@ -53,13 +53,16 @@ def store_name(method: str) -> str:
 
 
 def why_missing(name: str) -> tuple[str, str] | None:
-    """Return the problem and its remedy, if the module of a name cannot be imported."""
-    module = name.partition(":")[0]
+    """Return the problem and its remedy, if a name plainly cannot be imported."""
+    module, attributes = unpinned(name).split(":")
     found, own = find_source(module), Path(*module.split(".")).with_suffix(".py").absolute()
     if own.is_file() and (found is None or found.resolve() != own.resolve()):
         return f"{own} is hidden by another module of that name", "rename your file"
     if found is None:
         return f"{unpinned(name)} needs the file {own}", "create it, or install its package"
+    defined = rf"\b{attributes.partition('.')[0]}\b|import \*|__getattr__|globals|setattr"
+    if found.suffix == ".py" and not re.search(defined, found.read_text("utf-8", "replace")):
+        return f"{found} has no function or class {attributes}", f"correct {unpinned(name)}"
     return None
 
 

@@ -34,6 +34,10 @@ class OneOfOrCustom(OneOf):
         """Have pydantic call `check`."""
         return core_schema.no_info_after_validator_function(self.check, core_schema.str_schema())
 
+    def __get_pydantic_json_schema__(self, *_: Any) -> dict[str, Any]:
+        """List the names for the reference."""
+        return {"enum": [*self.names, "module:name"]}
+
     def check(self, name: str) -> str:
         """Return a name that is valid."""
         if name in self.names or is_custom(name):

@@ -89,7 +89,8 @@ def fit(
     if on_gpu:
         torch.cuda.set_device(where)  # else pinned memory opens a context on the first GPU
     model.train().to(where)
-    if not any(isinstance(part, nn.InstanceNorm2d) for part in model.modules()):  # it would copy
+    would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
+    if not (would_copy or hasattr(model, "keeps_layout")):
         model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
     average = deepcopy(model) if training.ema_every else model
     groups = parameter_groups(model, training.weight_decay)

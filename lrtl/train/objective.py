@@ -128,7 +128,8 @@ def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tens
 
 
 def _custom(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    value, name = _load_once(losses.custom_loss)(masks, batch, losses), unpinned(losses.custom_loss)
+    loss, name = _load_once(losses.custom_loss), unpinned(losses.custom_loss)
+    value = loss(masks.contiguous(), batch, losses)
     if not isinstance(value, Tensor) or value.numel() != 1:
         found = tuple(value.shape) if isinstance(value, Tensor) else type(value).__name__
         raise ValueError(f"{name} returned {found}; return a scalar tensor, such as a mean")

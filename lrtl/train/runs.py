@@ -25,7 +25,8 @@ def save_run(run: Path, model: nn.Module, settings: str) -> None:
 def save_weights(file: Path, model: nn.Module) -> None:
     """Write a network's weights as safetensors, with their checksum."""
     with whole_file(file) as path:
-        weights = {k: v.contiguous().cpu() for k, v in model.state_dict().items()}
+        # Tied weights are cloned, because safetensors refuses shared memory.
+        weights = {k: v.contiguous().cpu().clone() for k, v in model.state_dict().items()}
         path.write_bytes(save(weights))  # save_file would hide that a disk is full
 
 
