@@ -1,6 +1,6 @@
 """Score every clip of some folders, and list those that fall below their committed scores.
 
-python -m bench.guard FOLDER... [--refine] [--variant trim] [--update]
+python -m bench.guard FOLDER... [--refine] [--variant trim] [--sample 1] [--update]
 
 It also lists a fall of the means, and each clip on which `--refine` is far below the default.
 Beside each video GROUP/NAME.mp4, NAME.npz has the arrays `frames` (indices) and `ids`.
@@ -10,7 +10,7 @@ import logging
 import sys
 from pathlib import Path
 from typing import Literal
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import numpy as np
 import pandas as pd
@@ -18,6 +18,7 @@ from cyclopts import run
 
 import lrtl
 from bench.footage import ROOT, UNSCORED, clip_score, object_score, read_annotated
+from lrtl.objects.voting import sample_tracks
 
 COMMITTED = ROOT / "docs/tables/footage_clips.csv"
 KEYS, SCORES = ["method", "group", "clip"], ["J", "J per object"]
@@ -30,6 +31,16 @@ VARIANTS = {
     "mirror": (slice(None), -1),
     "reverse": (slice(None, None, -1), 1),
 }
+
+
+def other_samples(seed):
+    """Have object ids come from other samples of the tracks, unless the seed is 0."""
+
+    def shuffled(lives):
+        order = np.random.default_rng(seed).permutation(len(lives))
+        return sample_tracks(lives[order])[:, order.argsort()]
+
+    return patch("lrtl.objects.splitting.sample_tracks", shuffled if seed else sample_tracks)
 
 
 def score_clip(clip, refine=False, variant="none", **options):
@@ -93,18 +104,20 @@ def guard(
     *folders: Path,
     refine: bool = False,
     variant: Literal["none", "trim", "mirror", "reverse"] = "none",
+    sample: int = 0,
     committed: Path = COMMITTED,
     update: bool = False,
 ):
     """Print the scores, and fail if any has fallen. With `update`, write them to the table."""
     rows = []
     for clip in (one for folder in folders for one in sorted(folder.glob("*/*.mp4"))):
-        rows.append(score_clip(clip, refine, variant))
+        with other_samples(sample):
+            rows.append(score_clip(clip, refine, variant))
         print(*rows[-1].values(), sep=",", flush=True)
     if not rows:
         sys.exit("The folders have no videos GROUP/NAME.mp4.")
     fallen = falls(rows, committed)
-    if variant == "none":  # the other variants differ from the table by chance
+    if variant == "none" and not sample:  # the others differ from the table by chance
         fallen += mean_falls(rows, committed) + below_default(rows, committed)
     if update:
         updated(rows, committed).to_csv(committed)

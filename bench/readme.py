@@ -57,11 +57,10 @@ def panels_of(out, store, frame):
 
 
 def draw(out: Path, picture: Path):
-    """Play the first excerpt forward and back. The clip's last frame is saved as photo.jpg."""
+    """Play every second frame of the first excerpt. The clip's last frame is saved as photo.jpg."""
     store = TrackStore.open(min((out / RESULTS).glob("tracks/clips/*/long_flow.zarr")))
     first, *others = (panels_of(out, store, t) for t in range(0, store.attributes["frames"], 2))
-    others += others[-2::-1]
-    first.save(picture, append_images=others, duration=110, loop=0, quality=55)
+    first.save(picture, append_images=others, duration=120, loop=0, quality=50, method=6)
     clip = Sequence.open(out / RESULTS / "datasets/clips/box")
     cv2.imwrite(str(picture.with_name("photo.jpg")), clip.frame(len(clip.frames) - 1)[..., ::-1])
 

@@ -1,6 +1,6 @@
 """Find brief visits in recordings of real cut-outs and real scenes from DAVIS's training videos.
 
-python -m bench.visits choose DAVIS-data.zip WORK --first 100   # the excerpts on the visitor
+python -m bench.visits choose DAVIS-data.zip WORK --first 200   # the excerpts on the visitor
 python -m bench.visits train DAVIS-data.zip WORK 103 106 111    # J after training at laptop
 python -m bench.visits cost DAVIS-data.zip WORK 5000            # time and memory of the choice
 
