@@ -91,7 +91,7 @@ def fit(
     model.train().to(where)
     would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
     if not (would_copy or hasattr(model, "keeps_layout")):
-        model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
+        model.to(memory_format=torch.channels_last)
     average = deepcopy(model) if training.ema_every else model
     groups = parameter_groups(model, training.weight_decay)
     optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)

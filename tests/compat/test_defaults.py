@@ -105,6 +105,11 @@ def test_a_fault_names_a_setting_that_exists():
         layer = read_yaml(path)
         assert layer.keys() <= {"settings", "at_preset", "faults"}
         for fault in layer.get("faults", ()):
+            if "flag" in fault:  # a top-level key
+                assert layer["settings"][fault["setting"]] == fault["value"]
+                assert layered(ROOT)[fault["setting"]] != fault["value"]
+                assert fault.keys() == {"setting", "value", "text", "flag"}
+                continue
             section, key = fault["setting"].split(".")
             assert key in settings[section] and fault.keys() == {"setting", "value", "text"}
 

@@ -94,6 +94,18 @@ def test_a_dry_run_names_the_faults_of_earlier_defaults_and_the_cost_of_the_newe
 
 
 @pytest.mark.long
+def test_only_jobs_on_earlier_excerpts_get_the_notice_of_their_fault(tmp_path):
+    def is_named(*settings):
+        target = "results/runs/davis/lrtl/seed0/weights.safetensors"
+        plan = dry_run(tmp_path, target, "--config", "defaults=0.7.0", "sequences=dog", *settings)
+        assert plan.jobs["train"] == 1
+        return "out of all excerpts" in plan.text
+
+    assert is_named("preset=laptop")
+    assert not is_named("preset=laptop", "excerpt_choice=even") and not is_named("preset=cpu")
+
+
+@pytest.mark.long
 def test_a_trial_with_reflected_windows_costs_no_stored_track(tmp_path):
     frames = unpack("9614b3d", tmp_path / "stored", "folder") / "videos/JPEGImages/square"
     for name in "abc":
