@@ -17,7 +17,7 @@ SAMPLED_POINTS = 512
 MAX_NEGATIVE = 0.05  # fraction of the masks' mass; bicubic resizing leaves less
 FAR = 4.0  # a coordinate that lies one and a half frames beyond the edge
 MAX_FAR_RATIO = 10  # far points for each one inside the frame
-MIN_CORRELATION = 0.9  # of a coordinate of the points with that of their tracks
+MIN_CORRELATION = 0.999  # of the points with their tracks, in the frame that they share
 
 _calls = Counter[tuple]()
 
@@ -87,10 +87,14 @@ def _are_swapped(masks: Tensor, points: Tensor, tracks: Tensor) -> bool:
     """Tell whether points and tracks differ in their order of x and y, and the points are wrong.
 
     Tracks in the order (y, x) give the same loss. The longer side of the masks tells them apart.
+    One frame must match almost exactly, because displacements can also correlate with an axis.
     """
-    both = torch.cat([points[0].float(), tracks[0].float().mean(0)]).cpu()
-    if both.shape[1] < 16 or not (torch.corrcoef(both)[[0, 1], [3, 2]] > MIN_CORRELATION).all():
+    steps = torch.cat([points[:1].flip(1).float(), tracks[0].float()]).cpu()  # (1 + T, 2, N)
+    steps = steps - steps.mean(2, keepdim=True)
+    matches = torch.cosine_similarity(steps[:1], steps[1:], 2).amin(1)
+    if steps.shape[2] < 16 or not matches.max() > MIN_CORRELATION:
         return False
+    both = torch.cat([steps[0].flip(0), steps[1 + matches.argmax()]])
     first, second, of_second, of_first = both.std(1).tolist()
     height, width = masks.shape[2:]
     is_line = torch.corrcoef(both[:2])[0, 1] > 0.5  # x and y cannot be told apart along a diagonal

@@ -50,6 +50,14 @@ def test_swapped_axes_get_their_remedy(name):
     torch.testing.assert_close(ALL[name](MASKS, POINTS, TRACKS.flip(2)), ALL[name](MASKS, POINTS))
 
 
+@pytest.mark.parametrize("name", OF_TRACKS)
+def test_displacements_under_shear_are_not_taken_for_swapped_axes(name):
+    for scales in ([[1.0], [3.0]], [[3.0], [1.0]]):
+        noise = torch.randn(POINTS.shape, generator=torch.Generator().manual_seed(0))
+        shear = torch.tensor(scales) * (POINTS.flip(1) + 0.1 * noise)
+        assert ALL[name](MASKS, POINTS, shear[:, None].expand_as(TRACKS)).isfinite()
+
+
 @pytest.mark.parametrize("name", ALL)
 def test_unusual_inputs_with_a_meaning_pass(name):
     overshooting = F.interpolate((50 * LOGITS).softmax(1), scale_factor=2, mode="bicubic")

@@ -22,7 +22,7 @@ from tests.small import NETWORK, SAMPLES, TRAINING, read_config
 pytestmark = pytest.mark.long
 
 STEPS, FOUND, MISSED = 120, 0.65, 0.35
-LOSSES = {"flow_only": "flow_loss", "tracks_only": "trajectory_loss"}
+LOSSES = {"flow_only": "flow", "tracks_only": "trajectory"}
 
 
 @pytest.fixture
@@ -55,6 +55,6 @@ def test_one_loss_alone_finds_the_object(jaccard_after, experiment):
 
 @pytest.mark.parametrize("experiment", LOSSES)
 def test_a_loss_that_reads_masks_upside_down_misses_it(jaccard_after, monkeypatch, experiment):
-    loss = getattr(objective, LOSSES[experiment])
-    monkeypatch.setattr(objective, LOSSES[experiment], lambda m, *rest: loss(m.flip(2, 3), *rest))
+    loss = objective.TERMS[term := LOSSES[experiment]]
+    monkeypatch.setitem(objective.TERMS, term, lambda m, *rest: loss(m.flip(2, 3), *rest))
     assert jaccard_after(experiment) < MISSED
