@@ -35,7 +35,7 @@ def checkout(tmp_path_factory) -> Path:
     folder = tmp_path_factory.mktemp("extending")
     for name in ("Snakefile", "config.yaml"):
         shutil.copy(ROOT / name, folder)
-    for name in ("lrtl", "workflow", "envs"):
+    for name in ("lrtl", "workflow", "envs", "examples"):
         shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name, edits in EDITS.items():
         for old, new in edits.items():
