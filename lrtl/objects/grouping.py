@@ -23,6 +23,7 @@ from lrtl.settings.stages import ObjectsConfig
 APART_ODDS, SHEAR_ODDS, COLOUR_ODDS, COMPONENT_ODDS, PRIOR_ODDS = 2.0, 1.3, 2.9, 10.0, -6.6
 NECK_ODDS = 4.2  # for the thinnest neck between two groups
 NECK_CONTRAST = 0.45  # of their colours; below it, a neck may be a notch that an occluder leaves
+JOINT_NECK = 0.25  # the narrowing at a limb's joint, which is ignored if the mask never breaks
 CLEAR_GAP = 0.5  # between two objects, in square roots of the larger area; a pole leaves less
 CLEAR_FRAMES = 3  # two groups with that gap in this many frames are never merged
 CLEAR_RATIO = 0.1  # of their areas, at least; a smaller group may be a detached part
@@ -118,13 +119,15 @@ class Groups:
         lever = abs(p[0] - p[1]) / (np.sqrt(spread / count.clip(1)).sum(0) + 1) + 0.2
         slip, noise, lever = np.average([slip, noise, lever], 1, weights)
         first, second = self._places(one, other)
-        apart = first.sum(1) * second.sum(1) - (first * second).sum(1)
+        apart = (first.sum(1) * second.sum(1) - (first * second).sum(1)) @ weights
         contrast = 1 - self.likeness(one, other)
         own, others = (self.pieces[self.of_track == group] for group in (one, other))
+        joint = JOINT_NECK * max(1 - apart, 0)
+        neck = max(narrowing(own, others, weights) - joint, 0) / (1 - joint)
         return float(
-            APART_ODDS * np.log1p(apart @ weights)
+            APART_ODDS * np.log1p(apart)
             + SHEAR_ODDS * np.log1p(slip / (noise * lever * MIN_SHEAR))
-            + NECK_ODDS * narrowing(own, others, weights) * min(contrast / NECK_CONTRAST, 1)
+            + NECK_ODDS * neck * min(contrast / NECK_CONTRAST, 1)
             + COLOUR_ODDS * contrast
             + COMPONENT_ODDS * (1 - _overlap(*self.components[[one, other]]))
             + PRIOR_ODDS
