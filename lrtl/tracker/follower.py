@@ -47,6 +47,8 @@ MIN_CHANGE, CHANGE_PER_ERROR, CHANGE_PER_FRAME = 0.03, 0.35, 0.005
 FIRST_ERROR = 0.15  # that is expected of a point's first match
 ADAPTATION = 0.4  # weight of the latest frame in the usual error and in the distrust
 CERTAIN = 4.0  # the certainty from which a place has that whole weight
+CONFIRMED = MAX_CHAIN_CERTAINTY + CERTAIN  # by chain and match together, which is a perfect fit
+RIGID = 0.75  # the usual fit from which a point counts as rigid, so that one miss changes nothing
 
 Sighting = tuple[float, Look, np.ndarray]  # the error and look of a match, and the point's speed
 
@@ -83,7 +85,7 @@ class Follower:
         self.chain = point  # the place of the first pass in the previous frame
         self.distrust = 0.0  # the certainty that the chain has lost by missing the matches
         self.error = FIRST_ERROR if self.look else 1.0  # of the usual match; none counts as 1
-        self.rigidity = 0.0  # how well its look has matched lately, from 0 to 1
+        self.fit = 0.0  # how well its look has matched lately, from 0 to 1
         self.candidates: list[Match] = []  # the far matches in the previous frame
         self.lookalikes = 0  # the most other matches that one far search has found
         self.recent: list[Sighting] = []  # in the last two frames
@@ -145,9 +147,8 @@ class Follower:
         share = min(certainty / CERTAIN, 1)
         self.surroundings.update(frame, place, share)
         self.error += share * ADAPTATION * ((match.error if match else 1) - self.error)
-        self.rigidity += (
-            share * ADAPTATION * ((1 - match.error if match else 0) ** 2 - self.rigidity)
-        )
+        fit = 1 if certainty > CONFIRMED else ((1 - match.error) ** 2 if match else 0)
+        self.fit += share * ADAPTATION * (fit - self.fit)
         miss = math.log1p((self._distance(place, self.chain) / SAME_PLACE) ** 2)
         self.distrust += share * ADAPTATION * (DISTRUST_WEIGHT * miss - self.distrust)
         if match:
@@ -172,7 +173,9 @@ class Follower:
         certain = (one.place for one in matches if one.certainty > CERTAIN)
         if all(self._distance(place, chain.place) > 1 for place in certain):
             change = MIN_CHANGE + CHANGE_PER_ERROR * self.error + CHANGE_PER_FRAME * self.missed
-            certainty -= self.surroundings.doubt(frame, chain.place, change, self.rigidity)
+            certainty -= self.surroundings.doubt(
+                frame, chain.place, change, min(self.fit / RIGID, 1)
+            )
         return Source(chain.place, certainty)
 
     def _near_matches(self, look: Look, frame: np.ndarray, chain: Source) -> Iterator[Source]:
