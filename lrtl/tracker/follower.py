@@ -47,8 +47,8 @@ MIN_CHANGE, CHANGE_PER_ERROR, CHANGE_PER_FRAME = 0.03, 0.35, 0.005
 FIRST_ERROR = 0.15  # that is expected of a point's first match
 ADAPTATION = 0.4  # weight of the latest frame in the usual error and in the distrust
 CERTAIN = 4.0  # the certainty from which a place has that whole weight
-CONFIRMED = MAX_CHAIN_CERTAINTY + CERTAIN  # by chain and match together, which is a perfect fit
-RIGID = 0.75  # the usual fit from which a point counts as rigid, so that one miss changes nothing
+CONFIRMED = MAX_CHAIN_CERTAINTY + CERTAIN  # needs both a chain and a match; counts as a fit of 1
+RIGID = 0.75  # the fit from which a point is fully rigid; it is below 1 to tolerate one miss
 
 Sighting = tuple[float, Look, np.ndarray]  # the error and look of a match, and the point's speed
 
@@ -173,9 +173,8 @@ class Follower:
         certain = (one.place for one in matches if one.certainty > CERTAIN)
         if all(self._distance(place, chain.place) > 1 for place in certain):
             change = MIN_CHANGE + CHANGE_PER_ERROR * self.error + CHANGE_PER_FRAME * self.missed
-            certainty -= self.surroundings.doubt(
-                frame, chain.place, change, min(self.fit / RIGID, 1)
-            )
+            rigidity = min(self.fit / RIGID, 1)
+            certainty -= self.surroundings.doubt(frame, chain.place, change, rigidity)
         return Source(chain.place, certainty)
 
     def _near_matches(self, look: Look, frame: np.ndarray, chain: Source) -> Iterator[Source]:
