@@ -10,6 +10,7 @@ import tempfile
 from collections import Counter
 from typing import NamedTuple
 
+import cv2
 import snakemake.cli
 
 import lrtl.workflow.setup  # noqa: F401
@@ -43,6 +44,8 @@ def dry_run(folder, *arguments, snakefile=ROOT / "Snakefile", really=False):
 def forked(folder, words, together=False):
     """Call Snakemake in a folder. With `together`, standard error goes to standard output."""
     with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
+        threads = cv2.getNumThreads()
+        cv2.setNumThreads(1)  # stops OpenCV's threads; a fork that stops them waits forever
         if (child := os.fork()) == 0:
             # Finalisers of the parent's garbage may wait for threads that a fork lacks.
             gc.freeze()
@@ -59,6 +62,7 @@ def forked(folder, words, together=False):
                 status = end.code or 0
             finally:
                 os._exit(status)
+        cv2.setNumThreads(threads)
         status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
         out.seek(0)
         err.seek(0)
