@@ -45,7 +45,7 @@ def forked(folder, words, together=False):
     """Call Snakemake in a folder. With `together`, standard error goes to standard output."""
     with tempfile.TemporaryFile("w+") as out, tempfile.TemporaryFile("w+") as err:
         threads = cv2.getNumThreads()
-        cv2.setNumThreads(1)  # stops OpenCV's threads; a fork that stops them waits forever
+        cv2.setNumThreads(1)  # ends OpenCV's threads, or the child could wait for them forever
         if (child := os.fork()) == 0:
             # Finalisers of the parent's garbage may wait for threads that a fork lacks.
             gc.freeze()
