@@ -23,8 +23,8 @@ pytestmark = pytest.mark.long
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n", re.MULTILINE | re.DOTALL)
 EDITS = {  # not in the text: fewer steps, frames and pixels
-    "workflow/defaults.yaml": SMALLER
-    | {"steps: 60, decay_steps: 60": "steps: 2", "steps: 2000\n": "steps: 2\n"},
+    "workflow/defaults.yaml": SMALLER | {"steps: 60, decay_steps: 60": "steps: 2"},
+    "workflow/presets/fast.yaml": {"  steps: 2000\n": "  steps: 2\n", "width: 16": "width: 4"},
     "lrtl/datasets/demo.py": {"OVER_FRAMES = 48,": "OVER_FRAMES = 12,"},
 }
 

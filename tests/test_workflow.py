@@ -42,8 +42,8 @@ def test_a_dry_run_of_every_dataset(checkout):
 
 @pytest.mark.long
 def test_merging_fetches_its_weights(checkout):
-    looks = "&looks {affinity: proposals, steady: 5, outlines: appearance}"
-    edit(checkout, looks, "&looks {affinity: dino_vits8, outlines: sam}")
+    edit(checkout, "affinity: proposals,", "affinity: dino_vits8,")
+    edit(checkout, "outlines: appearance,", "outlines: sam,")
     run = snakemake(checkout, "-n", "-p", "results/demo_table.csv")
     assert run.returncode == 0, run.stderr
     assert "fetch" in jobs(run.stdout)

@@ -4,7 +4,7 @@
 # experiment. Each layer states only what differs. `lrtl SUBCOMMAND --help` gives types and ranges.
 # The value "released" selects the behaviour of the authors' code where it differs from their paper.
 
-# The scale of a run. It is a key of `presets` below.
+# The scale of a run. It is the name of a file in presets/.
 preset: paper
 # The release whose defaults apply, such as 0.7.0. null uses the one in results/defaults.yaml, with
 # which the project began. A change of a default in these files needs a line in releases/.
@@ -358,147 +358,8 @@ tables:
 # results/{dataset}_stills.csv scores networks on these benchmarks of still images.
 stills: [cub, duts, ecssd, omron]
 
-presets:
-  # The papers' setting. With `gpu: true`, jobs that run a network ask for a GPU.
-  # The cap of the EMA is that of the authors' training command.
-  paper: {seeds: [0, 1, 2], gpu: true, tracks: {windows: shifted}, training: {ema_cap: 0.99}}
-
-  # The same networks for one GPU in a day: one seed, sparser shared tracks, and half precision.
-  # Neighbouring frames hold the same shared tracks, so `neighbours` would only repeat them.
-  gpu:
-    seeds: [0]
-    gpu: true
-    like: paper
-    tracks: {queries: shared, stride: 8, coverage: 0.8, radius: 25, windows: shifted, precision: bfloat16}
-    samples: {track_count: 5000, neighbours: 0}
-    training: {precision: auto, ema_cap: 0.99}
-
-  # A small U-Net for two CPU cores.
-  cpu:
-    seeds: [0]
-    flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12}
-    tracks: {tracker: joint_flow, size: [240, 424], radius: 25}
-    samples:
-      <<:
-        # Tracks that follow flow are unreliable after an occlusion, so they must be mostly visible.
-        - &small
-          quad_gaps: [1]
-          flow_size: [64, 128]
-          flow_centre: median
-          track_count: 1024
-          track_visibility: 0.7
-          track_floor: 0.3
-          neighbours: 0
-        # These and `losses` adapt Eq. 4 to such tracks; see docs/reference/other-methods.md.
-        - &fitted {window_survival: 0.7, window_sides: one, moving_share: 0.5}
-    losses: &levelled {track_scale: 12000.0, polynomial_basis: true}
-    network: &narrow {network: unet, width: 16, input_size: [64, 128]}
-    # The optimiser's settings are those of the papers' U-Net. The learning rate decays to zero.
-    training:
-      steps: 6000
-      decay_steps: 6000
-      learning_rate: 7.0e-4
-      weight_decay: 1.0e-4
-      gradient_clip: 5.0
-      warmup_steps: 100
-      ema_warmup: 500
-      ema_every: 1
-      workers: 0
-      precision: auto
-    merge: &looks {affinity: proposals, steady: 5, outlines: appearance}
-
-  # The papers' design without a GPU: a small decoder on DINOv2 features that are computed once.
-  laptop: &laptop
-    seeds: [0]
-    like: cpu
-    flow: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
-    tracks: &long {tracker: long_dis, size: [320, 568], radius: 25, windows: shifted, stride: 8}
-    # These tracks suit the paper's windows.
-    samples: {<<: *small, flow_size: [80, 144], track_visibility: 0.1, track_floor: 0.05, excerpts: 3}
-    # The losses are the published ones. The ramp gets as far in 600 steps as theirs in 5000.
-    losses: {smoothness_ramp: 19200}
-    network: &decoder {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, key_noise: 1.0, logit_range: 4.0}
-    training: &decoding
-      steps: 600
-      decay_steps: 600
-      optimizer: muon
-      learning_rate: 1.0e-2
-      weight_decay: 2.0
-      gradient_clip: 5.0
-      warmup_steps: 20
-      ema_warmup: 0
-      ema_every: 1
-      workers: 0
-      precision: auto
-    merge: &chosen {affinity: fitted_proposals, steady: 0, outlines: learned}
-
-  # Minutes on two CPU cores, without weights. DIS blurs edges by 3 pixels, so frames are larger.
-  fast:
-    # The presets and datasets below build on this part.
-    <<: &light
-      seeds: [0]
-      flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
-      tracks: {tracker: chained_flow, size: [270, 480], radius: 20, stride: 6}
-      samples: {<<: *small, context: 10}
-      network: *narrow
-      training: &brief
-        steps: 2000
-        decay_steps: 2000
-        learning_rate: 7.0e-4
-        weight_decay: 1.0e-4
-        gradient_clip: 5.0
-        warmup_steps: 50
-        ema_warmup: 100
-        ema_cap: 0.9999
-        ema_every: 1
-        workers: 0
-        precision: auto
-      merge: *looks
-    tracks: {tracker: joint_flow, size: [270, 480], radius: 20, stride: 6}
-    samples: {<<: [*small, *fitted], context: 10}
-    losses: *levelled
-
-  # Runs the tables of Guess What Moves in an hour on two CPU cores, without post-processing.
-  short:
-    <<: *light
-    flow: &quick {estimator: dis_fast, size: [240, 424], gaps: [-1, 1], updates: 1, precision: float32}
-    samples: {<<: *small, flow_size: [64, 96], context: 10}
-    network: {network: unet, width: 16, input_size: [64, 96]}
-    training: {<<: *brief, steps: 400, decay_steps: 400}
-    merge: {affinity: motion}
-
-  # The remaining presets are qualities of `lrtl segment`. This is its default, which trains nothing.
-  instant:
-    <<: *light
-    flow: &instant {<<: *quick, size: [160, 288]}
-    merge: &any_camera {<<: *looks, outlines: learned, field_of_view: detect, fixed_camera: detect}
-  # The same with RAFT-small in place of DIS.
-  raft:
-    <<: *light
-    flow: {estimator: raft_refined, size: [240, 424], gaps: [-1, 1], updates: 12, precision: float32}
-    merge: *any_camera
-  # The experiment lrtl_rescaled of `laptop` with half the steps, which are enough for a few clips.
-  lrtl:
-    <<: *laptop
-    tracks: {<<: *long, tracker: long_flow, windows: reflected}
-    network: {<<: *decoder, key_noise: 0.0, logit_range: 0.0}
-    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 300}
-    training: {<<: *decoding, steps: 300, decay_steps: 300, weight_decay: 0.05}
-    merge: {<<: *chosen, affinity: gap_proposals, fixed_camera: detect}
-  # Trains a U-Net with DINOv2 features on the flow of the clips.
-  dino:
-    <<: *light
-    network: {network: unet_dino, width: 16, input_size: [256, 512]}
-  # The default, with boundaries from Segment Anything.
-  sam:
-    <<: *light
-    flow: *instant
-    merge: {affinity: motion, steady: 5, outlines: sam_base, field_of_view: detect}
-  # The default with --refine finds the objects, and SAM 2.1 segments and tracks them.
-  sam2:
-    <<: *light
-    flow: *instant
-    merge: {<<: *any_camera, refinement: probe, tracking: sam2}
+# Each preset is a file in presets/. To change one, state what differs under its name here.
+presets: {}
 
 # A dataset states what differs from the preset.
 datasets:
@@ -515,32 +376,49 @@ datasets:
     samples: {quad_gaps: [3]}
   # The demo and the sprites have the same settings at every preset.
   demo:
-    <<: *light
-    samples: &whole {<<: *small, context: 10, window_survival: 0.0, window_sides: both, moving_share: 0.0}
-    losses: &published {track_scale: 0.0, polynomial_basis: false}
-    flow: {<<: *quick, size: [180, 320]}
-    tracks: &dense
-      tracker: chained_flow
-      size: [180, 320]
-      radius: 20
-      windows: reflected
-      stride: 6
-      queries: every_frame
-      coverage: 0.95
-      precision: float32
-    training: {<<: *brief, steps: 60, decay_steps: 60}
-    merge: &plain
-      <<: *looks
-      refinement: none
-      field_of_view: whole
-      fixed_camera: ignore
-      tracking: none
+    seeds: [0]
+    flow: {estimator: dis_fast, size: [180, 320], gaps: [-1, 1], updates: 1, precision: float32}
+    tracks: {
+      tracker: chained_flow, size: [180, 320], radius: 20, windows: reflected, stride: 6,
+      queries: every_frame, coverage: 0.95, precision: float32,
+    }
+    samples: {
+      quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,
+      track_visibility: 0.7, track_floor: 0.3, context: 10, neighbours: 0, window_survival: 0.0,
+      window_sides: both, moving_share: 0.0,
+    }
+    network: {network: unet, width: 16, input_size: [64, 128]}
+    losses: {track_scale: 0.0, polynomial_basis: false}
+    training: {
+      steps: 60, decay_steps: 60, learning_rate: 7.0e-4, weight_decay: 1.0e-4, warmup_steps: 50,
+      gradient_clip: 5.0, ema_cap: 0.9999, ema_warmup: 100, ema_every: 1, precision: auto, workers: 0,
+    }
+    merge: {
+      affinity: proposals, refinement: none, outlines: appearance, steady: 5, field_of_view: whole,
+      fixed_camera: ignore, tracking: none,
+    }
   sprites:
-    <<: *light
-    tracks: {<<: *dense, size: [270, 480]}
-    samples: *whole
-    losses: *published
-    merge: *plain
+    seeds: [0]
+    flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
+    tracks: {
+      tracker: chained_flow, size: [270, 480], radius: 20, windows: reflected, stride: 6,
+      queries: every_frame, coverage: 0.95, precision: float32,
+    }
+    samples: {
+      quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,
+      track_visibility: 0.7, track_floor: 0.3, context: 10, neighbours: 0, window_survival: 0.0,
+      window_sides: both, moving_share: 0.0,
+    }
+    network: {network: unet, width: 16, input_size: [64, 128]}
+    losses: {track_scale: 0.0, polynomial_basis: false}
+    training: {
+      steps: 2000, decay_steps: 2000, learning_rate: 7.0e-4, weight_decay: 1.0e-4, warmup_steps: 50,
+      gradient_clip: 5.0, ema_cap: 0.9999, ema_warmup: 100, ema_every: 1, precision: auto, workers: 0,
+    }
+    merge: {
+      affinity: proposals, refinement: none, outlines: appearance, steady: 5, field_of_view: whole,
+      fixed_camera: ignore, tracking: none,
+    }
   # These are a user's own videos.
   clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.

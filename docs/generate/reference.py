@@ -66,7 +66,7 @@ def _config() -> Iterator[str]:
     yield (
         "Your `config.yaml` states only what differs from these defaults, which are those of "
         "`preset: paper`. [Presets, datasets and experiments](../reproduce.md#change-settings) "
-        "override them. `workflow/defaults.yaml` has further comments."
+        "override them. `workflow/defaults.yaml` and `workflow/presets/` have further comments."
     )
     yield "## Top level"
     yield _keys(Config.model_json_schema(), defaults, skipped=(*SECTIONS, *OLD_KEYS))

@@ -17,6 +17,8 @@ FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
 ROOT = PACKAGE.parent if FROM_CHECKOUT else PACKAGE / "checkout"  # a wheel has a copy of the rules
 CONFIG = "config.yaml"
 SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  # under workflow/
+# In a preset's file, these are top-level keys of the config. They apply if that preset is chosen.
+WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
 logger = logging.getLogger(__name__)
@@ -130,8 +132,11 @@ def layered(
     layers = [(str(path), read_yaml(path)) for path in files]
     layers.append(("--config", overlay({}, overrides or {})))
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
-    for path in (root / "workflow/presets").glob("*.yaml"):
-        config = overlay(config, read_yaml(path)) if path.stem == preset else config
+    for path in sorted((root / "workflow/presets").glob("[!.]*.yaml")):
+        own = read_yaml(path)
+        top_level = {key: own.pop(key) for key in WHEN_CHOSEN if key in own}
+        config = overlay(config, {"presets": {path.stem: own}})
+        config = overlay(config, top_level) if path.stem == preset else config
     for source, stated in layers:
         if (named := stated.pop(KEY, None)) is not None:
             release = check_release(named, source)

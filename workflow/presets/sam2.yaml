@@ -1,0 +1,55 @@
+# A quality of `lrtl segment`: the default with --refine finds the objects, and SAM 2.1 segments and
+# tracks them.
+
+seeds: [0]
+
+flow:
+  estimator: dis_fast
+  size: [160, 288]
+  gaps: [-1, 1]
+  updates: 1
+  precision: float32
+
+tracks:
+  tracker: chained_flow
+  size: [270, 480]
+  radius: 20
+  stride: 6
+
+# This quality trains nothing. The next three sections serve experiments of the workflow.
+samples:
+  quad_gaps: [1]
+  flow_size: [64, 128]
+  flow_centre: median
+  track_count: 1024
+  track_visibility: 0.7
+  track_floor: 0.3
+  context: 10
+  neighbours: 0
+
+network:
+  network: unet
+  width: 16
+  input_size: [64, 128]
+
+training:
+  steps: 2000
+  learning_rate: 7.0e-4
+  weight_decay: 1.0e-4
+  warmup_steps: 50
+  decay_steps: 2000
+  gradient_clip: 5.0
+  ema_cap: 0.9999
+  ema_warmup: 100
+  ema_every: 1
+  precision: auto
+  workers: 0
+
+merge:
+  affinity: proposals
+  refinement: probe
+  outlines: learned
+  steady: 5
+  field_of_view: detect
+  fixed_camera: detect
+  tracking: sam2

@@ -1,0 +1,48 @@
+# Runs the tables of Guess What Moves in an hour on two CPU cores, without post-processing.
+
+seeds: [0]
+
+flow:
+  estimator: dis_fast
+  size: [240, 424]
+  gaps: [-1, 1]
+  updates: 1
+  precision: float32
+
+tracks:
+  tracker: chained_flow
+  size: [270, 480]
+  radius: 20
+  stride: 6
+
+samples:
+  quad_gaps: [1]
+  flow_size: [64, 96]
+  flow_centre: median
+  track_count: 1024
+  # Tracks that follow flow are unreliable after an occlusion, so they must be mostly visible.
+  track_visibility: 0.7
+  track_floor: 0.3
+  context: 10
+  neighbours: 0
+
+network:
+  network: unet
+  width: 16
+  input_size: [64, 96]
+
+training:
+  steps: 400
+  learning_rate: 7.0e-4
+  weight_decay: 1.0e-4
+  warmup_steps: 50
+  decay_steps: 400
+  gradient_clip: 5.0
+  ema_cap: 0.9999
+  ema_warmup: 100
+  ema_every: 1
+  precision: auto
+  workers: 0
+
+merge:
+  affinity: motion
