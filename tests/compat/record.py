@@ -4,6 +4,7 @@ It writes those of these files that `releases/COMMIT/` lacks, all from synthetic
 
 - `surface.txt`: the public surface; see `surface.py`.
 - `defaults.json.xz`: the default settings of every run; see `defaults.py`.
+- `cells.json.xz`: the cells of the benchmarks' tables; see `cells.py`.
 - `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
   store, a checkpoint, and the command of every job.
 - `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
@@ -35,6 +36,7 @@ MAX_BYTES = 600 * 1024
 FEWER_BYTES = {  # edits of a release, which change no format
     "lrtl/datasets/demo.py": ("= 48", "= 14"),  # frames
     "lrtl/files/images.py": ("JPEG_QUALITY = 95", "JPEG_QUALITY = 30"),
+    "lrtl/train/watching.py": ("= 4, 192", "= 1, 8"),  # the pictures in a checkpoint
 }
 DEMO = {
     "flow": {"size": [40, 64]},
@@ -134,9 +136,14 @@ def write_defaults(release, out):
     out.write_bytes(lzma.compress(release.run(HERE / "defaults.py").encode()))
 
 
+def write_cells(release, out):
+    out.write_bytes(lzma.compress(release.run(HERE / "cells.py").encode()))
+
+
 def write_demo(release, out):
     for name, (old, new) in FEWER_BYTES.items():
-        (release.code / name).write_text((release.code / name).read_text().replace(old, new))
+        if (path := release.code / name).exists():
+            path.write_text(path.read_text().replace(old, new))
     config = {"preset": "cpu", "sequences": "comet", "tables": {"demo": ["lrtl"]}}
     release.configure(config | {"datasets": {"demo": DEMO}})
     commands = release.make(*TARGETS)
@@ -178,7 +185,7 @@ def record(commit):
     """Write what a release has not recorded yet."""
     writers = {"surface.txt": write_surface}
     if commit != FIRST:
-        writers |= {"defaults.json.xz": write_defaults}
+        writers |= {"defaults.json.xz": write_defaults, "cells.json.xz": write_cells}
     if commit not in DEMOS:
         writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
     if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets

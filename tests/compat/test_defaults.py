@@ -16,6 +16,7 @@ from tests.compat.defaults import describe_run
 from tests.compat.fixtures import FIRST, RELEASES, VERSIONS, unpack
 
 RECORDED = [commit for commit in VERSIONS if commit != FIRST]
+GONE = "no such setting"
 # Two releases wrongly left these steps of a preset in the paper's merging. No layer restores them.
 NO_POST_PROCESSING = {
     "merge.field_of_view": "whole",
@@ -56,7 +57,12 @@ def differences(now, was):
     """Compare two runs. A setting that a release lacked has the default of its declaration."""
     now = json.loads(json.dumps(now))
     was = {key: DEFAULTS.get(key.partition(".")[2], value) for key, value in now.items()} | was
-    return {key: (value, now[key]) for key, value in was.items() if now.get(key, value) != value}
+    now = dict.fromkeys(was, GONE) | now
+    return {key: (value, now[key]) for key, value in was.items() if now[key] != value}
+
+
+def test_a_setting_that_disappears_is_a_difference():
+    assert differences({}, {"losses.rank": 5}) == {"losses.rank": (5, GONE)}
 
 
 @pytest.mark.long
