@@ -12,11 +12,20 @@ import pandas as pd
 
 from lrtl.evaluate.coverage import Coverage, coverage_of
 from lrtl.evaluate.metrics import bootstrap_interval
-from lrtl.evaluate.protocols import is_pooled
-from lrtl.evaluate.tables import over_seeds, over_sequences, read_runs, whole_numbers
+from lrtl.evaluate.protocols import BEST_UNION, is_pooled
+from lrtl.evaluate.summary import without_empty_columns
+from lrtl.evaluate.tables import (
+    by_experiment_name,
+    join_notes,
+    over_seeds,
+    over_sequences,
+    read_runs,
+    whole_numbers,
+)
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import write_csv, write_text
 from lrtl.settings.labels import OF_ALL
+from lrtl.settings.resolve import AS_PAPER
 
 COLUMNS = [
     *("row", "dataset", "experiment", "network"),
@@ -42,6 +51,7 @@ def write_paper_table(
     *,
     protocol_only: bool = False,
     prepared: list[Path] | None = None,
+    notes: list[str] | None = None,
 ) -> None:
     """Write a table as CSV, a line per row and data set, as text in .md and .tex, and as a page.
 
@@ -67,6 +77,7 @@ def write_paper_table(
             all of the paper's sequences were scored.
         prepared: the folders of all sequences that the runs used. The column `note` says if they
             are a subset or an altered copy of a benchmark.
+        notes: EXPERIMENT=TEXT for that column, which says how a row differs from the others.
     """
     published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
     published = published[published["table"] == name].rename(columns=PUBLISHED)
@@ -75,9 +86,11 @@ def write_paper_table(
         str(dataset): coverage_of(str(dataset), {*names}, prepared or [], trains)
         for dataset, names in runs.groupby("dataset", sort=False)["sequence"]
     }
+    own_notes = by_experiment_name(notes)
     if protocol_only:
         named = pd.DataFrame({"row": rows, "experiment": as_paper})
-        _write_under_protocol(named.merge(_under_protocol(runs)), published, coverages, out)
+        table, text = _beside_published(named.merge(_under_protocol(runs)), published, coverages)
+        _write(table, text, coverages, own_notes, out)
         return
     measured = _measured(runs)
     if name.startswith(OF_ALL):
@@ -85,26 +98,37 @@ def write_paper_table(
         as_paper = [merged or own for merged, own in zip(as_paper, experiments, strict=True)]
     else:
         measured["J_oracle"] = measured["J_oracle_released"]
-    papers = measured[["dataset", "experiment", "J_as_paper"]]
-    papers = papers.rename(columns={"experiment": "as_paper"})
+    papers = measured[["dataset", "experiment", "J_as_paper", "J_oracle"]]
+    papers = papers.rename(columns={"experiment": "as_paper", "J_oracle": BEST_UNION})
     repeated = pd.DataFrame({"row": rows, "experiment": experiments, "as_paper": as_paper})
     repeated = repeated.merge(measured.drop(columns="J_as_paper")).merge(papers, "left")
+    repeated["J_oracle"] = repeated[BEST_UNION].fillna(repeated["J_oracle"])
     order = list(dict.fromkeys([*published["row"], *rows]))
     table = published.merge(repeated, "outer", ["row", "dataset"])
     table = table.sort_values("row", key=lambda names: names.map(order.index), kind="stable")
     table = table[[column for column in COLUMNS if column in table]]
-    _write(table, as_text(table.round(6)), coverages, out)
+    _write(table, as_text(table.round(6)), coverages, own_notes, out)
 
 
 def _write(
-    table: pd.DataFrame, text: pd.DataFrame, coverages: dict[str, Coverage], out: Path
+    table: pd.DataFrame,
+    text: pd.DataFrame,
+    coverages: dict[str, Coverage],
+    own_notes: dict[str, str],
+    out: Path,
 ) -> None:
-    """Write a table and its text, with the notes of its datasets."""
+    """Write a table and its text, with the notes of its rows and datasets."""
     notes = {dataset: " ".join(one.notes) for dataset, one in coverages.items() if one.notes}
-    if notes:
-        table = table.assign(note=table["dataset"].map(notes).where(table["experiment"].notna()))
+    if notes or own_notes:
+        of_rows = [
+            join_notes(own_notes.get(str(name).removesuffix(AS_PAPER)), notes.get(dataset))
+            for name, dataset in zip(table["experiment"], table["dataset"], strict=True)
+        ]
+        table = table.assign(
+            note=pd.Series(of_rows, table.index).where(table["experiment"].notna())
+        )
     write_csv(whole_numbers(table), out)
-    write_text(text, out, [*notes.values()])
+    write_text(text, out, [*own_notes.values(), *notes.values()])
     write_page(out)
 
 
@@ -147,10 +171,10 @@ def _under_protocol(runs: pd.DataFrame) -> pd.DataFrame:
     return pd.DataFrame(rows)
 
 
-def _write_under_protocol(
-    measured: pd.DataFrame, published: pd.DataFrame, coverages: dict[str, Coverage], out: Path
-) -> None:
-    """Write measured rows, with the reported result of those that cover their whole benchmark."""
+def _beside_published(
+    measured: pd.DataFrame, published: pd.DataFrame, coverages: dict[str, Coverage]
+) -> tuple[pd.DataFrame, pd.DataFrame]:
+    """Give a table and its text, with the reported result of rows that cover their benchmark."""
     whole = [dataset for dataset, coverage in coverages.items() if coverage.is_comparable]
     published = published[published["dataset"].isin(whole)]
     table = measured.merge(published, "left", ["row", "dataset"])[PROTOCOL_COLUMNS]
@@ -162,7 +186,7 @@ def _write_under_protocol(
         "J in the paper": shown["J_paper"].map(_rounded),
         "Best union": shown["J_oracle"].map(_rounded),
     }
-    _write(table, pd.DataFrame(text), coverages, out)
+    return table, without_empty_columns(pd.DataFrame(text))
 
 
 def as_text(table: pd.DataFrame) -> pd.DataFrame:

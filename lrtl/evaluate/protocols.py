@@ -19,14 +19,15 @@ def is_pooled(dataset: str) -> bool:
 
 
 def with_paper_protocol(runs: pd.DataFrame, merged: pd.DataFrame) -> pd.DataFrame:
-    """Add `J_as_paper` to the scores per sequence, from the runs with the paper's merging.
+    """Add `J_as_paper` and its best union to the scores, from the runs with the paper's merging.
 
     Raises:
         ValueError: the two do not have the same seeds and sequences for an experiment.
     """
     names = merged["experiment"].str.removesuffix(AS_PAPER)
     merged = merged.assign(experiment=names, J_as_paper=merged["J_gt_choice_released"])
-    both = runs.merge(merged[[*KEYS, "J_as_paper"]], "left", KEYS)
+    merged[BEST_UNION] = merged["J_oracle_released"]
+    both = runs.merge(merged[[*KEYS, "J_as_paper", BEST_UNION]], "left", KEYS)
     if not both["J_as_paper"].count() == len(merged) == both["experiment"].isin(names).sum():
         raise ValueError("--as-paper has other runs or sequences than --scores; score both again")
     return both
@@ -55,15 +56,14 @@ def with_best_checkpoint(
 
 
 def with_protocol_means(table: pd.DataFrame, runs: pd.DataFrame, pooled: bool) -> pd.DataFrame:
-    """Average the protocol's columns as the paper does, and add the best union in the same way.
+    """Average the protocol's columns as the paper does.
 
     Args:
         table: the means over sequences and seeds, a row per experiment.
         runs: the scores, a row per run and sequence.
         pooled: whether the paper averages over frames. The mean over videos then gets a column too.
     """
-    scores = runs.filter(["J_as_paper", BEST_CHECKPOINT])
-    scores[BEST_UNION] = runs["J_oracle_released"].where(runs["J_as_paper"].notna())
+    scores = runs.filter(["J_as_paper", BEST_CHECKPOINT, BEST_UNION])
     weights = runs["frames_released"] if pooled else pd.Series(1, runs.index)
     sums = scores.mul(weights, axis=0).groupby(runs["experiment"]).sum(min_count=1)
     means = sums.div(weights.groupby(runs["experiment"]).sum(), axis=0)

@@ -36,7 +36,12 @@ def write_summary(
         notes = [*notes, *_means_over_videos(rows)]
     figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
     text = pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns)
-    write_markdown(text, csv, notes)
+    write_markdown(without_empty_columns(text), csv, notes)
+
+
+def without_empty_columns(text: pd.DataFrame) -> pd.DataFrame:
+    """Drop the columns of a table of text that no row fills."""
+    return text.loc[:, (text != "").any()] if len(text) else text
 
 
 def describe_custom_rows(pairs: pd.DataFrame, origins: Mapping[str, str]) -> Iterator[str]:

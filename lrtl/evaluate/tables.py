@@ -20,6 +20,7 @@ from lrtl.evaluate.protocols import (
 from lrtl.evaluate.reported import (
     REPORTED,
     baseline_of,
+    in_both_columns,
     read_reported,
     reported_means,
     with_reported,
@@ -67,6 +68,7 @@ def write_tables(
     as_paper: list[Path] | None = None,
     learning: list[Path] | None = None,
     prepared: list[Path] | None = None,
+    notes: list[str] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -76,7 +78,8 @@ def write_tables(
     sequence; `F` the boundary measure; `_recall` and `_decay` of `J` and `F` are of each sequence's
     frames, see `metrics.statistics`, and averaged as these are; `_gt_choice` as in `score`, and
     `_oracle` its `J_soft_union`; `_released` under the released code's protocol. Papers' rows stand
-    below, with their figure under `J_paper`, which compares only with `J_as_paper`. The column
+    below, with their figure under `J_paper`, which compares only with `J_as_paper`, and their mean
+    over sequences under `J_gt_choice` too. The column
     `note` says if the scores are of a subset or of an altered copy of a benchmark.
     `J_headroom` is how far a sequence's ten best frames lie above its mean: what they could teach
     the others. Beside each CSV file is a page of the same name, and beside `table` a short Markdown
@@ -96,6 +99,7 @@ def write_tables(
             the snapshot that ground truth chooses in each run, as the authors do.
         prepared: the folders of all sequences that the runs used. Their lengths and sizes are
             compared with the benchmark's.
+        notes: EXPERIMENT=TEXT for the column `note`, which says how a row differs from the others.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
@@ -119,21 +123,34 @@ def write_tables(
     if as_paper:
         by_experiment = with_protocol_means(by_experiment, measured, pooled)
         by_experiment = with_reported(by_experiment, reported, coverage)
-    stated = dict(one.partition("=")[::2] for one in origins or [])
+    stated, own_notes = by_experiment_name(origins), by_experiment_name(notes)
     by_experiment["origin"] = by_experiment["experiment"].map(stated)
     if coverage.notes:
         print(*coverage.notes, sep="\n")
-        by_experiment["note"] = " ".join(coverage.notes)
+    if coverage.notes or own_notes:
+        by_experiment["note"] = [
+            join_notes(own_notes.get(name), *coverage.notes) for name in by_experiment["experiment"]
+        ]
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
     write_csv(_with_published(by_experiment, reported, TABLE), table)
     pairs = with_protocol_differences(compared(measured), measured, pooled)
-    notes = [*describe_custom_rows(pairs, stated), *coverage.notes]
-    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), notes)
+    below = [*describe_custom_rows(pairs, stated), *own_notes.values(), *coverage.notes]
+    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), below)
     published = read_reported("sequences.csv", dataset)
     write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
     write_csv(pairs, differences)
     for csv in (table, sequences, differences):
         write_page(csv)
+
+
+def by_experiment_name(pairs: list[str] | None) -> dict[str, str]:
+    """Read the values of a flag of the form EXPERIMENT=TEXT."""
+    return dict(one.partition("=")[::2] for one in pairs or [])
+
+
+def join_notes(*notes: str | None) -> str | None:
+    """Join the notes of a row into one cell, which is empty if there are none."""
+    return " ".join(filter(None, notes)) or None
 
 
 def read_runs(scores: list[Path]) -> pd.DataFrame:
@@ -256,7 +273,7 @@ def whole_numbers(table: pd.DataFrame) -> pd.DataFrame:
 
 def _with_published(ours: pd.DataFrame, theirs: pd.DataFrame, columns: list[str]) -> pd.DataFrame:
     """Append the papers' rows, and select the columns to write."""
-    table = whole_numbers(pd.concat([ours, theirs], ignore_index=True))
+    table = whole_numbers(pd.concat([ours, in_both_columns(theirs)], ignore_index=True))
     return table[[*columns, *(column for column in OPTIONAL if column in table)]]
 
 

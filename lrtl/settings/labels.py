@@ -39,6 +39,19 @@ def row_labels(config: dict[str, Any], table: str) -> list[str]:
     return labels
 
 
+def row_note(config: dict[str, Any], dataset: str, experiment: str) -> str:
+    """Say so if a row without the flow loss samples fewer tracks than the dataset's other rows."""
+    own, usual = resolve(config, dataset, experiment), resolve(config, dataset)
+    count, usual_count = (one["samples"]["track_count"] for one in (own, usual))
+    losses = own["losses"]
+    if count >= usual_count or losses["flow_weight"] or not losses["trajectory_weight"]:
+        return ""
+    return (
+        f"{experiment} samples {count:,} tracks per frame in place of {usual_count:,}. "
+        "This does not reproduce the setting of the paper."
+    )
+
+
 def _describe(settings: dict[str, dict], named: tuple[str, str] | None) -> str:
     """Describe a setting, with the modifications that change what it means."""
     if named is None:

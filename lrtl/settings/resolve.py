@@ -10,7 +10,7 @@ from unicodedata import normalize
 import yaml
 
 from lrtl.datasets.registry import DATASETS, datasets_of
-from lrtl.settings.custom import is_custom, store_name, uses_custom
+from lrtl.settings.custom import is_custom, store_name
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
     ESTIMATORS,
@@ -32,6 +32,14 @@ OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_
 # The workflow adds this key to a config; see `Project` in lrtl/workflow/project.py.
 KEPT_WINDOWS = "kept_windows"
 
+# Why `combine` may replace the value of a setting that the layers give.
+WHY_REPLACED = {
+    "excerpts": "pseudo-labels, trackers that follow stored flow, and networks without stored "
+    "features need all frames",
+    "affinity": "this dataset has no stored features",
+    **dict.fromkeys(("tracker", "windows"), "the project keeps its tracks from before 0.7.0"),
+}
+
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
 
 
@@ -49,16 +57,17 @@ def resolve(config: dict, dataset: str, experiment: str | None = None) -> dict[s
     Raises:
         ValueError: an unknown preset, data set, experiment or store; the known ones are listed.
     """
-    return _combine(config, dataset, named_layers(config, dataset, experiment))
+    return combine(config, dataset, named_layers(config, dataset, experiment))
 
 
 def resolve_store(config: dict, dataset: str, kind: str, name: str) -> dict[str, dict]:
     """Resolve a dataset's settings for the job that computes a named store of flow or tracks."""
     layers = [*named_layers(config, dataset), store_layer(config, kind, name)]
-    return _combine(config, dataset, layers)
+    return combine(config, dataset, layers)
 
 
-def _combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
+def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
+    """Lay a job's layers over each other, and replace the values that cannot apply together."""
     settings = {
         name: {key: value for _, layer in layers for key, value in (layer.get(name) or {}).items()}
         for name in SECTIONS
@@ -162,17 +171,18 @@ def _merge_of(config: dict, experiment: str) -> dict:
     return {key: value for layer in layers for key, value in layer.items()}
 
 
-def custom_rows(config: dict) -> list[str]:
-    """List the rows of the datasets' tables that run a user's own code."""
-    rows = ((dataset, name) for dataset, names in config["tables"].items() for name in names)
-    return [name for dataset, name in rows if uses_custom(resolve(config, dataset, name))]
+def segmenter_rows(config: dict, dataset: str) -> list[str]:
+    """List the rows of a dataset's table whose networks are trained on videos, not pretrained."""
+    rows = config["tables"].get(dataset, [])
+    return [name for name in rows if run_of(config, dataset, name)[0] != SYNTHETIC]
 
 
 def merged_as_papers(config: dict) -> dict[str, dict]:
     """The experiments `as_paper` speaks of, for every row of a paper's table."""
     rows = [name for table in config["paper_tables"].values() for name in table["rows"].values()]
     merge, merged = config["paper_merge"], {}
-    for name in (*rows, *custom_rows(config)):
+    rows += [name for dataset in config["tables"] for name in segmenter_rows(config, dataset)]
+    for name in rows:
         if as_paper(config, name) != name:
             has_crf = _merge_of(config, name).get("outlines") == "crf"  # which GWM reports too
             own = {"outlines": "crf"} if has_crf else {}

@@ -6,7 +6,7 @@ from snakemake.io import expand
 
 from lrtl.datasets.registry import is_benchmark
 from lrtl.settings.excerpts import training_excerpts
-from lrtl.settings.labels import OF_ALL, row_labels, with_paper_merging
+from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
 from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
@@ -97,7 +97,7 @@ class Tables:
         dataset, rows = table["datasets"][0], table["rows"].values()
         merged = (with_paper_merging(self.config, dataset, name) for name in rows)
         labels = row_labels(self.config, wildcards.table)
-        return f"{each_of('rows', labels)} {each_of('as_paper', merged)}"
+        return f"{each_of('rows', labels)} {each_of('as_paper', merged)} {self._notes(wildcards)}"
 
     def stills(self, pattern: str) -> PerJob:
         """Build an input function for every benchmark and every image network's run in a table."""
@@ -141,9 +141,15 @@ class Tables:
         return self.config["tables"][wildcards.dataset]
 
     def origins(self, wildcards: Any) -> str:
-        """Build the flags that mark each row of a table as from a paper or as our addition."""
+        """Build the flags that mark each row as from a paper or as our addition, and its notes."""
         dataset, names = self.of_dataset(wildcards), self.order(wildcards)
-        return each_of("origins", (f"{n}={origin(self.config, dataset, n)}" for n in names))
+        marks = each_of("origins", (f"{n}={origin(self.config, dataset, n)}" for n in names))
+        return f"{marks} {self._notes(wildcards)}"
+
+    def _notes(self, wildcards: Any) -> str:
+        dataset = self.of_dataset(wildcards)
+        notes = {name: row_note(self.config, dataset, name) for name in self.order(wildcards)}
+        return each_of("notes", (f"{name}={note}" for name, note in notes.items() if note))
 
     def first_runs(self, wildcards: Any, input: Any) -> list[str]:
         """List the first seed's mask folders among a job's inputs, as a param."""

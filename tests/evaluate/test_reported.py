@@ -63,7 +63,7 @@ def test_a_subset_says_so_and_has_gwm_on_the_same_videos(tmp_path):
     assert gwm["J_paper"] == pytest.approx((86.9 + 3 * 64.6) / 4, abs=0.01)
     assert (gwm["J_paper_by_sequence"], gwm["sequences"]) == (75.75, 2)
     assert table.loc[("lrtl", "LRTL Table 2"), ["J_paper", "sequences"]].tolist() == [79.6, 30]
-    assert printed_row(text, "lrtl") == ["67.5", "", "75.0", "", "37.5", "90.0"]
+    assert printed_row(text, "lrtl") == ["67.5", "", "75.0", "37.5", "90.0"]
     assert printed_row(text, "GWM Table 12, same videos")[:3] == ["", "70.2", ""]
     assert "75.0 for lrtl" in text and "79.6" not in text and "77.4" not in text
     (pair,) = pd.read_csv(tmp_path / "d.csv").itertuples()
@@ -81,7 +81,40 @@ def test_a_whole_benchmark_stands_beside_the_papers(tmp_path, dataset, lrtl, gwm
     assert printed_row(text, "lrtl")[:3] == ["63.3", str(lrtl), "60.0"]
     assert printed_row(text, "GWM Table")[1] == str(gwm) and "same videos" not in text
     theirs = table.drop("measured", level="source").dropna(axis=1, how="all")
-    assert all(name.startswith("J_paper") for name in theirs.filter(regex="^[JF]"))
+    repeated = {name for name in theirs.filter(regex="^[JF]") if not name.startswith("J_paper")}
+    assert repeated <= {"J_gt_choice", "J_recall", "J_decay"}
+    over_videos = theirs.get("J_paper_by_sequence", theirs["J_paper"])
+    assert theirs["J_gt_choice"].equals(over_videos)
+
+
+def test_a_score_and_its_best_union_come_from_the_same_run(tmp_path):
+    runs = [tmp_path / f"{name}.csv" for name in ("lrtl", "lrtl_as_paper")]
+    for path, union in zip(runs, (0.7, 0.9), strict=True):
+        write_scores(path, {"cars1": CAT}, "fbms59", path.stem, 0, union)
+    write_tables("fbms59", runs[:1], *(tmp_path / f"{n}.csv" for n in "tsd"), as_paper=runs[1:])
+    ours = pd.read_csv(tmp_path / "t.csv").iloc[0]
+    assert (ours["J_oracle_released"], ours["J_oracle_as_paper"]) == (70, 90)
+    for alone in (False, True):
+        out, row = tmp_path / "paper.csv", (["LRTL"], ["lrtl"], ["lrtl_as_paper"])
+        write_paper_table("lrtl_table2", *row, runs, out, protocol_only=alone)
+        assert pd.read_csv(out)["J_oracle"].dropna().tolist() == [90]
+
+
+def test_the_note_of_a_row_is_in_its_cell_and_below_the_text(tmp_path):
+    names, notes = ["flow_only", "lrtl"], ["lrtl=It has = fewer tracks."]
+    merged = [f"{name}_as_paper" for name in names]
+    runs = [tmp_path / f"{name}.csv" for name in (*names, *merged)]
+    for path in runs:
+        write_scores(path, {"cat": CAT}, "mine", path.stem, 0)
+    outs = [tmp_path / f"{name}.csv" for name in ("t", "both", "alone")]
+    write_tables("mine", runs[:2], outs[0], tmp_path / "s.csv", tmp_path / "d.csv", notes=notes)
+    for out, alone in zip(outs[1:], (False, True), strict=True):
+        write_paper_table("own", names, names, merged, runs, out, protocol_only=alone, notes=notes)
+    for out in outs:
+        assert pd.read_csv(out)["note"].fillna("").tolist() == ["", "It has = fewer tracks."]
+        assert out.with_suffix(".md").read_text().endswith("\nIt has = fewer tracks.\n")
+    assert "Deviation" not in (tmp_path / "t.md").read_text()
+    assert "J in the paper" not in (tmp_path / "alone.md").read_text()
 
 
 def test_videos_that_gwm_does_not_report_get_no_mean_of_gwm(tmp_path):

@@ -14,14 +14,14 @@ CAT = [0.0, 0.9, 0.6, 0.6, 0.3, 0.0]  # means 0.6 and 0.5
 DOG = [0.0, 0.2, 0.8, 0.8, 0.8, 0.0]  # means 0.65 and 0.8
 
 
-def write_scores(path, sequences, dataset, experiment, seed):
+def write_scores(path, sequences, dataset, experiment, seed, union=0.9):
     about = {"dataset": dataset, "experiment": experiment, "seed": seed, "network": "unet"}
     rows = []
     for name, values in sequences.items():
         last = len(values) - 1
         for t, value in enumerate(values):
             row = about | {"sequence": name, "frame": f"{t:05d}", "object": 1, "J": value}
-            row |= {"J_gt_choice": max(value, 1 - value), "J_oracle": 0.9 if t > 1 else 0.8}
+            row |= {"J_gt_choice": max(value, 1 - value), "J_oracle": union if t > 1 else 0.8}
             row |= {"F": value / 2}
             rows.append(row | {"benchmark": 0 < t < last, "released": 1 < t < last})
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -131,10 +131,14 @@ def test_headroom_is_of_the_ten_best_frames_that_count(tmp_path):
     assert sequences["J_headroom"].tolist() == [30, 0]
 
 
-def test_papers_figures_have_columns_of_their_own(tmp_path):
+def test_papers_figures_stand_in_their_own_columns_and_in_ours(tmp_path):
     table, sequences = tables(tmp_path, {("lrtl", 0): {"cat": CAT}}, "davis")
     papers = table[table["source"] != "measured"].set_index(["experiment", "network"])
-    assert papers[["J", "J_gt_choice", "J_gt_choice_released", "J_recall"]].isna().all(axis=None)
+    assert papers[["J", "J_gt_choice_released"]].isna().all(axis=None)
+    for rows in (papers, sequences[sequences["source"] != "measured"]):
+        assert rows["J_gt_choice"].notna().all() and rows["J_gt_choice"].equals(rows["J_paper"])
+        assert rows["J_recall"].equals(rows["J_paper_recall"])
+        assert rows["J_decay"].equals(rows["J_paper_decay"])
     assert papers["seeds"].isna().all() and set(papers["sequences"]) == {20}
     assert set(papers.index.get_level_values("network")) <= set(NETWORKS)
     figures = papers["J_paper"]

@@ -68,12 +68,35 @@ def write_cars1(mirror, comet, annotated):
     write_archive(mirror / fbms59.archive_of("cars1").rpartition("/")[2], files)
 
 
+def lay_out_cars1(project, comet, settings):
+    config = {"preset": "laptop", "sequences": "cars1", "datasets": {"fbms59": settings}}
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
+    save_random_dinov2(project)
+    write_cars1(project / "resources/archives", comet, annotated=(3, 9, 15))
+
+
 @pytest.mark.long
-def test_a_score_from_annotated_frames_equals_that_from_all(comet, tmp_path):
-    config = {"preset": "laptop", "sequences": "cars1", "datasets": {"fbms59": SMALL}}
-    (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
-    save_random_dinov2(tmp_path)
-    write_cars1(tmp_path / "resources/archives", comet, annotated=(3, 9, 15))
+def test_large_annotated_frames_score_as_all_frames_do_when_fully_encoded(comet, tmp_path):
+    """At this size, the features of a whole video are approximated unless told otherwise."""
+    lay_out_cars1(tmp_path, comet, SMALL | {"network": {"width": 4, "input_size": [80, 128]}})
+    target = "results/scores/fbms59/flow_only_as_paper/seed0.csv"
+
+    def scores(changes):
+        change_config(tmp_path, changes)
+        run = dry_run(tmp_path, target, really=True)
+        assert run.status == 0, run.text
+        return pd.read_csv(tmp_path / target)
+
+    few, approximated = scores({}), scores({"complete_stores": True})
+    assert any(tmp_path.glob("results/features/fbms59/cars1/*-0.12.zarr"))
+    assert few["frame"].equals(approximated["frame"]) and not few.equals(approximated)
+    exact = scores({"datasets": {"fbms59": {"network": {"encoded_fraction": 1.0}}}})
+    pd.testing.assert_frame_equal(few, exact)
+
+
+@pytest.mark.long
+def test_a_score_from_small_annotated_frames_equals_that_from_all(comet, tmp_path):
+    lay_out_cars1(tmp_path, comet, SMALL)
     scores, curve = (
         f"results/{kind}/fbms59/flow_only_as_paper/seed0.csv" for kind in ("scores", "learning")
     )

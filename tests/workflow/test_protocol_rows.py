@@ -1,5 +1,6 @@
 """Which rows of a table get the paper's protocol, and which sequences the table checks."""
 
+import shlex
 import shutil
 from pathlib import Path
 
@@ -54,6 +55,29 @@ def test_a_folder_gets_the_protocol_if_it_is_annotated(tmp_path, is_annotated):
         touch(folder / "Annotations/a" / min(frames.iterdir()).with_suffix(".png").name)
     found = rows("mine", preset="laptop", datasets={"mine": {"folder": str(folder)}})
     assert found == ["lrtl"] * is_annotated
+
+
+def test_a_variant_that_changes_only_settings_gets_the_protocol():
+    variants = {
+        "smooth": {"losses": {"smoothness_weight": 1.0}},
+        "unet_of_mine": {"network": {"network": "unet"}},
+        "own_affinity": {"merge": {"affinity": "motion"}},
+    }
+    for names in (["smooth"], ["proposals", *variants, "lrtl"]):
+        found = rows("davis", preset="laptop", experiments=variants, tables={"davis": names})
+        assert found == [name for name in names if name not in ("proposals", "own_affinity")]
+
+
+def test_only_the_row_with_fewer_tracks_has_a_note():
+    def notes(**settings):
+        made = tables(**settings)
+        flags = made.origins(Wildcards(fromdict={"dataset": "davis"}))
+        flags += " " + made.labels(Wildcards(fromdict={"table": "lrtl_table4"}))
+        return [word for word in shlex.split(flags) if word.startswith("--notes=")]
+
+    main, of_paper = notes(preset="laptop")
+    assert main == of_paper and main.startswith("--notes=tracks_only=") and "1,024" in main
+    assert notes(preset="paper") == notes(preset="laptop", defaults="0.8.0") == []
 
 
 def test_an_upgrade_alone_adds_no_protocol():

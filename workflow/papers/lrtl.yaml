@@ -13,7 +13,11 @@ stores:
 experiments:
   # Table 4 combines the three losses.
   flow_only: {losses: {trajectory_weight: 0.0, smoothness_weight: 0.0}}
-  tracks_only: {losses: {flow_weight: 0.0, smoothness_weight: 0.0}}
+  tracks_only:
+    losses: {flow_weight: 0.0, smoothness_weight: 0.0}
+    # With more of this preset's tracks, the masks stay faint and most seeds fail. With a flow loss,
+    # so few tracks lower the score.
+    presets: {laptop: {samples: {track_count: 176}}}
   flow_and_tracks: {losses: {smoothness_weight: 0.0}}
   lrtl: {}
 

@@ -1,0 +1,56 @@
+"""Compare the numbers of tracks that `tracks_only` samples at `preset=laptop`.
+
+    python -m bench.track_count FOLDER [--mirror MIRROR] [--cores 2]
+
+FOLDER becomes a working folder, and a second call resumes. The networks train on all of DAVIS,
+as the table's row does. Every tenth frame of 20 training videos is scored as in `bench.windows`.
+"""
+
+import subprocess
+from itertools import product
+from pathlib import Path
+
+import pandas as pd
+import yaml
+
+from bench.windows import read_arguments, score
+from lrtl.commands.jobs import SNAKEMAKE
+from lrtl.evaluate.metrics import difference_interval
+from lrtl.files.runs import WEIGHTS
+from lrtl.settings.layers import ROOT
+from lrtl.settings.loading import load_config
+
+COUNTS, SEEDS = (128, 176), (0, 1, 2)
+
+
+def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
+    """Train with each number of tracks and each seed, and list the runs."""
+    losses = load_config()["experiments"]["tracks_only"]["losses"]
+    experiments = {f"tracks_{n}": {"losses": losses, "samples": {"track_count": n}} for n in COUNTS}
+    folder.mkdir(parents=True, exist_ok=True)
+    config = {"preset": "laptop", "mirror": mirror, "experiments": experiments}
+    (folder / "config.yaml").write_text(yaml.safe_dump(config))
+    runs = [f"results/runs/davis/{name}/seed{seed}" for name, seed in product(experiments, SEEDS)]
+    options = [f"--snakefile={ROOT}/Snakefile", f"--cores={cores}"]
+    targets = [f"{run}/{WEIGHTS}" for run in runs]
+    subprocess.run([*SNAKEMAKE, *options, *targets], cwd=folder, check=True)
+    return [folder / run for run in runs]
+
+
+def main() -> None:
+    """Print each seed's J under the paper's protocol, and its difference from the first count."""
+    given = read_arguments("track_count", __doc__)
+    runs = train(given.folder, given.mirror, given.cores)
+    rows = pd.concat(score(given.folder, run) for run in runs)
+    table = rows.pivot(index=["experiment", "seed"], columns="sequence", values="J_as_paper")
+    first = table.loc[f"tracks_{COUNTS[0]}"].to_numpy()
+    for count in COUNTS:
+        values = table.loc[f"tracks_{count}"].to_numpy()
+        seeds = ", ".join(f"{value:.1f}" for value in values.mean(1))
+        low, high = difference_interval(values, first)
+        gain = f"{values.mean() - first.mean():+.1f} ({low:.1f} to {high:.1f})"
+        print(f"{count} tracks: {values.mean():.1f} ({seeds}); minus {COUNTS[0]} tracks: {gain}")
+
+
+if __name__ == "__main__":
+    main()
