@@ -1,7 +1,7 @@
 """What a GPU computes and how fast, into {out}/device.csv: `python -m bench.device`.
 
 Columns: `part, name, value, unit, bound, reference, device`. Rows are written as they come; a part
-that was finished on this card is not done again, and training resumes from its checkpoint. The
+that passed with this card, driver and code is not done again, and training resumes. The
 card is the one that a job would take. Without a GPU, only --short runs. A part that fails, a value
 above its bound and an unfinished comparison end the call with status 1, when all others are done.
 Packages that read videos, which nothing here does, may be missing; a part that lacks another is
@@ -9,9 +9,11 @@ left out and says so.
 """
 
 import argparse
+import hashlib
 import math
 import os
 import platform
+import subprocess
 import sys
 import time
 import traceback
@@ -53,6 +55,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE  # noqa: E402
 from lrtl.machine.device import device as job_device  # noqa: E402
 from lrtl.machine.gpu import gpu_remedy, list_cards  # noqa: E402
 from lrtl.machine.packages import TRACKER_CODE  # noqa: E402
+from lrtl.settings.layers import PACKAGE, ROOT  # noqa: E402
 
 COMPARISONS = agreement, cotracker, proposers  # with the CPU; only --minutes limits them
 # Minutes each may take, in the order of what is most worth knowing; the last have what is left.
@@ -88,12 +91,14 @@ def main() -> int:
     machine = name_of(device)
     print(f"Device: {device}, {machine}" if device.type == "cuda" else f"Device: {device}")
     size = "short" if arguments.short else "whole"
-    rows = Rows(arguments.out / "device.csv", f"{machine}, torch {torch.__version__}, {size}")
+    code = code_digest()
+    setup = f"{machine}{driver_of(device)}, torch {torch.__version__}, code {code}, {size}"
+    rows, work = Rows(arguments.out / "device.csv", setup), arguments.work / size / code
     end = time.monotonic() + 60 * arguments.minutes
     for part, minutes in PARTS.items():
-        if part.__name__ in arguments.parts and not rows.finished(part.__name__):
+        if part.__name__ in arguments.parts and not rows.passed(part.__name__):
             until = end if arguments.short else min(time.monotonic() + 60 * minutes, end)
-            run(part, Call(device, arguments.short, arguments.work / size, until), rows)
+            run(part, Call(device, arguments.short, work, until), rows)
     return judge(rows, arguments.parts, arguments.short)
 
 
@@ -121,6 +126,27 @@ def name_of(device: torch.device) -> str:
         return device.type
     card = torch.cuda.get_device_properties(device)
     return f"{card.name} (GPU-{card.uuid})"
+
+
+def driver_of(device: torch.device) -> str:
+    """Name the version of a card's driver, after a comma. It is empty if there is none to ask."""
+    if device.type != "cuda":
+        return ""
+    query = ["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"]
+    try:
+        return f", driver {subprocess.check_output(query, text=True, timeout=60).split()[0]}"
+    except (OSError, IndexError, subprocess.SubprocessError):
+        return ""
+
+
+def code_digest() -> str:
+    """Hash the files of the package, of its settings and of this check."""
+    digest = hashlib.sha256()
+    for folder in (PACKAGE, ROOT / "workflow", Path(__file__).parent):
+        for path in sorted(folder.rglob("*")):
+            if path.suffix in (".py", ".yaml", ".safetensors") and path.is_file():
+                digest.update(path.read_bytes())
+    return digest.hexdigest()[:8]
 
 
 def judge(rows: Rows, asked: list[str], short: bool) -> int:

@@ -22,6 +22,10 @@ class Rows:
         """Whether all of a part is there."""
         return any(row["name"] == "finished" for row in self._of(part))
 
+    def passed(self, part: str) -> bool:
+        """Whether a part is finished, and all its rows are within their bounds."""
+        return self.finished(part) and not any(map(_is_above, self._of(part)))
+
     def begin(self, part: str) -> None:
         """Take off what an earlier call left of a part."""
         earlier = self._of(part)
@@ -38,7 +42,7 @@ class Rows:
     def summary(self, required: Sequence[str] = ()) -> int:
         """Judge this device's rows: 1 if one is above its bound or a required part unfinished."""
         own = [row for row in self.rows if row["device"] == self.device]
-        above = [r for r in own if r["bound"] and not float(r["value"]) <= float(r["bound"])]
+        above = [*filter(_is_above, own)]
         for row in above:
             print(f"ABOVE ITS BOUND: {row['name']} is {row['value']}, bound {row['bound']}")
         table = f"{len(own)} rows of {self.device} in {self.path}"
@@ -56,3 +60,7 @@ class Rows:
             writer = csv.DictWriter(file, COLUMNS)
             writer.writeheader()
             writer.writerows(self.rows)
+
+
+def _is_above(row: dict[str, str]) -> bool:
+    return bool(row["bound"]) and not float(row["value"]) <= float(row["bound"])

@@ -42,6 +42,7 @@ def test_the_comparisons_run_on_the_freest_card_and_count_for_no_other(tmp_path,
     status, lines = call(tmp_path, simulated, "--short", "--parts", *COMPARISONS, "halves")
     assert status == 0 and lines[0].startswith("Device: cuda:1, Simulated GPU")
     assert lines[-1].endswith(HEALTHY if HAS_COTRACKER else "cotracker")
+    assert "driver 580.65" in (tmp_path / "device.csv").read_text()
     compared = {line.split()[1] for line in lines if "(bound" in line}
     assert compared >= {"maskformer_gradient", "trajectory_calls_gradient"}
     assert ("cotracker2_tracks" in compared) == HAS_COTRACKER
@@ -79,6 +80,22 @@ def test_only_a_short_check_passes_without_cotracker(tmp_path, monkeypatch, caps
     assert check.judge(rows, COMPARISONS, short) == status
     said = capsys.readouterr().out
     assert TRACKER_CODE["cotracker"].install in said and said.endswith("cotracker\n")
+
+
+def test_only_a_passed_part_of_the_same_code_is_not_repeated(tmp_path, monkeypatch):
+    errors = [1.0, 0.0, 1.0]
+
+    def agreement(_call):
+        yield "error", errors.pop(0), "relative", "", 0.1
+
+    (package := tmp_path / "lrtl").mkdir()
+    monkeypatch.setattr(check, "PACKAGE", package)
+    monkeypatch.setattr(check, "PARTS", {agreement: 1})
+    monkeypatch.setattr(check, "choose_device", lambda _short: CPU)
+    monkeypatch.setattr(sys, "argv", ["device", "--short", "--out", str(tmp_path)])
+    assert [check.main() for _ in range(3)] == [1, 0, 0] and errors == [1.0]
+    (package / "edited.py").write_text("broken = True")
+    assert check.main() == 1
 
 
 def test_rows_of_another_device_neither_pass_nor_fail(tmp_path, capsys):
