@@ -45,7 +45,7 @@ def train(given: argparse.Namespace, name: str, seed: int) -> Path:
     names = {"flow": "raft_small", "tracks": tracker, "features": "dinov2-280x504"}
     stores = {k: [f"results/{k}/davis/{v}/{names[k]}.zarr" for v in VIDEOS] for k in names}
     if missing := [p for paths in stores.values() for p in paths if not (folder / p).exists()]:
-        options = [f"--snakefile={ROOT}/Snakefile", f"--cores={given.cores}", "--rerun-incomplete"]
+        options = [f"--snakefile={ROOT}/Snakefile", f"--cores={given.cores}"]
         subprocess.run([*SNAKEMAKE, *options, *missing], cwd=folder, check=True)
     settings = resolve(load_config(folder), "davis", "lrtl")
     settings["samples"]["excerpts"] = excerpts

@@ -53,7 +53,7 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "config.yaml").write_text(yaml.safe_dump(config))
     runs = [f"results/runs/davis/{name}/seed{seed}" for name, seed in product(experiments, SEEDS)]
-    options = [f"--snakefile={ROOT}/Snakefile", f"--cores={cores}", "--rerun-incomplete"]
+    options = [f"--snakefile={ROOT}/Snakefile", f"--cores={cores}"]
     targets = [f"{run}/{WEIGHTS}" for run in runs]
     subprocess.run([*SNAKEMAKE, *options, *targets], cwd=folder, check=True)
     return [folder / run for run in runs]

@@ -35,7 +35,8 @@ GROUPS = {
             tests/durations.txt tests/parity/README.md""",
         tests="""parity/ test_ground_truth.py test_main.py test_miniature.py test_readme.py
             test_selection.py test_workflow.py train/test_learning.py workflow/test_adapter.py
-            workflow/test_laptop.py test_accuracy.py::test_lrtl_segment""",
+            workflow/test_laptop.py workflow/test_journeys.py::test_a_short_journey
+            test_accuracy.py::test_lrtl_segment""",
     ),
     "masks": _group(
         sources="""lrtl/activity/ lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/
@@ -65,7 +66,7 @@ GROUPS = {
     ),
     "faults": _group(
         sources="lrtl/files/ lrtl/train/loop.py",
-        tests="faults/ files/ train/test_loop.py",
+        tests="faults/ files/ train/test_loop.py workflow/test_journeys.py",
     ),
     "training": _group(
         sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/motion/
@@ -74,6 +75,7 @@ GROUPS = {
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
             test_own_code.py test_refinement_line.py test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
+            test_accuracy.py::test_tracks_alone_learn_distinct_masks
             test_accuracy.py::test_the_quality_lrtl_and_a_copy_of_its_network
             test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
     ),

@@ -11,7 +11,7 @@ from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
 from lrtl.settings.layers import ROOT, layered, overlay
 from lrtl.settings.methods import PROPOSERS, network_entry
-from lrtl.settings.overridden import FLAGS, Use, read_stated, warn_of_overridden
+from lrtl.settings.overridden import FLAGS, Use, describe_overridden, read_stated
 from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
 from lrtl.settings.resolve import named_layers, resolve
 from lrtl.settings.stages import CLUSTERED, PACE
@@ -136,8 +136,9 @@ class Options:
             layers = named_layers(
                 config, "clips", self.applied_by if is_applied else self.experiment
             )
-            uses.append(Use(section, [*layers, (FLAGS, self.overrides)]))
-        warn_of_overridden(read_stated([path], {}), uses)
+            uses.append(Use(section, [*layers, (FLAGS, self.overrides)], self.settings[section]))
+        for text in describe_overridden(read_stated([path], {}), uses):
+            logger.warning(text)
 
     def _with_own(self, defaults: Config) -> dict[str, Config]:
         own = overlay(self.user_config, {"datasets": {"clips": self.overrides}})

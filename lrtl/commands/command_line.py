@@ -25,6 +25,7 @@ from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
+from lrtl.machine.orphans import end_with_scheduler
 from lrtl.machine.system import require_unix, reuse_memory
 from lrtl.machine.timings import TIMINGS, timed_job
 from lrtl.settings.stages import SECTIONS
@@ -75,6 +76,7 @@ def run() -> int:
     if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
         sys.stdout.reconfigure(errors="backslashreplace")
     show_messages()
+    end_with_scheduler()
     status = app.meta(_choose_help(sys.argv[1:]), result_action="return_value") or 0
     if "triton" in sys.modules:  # it reports frozen objects as leaks when Python exits
         gc.unfreeze()

@@ -1,9 +1,11 @@
 """`lrtl init`: a project folder whose Snakefile includes the rules of the installed lrtl."""
 
+import re
 import shlex
 import shutil
 from pathlib import Path
 
+import lrtl
 from lrtl.files.whole import whole_folder
 from lrtl.settings.layers import CONFIG, ROOT
 
@@ -16,10 +18,18 @@ from lrtl.workflow import SNAKEFILE
 
 include: SNAKEFILE
 """
+GITIGNORE = """\
+/results/
+/resources/
+/logs/
+/benchmarks/
+/.snakemake/
+__pycache__/
+"""
 
 
 def init(folder: Path) -> None:
-    """Create a project folder with a Snakefile, a config.yaml and the Slurm profile.
+    """Create a project folder with a Snakefile, a config.yaml, a .gitignore and the Slurm profile.
 
     Args:
         folder: the folder to create.
@@ -28,7 +38,10 @@ def init(folder: Path) -> None:
         raise ValueError(f"{folder} already exists; remove it, or choose another path")
     with whole_folder(folder, record=False) as project:
         (project / "Snakefile").write_text(SNAKEFILE)
-        shutil.copy(ROOT / CONFIG, project)
+        (project / ".gitignore").write_text(GITIGNORE)
+        # Each copy of the project then has the same defaults, whichever lrtl it runs with.
+        config, release = (ROOT / CONFIG).read_text("utf-8"), f"defaults: {lrtl.__version__}"
+        (project / CONFIG).write_text(re.sub("(?m)^# defaults: .*", release, config), "utf-8")
         for name in PROFILES:
             shutil.copytree(ROOT / name, project / name)
     print(f"Created {folder}. Its settings are in {folder / CONFIG}, over the defaults in")

@@ -71,9 +71,7 @@ def as_text(table: pd.DataFrame) -> str:
         text += (
             f"\nCPU times from elsewhere are scaled by a short measurement of this {processor()}."
         )
-    unknown = table.loc[table["hours"].isna(), "rule"].unique()
-    without = f", without the time of {', '.join(unknown)}" if len(unknown) else ""
-    return f"In total: {describe_total(table)}{without}\n\n{text}"
+    return f"In total: {describe_total(table)}\n\n{text}"
 
 
 def dry_run(arguments: list[str], folder: Path) -> list[Job]:

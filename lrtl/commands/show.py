@@ -24,6 +24,7 @@ from lrtl.figures.recording import (
 from lrtl.figures.segments import component_sheet, segment_sheet, sequence_sheet
 from lrtl.figures.style import write_chart
 from lrtl.files.images import natural
+from lrtl.files.runs import growing_metrics
 from lrtl.files.tables import read_csv
 from lrtl.files.whole import checked
 from lrtl.models.components import ComponentStore
@@ -78,14 +79,15 @@ def show(
             or `out` lies in it, or the default name is taken.
     """
     path = Path(path)
-    if not path.exists():
+    run = path.parent if path.name == METRICS else path
+    metrics = next(filter(Path.exists, [run / METRICS, growing_metrics(run)]), None)
+    if not (metrics or path.exists()):
         raise ValueError(f"there is no {path}; lrtl can show {SHOWN}")
     out = _target(path, sequence, out, ".rrd" if rerun else ".png")
-    run = path.parent if path.name == METRICS else path
-    if (run / METRICS).exists() or path.suffix == ".csv":
+    if metrics or path.suffix == ".csv":
         if sequence or rerun:
             raise ValueError(f"{path} is shown without frames; omit --sequence and --rerun")
-        write_chart(_chart(run / METRICS if run.is_dir() else path, _name(run)), out)
+        write_chart(_chart(metrics or path, _name(run)), out)
     elif rerun:
         _record(path, Sequence.open(sequence) if sequence else _sequence_of(path), out)
     elif (path / "sequence.json").exists():

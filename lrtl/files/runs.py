@@ -14,6 +14,11 @@ SNAPSHOT_SUMS = "snapshot_sha256"  # the key with their checksums, by their path
 CHECKPOINTS = "checkpoints"  # the key that describes the files from which a run was converted
 
 
+def growing_metrics(run: Path) -> Path:
+    """Find the metrics of a run in progress. They lie beside it, as its checkpoint does."""
+    return Path(f"{run}.metrics.csv")
+
+
 def snapshot_name(step: int) -> str:
     """Name the file in `SNAPSHOTS` with the averaged weights after so many steps."""
     return f"step{step:06d}.safetensors"

@@ -1,20 +1,17 @@
-"""Warn of a user's settings that have no effect, because a higher layer overrides them."""
+"""Name a user's settings that have no effect, because they are overridden or cannot apply."""
 
-import logging
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.compat.config import migrate
+from lrtl.compat.config import is_complete, migrate
 from lrtl.settings.layers import ROOT, layered, overlay, read_yaml
-from lrtl.settings.resolve import AS_PAPER, METHODS, Layer
+from lrtl.settings.resolve import AS_PAPER, METHODS, WHY_REPLACED, Layer
 
 Keys = tuple[str, ...]  # the place of a value in the config
 FLAGS = ("flags",)  # stands for the place of the layer that flags make
-
-logger = logging.getLogger(__name__)
 
 
 class Use(NamedTuple):
@@ -22,6 +19,7 @@ class Use(NamedTuple):
 
     section: str
     layers: Sequence[Layer]
+    resolved: Mapping[str, Any]  # the values that the job gets
     is_planned: bool = True  # else its outputs are finished
 
 
@@ -29,35 +27,47 @@ def read_stated(files: Iterable[Path], overrides: Mapping[str, Any]) -> dict[Key
     """Read the values that a user has written, including those that repeat a default."""
     stated: dict[Keys, Any] = {}
     for layer in (*map(read_yaml, files), overlay({}, overrides)):
+        if is_complete(layer):  # a copy of the defaults stands for the presets' files too
+            stated |= {keys: value for keys, value in _shipped().items() if keys[0] == "presets"}
         stated |= _leaves(migrate(layer, layer.get("preset"))[0])
     return stated
 
 
-def warn_of_overridden(stated: Mapping[Keys, Any], uses: Iterable[Use]) -> None:
-    """Log a warning for each stated setting that a layer overrides, and name that layer.
+def describe_overridden(stated: Mapping[Keys, Any], uses: Iterable[Use]) -> list[str]:
+    """Write a warning for each stated setting that is not used, and name the layer or the reason.
 
     A setting that applies to some uses is mentioned only while one of the others is planned. A
     choice of estimator or tracker that applies is not: an experiment may name a store of its own.
     """
     winners: dict[Keys, dict[Keys, Any]] = defaultdict(dict)
+    replaced: dict[Keys, Any] = {}
     applied, planned = set[Keys](), set[Keys]()
     for use in uses:
         values = [*_values(use)]
         final = {keys[-1]: (keys, value) for keys, value in values}
         for keys, value in (one for one in values if one[0] in stated):
             winner, used = final[keys[-1]]
-            if used == value:
+            if used == value and keys[-1] in WHY_REPLACED and use.resolved[keys[-1]] != value:
+                if value != _shipped().get(keys):  # else it is part of a copy of the defaults
+                    replaced[keys] = use.resolved[keys[-1]]
+                    planned |= {keys} if use.is_planned else set()
+            elif used == value:
                 applied.add(keys)
             elif not _is_deliberate(stated, keys, winner):
                 winners[keys][winner] = used
                 is_own_method = winner[0] == "stores" and keys[-1] == METHODS[use.section][0]
                 planned |= {keys} if use.is_planned and not is_own_method else set()
-    for keys in sorted(winners.keys() - (applied - planned)):
-        others = ", and by ".join(_describe(*winner) for winner in winners[keys].items())
-        logger.warning(
-            f"Your setting {_describe(keys, stated[keys])} is overridden "
-            f"{'for some outputs ' * (keys in applied)}by {others}. To apply it, set it there."
-        )
+    texts = []
+    for keys in sorted({*winners, *replaced} - (applied - planned)):
+        setting = f"Your setting {_describe(keys, stated[keys])}"
+        where = " for some outputs" * (keys in applied)
+        if keys in winners:
+            others = ", and by ".join(_describe(*winner) for winner in winners[keys].items())
+            texts += [f"{setting} is overridden{where} by {others}. To apply it, set it there."]
+        if keys in replaced:
+            reason = WHY_REPLACED[keys[-1]]
+            texts += [f"{setting} is dropped{where}, and {replaced[keys]} is used: {reason}."]
+    return texts
 
 
 def _describe(keys: Keys, value: Any) -> str:

@@ -18,7 +18,7 @@ from torch.optim import AdamW
 from tqdm import tqdm
 
 from lrtl.files.code import code_of
-from lrtl.files.runs import SNAPSHOTS
+from lrtl.files.runs import SNAPSHOTS, growing_metrics
 from lrtl.files.tables import write_csv
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
@@ -169,15 +169,16 @@ def fit(
             save(step)
             raise InterruptedError(f"stopped; run again, it goes on from step {step}")
 
+    verdict = {"collapse": collapse} if collapse else judge(average) if judge else {}
     write_csv(pd.DataFrame(metrics), out / METRICS)
     outcome: dict[str, Any] = {"computed_in": precisions}
     outcome |= snapshots.publish() if keeps_snapshots else {}
-    outcome |= {"collapse": collapse} if collapse else {}
-    outcome |= judge(average) if judge and not collapse else {}
+    outcome |= verdict
     if "failure" in outcome:
         print(f"Warning: {out} may have failed: {outcome['failure']}", file=sys.stderr)
     save_run(out, average, settings + settings_text(outcome))
     checkpoint.unlink(missing_ok=True)
+    growing_metrics(out).unlink(missing_ok=True)
     snapshots.discard()
 
 

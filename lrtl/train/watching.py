@@ -1,4 +1,4 @@
-"""Show a run while it trains: its `metrics.csv` grows, and TensorBoard gets losses and masks.
+"""Show a run while it trains: a CSV file beside it grows, and TensorBoard gets losses and masks.
 
 A resumed run writes both again from its checkpoint, so no step is repeated.
 """
@@ -15,8 +15,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.files.images import PALETTE
-from lrtl.files.runs import WEIGHTS
-from lrtl.files.whole import sum_of
+from lrtl.files.runs import growing_metrics
 
 METRICS = "metrics.csv"
 EVENTS = Path("logs/tensorboard")  # beside results/
@@ -48,8 +47,7 @@ class Watcher:
         if self.has_failed or not (new := metrics[self.rows :]):
             return
         with self._reporting():
-            if not (self.out / WEIGHTS).exists():  # a finished run stays whole until it is replaced
-                self._append(pd.DataFrame(new, columns=[*metrics[0]]))
+            self._append(pd.DataFrame(new, columns=[*metrics[0]]))
             if folder := events_of(self.out):
                 self._send(new, folder)
         self.rows = len(metrics)
@@ -61,12 +59,9 @@ class Watcher:
                 self.writer.close()
 
     def _append(self, table: pd.DataFrame) -> None:
-        path = self.out / METRICS
-        if not self.rows:
-            self.out.mkdir(parents=True, exist_ok=True)
-            for earlier in (sum_of(path), path):  # a kept copy may be a hard link to it
-                earlier.unlink(missing_ok=True)
-        table.to_csv(path, mode="a", header=not self.rows, index=False)
+        path = growing_metrics(self.out)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        table.to_csv(path, mode="a" if self.rows else "w", header=not self.rows, index=False)
 
     def _send(self, rows: list[dict[str, float]], folder: Path) -> None:
         if self.writer is None:  # its thread starts after the loader's workers were forked

@@ -4,7 +4,8 @@ No public mechanism can do that. `ancient()` misses changed data, `update()` cop
 and queues an empty job for it, and the rerun triggers apply to all rules alike. So this module
 turns Snakemake's jobs into data, and wraps these methods of its DAG:
 
-- `update_needrun` chooses the jobs to run. Snakemake decides only on the rules of users.
+- `update_needrun` chooses the jobs to run, also after an interruption. Snakemake decides only on
+  the rules of users.
 - `postprocess` is the first step under the folder's lock. Kept outputs are restored there.
 - `register_running` and `finish` come before and after each job.
 - `clean` is `--delete-all-output`.
@@ -33,7 +34,7 @@ from lrtl.compat.commands import upgrade_rule_names
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
-from lrtl.settings.overridden import Keys, warn_of_overridden
+from lrtl.settings.overridden import Keys, describe_overridden
 from lrtl.settings.types import TargetError
 from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
@@ -41,7 +42,7 @@ from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import Call, before_jobs, settings_used
 from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
-from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
 from lrtl.workflow.project import PROJECT_FILE, record_project
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted
@@ -67,6 +68,7 @@ DAG_INTERNALS = (
     *("_dependencies", "depending", "_finished", "_needrun", "_ready_jobs", "_running", "_reason"),
     *("_len", "forcerules", "forcefiles", "targetrules", "targetfiles"),
     *("workflow.persistence.metadata", "workflow.persistence.cleanup"),
+    "workflow.dag_settings.force_incomplete",
 )
 
 logger = logging.getLogger(__name__)
@@ -140,6 +142,7 @@ class Adapter:
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
         self.running: set[Any] = set()
+        self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.stated: dict[Keys, Any] = {}  # the user's own settings
         self.defaults: Defaults | None = None
         self.has_judged = self.has_begun = self.is_draining = False
@@ -156,8 +159,9 @@ class Adapter:
         return workflow.executor_plugin is not None and not (workflow.dryrun or workflow.touch)
 
     def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
-        """Translate the rule names of earlier releases, and decode the wildcards of a job."""
+        """Resume interrupted jobs, translate earlier rule names, and decode a job's wildcards."""
         settings, rules = self.workflow.dag_settings, {rule.name for rule in self.workflow.rules}
+        settings.force_incomplete = True  # as by --rerun-incomplete; see `_unforce_interrupted`
         for option in ("forcerun", "until", "omit_from", "allowed_rules"):
             if names := getattr(settings, option):
                 setattr(settings, option, upgrade_rule_names(names, rules))
@@ -174,6 +178,7 @@ class Adapter:
             return self._build_on_node(build)
         for name in WRAPPED:
             _wrap(dag, name, getattr(self, name))
+        self.forced_by_user = set(dag.forcefiles)
         gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
             build()
@@ -226,10 +231,10 @@ class Adapter:
             jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
             with as_workflow_error():
-                if self.stated and not self.has_begun:
-                    uses = settings_used(workflow.config, self.described.values(), jobs)
-                    warn_of_overridden(self.stated, uses)
-                before_jobs(self._call(), jobs, self.cache, [*planned.values()])
+                uses = settings_used(workflow.config, self.described.values(), jobs)
+                is_due = self.stated and not self.has_begun
+                overridden = describe_overridden(self.stated, uses) if is_due else []
+                before_jobs(self._call(), jobs, self.cache, [*planned.values()], overridden)
                 if self.writes and workflow.non_local_exec:
                     quoting.check_executor(workflow)
                     self.submission.share(self.described[node] for node in self.cached)
@@ -331,6 +336,8 @@ class Adapter:
         for node, job in self.described.items():
             if job.outputs and job.name in nodes:
                 self.cached[node] = self.described[nodes[job.name]]
+        if not self.has_judged:
+            self._unforce_interrupted()
         forced = [job.name for n, job in self.cached.items() if self._is_forced(n)]
         triggers = {trigger.name for trigger in self.workflow.rerun_triggers}
         history = partial(self._last_run, nodes)
@@ -338,6 +345,16 @@ class Adapter:
             Verdicts(self.cached.values(), forced, history, "PARAMS" not in triggers)
         )
         return self.cache.verdicts
+
+    def _unforce_interrupted(self) -> None:
+        """Let the cache judge what an interrupted job has left, if that is costly to compute.
+
+        Such an output appears only when it is complete, and states what made it. So it is kept if
+        its job finished and Snakemake did not live to record that. Other jobs run again.
+        """
+        for node, job in self.cached.items():
+            if job.command.verb in (*SOURCES, *EXPENSIVE):
+                self.dag.forcefiles -= {*node.output} - self.forced_by_user
 
     def _plan(self, wanted: set[str], others: list[Any], running: set[Any]) -> dict[str, Job]:
         """Ask the cache for the jobs to run, and tell Snakemake their reasons."""

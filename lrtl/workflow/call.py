@@ -12,7 +12,7 @@ from snakemake.logging import logger as snakemake_logger
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.overridden import Use
-from lrtl.settings.resolve import METHODS, named_layers, resolve, store_layer
+from lrtl.settings.resolve import METHODS, combine, named_layers, resolve, store_layer
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_of_imports
@@ -50,14 +50,14 @@ WARNINGS = Warnings()
 
 
 class Postponed(logging.Handler):
-    """Holds notices back until a dry run has listed its jobs, which can take thousands of lines."""
+    """Holds notices back until a call has listed its jobs, which can take thousands of lines."""
 
     def __init__(self) -> None:
         super().__init__()
         self.texts: list[str] = []
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Log the notices after Snakemake's last line."""
+        """Log the notices after the last line of a dry run."""
         if "The order of jobs does not reflect" in str(record.msg):
             self.flush()
 
@@ -95,10 +95,12 @@ def settings_used(
                 and split_name(store)[0] != resolve(config, dataset)[section][METHODS[section][0]]
             ):
                 layers.append(store_layer(config, section, store))
-            yield Use(section, layers, is_planned)
+            yield Use(section, layers, combine(config, dataset, layers)[section], is_planned)
 
 
-def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence[Job]) -> None:
+def before_jobs(
+    call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence[Job], overridden: list[str]
+) -> None:
     """Check the machine and give notice.
 
     Args:
@@ -106,6 +108,7 @@ def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence
         jobs: all of lrtl's jobs that are to run, with their resources.
         cache: the results in the working folder.
         planned: the jobs of the cache among them.
+        overridden: warnings about the user's settings. A call that runs jobs repeats them last.
 
     Raises:
         ValueError: the jobs cannot run here.
@@ -123,14 +126,24 @@ def before_jobs(call: Call, jobs: Sequence[Job], cache: Cache, planned: Sequence
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
     if call.defaults:
         texts += call.defaults.describe(cache.verdicts.jobs.values())
-        texts += call.defaults.describe_cost(jobs) if is_listed else []
-    texts += [report(findings)] * bool(findings)
+    texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
-        POSTPONED.texts = texts
+        POSTPONED.texts = [*texts, _describe_cost(jobs, call.defaults)]
         snakemake_logger.addHandler(POSTPONED)
+    elif jobs and not call.dry_run:
+        POSTPONED.texts += overridden
     for text in () if is_listed else texts:
         logger.warning(f"{text}\n")
     warn_of_imports(job for job in cache.verdicts.jobs.values() if cache.verdicts.of(job).record)
     if path := os.environ.get(PLAN_FILE):
         plan = {"jobs": jobs, "notices": WARNINGS.texts}
         Path(path).write_text(json.dumps(plan, default=str))
+
+
+def _describe_cost(jobs: Sequence[Job], defaults: Defaults | None) -> str:
+    from lrtl.workflow.estimates import describe_total, tabulate  # a slow import
+
+    move = defaults and defaults.describe_move()
+    subject = f"With {move}, this call" if move else "This call"
+    total = describe_total(tabulate([*jobs], Path()))
+    return f"{subject} needs about {total}. `lrtl plan` estimates each rule."

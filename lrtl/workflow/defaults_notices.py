@@ -1,8 +1,7 @@
-"""Tell the user which defaults a project keeps, what is wrong with them, and what a move costs."""
+"""Tell the user which defaults a project keeps, and what is wrong with them."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import lrtl
@@ -10,7 +9,7 @@ from lrtl.settings.layers import ROOT, read_yaml
 from lrtl.settings.releases import KEY, layer_files
 from lrtl.settings.resolve import resolve, resolve_store
 from lrtl.workflow.jobs import SECTIONS_READ, Job
-from lrtl.workflow.project import PROJECT_FILE, Project
+from lrtl.workflow.project import Project
 
 Config = dict[str, Any]
 
@@ -21,6 +20,7 @@ class Defaults(NamedTuple):
     project: Project
     config: Config  # the checked one, whose `KEY` may name another release than the project's
     newest: Callable[[], Config]  # loads the same config over today's defaults
+    is_inferred: bool  # whether the project's release was worked out from its outputs
 
     def describe(self, jobs: Iterable[Job]) -> list[str]:
         """Write a notice if the release was inferred, or if it has faults that affect some jobs."""
@@ -28,7 +28,7 @@ class Defaults(NamedTuple):
         if release == version:
             return []
         faults = [*dict.fromkeys(self._faults(jobs))]
-        is_guess = release == self.project.release and not PROJECT_FILE.exists()
+        is_guess = release == self.project.release and self.is_inferred
         if not faults and not is_guess:
             return []
         reason = ", the last release that worked in this folder" * is_guess
@@ -42,16 +42,10 @@ class Defaults(NamedTuple):
         ]
         return ["\n".join(lines)]
 
-    def describe_cost(self, planned: Sequence[Job]) -> list[str]:
-        """Estimate the planned jobs, if the config has moved the project to other defaults."""
-        if not planned or self.config[KEY] == self.project.release:
-            return []
-        from lrtl.workflow.estimates import describe_total, tabulate  # a slow import
-
-        return [
-            f"With the defaults of {self.config[KEY]} in place of {self.project.release}, this "
-            f"call needs about {describe_total(tabulate([*planned], Path()))}."
-        ]
+    def describe_move(self) -> str:
+        """Name both releases, if the config has moved the project to other defaults."""
+        now, was = self.config[KEY], self.project.release
+        return f"the defaults of {now} in place of {was}" if now != was else ""
 
     def _faults(self, jobs: Iterable[Job]) -> Iterator[str]:
         """Name the wrong values that jobs read, and that they would not read with new defaults."""

@@ -59,4 +59,6 @@ def describe_total(table: pd.DataFrame) -> str:
         f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"
         for device, hours in table.groupby("device")["hours"].sum().items()
     ]
-    return ", ".join([*times, f"{table['disk_gb'].sum():.1f} GB on disk"])
+    unknown = table.loc[table["hours"].isna(), "rule"].unique()
+    without = [f"without the time of {', '.join(unknown)}"] if len(unknown) else []
+    return ", ".join([*times, f"{table['disk_gb'].sum():.1f} GB on disk", *without])

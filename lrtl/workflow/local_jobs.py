@@ -1,4 +1,4 @@
-"""Make the jobs of a local call start quickly. See `lrtl.commands.job_server`."""
+"""Make the jobs of a local call start quickly, and end with it. See `lrtl.commands.job_server`."""
 
 import atexit
 import os
@@ -6,6 +6,8 @@ import platform
 import subprocess
 import sys
 from contextlib import ExitStack, suppress
+
+from lrtl.machine.orphans import SCHEDULER
 
 ADDRESS = "LRTL_JOB_SERVER"  # `lrtl.__main__` reads it; a user turns the server off with ""
 MIN_JOBS = 4  # fewer have too few imports in common
@@ -17,13 +19,16 @@ _cleanup = ExitStack()
 
 
 def start_server(jobs: int, shell_prefix: str) -> None:
-    """Start the job server if it is worthwhile. It ends with this process at the latest.
+    """Start the job server if it is worthwhile. It and the jobs end with this process.
 
     Args:
         jobs: how many jobs will run on this machine with this Python.
         shell_prefix: the start of each job's command, which may set variables.
     """
     stop_server()
+    if jobs:
+        os.environ[SCHEDULER] = str(os.getpid())
+        _cleanup.callback(os.environ.pop, SCHEDULER, None)
     if platform.system() != "Linux" or jobs < MIN_JOBS or os.environ.get(ADDRESS) == "":
         return
     from lrtl.machine.forks import listen, remove_socket

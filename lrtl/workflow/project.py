@@ -2,11 +2,14 @@
 
 The first call that runs writes it, and no later call changes it. The key `defaults` of the user's
 config overrides it, so a project that drops this line gets its earlier outputs back.
+
+Unless `config.yaml` has that key, the record also has a copy beside it, `lrtl-defaults.yaml`. That
+gives a copy of the project without `results/` the same defaults.
 """
 
 import logging
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from glob import iglob
 from pathlib import Path
@@ -18,13 +21,15 @@ import lrtl
 from lrtl.files.formats import check_format
 from lrtl.files.whole import RECORD, whole_file
 from lrtl.settings.excerpts import split_name
-from lrtl.settings.layers import read_yaml
+from lrtl.settings.layers import CONFIG, read_yaml
 from lrtl.settings.releases import KEY, PRE_RELEASE, check_release, version_order
 from lrtl.settings.resolve import KEPT_WINDOWS
 from lrtl.workflow.records import read_json
 from lrtl.workflow.replacing import RESULTS
 
 PROJECT_FILE = RESULTS / "defaults.yaml"
+PROJECT_COPY = Path("lrtl-defaults.yaml")
+RECORD_FILES = (PROJECT_FILE, PROJECT_COPY)
 HEADER = f"""\
 # This project began with the defaults of this release of lrtl, and keeps them after an upgrade.
 # The key `{KEY}` in config.yaml selects those of another release.
@@ -54,8 +59,8 @@ def find_project(folder: Path = Path()) -> Project | None:
     Raises:
         ValueError: the record is not valid.
     """
-    path = folder / PROJECT_FILE
-    if not path.exists():
+    path = next(filter(Path.exists, (folder / name for name in RECORD_FILES)), None)
+    if not path:
         return _from_outputs(folder / RESULTS)
     stated = read_yaml(path)
     kept = stated.get(KEPT_WINDOWS, {})
@@ -65,15 +70,28 @@ def find_project(folder: Path = Path()) -> Project | None:
 
 
 def record_project(project: Project) -> None:
-    """Write the record of the current folder, unless it has one."""
-    if PROJECT_FILE.exists():
-        return
+    """Write the record of the current folder unless it has one, and keep its copy the same."""
     kept = {KEPT_WINDOWS: project.kept_windows} if project.kept_windows else {}
+    text = HEADER + yaml.safe_dump({KEY: project.release} | kept)
     try:
-        with whole_file(PROJECT_FILE) as path:
-            path.write_text(HEADER + yaml.safe_dump({KEY: project.release} | kept), "utf-8")
+        if not PROJECT_FILE.exists():
+            with whole_file(PROJECT_FILE) as path:
+                path.write_text(text, "utf-8")
     except OSError as error:  # a call that computes nothing needs no write access
         logger.warning(f"Cannot write {PROJECT_FILE} ({error}).")
+    with suppress(OSError):
+        if PROJECT_COPY.exists():
+            is_due = PROJECT_COPY.read_bytes() != text.encode()
+        else:
+            is_due = not stated_release(filter(Path.exists, [Path(CONFIG)]))
+        if is_due:
+            with whole_file(PROJECT_COPY, record=False) as path:
+                path.write_bytes(text.encode())
+
+
+def stated_release(files: Iterable[Path]) -> str | None:
+    """Read the release that a project's own config names, if any."""
+    return next(filter(None, (read_yaml(path).get(KEY) for path in files)), None)
 
 
 def _from_outputs(results: Path) -> Project | None:

@@ -10,6 +10,7 @@ from typing import Any
 import lrtl
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.cores import FETCH_MIRROR
+from lrtl.machine.orphans import SCHEDULER
 from lrtl.machine.system import is_macos, require_unix
 from lrtl.machine.timings import FOLDER, TIMINGS
 from lrtl.settings.config import check, custom_settings
@@ -22,7 +23,7 @@ from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
 from lrtl.workflow.defaults_notices import Defaults
-from lrtl.workflow.project import Project, find_project
+from lrtl.workflow.project import RECORD_FILES, Project, find_project, stated_release
 from lrtl.workflow.submission import SUBMISSION, submitted_config
 
 
@@ -69,10 +70,13 @@ def _read_config(workflow: Any) -> Defaults:
     load = partial(_load, root, [*own, *given.configfiles])
     project = find_project()
     config = load(given.config, project.release if project else lrtl.__version__)
-    project = project or Project(config[KEY], {})
+    is_inferred = bool(project) and not any(map(Path.exists, RECORD_FILES))
+    # A release that only the command line names is for this call, and is not recorded.
+    project = project or Project(stated_release(own) or lrtl.__version__, {})
     config[KEPT_WINDOWS] = project.kept_windows if config[KEY] == project.release else {}
     workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
-    return Defaults(project, config, partial(load, {**given.config, KEY: lrtl.__version__}))
+    newest = partial(load, {**given.config, KEY: lrtl.__version__})
+    return Defaults(project, config, newest, is_inferred)
 
 
 def _load(
@@ -105,6 +109,7 @@ def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
     os.environ["LRTL_PYTHON"] = sys.executable  # for envs/*.post-deploy.sh
     if workflow.is_main_process:
         os.environ.pop(SUBMISSION, None)  # that of a job which has started this call
+        os.environ.pop(SCHEDULER, None)
     _hide_password(workflow, workflow.config)
     adapter.attach(workflow, config)
 

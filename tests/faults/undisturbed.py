@@ -10,9 +10,7 @@ import numpy as np
 
 from lrtl.datasets import davis
 from lrtl.files.images import write_mask
-from lrtl.files.runs import WEIGHTS
 from lrtl.files.whole import whole_folder
-from lrtl.train.watching import METRICS
 from tests.datasets.images import encoded, write_archive
 from tests.faults.jobs import Job
 from tests.faults.stages import ARCHIVE, BOXES, FRAMES, SIZE, STAGES, Stage
@@ -68,8 +66,7 @@ class Undisturbed:
             said: what the fault made it say.
         """
         expected, found = self.contents[stage.name], contents(folder, stage.products)
-        differing = (name for name, content in found.items() if expected.get(name) != content)
-        accepted = sum(not _is_growing(name, found, expected) for name in differing)
+        accepted = sum(expected.get(name) != content for name, content in found.items())
         lost = 0.0
         if found != expected:
             status, printed, again = Job(folder, stage).end()
@@ -98,12 +95,6 @@ def contents(folder: Path, products: tuple[str, ...]) -> dict[str, bytes]:
         final = (f for f in files if f.is_file() and not f.match(".*.partial*"))  # see whole_file
         found |= {str(f.relative_to(folder)): f.read_bytes() for f in final}
     return found
-
-
-def _is_growing(name: str, found: dict[str, bytes], expected: dict[str, bytes]) -> bool:
-    """Whether a file is the right beginning of the metrics of a run that has no weights yet."""
-    is_unfinished = Path(name).name == METRICS and str(Path(name).with_name(WEIGHTS)) not in found
-    return is_unfinished and expected[name].startswith(found[name])
 
 
 def refused(status: int, printed: str, names: tuple[str, ...]) -> bool:

@@ -3,10 +3,11 @@
 from dataclasses import MISSING, fields
 
 import pytest
+import yaml
 
 from lrtl.settings.config import Config
 from lrtl.settings.flags import to_flags
-from lrtl.settings.layers import ROOT, read_yaml
+from lrtl.settings.layers import ROOT, layered, read_yaml
 from lrtl.settings.stages import SECTIONS
 from lrtl.workflow.jobs import Command
 
@@ -17,6 +18,14 @@ OF_FORMAT_1 = {"merges", "evaluation"}
 
 def test_every_top_level_key_is_listed():
     assert LISTED.keys() == Config.model_fields.keys() - IN_OTHER_FILES - OF_FORMAT_1
+
+
+def test_each_preset_is_one_file_without_anchors():
+    paths = [*ROOT.glob("workflow/presets/*.yaml")]
+    assert {path.stem for path in paths} == layered(ROOT)["presets"].keys() >= {"paper", "laptop"}
+    assert not LISTED["presets"]
+    for path in (*paths, ROOT / "workflow/defaults.yaml"):
+        assert not any(isinstance(t, yaml.AnchorToken) for t in yaml.scan(path.read_text())), path
 
 
 @pytest.mark.parametrize("section", SECTIONS)

@@ -1,14 +1,16 @@
 """A setting that a higher layer overrides gets a warning that names the layer."""
 
+import re
 from pathlib import Path
 
 import pytest
 
 from lrtl.clips.qualities import Options
+from lrtl.commands.init import init
 from lrtl.commands.segment import segment_clips
 from lrtl.settings.user import read_user_config
 from tests.clips.fakes import clip_at, segmented  # noqa: F401
-from tests.conftest import ROOT
+from tests.conftest import ROOT, snakemake
 from tests.dry_runs import dry_run
 
 DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
@@ -54,6 +56,26 @@ def test_the_workflow_warns_of_files_and_of_the_command_line(tmp_path):
     assert "for some outputs by experiments.tracks_only.losses.flow_weight" in losses
     assert "overridden by presets.laptop.tracks.stride: 8" in tracks
     assert "overridden by presets.laptop.training.steps" in steps
+
+
+@pytest.mark.long
+def test_a_dry_run_ends_with_a_dropped_setting_and_its_cost(tmp_path):
+    own = "{davis: {samples: {excerpts: 8}, tracks: {tracker: long_flow}}}"
+    (tmp_path / "config.yaml").write_text(f"preset: laptop\nsequences: [dog]\ndatasets: {own}")
+    run = dry_run(tmp_path, "results/runs/davis/lrtl/seed0/weights.safetensors")
+    *_, dropped, cost = filter(None, run.text.splitlines())
+    assert "datasets.davis.samples.excerpts: 8 is dropped, and 0 is used" in dropped
+    assert re.match(r"This call needs about \d+ CPU minutes, [\d.]+ GB on disk", cost)
+
+
+@pytest.mark.long
+@pytest.mark.fresh_processes
+def test_a_call_that_runs_jobs_ends_with_an_overridden_setting(tmp_path):
+    init(project := tmp_path / "project")
+    settings = ["preset=cpu", "flow={estimator: dis}"]
+    run = snakemake(project, "results/flow/demo/comet/dis_fast.zarr", config=settings)
+    assert run.returncode == 0 and run.stderr.count("is overridden") == 2, run.stderr
+    assert "flow.estimator: dis is overridden" in run.stderr.splitlines()[-1]
 
 
 @pytest.mark.long

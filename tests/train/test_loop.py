@@ -128,7 +128,7 @@ def test_a_killed_run_resumes_to_the_same_bytes(motions, undisturbed, tmp_path, 
     calls, out = count_steps(monkeypatch, kill), tmp_path / "seed0"
     with pytest.raises(KeyboardInterrupt):
         train(motions, SAMPLES, NETWORK, LOSSES, replace(TRAINING, workers=2), 0, out)
-    assert [*out.iterdir()] == [out / "metrics.csv"] and (tmp_path / "seed0.checkpoint").exists()
+    assert not out.exists() and (tmp_path / "seed0.checkpoint").exists()
     train(motions, SAMPLES, NETWORK, LOSSES, replace(TRAINING, workers=1), 0, out)
     assert len(calls) == 8 + 12 - 5  # from the checkpoint after five steps
     assert not (tmp_path / "seed0.checkpoint").exists()

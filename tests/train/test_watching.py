@@ -6,6 +6,7 @@ import pandas as pd
 import pytest
 from tensorboard.backend.event_processing.event_file_loader import LegacyEventFileLoader
 
+from lrtl.commands.show import show
 from lrtl.train import loop
 from lrtl.train.segmenter import train
 from lrtl.train.watching import Watcher
@@ -24,13 +25,12 @@ def logged(project, tag):
 @pytest.mark.long
 def test_logs_grow_during_a_run_and_repeat_no_step_after_a_kill(motions, tmp_path, monkeypatch):
     def look_and_kill():
-        assert len(pd.read_csv(metrics)) == len(logged(tmp_path, "train/loss")) == 7
+        assert len(pd.read_csv(growing)) == len(logged(tmp_path, "train/loss")) == 7
+        assert show(tmp_path / RUN, tmp_path / "curves.png").exists() and not metrics.exists()
         kill()
 
-    training, metrics = (
-        replace(TRAINING, steps=10, checkpoint_every=4),
-        tmp_path / RUN / "metrics.csv",
-    )
+    training = replace(TRAINING, steps=10, checkpoint_every=4)
+    growing, metrics = tmp_path / f"{RUN}.metrics.csv", tmp_path / RUN / "metrics.csv"
     monkeypatch.setattr(loop, "READ_EVERY", 1)
     count_steps(monkeypatch, look_and_kill)
     with pytest.raises(KeyboardInterrupt):
@@ -39,13 +39,14 @@ def test_logs_grow_during_a_run_and_repeat_no_step_after_a_kill(motions, tmp_pat
     steps, values = zip(*logged(tmp_path, "train/loss"), strict=True)
     assert [*steps] == [step for step, _ in logged(tmp_path, "masks")] == [*range(10)]
     assert values == pytest.approx(pd.read_csv(metrics)["loss"].tolist())
+    assert not growing.exists()
 
 
 def test_a_finished_run_keeps_its_metrics_until_it_is_replaced(tmp_path):
-    (tmp_path / "weights.safetensors").touch()
-    (tmp_path / "metrics.csv").write_text("finished")
-    Watcher(tmp_path, 5, {}).update([{"step": 0, "loss": 1.0}])
-    assert (tmp_path / "metrics.csv").read_text() == "finished"
+    (run := tmp_path / "seed0").mkdir()
+    (run / "metrics.csv").write_text("finished")
+    Watcher(run, 5, {}).update([{"step": 0, "loss": 1.0}])
+    assert (run / "metrics.csv").read_text() == "finished"
 
 
 @pytest.mark.long

@@ -8,8 +8,9 @@ import pytest
 import yaml
 
 import lrtl
+from lrtl.commands.init import init
 from lrtl.settings.resolve import KEPT_WINDOWS, resolve, resolve_store
-from lrtl.workflow.project import PROJECT_FILE, Project, find_project, record_project
+from lrtl.workflow.project import PROJECT_COPY, PROJECT_FILE, Project, find_project, record_project
 from tests.compat.fixtures import COMMITS, VERSIONS, change_config, unpack
 from tests.dry_runs import dry_run
 from tests.small import read_config
@@ -91,6 +92,32 @@ def test_a_dry_run_names_the_faults_of_earlier_defaults_and_the_cost_of_the_newe
     moved = dry_run(tmp_path, GOAT, "--printshellcmds", "--config", NEWEST).text
     assert "--windows=shifted" in moved and "these faults" not in moved
     assert re.search(r"in place of 0\.6\.0, this call needs about .*\d GPU hours", moved)
+
+
+@pytest.mark.long
+def test_defaults_on_the_command_line_last_one_call(tmp_path):
+    sequence = "results/datasets/demo/comet"
+    assert dry_run(tmp_path, sequence, "--config", "defaults=0.6.0", really=True).jobs
+    assert find_project(tmp_path) == Project(lrtl.__version__, {})
+
+
+def test_a_copy_without_results_has_the_same_defaults(tmp_path, monkeypatch):
+    (first := tmp_path / "first").mkdir()
+    monkeypatch.chdir(first)
+    for project in (Project("0.7.0", {"davis": ["cotracker2"]}), Project("0.8.0", {})):
+        PROJECT_FILE.unlink(missing_ok=True)  # as if other results were moved here
+        record_project(project)
+        copy = tmp_path / project.release
+        shutil.copytree(first, copy, ignore=shutil.ignore_patterns("results"))
+        assert find_project(copy) == project
+
+
+def test_a_new_project_states_its_defaults_in_its_config(tmp_path, monkeypatch):
+    init(project := tmp_path / "new")
+    monkeypatch.chdir(project)
+    assert yaml.safe_load((project / "config.yaml").read_text())["defaults"] == lrtl.__version__
+    record_project(Project(lrtl.__version__, {}))
+    assert not PROJECT_COPY.exists() and "/results/" in (project / ".gitignore").read_text()
 
 
 @pytest.mark.long
