@@ -16,6 +16,7 @@ from pathlib import Path
 from zipfile import ZipFile
 
 import numpy as np
+import pandas as pd
 import pytest
 import yaml
 from PIL import Image
@@ -45,6 +46,8 @@ RECIPE = {
     "samples": {"quads": 1},
 }
 LEARNED = 55  # J; the recipe scores 81 and 70, and a mask of the whole frame under 25
+# tracks_only scores 91 and 62, at a contrast of 0.48. With 1,024 tracks, the contrast is 0.19.
+LEARNED_FROM_TRACKS, MIN_CONTRAST = 45, 0.3
 
 
 @pytest.fixture(scope="module")
@@ -191,6 +194,16 @@ def test_lrtl_under_the_papers_protocol(laptop_clips, mirror):
     assert twice["horsejump-low"] - once["horsejump-low"] > SECOND_LOOK_GAIN
     run = laptop_clips / "work/results/runs/mine/lrtl/seed0"
     assert "failure" not in yaml.safe_load((run / "config.yaml").read_text())
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("archive", "dinov2_weights")
+def test_tracks_alone_learn_distinct_masks(laptop_clips, mirror):
+    masks = by_workflow(laptop_clips, "tracks_only_as_paper", mirror)
+    metrics = pd.read_csv(laptop_clips / "work/results/runs/mine/tracks_only/seed0/metrics.csv")
+    assert metrics["contrast"].tail(20).mean() > MIN_CONTRAST
+    for clip in EXPECTED["laptop"]:
+        assert mean_j(masks / clip, laptop_clips / "truth" / clip) > LEARNED_FROM_TRACKS, clip
 
 
 @pytest.mark.long

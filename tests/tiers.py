@@ -66,7 +66,7 @@ GROUPS = {
     ),
     "faults": _group(
         sources="lrtl/files/ lrtl/train/loop.py",
-        tests="faults/ files/ train/test_loop.py workflow/test_journeys.py",
+        tests="faults/ files/ train/test_loop.py",
     ),
     "training": _group(
         sources="""lrtl/evaluate/ lrtl/exact/ lrtl/losses/ lrtl/models/ lrtl/motion/

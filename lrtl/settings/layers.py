@@ -19,6 +19,7 @@ CONFIG = "config.yaml"
 SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  # under workflow/
 # In a preset's file, these are top-level keys of the config. They apply if that preset is chosen.
 WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
+MAIN_PRESETS = ("paper", "gpu", "cpu", "laptop", "fast", "short")  # lists name them first
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
 logger = logging.getLogger(__name__)
@@ -132,7 +133,8 @@ def layered(
     layers = [(str(path), read_yaml(path)) for path in files]
     layers.append(("--config", overlay({}, overrides or {})))
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
-    for path in sorted((root / "workflow/presets").glob("[!.]*.yaml")):
+    presets = {path.stem: path for path in sorted(root.glob("workflow/presets/[!.]*.yaml"))}
+    for path in filter(None, map(presets.get, dict.fromkeys([*MAIN_PRESETS, *presets]))):
         own = read_yaml(path)
         top_level = {key: own.pop(key) for key in WHEN_CHOSEN if key in own}
         config = overlay(config, {"presets": {path.stem: own}})
