@@ -1,4 +1,4 @@
-"""Compare the numbers of tracks that `tracks_only` samples at `preset=laptop`.
+"""Compare two numbers of tracks that `tracks_only` samples at `preset=laptop`.
 
     python -m bench.track_count FOLDER [--mirror MIRROR] [--cores 2]
 
@@ -38,18 +38,17 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
 
 
 def main() -> None:
-    """Print each seed's J under the paper's protocol, and its difference from the first count."""
+    """Print each seed's J under the paper's protocol, and the paired difference."""
     given = read_arguments("track_count", __doc__)
     runs = train(given.folder, given.mirror, given.cores)
     rows = pd.concat(score(given.folder, run) for run in runs)
     table = rows.pivot(index=["experiment", "seed"], columns="sequence", values="J_as_paper")
-    first = table.loc[f"tracks_{COUNTS[0]}"].to_numpy()
-    for count in COUNTS:
-        values = table.loc[f"tracks_{count}"].to_numpy()
+    fewer, more = (table.loc[f"tracks_{count}"].to_numpy() for count in COUNTS)
+    for count, values in zip(COUNTS, (fewer, more), strict=True):
         seeds = ", ".join(f"{value:.1f}" for value in values.mean(1))
-        low, high = difference_interval(values, first)
-        gain = f"{values.mean() - first.mean():+.1f} ({low:.1f} to {high:.1f})"
-        print(f"{count} tracks: {values.mean():.1f} ({seeds}); minus {COUNTS[0]} tracks: {gain}")
+        print(f"{count} tracks: {values.mean():.1f} ({seeds})")
+    low, high = difference_interval(more, fewer)
+    print(f"more minus fewer: {more.mean() - fewer.mean():+.1f} ({low:.1f} to {high:.1f})")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import re
 
+import numpy as np
 import pandas as pd
 import pytest
 import yaml
@@ -11,6 +12,7 @@ from lrtl.datasets import fbms59
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.sparse import ANNOTATED
 from lrtl.files.images import encode_jpeg
+from lrtl.models.components import ComponentStore
 from lrtl.workflow.paths import Paths
 from tests.compat.fixtures import change_config
 from tests.datasets.images import encoded, write_archive
@@ -76,22 +78,24 @@ def lay_out_cars1(project, comet, settings):
 
 
 @pytest.mark.long
-def test_large_annotated_frames_score_as_all_frames_do_when_fully_encoded(comet, tmp_path):
+def test_large_annotated_frames_have_the_components_of_a_fully_encoded_video(comet, tmp_path):
     """At this size, the features of a whole video are approximated unless told otherwise."""
     lay_out_cars1(tmp_path, comet, SMALL | {"network": {"width": 4, "input_size": [80, 128]}})
     target = "results/scores/fbms59/flow_only_as_paper/seed0.csv"
 
-    def scores(changes):
+    def components(changes, name, frames):
         change_config(tmp_path, changes)
         run = dry_run(tmp_path, target, really=True)
         assert run.status == 0, run.text
-        return pd.read_csv(tmp_path / target)
+        store = ComponentStore.open(tmp_path / f"results/components/fbms59/flow_only/seed0/{name}")
+        return np.stack([store.read(frame) for frame in frames])
 
-    few, approximated = scores({}), scores({"complete_stores": True})
+    few = components({}, f"{ANNOTATED}cars1.zarr", (1, 2, 3))
+    approximated = components({"complete_stores": True}, "cars1.zarr", (3, 9, 15))
     assert any(tmp_path.glob("results/features/fbms59/cars1/*-0.12.zarr"))
-    assert few["frame"].equals(approximated["frame"]) and not few.equals(approximated)
-    exact = scores({"datasets": {"fbms59": {"network": {"encoded_fraction": 1.0}}}})
-    pd.testing.assert_frame_equal(few, exact)
+    in_full = {"datasets": {"fbms59": {"network": {"encoded_fraction": 1.0}}}}
+    exact = components(in_full, "cars1.zarr", (3, 9, 15))
+    assert np.array_equal(few, exact) and not np.array_equal(few, approximated)
 
 
 @pytest.mark.long

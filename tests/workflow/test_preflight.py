@@ -77,12 +77,13 @@ def test_one_message_lists_all_that_is_missing_before_any_job(
 
 
 @pytest.mark.long
-def test_a_dry_run_ends_with_the_advice(machine, tmp_path):
+def test_a_dry_run_ends_with_the_advice_and_the_cost(machine, tmp_path):
     machine(cuda=False)
     text = dry_run(tmp_path, TABLE, *FEW).text
     assert text.count("The preflight check") == 1
     assert text.index("The preflight check") > text.index("This was a dry-run")
-    assert "LRTL_DEVICE=cpu" in text.splitlines()[-1]
+    *_, advice, cost = filter(None, text.splitlines())
+    assert "LRTL_DEVICE=cpu" in advice and "GPU hours" in cost
 
 
 def test_the_time_without_a_gpu_ignores_the_wall_clock(monkeypatch):
