@@ -111,7 +111,7 @@ def expand_merges(config: Layer) -> Layer:
         if name not in merges:
             raise ValueError(f"config.paper_merge is {name!r}, expected one of {', '.join(merges)}")
         config["paper_merge"] = merges[name]
-    later_keys = {"of", "trained_on", "start", "targets", "presets"}  # version 1 had none of them
+    later_keys = {"of", "trained_on", "start", "targets"}  # version 1 had none of them
     return {
         f"{name}.{merge}": {"of": name, "merge": settings}
         for name, stated in experiments.items()

@@ -105,6 +105,13 @@ def test_the_lines_of_earlier_upgrade_notes_keep_their_effect(release):
             assert not differences(describe_run(config, "davis", "lrtl"), expected)
 
 
+def test_settings_for_a_preset_cost_an_experiment_none_of_its_aliases():
+    config = load(None, "laptop")
+    assert config["experiments"]["tracks_only"]["presets"]
+    aliased, own = (resolve(config, "davis", name) for name in ("tracks_only.frame", "tracks_only"))
+    assert aliased["merge"]["decision"] == "frame" and aliased["samples"] == own["samples"]
+
+
 def test_a_fault_names_a_setting_that_exists():
     settings = resolve(layered(ROOT), "davis")
     for path in layer_files(ROOT):
