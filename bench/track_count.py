@@ -1,4 +1,4 @@
-"""Compare two numbers of tracks that `tracks_only` samples at `preset=laptop`.
+"""Compare the numbers of tracks that `tracks_only` samples at `preset=laptop`.
 
     python -m bench.track_count FOLDER [--mirror MIRROR] [--cores 2]
 
@@ -20,7 +20,7 @@ from lrtl.files.runs import WEIGHTS
 from lrtl.settings.layers import ROOT
 from lrtl.settings.loading import load_config
 
-COUNTS, SEEDS = (128, 176), (0, 1, 2)
+COUNTS, SEEDS = (128, 152, 176), (0, 1, 2)
 
 
 def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
@@ -38,17 +38,19 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
 
 
 def main() -> None:
-    """Print each seed's J under the paper's protocol, and the paired difference."""
+    """Print each seed's J under the paper's protocol, and the paired differences."""
     given = read_arguments("track_count", __doc__)
     runs = train(given.folder, given.mirror, given.cores)
     rows = pd.concat(score(given.folder, run) for run in runs)
     table = rows.pivot(index=["experiment", "seed"], columns="sequence", values="J_as_paper")
-    fewer, more = (table.loc[f"tracks_{count}"].to_numpy() for count in COUNTS)
-    for count, values in zip(COUNTS, (fewer, more), strict=True):
+    *fewer, most = scores = [table.loc[f"tracks_{count}"].to_numpy() for count in COUNTS]
+    for count, values in zip(COUNTS, scores, strict=True):
         seeds = ", ".join(f"{value:.1f}" for value in values.mean(1))
         print(f"{count} tracks: {values.mean():.1f} ({seeds})")
-    low, high = difference_interval(more, fewer)
-    print(f"more minus fewer: {more.mean() - fewer.mean():+.1f} ({low:.1f} to {high:.1f})")
+    for count, values in zip(COUNTS, fewer, strict=False):
+        low, high = difference_interval(values, most)
+        gain = values.mean() - most.mean()
+        print(f"{count} minus {COUNTS[-1]} tracks: {gain:+.1f} ({low:.1f} to {high:.1f})")
 
 
 if __name__ == "__main__":
