@@ -6,35 +6,23 @@ FOLDER becomes a working folder, and a second call resumes. The networks train o
 as the table's row does. Every tenth frame of 20 training videos is scored as in `bench.windows`.
 """
 
-import subprocess
-from itertools import product
 from pathlib import Path
 
 import pandas as pd
-import yaml
 
-from bench.windows import read_arguments, score
-from lrtl.commands.jobs import SNAKEMAKE
+from bench.windows import read_arguments, score, train_experiments
 from lrtl.evaluate.metrics import difference_interval
-from lrtl.files.runs import WEIGHTS
-from lrtl.settings.layers import ROOT
 from lrtl.settings.loading import load_config
 
-COUNTS, SEEDS = (128, 152, 176), (0, 1, 2)
+COUNTS = 128, 152, 176
 
 
 def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
     """Train with each number of tracks and each seed, and list the runs."""
     losses = load_config()["experiments"]["tracks_only"]["losses"]
     experiments = {f"tracks_{n}": {"losses": losses, "samples": {"track_count": n}} for n in COUNTS}
-    folder.mkdir(parents=True, exist_ok=True)
     config = {"preset": "laptop", "mirror": mirror, "experiments": experiments}
-    (folder / "config.yaml").write_text(yaml.safe_dump(config))
-    runs = [f"results/runs/davis/{name}/seed{seed}" for name, seed in product(experiments, SEEDS)]
-    options = [f"--snakefile={ROOT}/Snakefile", f"--cores={cores}"]
-    targets = [f"{run}/{WEIGHTS}" for run in runs]
-    subprocess.run([*SNAKEMAKE, *options, *targets], cwd=folder, check=True)
-    return [folder / run for run in runs]
+    return train_experiments(folder, config, cores)
 
 
 def main() -> None:

@@ -50,9 +50,14 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
         "experiments": experiments,
         "datasets": {"davis": {"tracks": tracks}},
     }
+    return train_experiments(folder, config, cores)
+
+
+def train_experiments(folder: Path, config: dict, cores: int) -> list[Path]:
+    """Train a config's experiments on DAVIS with each seed, and list the runs."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "config.yaml").write_text(yaml.safe_dump(config))
-    runs = [f"results/runs/davis/{name}/seed{seed}" for name, seed in product(experiments, SEEDS)]
+    runs = [f"results/runs/davis/{name}/seed{n}" for name in config["experiments"] for n in SEEDS]
     options = [f"--snakefile={ROOT}/Snakefile", f"--cores={cores}"]
     targets = [f"{run}/{WEIGHTS}" for run in runs]
     subprocess.run([*SNAKEMAKE, *options, *targets], cwd=folder, check=True)
