@@ -72,3 +72,14 @@ for name in [n for n in (*paths.datasets, *RIGID) if not workflow.is_rule(n)]:
         input:
             partial(tables.products, name),
         localrule: True
+
+
+# A target for only the recommended network of a dataset, with its masks and pictures.
+for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_self_trained")]:
+
+    rule:
+        name:
+            f"{name}_self_trained"
+        input:
+            partial(tables.self_trained, name),
+        localrule: True

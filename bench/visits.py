@@ -1,16 +1,18 @@
-"""Find brief visits in recordings of real cut-outs and real scenes from DAVIS's training videos.
+"""Find the subjects of recordings of real cut-outs and real scenes from DAVIS's training videos.
 
-python -m bench.visits choose DAVIS-data.zip WORK --first 200   # the excerpts on the visitor
+python -m bench.visits choose DAVIS-data.zip WORK --first 200   # the excerpts on each subject
 python -m bench.visits train DAVIS-data.zip WORK 103 106 111    # J after training at laptop
 python -m bench.visits cost DAVIS-data.zip WORK 5000            # time and memory of the choice
 
 Seeds below 100 are for tuning. Each seed has one of `TROUBLES` for certain, and others by chance.
+`--kind` selects among `KINDS`.
 """
 
 import subprocess
 import time
 import tracemalloc
 from collections.abc import Iterator
+from functools import lru_cache
 from itertools import cycle, islice, product
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -30,8 +32,7 @@ from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.learning import SCORES, score_snapshots
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.media.decoding import decode
-from lrtl.motion.even_excerpts import excerpt_starts
-from lrtl.settings.excerpts import MIN_WITH_FEW, Excerpts
+from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.layers import ROOT
 from lrtl.settings.loading import load_config
 from lrtl.settings.resolve import resolve
@@ -61,15 +62,17 @@ VISITORS = [
     "dog-agility",
 ]
 TROUBLES = ("clock", "leaves", "light", "handled", "cuts", "slow motion")
+KINDS = ("visit", "steady", "steady and visit", "regular repeats", "irregular repeats")
+GAITS = ("in place", "pacing", "belt")  # of a steady subject
 MIN_SHOWN = 0.5  # fraction of the visitor's largest area, from which a frame shows it
 
 app = App()
 
 
 class Recording:
-    """One visit to a fixed camera. Its frames can be drawn in any order."""
+    """A visit to a fixed camera, a steady subject, or both. Frames can be drawn in any order."""
 
-    def __init__(self, archive: Path, seed: int) -> None:
+    def __init__(self, archive: Path, seed: int, kind: str = "visit") -> None:
         self.archive, self.seed, rng = archive, seed, np.random.default_rng(seed)
         self.troubles = [
             name for n, name in enumerate(TROUBLES) if n == seed % 6 or rng.random() < 0.3
@@ -87,6 +90,39 @@ class Recording:
         self.phases, self.switch = rng.uniform(0, 7, 6), rng.integers(self.length)
         self.handling = rng.choice([0, self.length - 3 * self.rate])  # its first frame
         self.grain = rng.standard_normal((2 * SIZE[1], SIZE[0], 1), np.float32)
+        self.steady, self.copies = range(0), np.ones(self.length, int)  # of each picture
+        if "steady" in kind:
+            self._add_steady(rng, has_visit="visit" in kind)
+        if "repeats" in kind:
+            self._slow_camera(rng, is_regular=kind.startswith("regular"))
+
+    def _add_steady(self, rng, has_visit: bool) -> None:
+        """Add a subject that moves all the time, beside a visit or only after it."""
+        self.gait, self.subject = GAITS[self.seed % 3], rng.choice(VISITORS)
+        self.home = rng.uniform((0.3, 0.4), (0.7, 0.7)) * SIZE
+        self.size, is_later = 0.15 * 3.5 ** rng.random(), rng.random() < 0.5
+        if has_visit and is_later:
+            self.visit = range(
+                first := int(rng.integers(self.length // 10)), first + len(self.visit)
+            )
+        start = self.visit.stop if has_visit else self.length // 5
+        self.steady = range(start if is_later else 0, self.length)
+        self.visit = self.visit if has_visit else range(0)
+
+    def _slow_camera(self, rng, is_regular: bool) -> None:
+        """Take fewer pictures a second, and store each several times."""
+        fewer = int(rng.choice([2, 3, 5, 10] if is_regular else [2, 3]))
+        count = self.length // fewer
+        self.copies = np.full(count, fewer) if is_regular else rng.integers(1, 2 * fewer, count)
+        self.rate = max(self.rate, 3 * fewer)
+        stay = max(len(self.visit), 10 * fewer)  # enough pictures for an excerpt
+        first = min(self.visit.start, self.copies.sum() - stay)
+        self.length, self.visit = int(self.copies.sum()), range(first, first + stay)
+
+    @property
+    def taken(self) -> np.ndarray:
+        """The time (F,) at which the picture of each frame was taken."""
+        return (self.copies.cumsum() - self.copies).repeat(self.copies)
 
     def _scene(self, name: str) -> np.ndarray:
         return cv2.resize(empty_scene(self.archive, name), SIZE, interpolation=cv2.INTER_AREA)
@@ -98,6 +134,9 @@ class Recording:
         alpha = np.zeros(SIZE[::-1], np.float32)
         if "leaves" in self.troubles:
             self._sway(frame, seconds)
+        if t in self.steady:
+            drawn = self._steady(seconds)
+            frame = drawn[..., :3] + (1 - drawn[..., 3:]) * frame
         if t in self.visit:
             drawn = self._visitor(t - self.visit.start)
             frame, alpha = drawn[..., :3] + (1 - drawn[..., 3:]) * frame, drawn[..., 3].copy()
@@ -126,14 +165,17 @@ class Recording:
 
     def _visitor(self, t: int) -> np.ndarray:
         pose = min(t * 24 // (self.rate * self.slowed), 14)
-        first, picture = (cut_out(self.archive, self.visitor, n) for n in (0, pose))
-        scale = self.height * SIZE[1] / first[..., 3].any(1).sum()
-        alpha = picture[..., 3:] / np.float32(255)
-        picture = np.dstack([picture[..., :3] * alpha, alpha])
-        picture = cv2.resize(picture, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
         place = self.course[0] + (self.course[1] - self.course[0]) * t / len(self.visit)
-        shift = place - np.argwhere(picture[..., 3] > 0.5).mean(0)[::-1]
-        return cv2.warpAffine(picture, np.c_[np.eye(2), shift], SIZE)
+        return _drawn(_sprite(self.archive, self.visitor, pose, self.height), place)
+
+    def _steady(self, seconds: float) -> np.ndarray:
+        pose, swing = abs(int(24 * seconds) % 28 - 14), np.sin(seconds * np.array([5, 3.7]))
+        shift = {
+            "in place": 0.06 * self.size * SIZE[1] * swing,
+            "pacing": (0.25 * SIZE[0] * np.sin(seconds / 1.5), 0),
+            "belt": ((seconds / 3 % 1 - 0.5) * 0.9 * SIZE[0], 0),
+        }[self.gait]
+        return _drawn(_sprite(self.archive, self.subject, pose, self.size), self.home + shift)
 
     def _handle(self, image: np.ndarray, held: float) -> np.ndarray:
         """Turn, tilt and blur a picture, as a hand does that sets up or fetches the camera."""
@@ -148,11 +190,25 @@ class Recording:
         with av.open(path, "w") as file:
             stream = file.add_stream("libx264", self.rate, {"crf": "23", "preset": "ultrafast"})
             stream.width, stream.height, stream.thread_count = *SIZE, 1
-            for t in range(self.length):
-                frame, mask = self.frame(t)
+            draw = lru_cache(1)(self.frame)
+            for t, taken in enumerate(self.taken.tolist()):
+                frame, mask = draw(taken)
                 file.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
-                yield from [(t, mask)] * (t in self.visit)
+                yield from [(t, mask)] * (taken in self.visit)
             file.mux(stream.encode())
+
+
+@lru_cache(64)
+def _sprite(archive: Path, name: str, pose: int, height: float) -> np.ndarray:
+    first, picture = (cut_out(archive, name, n) for n in (0, pose))
+    scale, alpha = height * SIZE[1] / first[..., 3].any(1).sum(), picture[..., 3:] / np.float32(255)
+    picture = np.dstack([picture[..., :3] * alpha, alpha])
+    return cv2.resize(picture, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
+
+
+def _drawn(sprite: np.ndarray, place: np.ndarray) -> np.ndarray:
+    shift = place - np.argwhere(sprite[..., 3] > 0.5).mean(0)[::-1]
+    return cv2.warpAffine(sprite, np.c_[np.eye(2), shift], SIZE)
 
 
 def prepare(recording: Recording, folder: Path) -> Sequence:
@@ -162,29 +218,45 @@ def prepare(recording: Recording, folder: Path) -> Sequence:
             masks = [(f"{t:05d}", np.uint8(m)) for t, m in recording.film(Path(work, "a.mp4"))]
             frames = enumerate(map(encode_jpeg, decode(Path(work, "a.mp4"))))
             named = ((f"{t:05d}", data) for t, data in frames)
-            write_sequence(folder, "visits", folder.name, named, masks, {}, recording.rate)
-    return Sequence.open(folder)
+            about = masks, {}, recording.rate
+            write_sequence(folder, "visits", folder.name, named, *about, skip_repeats=True)
+    return Sequence.distinct(folder)
 
 
 @app.command
-def choose(archive: Path, work: Path, first: int = 0, count: int = 36, number: int = 3):
-    """Count the excerpts that show the visitor, for today's choice and for that of 0.7.0."""
-    shape, rows = Excerpts(number, QUAD), []
-    for seed in range(first, first + count):
-        video = prepare(recording := Recording(archive, seed), work / str(seed))
-        areas = {int(name): np.sum(video.mask(int(name))) for name in video.annotated}
-        shown = {t for t, area in areas.items() if area >= MIN_SHOWN * max(areas.values())}
-        for choice, starts in {
-            "events": place_excerpts(sequence_activity(video), shape),
-            "even": excerpt_starts(video, Excerpts(max(number, MIN_WITH_FEW), QUAD)) or [],
-        }.items():
-            hits = sum(len({start + t for t in shape.frames} & shown) >= 2 for start in starts)
-            rows.append((choice, seed, ", ".join(recording.troubles), hits, len(starts)))
-    table = pd.DataFrame(rows, columns=["choice", "seed", "troubles", "hits", "excerpts"])
-    print(table[table["choice"] == "events"].to_string(index=False))
-    table["shown"], table["on it"] = table["hits"] > 0, table["hits"] / table["excerpts"]
-    table["mostly on it"] = table["on it"] > 0.5
-    print((100 * table.groupby("choice")[["shown", "on it", "mostly on it"]].mean()).round(1))
+def choose(
+    archive: Path,
+    work: Path,
+    first: int = 0,
+    count: int = 36,
+    number: int = 3,
+    kind: tuple[str, ...] = KINDS,
+):
+    """Count the excerpts that show each subject in a pair of distinct pictures."""
+    rows = []
+    for name, seed in product(kind, range(first, first + count)):
+        video = prepare(recording := Recording(archive, seed, name), work / name / str(seed))
+        whole, subjects = Sequence.open(video.folder), {}
+        if areas := {int(stem): np.sum(whole.mask(int(stem))) for stem in whole.annotated}:
+            subjects["visitor"] = {t for t in areas if areas[t] >= MIN_SHOWN * max(areas.values())}
+        if recording.steady:
+            subjects["steady"] = {*recording.steady}
+        starts = place_excerpts(sequence_activity(video), Excerpts(number, QUAD))
+        quads = [recording.taken[video.numbers[start + np.array(QUAD)]] for start in starts]
+        pairs = [[{*quad[:2]}, {*quad[2:]}] for quad in quads]
+        hits = {
+            subject: sum(any(len(pair & shown) == 2 for pair in quad) for quad in pairs)
+            for subject, shown in subjects.items()
+        }
+        true = {*np.flatnonzero(np.diff(recording.taken) == 0) + 1}
+        wrong = len({*video.repeats} - true) / recording.length
+        print(name, seed, recording.troubles, hits, f"of {len(starts)}", f"{wrong:.1%}", flush=True)
+        rows.append(
+            (name, min(hits.values()) > 0, max(hits.values()) > len(starts) / 2, 100 * wrong)
+        )
+    columns = ["kind", "every subject shown", "mostly on a subject", "% taken for repeats"]
+    sums = dict(zip(columns[1:], ("sum", "sum", "mean"), strict=True))
+    print(pd.DataFrame(rows, columns=columns).groupby("kind", sort=False).agg(sums).round(2))
 
 
 @app.command
@@ -220,7 +292,10 @@ def train(archive: Path, work: Path, *seeds: int, number: int = 3):
 @app.command
 def cost(archive: Path, work: Path, frames: int, seed: int = 100):
     """Time the choice, and the decoding alone, on a recording that is looped to some length."""
-    short, folder = prepare(Recording(archive, seed), work / str(seed)), work / f"{seed}-{frames}"
+    short, folder = (
+        prepare(Recording(archive, seed), work / f"visit/{seed}"),
+        work / f"{seed}-{frames}",
+    )
     if not folder.exists():
         files = islice(cycle(sorted(short.folder.glob("frames/*.jpg"))), frames)
         named = ((f"{t:05d}", path.read_bytes()) for t, path in enumerate(files))

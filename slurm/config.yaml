@@ -35,9 +35,10 @@ set-resources:
   }
   # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
   # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.
+  # All trackers that read frames get a GPU, your own too, except long_dis and the rendered tracks.
   tracks: &tracks {
-    # gpu_model: "'a100' if 'resources/weights/' in str(input) or 'results/features/' in str(input) else None",
-    # slurm_partition: "'gpu' if 'resources/weights/' in str(input) or 'results/features/' in str(input) else None",
+    # gpu_model: "'a100' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
+    # slurm_partition: "'gpu' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
     # runtime: 240,
   }
   tracks_part: *tracks
@@ -56,6 +57,8 @@ groups:
   prepare: prepare
   annotated_frames: prepare
   excerpts: prepare
+  teaching_clips: prepare
+  teaching_frames: prepare
   components: components_{experiment}
   merge: merge_{experiment}
   objects: pictures_{experiment}

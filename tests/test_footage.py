@@ -1,12 +1,18 @@
 """Real clips whose masks once depended on their length, and the guard that compares scores."""
 
 import os
+import shutil
 from pathlib import Path
 
 import numpy as np
 import pytest
+import yaml
 
+import lrtl
 from bench.guard import DEFAULT, REFINED, below_default, falls, mean_falls, score_clip
+from lrtl.commands.init import init
+from lrtl.media.decoding import decode
+from tests.conftest import snakemake
 
 
 def find_clip(name):
@@ -57,3 +63,25 @@ def test_the_guard_lists_small_falls_of_many_clips_and_harm_by_refining(tmp_path
     assert not falls(rows, table)
     assert mean_falls(rows, table) == ["the mean J per object fell by 3.0"]
     assert below_default(rows, table) == ["a: J is 76.5 with --refine, and 80.0 without"]
+
+
+@pytest.mark.long
+def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
+    """`lrtl` misses one of them. The network's own masks are scored, after a shorter training."""
+    clip, run = find_clip("fixed/HallAndMonitor"), "results/runs/hall/lrtl_self_trained/seed0"
+    init(tmp_path)
+    (tmp_path / "data").mkdir()
+    shutil.copy(clip, tmp_path / "data")
+    (tmp_path / "resources/weights").mkdir(parents=True)
+    shutil.copy(dinov2_weights, tmp_path / "resources/weights")
+    hall = {"folder": "data", "training": {"steps": 100, "decay_steps": 100}}
+    config = {"mirror": str(mirror.resolve()), "datasets": {"hall": hall}}
+    (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
+    done = snakemake(tmp_path, f"{run}/weights.safetensors", config=["preset=laptop"])
+    assert done.returncode == 0, done.stdout + done.stderr
+    with np.load(clip.with_suffix(".npz")) as stored:
+        shown = np.flatnonzero(stored["ids"].any((1, 2)))[::10]
+        frames, truth = np.stack([*decode(clip)])[stored["frames"][shown]], stored["ids"][shown]
+    found, truth = lrtl.predict(tmp_path / run, frames) & (truth != 255), truth == 1
+    print(score := 100 * np.mean((found & truth).sum((1, 2)) / (found | truth).sum((1, 2))))
+    assert score > 78

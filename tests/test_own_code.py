@@ -24,6 +24,7 @@ from tests.workflow.test_laptop import SMALL, save_random_dinov2
 pytestmark = pytest.mark.long
 
 TUTORIALS = {"confident": "A loss", "head": "A network", "classical": "A tracker"}
+SWEEP = "confident", "squared", "cubed"
 SMALLER = SMALL | {"tracks": {"size": [90, 160]}, "samples": {"excerpts": 1}}
 
 
@@ -109,6 +110,18 @@ def test_a_stored_run_imports_its_network_only_with_consent(project, site, tmp_p
     monkeypatch.setenv("LRTL_TRUSTED", "my_network:Head")
     predict_paths(*call)
     assert read_mask(next(tmp_path.glob("photo/*.png"))).shape == (240, 320)
+
+
+def test_a_sweep_trains_only_its_new_rows(project, site):
+    config, weights = (project / "config.yaml").read_text(), [*project.rglob("weights.safetensors")]
+    before = [path.stat().st_mtime_ns for path in weights]
+    assert follow(project, "A sweep", site) == 0
+    (project / "config.yaml").write_text(config)
+    assert before == [path.stat().st_mtime_ns for path in weights]
+    runs = (project / f"results/runs/davis/{name}/seed0" for name in SWEEP)
+    first = [read_csv(one / "metrics.csv")["custom"][0] for one in runs]
+    assert first[0] > first[1] > first[2]
+    assert {*SWEEP} < {*read_csv(project / "results/davis_table.csv")["experiment"]}
 
 
 def test_a_loop_reads_the_batches(project, site):

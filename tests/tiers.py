@@ -73,7 +73,9 @@ GROUPS = {
             lrtl/published/ lrtl/refinement/ lrtl/settings/ lrtl/synthetic/ lrtl/tracker/
             lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
-            test_own_code.py test_refinement_line.py test_accuracy.py::test_the_preset_laptop
+            test_own_code.py test_refinement_line.py workflow/test_self_training.py
+            test_footage.py::test_self_training_finds_both_men
+            test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
             test_accuracy.py::test_tracks_alone_learn_distinct_masks
             test_accuracy.py::test_the_quality_lrtl_and_a_copy_of_its_network

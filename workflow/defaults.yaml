@@ -22,8 +22,11 @@ preflight: true
 # With true, flow is estimated at all of flow.gaps, and all frames are segmented for a score. With
 # false, jobs leave out the gaps that nothing reads, and the frames that a score does not need.
 complete_stores: false
-# With events, excerpts lie where something moves. With even, they lie as in version 0.7.0.
+# With events, excerpts lie where something moves. With even, they are spread over any change.
 excerpt_choice: events
+# With skip, motion in your own videos is measured between distinct pictures, and a frame that repeats
+# a picture gets its mask. With keep, every frame counts, as in the benchmarks.
+repeated_frames: skip
 # With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
 # `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
@@ -67,6 +70,8 @@ tracks:
   # The points of one call attend to each other, so a lower limit changes the tracks slightly.
   points_per_call: 32768
   precision: float32
+  # These are keyword arguments of your own tracker.
+  tracker_options: {}
 
 samples:
   # A quad is two pairs of frames. A training step uses this many quads.
@@ -117,7 +122,8 @@ samples:
   moving_share: 0.0
   # Above 0, a network on stored features is trained on this many quads of each video, or on fewer
   # if its motion is brief. Features, flow and tracks are computed only for these.
-  # Pseudo-labels, and trackers that follow stored flow, keep all frames.
+  # The pseudo-labels of a single experiment, and trackers that follow stored flow, keep all frames.
+  # With a list of teachers as `targets`, this counts clips of 24 frames, with two training frames each.
   excerpts: 0
 
 network:
@@ -148,6 +154,8 @@ network:
   logit_range: 0.0
   # With true, your own network, named as module:name, also takes DINOv2's stored keys.
   stored_features: false
+  # These are keyword arguments of your own network.
+  network_options: {}
   # A refiner corrects this many frames together, and `layered` takes as many in a training step.
   window: 7
   # The remaining keys are for refiners. These count exemplars per object and background queries.
@@ -212,6 +220,9 @@ losses:
   # Your own loss, as module:name, and its weight; see docs/extending.md.
   custom_loss: none
   custom_weight: 0.0
+  # These are its keyword arguments. With false below, it gets no tracks, and none are computed for it.
+  loss_options: {}
+  custom_reads_tracks: true
 
 training:
   # The authors' code trains for 20000 steps.
@@ -247,6 +258,7 @@ merge:
   # dinov2 compares stored keys, and dinov2_salience also how much DINOv2 attends to them.
   # dinov2_contrast also compares how much they differ from the keys of the frame's border.
   # attention chooses the components that DINOv2 attends to most.
+  # pseudo_labels takes the last half of the components, which such labels train as the foreground.
   affinity: fitted_proposals
   # Feature similarities are at least this large (released: 1.0e-6).
   affinity_floor: 1.0e-12

@@ -46,6 +46,31 @@ experiments:
     presets:
       laptop: {network: {key_noise: 0.0, logit_range: 0.0}, losses: {smoothness_ramp: 600}, training: {weight_decay: 0.05}}
 
+  # The recommended experiment. LRTL and `lrtl segment --refine` make different mistakes, so a decoder
+  # on DINOv2 features is trained on the pixels where they agree. It starts from the bundled network.
+  lrtl_self_trained: &self_trained
+    targets: [segment_refined, lrtl_rescaled]
+    flow: instant
+    tracks: instant
+    samples: {batches: frames, quads: 1, excerpts: 8}
+    network: {
+      network: dino_decoder, width: 16, components: 4, encoded_fraction: 0.12, key_noise: 0.0,
+      logit_range: 0.0,
+    }
+    losses: {
+      flow_weight: 0.0, trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 1.0,
+      target_confidence: 0.3,
+    }
+    training: {
+      optimizer: muon, learning_rate: 1.0e-2, weight_decay: 0.05, warmup_steps: 10, decay_power: 1.0,
+      gradient_clip: 5.0, ema_every: 0, workers: 0,
+    }
+    merge: {affinity: pseudo_labels, outlines: learned, steady: 0, fixed_camera: detect}
+    presets:
+      laptop: {}
+      cpu: &brief {network: {input_size: [160, 288]}, training: {steps: 600, decay_steps: 600}}
+      paper: *brief
+
   # A linear probe on DINOv2 features corrects the masks.
   probed: {of: proposals, merge: {refinement: probe}}
   lrtl_probed: {of: lrtl, merge: {<<: *proposed, refinement: probe}}
@@ -112,7 +137,21 @@ experiments:
     presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
   dino_with_proposals: {of: unet_dino, merge: *averaged}
 
+  # What each part of lrtl_self_trained adds.
+  self_trained_alone: {of: lrtl_self_trained, merge: {outlines: components, fixed_camera: ignore}}
+  self_trained_on_refine: {<<: *self_trained, targets: [segment_refined]}
+  self_trained_on_lrtl: {<<: *self_trained, targets: [lrtl_rescaled]}
+
 paper_tables:
+  self_training:
+    datasets: [davis]
+    rows:
+      lrtl segment --refine: segment_refined
+      LRTL with our rescaled losses: lrtl_rescaled
+      self-trained on --refine: self_trained_on_refine
+      self-trained on LRTL: self_trained_on_lrtl
+      self-trained on both, without post-processing: self_trained_alone
+      self-trained on both: lrtl_self_trained
   segment:
     datasets: [davis]
     rows: {lrtl segment: segment, with --refine: segment_refined}

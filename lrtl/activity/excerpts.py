@@ -6,6 +6,7 @@ from pathlib import Path
 from lrtl.activity.measure import sequence_activity
 from lrtl.activity.placing import place_excerpts
 from lrtl.datasets.layout import Sequence
+from lrtl.media.repeats import describe_repeats
 from lrtl.motion.excerpts import Positions
 from lrtl.settings.excerpts import Excerpts
 
@@ -20,12 +21,15 @@ def write_excerpts(sequence: Path, out: Path, excerpts: str) -> None:
         out: the JSON file to write, `results/excerpts/{dataset}/{sequence}/{excerpts}.json`.
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, for COUNT excerpts with those frames.
     """
-    video, shape = Sequence.open(sequence), Excerpts.parse(excerpts)
+    video, shape = Sequence.distinct(sequence), Excerpts.parse(excerpts)
     activity, names = sequence_activity(video), video.frames
     is_short = len(names) <= shape.number * len(shape.frames)
     starts = [] if is_short else place_excerpts(activity, shape)
     moves = bool(activity.levels.any()) or len(names) <= shape.span
     Positions(str(shape), starts or None, moves, video.content).save(out)
+    if video.repeats:
+        total = len(names) + len(video.repeats)
+        logger.info(f"{video.name}: {describe_repeats(len(video.repeats), total)}")
     if not moves:
         logger.warning(f"{video.name}: nothing moves, so training cannot learn objects from it")
     if not starts:

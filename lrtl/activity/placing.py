@@ -14,6 +14,7 @@ MAX_PAUSE = 12  # frames within an event
 # Fractions of the clearest motion in an event. Excerpts are spread evenly over the parts above the
 # first, and each moves a little to reach the second.
 FAIR_LEVEL, CLEAR_LEVEL = 0.2, 0.7
+SHOWN_LEVEL = 0.5  # of the usual level of a kind of motion, from which an excerpt shows it
 
 
 class Event(NamedTuple):
@@ -26,8 +27,9 @@ class Event(NamedTuple):
 def place_excerpts(activity: Activity, excerpts: Excerpts) -> list[int]:
     """Choose the first frames of excerpts that do not overlap, and span no cut.
 
-    The clearest events get one excerpt each, and long events share the rest. There are fewer
-    excerpts if the events have no room for more. If nothing moves, they are spread evenly.
+    The clearest events get one excerpt each, and long events share the rest. A kind of motion that
+    no excerpt would show, or too few for its share, counts as an event and comes first. There are
+    fewer excerpts only if the motion has no room for more. If nothing moves, they lie evenly.
 
     >>> two = Excerpts(2, tuple(range(50)))
     >>> place_excerpts(Activity(np.ones(200), []), two)
@@ -35,17 +37,74 @@ def place_excerpts(activity: Activity, excerpts: Excerpts) -> list[int]:
     >>> place_excerpts(Activity(1.0 * (np.arange(900) // 50 == 7), []), two)
     [350]
     """
-    span, events = excerpts.span, sorted(_events(activity, excerpts), key=lambda e: -e.levels.max())
-    counts = [1] * min(len(events), excerpts.number)
+    events = sorted(_events(activity, excerpts), key=lambda e: -e.levels.max())
+    if not events:
+        return []
+    kinds = [_event_of(levels, activity.cuts, excerpts) for levels in activity.kinds]
+    is_peak = events[0].levels >= SHOWN_LEVEL * events[0].levels.max()
+    peak = Event(events[0].starts[is_peak], events[0].levels[is_peak])  # as of a visitor in a crowd
+    wanted, missed = [peak, *(one for one in kinds if len(one.starts))], list[int]()
+    shares = np.array([one.levels.sum() for one in wanted])
+    due = (excerpts.number * shares / shares.sum()).astype(int).clip(1)
+    while True:
+        starts = _share([*(wanted[n] for n in sorted(missed)), *events], excerpts)
+        shown = [_count_showing(starts, one) for one in wanted]
+        lacking = [n for n in range(len(wanted)) if n not in missed and shown[n] < due[n]]
+        if not lacking:
+            return sorted(_fill(starts, activity, excerpts))
+        missed.append(lacking[0])
+
+
+def _share(events: list[Event], excerpts: Excerpts) -> list[int]:
+    """Give the first events one excerpt each, and share the rest by the events' activity."""
+    span, counts = excerpts.span, [1] * min(len(events), excerpts.number)
     while sum(counts) < excerpts.number:
-        roomy = [n for n, count in enumerate(counts) if count * span <= np.ptp(events[n].starts)]
+        roomy = [n for n, count in enumerate(counts) if count * span < len(events[n].starts)]
         if not roomy:
             break
         counts[max(roomy, key=lambda n: events[n].levels.sum() / (counts[n] + 1))] += 1
     starts: list[int] = []
     for event, count in zip(events, counts, strict=False):
         starts += _spread(event, count, span, starts)
-    return sorted(starts)
+    return starts
+
+
+def _count_showing(starts: list[int], event: Event) -> int:
+    """Count the excerpts that show an event nearly as clearly as the event usually is."""
+    shown = event.levels[np.isin(event.starts, starts)]
+    return int(np.sum(shown >= SHOWN_LEVEL * np.median(event.levels)))
+
+
+def _fill(starts: list[int], activity: Activity, excerpts: Excerpts) -> list[int]:
+    """Add excerpts on fainter motion, far from the others, until there are enough."""
+    event = _event_of(1.0 * (activity.levels > 0), activity.cuts, excerpts)
+    free = event.starts[event.levels == len(excerpts.frames)]
+    while len(starts) < excerpts.number:
+        distances = abs(free[:, None] - starts).min(1)
+        if not (distances >= excerpts.span).any():
+            break
+        starts = [*starts, int(free[distances.argmax()])]
+    return starts
+
+
+def _event_of(levels: np.ndarray, cuts: list[int], excerpts: Excerpts) -> Event:
+    """Collect all the excerpts that show some motion and span no cut, as one event."""
+    starts = np.arange(len(levels) - excerpts.span + 1)
+    shown = sum(levels[starts + t].astype(float) for t in excerpts.frames)
+    shots = np.searchsorted(cuts, [starts, starts + excerpts.span - 1], "right")
+    kept = (shown > 0) & (shots[0] == shots[1])
+    return Event(starts[kept], np.asarray(shown)[kept])
+
+
+def place_in_quiet(activity: Activity, excerpts: Excerpts) -> list[int]:
+    """Spread excerpts over the spans in which nothing moves. There may be fewer, or none."""
+    span = np.ones(excerpts.span)
+    moves = activity.levels > MIN_LEVEL * activity.levels.max()
+    # No excerpt of an event reaches further than this.
+    is_quiet = np.convolve(moves, np.r_[span, span, span], "same")[: len(moves)] == 0
+    if not (excerpts.number and moves.any() and is_quiet.any()):
+        return []
+    return place_excerpts(Activity(is_quiet.astype(float), activity.cuts), excerpts)
 
 
 def _events(activity: Activity, excerpts: Excerpts) -> Iterator[Event]:

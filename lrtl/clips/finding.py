@@ -22,6 +22,7 @@ from lrtl.settings.types import require
 
 ORIENTATION = 0x0112  # the EXIF tag; above 4 an image lies on its side
 MAX_LISTED = 20  # files that are listed by name for each reason
+RESULT_MARKS = ("datasets/*/*/sequence.json", "runs/*/*/seed*/weights.safetensors")
 
 logger = logging.getLogger(__name__)
 
@@ -48,6 +49,9 @@ def find_clips(
     check_there(path)
     if not path.is_dir():
         return [path]
+    if is_results(path):
+        remedy = "name your videos, or the frames of one sequence in it"
+        raise ValueError(f"{path} holds the results of a project, and no footage; {remedy}")
     search = _Search(min_frames, photos)
     clips = search.clips_in(path, frozenset())
     left_out = [_listing(path, reason, paths) for reason, paths in search.left_out.items() if paths]
@@ -175,7 +179,13 @@ class _Search:
 
 def _is_written_by_lrtl(folder: Path) -> bool:
     """Tell whether a folder is an output folder, or has the masks that a kill left unfinished."""
-    return is_output_folder(folder) or (folder.suffix == PARTIAL and any(folder.glob("*.png")))
+    is_unfinished = folder.suffix == PARTIAL and any(folder.glob("*.png"))
+    return is_output_folder(folder) or is_results(folder) or is_unfinished
+
+
+def is_results(folder: Path) -> bool:
+    """Tell whether a folder holds the results of a project of the workflow."""
+    return any(any(folder.glob(mark)) for mark in RESULT_MARKS)
 
 
 def _has_videos(folder: Path) -> bool:

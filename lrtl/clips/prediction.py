@@ -26,10 +26,12 @@ from lrtl.datasets.layout import write_sequence
 from lrtl.figures.overlays import draw_foreground, overlay_line
 from lrtl.files.cache import cached_weights
 from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.files.runs import is_self_trained
 from lrtl.files.whole import sha256_of
 from lrtl.inference.components import BATCH, soft_masks
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
 from lrtl.inference.second_look import foreground_in_detail
+from lrtl.losses.supervised import foreground_of
 from lrtl.masks.shares import Foreground, find_shares, read_foreground
 from lrtl.media.bars import NO_BARS, Bars, bars_of
 from lrtl.media.decoding import frame_names, read_frames
@@ -54,18 +56,18 @@ class Predictor:
 
     def __init__(self, run: Path, backbone_weights: Path | None = None) -> None:
         self.run = folder_of(run)
-        backbone_weights = backbone_weights or _backbone_of(self.run)
+        backbone_weights = backbone_weights or backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
-        self.second_look = has_seen_close_ups(self.run)
-        self.shares_file = find_shares(self.run)
-        self.combine = read_foreground(
-            self.shares_file, self.network.components, self.run / WEIGHTS
-        )
+        self.second_look, self.shares_file, self.combine = False, None, foreground_of
+        if not is_self_trained(self.run):
+            self.second_look, self.shares_file = has_seen_close_ups(self.run), find_shares(self.run)
+            count = self.network.components
+            self.combine = read_foreground(self.shares_file, count, self.run / WEIGHTS)
 
     @cached_property
     def checksum(self) -> str:
         """The hash of the files that decide the masks."""
-        files = self.run / WEIGHTS, self.run / CONFIG, self.shares_file
+        files = filter(None, (self.run / WEIGHTS, self.run / CONFIG, self.shares_file))
         lines = "".join(f"{sha256_of(path)}  {path.name}\n" for path in files)
         return hashlib.sha256(lines.encode(errors="surrogateescape")).hexdigest()
 
@@ -145,7 +147,7 @@ def has_seen_close_ups(run: Path) -> bool:
     return reads_features and bool(stored.get("samples", {}).get("augment"))
 
 
-def _backbone_of(run: Path) -> Path | None:
+def backbone_of(run: Path) -> Path | None:
     """Find a run's pretrained backbone: in the workflow folder around it, or else by its name."""
     try:
         network = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]

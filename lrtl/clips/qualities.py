@@ -59,6 +59,7 @@ QUALITIES = {
         "lrtl", "trains as in the paper. Hours on a GPU; downloads RAFT, CoTracker2, DINO."
     ),
 }
+REPEATS = "repeated_frames"  # a key of the config
 RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
 APPLIED_SECTIONS = ("merge", "objects")  # those of `Quality.applied_by`
 TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
@@ -98,6 +99,11 @@ class Options:
         """The experiment that segments whole shots, if the network is trained on excerpts."""
         return QUALITIES[self.quality].applied_by if self.quality in QUALITIES else None
 
+    @property
+    def keeps_repeats(self) -> bool:
+        """Whether the user's config has frames segmented although they repeat a picture."""
+        return self.user_config.get(REPEATS) == "keep"
+
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
@@ -116,7 +122,7 @@ class Options:
         """The keys of `flat_settings` that the user set to something other than their default."""
         defaults = flatten(self._resolve(overlay(shipped_config(), self.fine_tuning)))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
-        keys += [key for key in ("ignore", KEY) if key in self.flat_settings]
+        keys += [key for key in ("ignore", KEY, REPEATS) if key in self.flat_settings]
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
 
     @property
@@ -124,7 +130,8 @@ class Options:
         """The quality and the settings, by keys such as `flow.size`."""
         region = {"ignore": self.ignored.digest} if self.ignored else {}
         could_use = self.applied_by or self.settings["merge"]["refinement"] == "probe"
-        refusal = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
+        refusal: Config = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
+        refusal |= {REPEATS: "keep"} if self.keeps_repeats else {}
         return {"quality": str(self.quality)} | flatten(self.settings) | region | refusal
 
     def report_overridden(self, path: Path) -> None:

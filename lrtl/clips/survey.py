@@ -32,6 +32,7 @@ from lrtl.masks.pixels import reduce, reduced_size
 from lrtl.media.bars import EVERY, NO_BARS, Lit, lit_lines
 from lrtl.media.decoding import Frame, aspect_of, content_of, frame_rate, name_frames, read_frames
 from lrtl.media.paths import name_of
+from lrtl.media.repeats import mark_repeats
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.scene import spans
 from lrtl.postprocess.window import Pair, Stretch
@@ -50,6 +51,7 @@ class Selection(NamedTuple):
     skip_damaged: bool = False
     ignored: Ignored | None = None
     no_cuts: bool = False  # whether each clip is one shot
+    keep_repeats: bool = False  # whether a frame that repeats a picture is segmented by itself
 
     def check_count(self, clip: object, count: int) -> None:
         """Raise ValueError if fewer than two frames of a clip are selected."""
@@ -88,6 +90,7 @@ class _Small(NamedTuple):
     image: np.ndarray  # at `WORKING_AREA`
     thumbnail: np.ndarray
     lines: list[np.ndarray] | None  # `lit_lines` of the whole frame, if it is looked at
+    is_repeat: bool = False
 
 
 class Surveys:
@@ -145,9 +148,10 @@ class Surveys:
         with closing(Journal(self.file(shot.clip))) as journal:
             active, stretches = journal.get("shot", shot.first)
             pauses = journal.get("pauses", shot.first) or {}
+            repeats = journal.get("repeats", shot.first) or 0
         samples = partial(self._samples, shot)
         own = [Stretch(first, end, partial(samples, key)) for first, end, key in stretches]
-        return Survey(shot.length, active, own, pauses)
+        return Survey(shot.length, active, own, pauses, repeats)
 
     def discard(self, clips: Iterable[str]) -> None:
         """Remove the surveys of clips, given their absolute paths."""
@@ -163,11 +167,12 @@ class Surveys:
         return self.folder / f"{hashlib.sha256(os.fsencode(clip)).hexdigest()[:32]}.survey"
 
     def _about(self, content: str) -> list:
-        *frames, ignored, no_cuts = self.selection
-        return [lrtl.__version__, content, *frames, ignored and ignored.digest, no_cuts]
+        *frames, ignored, no_cuts, keep_repeats = self.selection
+        region = ignored and ignored.digest
+        return [lrtl.__version__, content, *frames, region, no_cuts, keep_repeats]
 
     def _read(self, clip: Path, journal: Journal | None) -> list[Shot]:
-        first, end, every, skip_damaged, ignored, _ = self.selection
+        first, end, every, skip_damaged, ignored, *_ = self.selection
         damaged: list[int] = []
         frames = read_frames(
             clip, first, end, every, skip_damaged=skip_damaged, damaged=damaged, say=logger.info
@@ -176,19 +181,29 @@ class Surveys:
             ignored.check_fits(clip, start.picture.shape, aspect_of(clip))
         frames = chain([start] if start else [], frames)
         with tqdm(frames, f"surveying {clip.name}", leave=False, unit=" frames", delay=2) as bar:
-            shots = self._cut(bar, name_of(clip), journal, damaged)
+            rate = frame_rate(clip) if start and journal else None
+            shots = self._cut(bar, name_of(clip), journal, damaged, rate and rate / every)
         self.selection.check_count(clip, sum(shot.length for shot in shots))
         return shots
 
     def _cut(
-        self, frames: Iterable[Frame], name: str, journal: Journal | None, damaged: list[int]
+        self,
+        frames: Iterable[Frame],
+        name: str,
+        journal: Journal | None,
+        damaged: list[int],
+        rate: float | None = None,
     ) -> list[Shot]:
         """Cut frames into shots, and put the survey of each into a journal.
 
         A shot also spans the frames after it whose numbers are added to `damaged` meanwhile.
         """
-        (first, _, every, _, ignored, no_cuts), builders = self.selection, list[_ShotBuilder]()
-        for one, is_cut in mark_cuts(_reduce(frames, ignored), lambda one: one.thumbnail):
+        first, _, every, _, ignored, no_cuts, keep_repeats = self.selection
+        small, builders = _reduce(frames, ignored), list[_ShotBuilder]()
+        if journal and not keep_repeats:
+            marked = mark_repeats(small, lambda one: one.thumbnail, rate)
+            small = (one._replace(is_repeat=is_repeat) for one, is_repeat in marked)
+        for one, is_cut in mark_cuts(small, lambda one: one.thumbnail):
             is_cut = is_cut and not no_cuts
             if is_cut:
                 builders[-1].close()
@@ -230,7 +245,7 @@ class _ShotBuilder:
         if frame.lines:
             self.lit.add(frame.lines)
         if self.surveyor:
-            self.surveyor.add(frame.image, frame.thumbnail)
+            self.surveyor.add(frame.image, frame.thumbnail, frame.is_repeat)
             self.times.extend([] if frame.time is None else [frame.time])
 
     def close(self) -> None:
@@ -238,6 +253,7 @@ class _ShotBuilder:
         if self.surveyor and self.journal:
             self.journal.put("shot", self.first, [self.surveyor.close(), self.stretches])
             self.journal.put("pauses", self.first, find_pauses(self.times))
+            self.journal.put("repeats", self.first, self.surveyor.repeats)
         self.surveyor = None
 
     def _store(self, stretch: Stretch) -> None:

@@ -25,6 +25,7 @@ from lrtl.machine.device import device
 from lrtl.machine.packages import optional
 from lrtl.machine.threads import open_pool
 from lrtl.media.decoding import name_frames
+from lrtl.media.repeats import describe_repeats
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
 from lrtl.objects.linking import ObjectLinker
@@ -105,6 +106,8 @@ class TrainingFree:
             pictures: reads whole frames (H, W, 3) uint8.
             title: of the progress bar; without one there is no bar.
         """
+        if survey.repeats:
+            logger.info(f"{shot.name}: {describe_repeats(survey.repeats, shot.length)}")
         area = shot.height * shot.width
         # A background model has `WORKING_AREA`, so larger frames would add only cost.
         if self.may_reduce and area > 2 * WORKING_AREA and survey.fixed_fraction >= MIN_FIXED:

@@ -1,21 +1,26 @@
 """`lrtl.training_batches`: the batches of a project's training run, for a loop of one's own."""
 
+import json
+import logging
 import shlex
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any, get_origin, get_type_hints
 
 from torch import Tensor
 from torch.utils.data import Dataset, default_convert, get_worker_info
 
-from lrtl.commands.plan import dry_run
+from lrtl.commands.plan import read_dry_run
 from lrtl.settings.stages import SECTIONS
 from lrtl.train.motions import open_motions
 from lrtl.train.samples import Quads
 from lrtl.workflow.jobs import Command
 
 FILES = ("sequences", "flow", "tracks", "targets", "features", "positions")
+
+logger = logging.getLogger(__name__)
 
 
 def training_batches(
@@ -46,7 +51,8 @@ def training_batches(
         experiment: the experiment whose settings and stores apply.
         seed: decides the samples, as it does in the workflow.
         project: a folder of `lrtl init`, or a checkout.
-        **config: settings as for `snakemake --config`, such as `preset="laptop"`.
+        **config: settings as for `snakemake --config`, such as `preset="laptop"`. A setting that
+            the preset overrides gets a warning.
 
     Raises:
         ValueError: a store is missing or out of date. The message has the command that computes it.
@@ -55,15 +61,36 @@ def training_batches(
     if not (folder / "Snakefile").is_file():
         raise ValueError(f"{folder} has no Snakefile; pass a folder of `lrtl init` as project")
     target = f"results/runs/{dataset}/{experiment}/seed{seed}/weights.safetensors"
-    settings = ["--config", *(f"{key}={value}" for key, value in config.items())] if config else []
-    where = ["--snakefile", str(folder / "Snakefile"), "--directory", str(folder)]
-    jobs = {job.name: job for job in dry_run([target, "--force", *where, *settings], folder)}
-    if (job := jobs.pop(target)).command.verb != "train":
+    stated = {key: json.loads(json.dumps(value, default=_plain)) for key, value in config.items()}
+    words = [
+        f"{k}={v if isinstance(v, str) else json.dumps(v)}"
+        for k, v in stated.items()
+        if v is not None
+    ]
+    settings = ["--config", *words] if words else []
+    with TemporaryDirectory() as temporary:  # unlike `--config`, a file keeps the types of values
+        (file := Path(temporary, "config.json")).write_text(json.dumps(stated), "utf-8")
+        where = ["--snakefile", str(folder / "Snakefile"), "--directory", str(folder)]
+        planned, notices = read_dry_run(
+            [target, "--force", *where, "--configfile", str(file)], folder
+        )
+    for line in (line for notice in notices for line in notice.splitlines()):
+        if line.lstrip("- ").startswith("Your setting"):
+            logger.warning(line)
+    jobs = {job.name: job for job in planned}
+    if (job := jobs.pop(target)).command.verb != "train" or "flow" not in job.command.flags:
         raise ValueError(f"{experiment} is not trained on motion; name another, such as lrtl")
     if jobs or not all((folder / path).exists() for path in job.inputs):
         call = shlex.join(["snakemake", "--cores=all", target, "--omit-from=train", *settings])
         raise ValueError(f"the stores of {dataset} are not current; in {folder}, run: {call}")
     return Batches(job.command, folder)
+
+
+def _plain(value: Any) -> Any:
+    """Convert a path, a set or a NumPy value for JSON."""
+    if isinstance(value, Path):
+        return str(value.absolute())
+    return value.tolist() if hasattr(value, "tolist") else [*value]
 
 
 class Batches(Dataset[dict[str, Tensor]]):
@@ -87,6 +114,8 @@ class Batches(Dataset[dict[str, Tensor]]):
     def _quads(self) -> Quads:
         flags = self.command.flags
         samples, network, losses = map(self._section, ("samples", "network", "losses"))
+        if network.backbone_weights:
+            network = replace(network, backbone_weights=self.folder / network.backbone_weights)
         files = {name: [self.folder / path for path in flags.get(name, [])] for name in FILES}
         motions = open_motions(samples, network, gaps=flags.get("gaps"), **files)
         samples = replace(samples, augment=False) if files["features"] else samples

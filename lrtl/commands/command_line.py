@@ -13,8 +13,9 @@ from collections.abc import Callable, Sequence
 from inspect import BoundArguments, signature
 from io import TextIOWrapper
 from os.path import exists
+from pathlib import Path
 from pkgutil import resolve_name
-from traceback import clear_frames
+from traceback import clear_frames, print_exception
 from typing import Annotated
 
 from cyclopts import App, CycloptsError, Group, Parameter
@@ -24,6 +25,7 @@ import lrtl
 from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
+from lrtl.files.imported import note_for, passes_user_code
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
 from lrtl.machine.orphans import end_with_scheduler
 from lrtl.machine.system import require_unix, reuse_memory
@@ -142,12 +144,16 @@ def _call(words: Sequence[str], threads: int | None) -> int:
         # After the subcommand, the flag is parsed as the subcommand's own.
         given.arguments["threads"] = given.arguments.get("threads") or threads or _granted_cores()
     try:
-        with timed_job(words, given.arguments.get("out")):
+        out = given.arguments.get("out")
+        note_for(Path(out) if out and TIMINGS in os.environ else None)
+        with timed_job(words, out):
             if os.environ.get(GPU_REQUIRED):
                 resolve_name("lrtl.machine.device:device")()  # stops at once if there is none
             function(*given.args, **given.kwargs)
     except (ValueError, OSError, FloatingPointError) as error:
         clear_frames(error.__traceback__)  # progress bars in them end their lines
+        if passes_user_code(error) or getattr(error, "__notes__", None):
+            print_exception(error)
         print(f"{name}: {error}{_remedy(error, given)}", file=sys.stderr)
         return 1
     except (MemoryError, RuntimeError) as error:

@@ -1,6 +1,7 @@
 """`lrtl components`: run a network on a prepared sequence, after optional test-time adaptation."""
 
 from pathlib import Path
+from typing import Any
 
 from pydantic import NonNegativeInt, PositiveInt
 
@@ -49,7 +50,8 @@ def write_components(
     Raises:
         ValueError: the network needs flow or masks that are not given, or flow of another gap.
     """
-    frames, (model, network) = layout.Sequence.open(sequence), load_run(weights, backbone_weights)
+    frames = layout.Sequence.distinct(sequence)
+    model, network = load_run(weights, backbone_weights)
     takes_flow, refines = "flow" in network.reads, "masks" in network.reads
     size = input_size(network, frames.size) if takes_flow else network.at_inference.output_size
     adapts_to_flow = adapt and not refines
@@ -63,7 +65,7 @@ def write_components(
         )
     if features and network.reads == ("frames",) and not mirrored:
         raise ValueError(f"{network.network} does not read features such as {features}; omit them")
-    about = {
+    about: dict[str, Any] = {
         "network": network.network,
         "weights_sha256": sha256_of(weights),
         "resize": network.resize,
@@ -75,6 +77,7 @@ def write_components(
         "version": lrtl.__version__,
     }
     about |= {"second_look": True} if second_look else {}
+    about |= {"originals": frames.originals} if frames.repeats else {}
     about |= {"stored_features": True} if network.stored_features else {}
     if adapts_to_flow and flow:
         from lrtl.train.segmenter import adapted  # a slow import

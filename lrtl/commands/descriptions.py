@@ -12,6 +12,7 @@ WORKFLOW_STEPS = {
     "fetch": "Download a dataset archive or pretrained weights.",
     "prepare": "Unpack the frames and ground truth of a sequence.",
     "annotated-frames": "Copy the annotated frames of a sequence.",
+    "teaching-frames": "Copy the frames that the teachers of self-training segment.",
     "excerpts": "Choose the excerpts of a sequence.",
     "flow": "Estimate the optical flow of a sequence.",
     "tracks": "Track a grid of points through a sequence.",

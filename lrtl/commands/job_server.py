@@ -22,7 +22,7 @@ from lrtl.machine.system import reuse_memory
 FORKED_ON_CPU = ("flow", "tracks", "features", "components", "merge", "exact-segment")
 FORKED_ALWAYS = (  # these never use a GPU
     *("prepare", "score", "foreground", "objects", "score-objects", "landscape"),
-    *("annotated-frames", "excerpts", "pictures", "motion-sheet", "exact-video"),
+    *("annotated-frames", "teaching-frames", "excerpts", "pictures", "motion-sheet", "exact-video"),
 )
 # Functions import these slow libraries when they need them.
 LATE_IMPORTS = (

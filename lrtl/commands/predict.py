@@ -10,7 +10,7 @@ from pydantic import NonNegativeInt, PositiveInt
 
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
-from lrtl.clips.finding import find_all_clips
+from lrtl.clips.finding import find_all_clips, is_results
 from lrtl.clips.folder import PREDICTED, OutputFolder, is_output_folder
 from lrtl.clips.networks import find_networks
 from lrtl.clips.predicted import name_outputs, write_prediction
@@ -28,6 +28,7 @@ from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of, is_image
 from lrtl.settings.methods import PHOTO_NETWORK
+from lrtl.settings.resolve import SELF_TRAINED
 from lrtl.settings.user import bundled_run
 
 logger = logging.getLogger(__name__)
@@ -56,7 +57,8 @@ def predict_paths(
 
     Args:
         run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
-            its weights file. Leave it out for the bundled network.
+            its weights file. A project stands for its run of lrtl_self_trained, or its only run.
+            Leave it out for the bundled network.
         paths: images, videos, folders of frames, or folders that hold them at any depth.
         out: the output folder, which is required. It must not contain an input.
         backbone_weights: the pretrained weights of the backbone, in place of a download.
@@ -108,10 +110,33 @@ def _is_input(path: Path) -> bool:
     if not path.is_dir():
         is_other = path.is_file() and path.suffix not in (".safetensors", ".pth", ".pt", ".yaml")
         return path.suffix.lower() in suffixes or is_other
-    if is_output_folder(path) or any((path / name).exists() for name in (WEIGHTS, "results/runs")):
+    if is_output_folder(path) or (path / WEIGHTS).exists() or _runs_folder(path):
         return False
     files = (name for *_, names in os.walk(path, followlinks=True) for name in names)
     return any(Path(name).suffix.lower() in suffixes for name in files)
+
+
+def _runs_folder(path: Path) -> Path | None:
+    """Find the runs that a project, its results, or a folder between those and a run stands for."""
+    if (path / "results/runs").exists() or (
+        is_results(path / "results") and (path / "Snakefile").exists()
+    ):
+        return path / "results/runs"
+    if is_results(path):
+        return path / "runs"
+    above = [path.resolve(), *path.resolve().parents][:3]
+    return path if any(one.name == "runs" and is_results(one.parent) for one in above) else None
+
+
+def _only_run(path: Path, runs: Path) -> Path:
+    """Choose the one run in a folder, or else the one of the recommended experiment."""
+    found = sorted(file.parent for file in runs.rglob(WEIGHTS))
+    recommended = [run for run in found if run.parent.name == SELF_TRAINED]
+    if len(chosen := recommended or found) != 1:
+        remedy = f"name one of {', '.join(map(str, found))}" if found else "train one first"
+        raise ValueError(f"{path} has {len(found)} trained networks; {remedy}")
+    logger.info(f"Using the network {chosen[0]}")
+    return chosen[0]
 
 
 def find_run(path: Path) -> Path:
@@ -131,6 +156,8 @@ def find_run(path: Path) -> Path:
             remedy = f"name one of {', '.join(map(str, found))}" if found else again
             raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
         return found[0]
+    if path.is_dir() and not (path / WEIGHTS).exists() and (folder := _runs_folder(path)):
+        return _only_run(path, folder)
     if path.exists() or not path.match(f"{WORK}/*/results/runs/{FIRST_RUN}"):
         return path
     work = path.parents[4]

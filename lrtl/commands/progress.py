@@ -33,10 +33,10 @@ class Progress(tqdm):
         done, trained = 0.0, STEPS.findall(told)
         for job, rule in rules.items():
             whole, spent = self.seconds.get(rule, 0.0), now - self.since.setdefault(job, now)
-            if rule == "train" and trained:
-                spent = whole * int(trained[-1]) / 100
+            if rule == "train":  # its log tells, where a guess by time would have to be taken back
+                spent = whole * max(map(int, trained), default=0) / 100
             done += whole if job in ended else min(MOST * whole, spent)
-        self.n = min(done, self.whole)
+        self.n = min(max(done, self.n), self.whole)
         at_work = dict.fromkeys(
             activity_of(rule) for job, rule in rules.items() if job not in ended
         )

@@ -1,4 +1,4 @@
-"""`lrtl.segment` and `lrtl.predict`."""
+"""`lrtl.segment`, `lrtl.predict` and `lrtl.load_network`."""
 
 import logging
 import shlex
@@ -34,7 +34,7 @@ from lrtl.files.logins import without_login
 from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.device import using_device
+from lrtl.machine.device import using_device, without_opening_gpu
 from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.objects.tracklets import MAX_OBJECTS
@@ -93,7 +93,8 @@ def segment(
     """Segment the moving objects in a clip, as `lrtl segment` does.
 
     Of a `config.yaml` in the current folder, only `mirror` and `pretrained_lrtl` are read.
-    Random generators, thread counts and the TF32 setting are left as they were.
+    It draws from no global random generator, and leaves thread counts, the default dtype and the
+    TF32 setting as they were. It also works in a thread, and in a forked process.
 
     Args:
         frames: a video, a folder of frames, an RGB array (F, H, W, 3) uint8, or a list of frames.
@@ -130,7 +131,7 @@ def segment(
         require_unix(f"quality {quality}")
     selection = Selection(
         *parse_frames(span, timing, "the range of frames"), int(every), no_cuts=no_cuts
-    )
+    )._replace(keep_repeats=options.keeps_repeats)
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:
         with using_device(device):
@@ -193,6 +194,32 @@ def predict(
         while batch := [*islice(pictures, BATCH)]:
             masks.append(foreground(one.model, batch, one.network, one.combine, one.second_look))
     return np.concatenate(masks)
+
+
+def load_network(
+    run: str | Path | None = None, backbone_weights: str | Path | None = None
+) -> torch.nn.Module:
+    """Load the network of a run, on the CPU and in evaluation mode.
+
+    It maps RGB frames (B, 3, H, W) in 0..255 to the logits (B, K, h, w) of its components. A
+    network on DINOv2 features takes sides that are multiples of 14, and encodes the frames itself.
+    For `lrtl_self_trained` and the bundled network, the last half of the components is foreground.
+
+    Args:
+        run: as for `predict`. The default is the bundled network, which was trained on DAVIS.
+        backbone_weights: the pretrained weights that the network was built on, if it was.
+
+    Raises:
+        ValueError: the run is not finished, or has your own network that `LRTL_TRUSTED` lacks.
+    """
+    from lrtl.clips.prediction import backbone_of
+    from lrtl.commands.predict import find_run
+    from lrtl.inference.runs import WEIGHTS, load_run
+
+    with without_opening_gpu():
+        folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
+        backbone = Path(backbone_weights).absolute() if backbone_weights else backbone_of(folder)
+        return load_run(folder / WEIGHTS, backbone)[0]
 
 
 def _shots_of(

@@ -142,7 +142,8 @@ def segment_paths(
     if not clips:
         failures.raise_any()
     folder, is_new = OutputFolder(out, no_cuts), not out.exists()
-    selection = Selection(first, end, every, skip_damaged, options.ignored, no_cuts)
+    frames = first, end, every, skip_damaged
+    selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats)
     surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
     with (
         alone(folder.work / STREAMING) if surveys.folder else nullcontext(),

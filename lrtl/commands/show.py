@@ -113,7 +113,7 @@ def _target(path: Path, sequence: Path | None, out: Path | None, suffix: str) ->
 
 def _show_folder(path: Path, sequence: Sequence | None, out: Path) -> None:
     """Draw flow, tracks or masks."""
-    name = sequence.name if sequence else path.resolve().parent.name
+    name, sequence = sequence.name if sequence else path.resolve().parent.name, _of(path, sequence)
     if (path / "flow/zarr.json").exists():
         flow_sheet(FlowStore.open(path), sequence, name, out)
     elif (path / "steps/zarr.json").exists():
@@ -137,7 +137,7 @@ def _record(path: Path, sequence: Sequence | None, out: Path) -> None:
     if (path / "sequence.json").exists():
         sequence = Sequence.open(path)
         return record(truth_layers(sequence), len(sequence.frames), sequence, out)
-    size = sequence.size if sequence else None
+    size, sequence = sequence.size if sequence else None, _of(path, sequence)
     if (path / "flow/zarr.json").exists():
         store = FlowStore.open(path)
         layers, length = flow_layers(store, size or _size_of(store)), store.attributes["frames"]
@@ -157,6 +157,12 @@ def _record(path: Path, sequence: Sequence | None, out: Path) -> None:
             raise ValueError(f"{path / left[0]}.png is not a frame of this sequence; {remedy}")
         layers, length = mask_layers(path, names), len(names)
     record(layers, length, sequence, out)
+
+
+def _of(path: Path, sequence: Sequence | None) -> Sequence | None:
+    """Leave out repeated frames for a store or for excerpts. Masks have all frames."""
+    has_all = not sequence or (path.is_dir() and any(path.glob("*.png")))
+    return sequence if has_all else sequence.without_repeats()
 
 
 def _size_of(store: FlowStore | TrackStore) -> tuple[int, int]:

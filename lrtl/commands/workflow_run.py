@@ -16,7 +16,7 @@ import pandas as pd
 import torch
 import yaml
 
-from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, choose_excerpts
+from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, Choice, choose_excerpts
 from lrtl.clips.familiarity import choose_start
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import SETTINGS, run_in
@@ -155,7 +155,8 @@ def snakemake_arguments(
     """Write the shots and the settings into a work folder, and return Snakemake's arguments."""
     overrides = options.overrides
     length = FINE_TUNING_FRAMES if options.fine_tuning else EXCERPT_FRAMES
-    excerpts = choose_excerpts(shots, length) if options.applied_by else []
+    choice = Choice.of(work, options.user_config)
+    excerpts = choose_excerpts(shots, length, choice) if options.applied_by else []
     if excerpts:
         used, total = (sum(shot.length for shot in some) for some in (excerpts, shots))
         logger.info(f"The network is trained on {used} of {total} frames, and segments all")

@@ -57,6 +57,12 @@ def defaults_under(defaults: Layer, config: Layer) -> Layer:
     return defaults | kept | {"tables": {}}
 
 
+def self_trains_folders(config: Layer) -> bool:
+    """Tell whether the table of a user's folder has the row that `laptop` gained in 0.9.0."""
+    release = config.get("defaults") or "0.9.0"
+    return config["preset"] == "laptop" and [*map(int, release.split("."))] >= [0, 9]
+
+
 def has_label_free_table(config: Layer, dataset: str) -> bool:
     """Tell whether a project has defaults from before 0.8.0, when only DAVIS had both protocols.
 

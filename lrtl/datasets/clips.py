@@ -134,7 +134,7 @@ def archive_of(sequence: str) -> str:
     return f"resources/clips/{sequence}.json"
 
 
-def prepare(sequence: str, archive: Path, out: Path) -> None:
+def prepare(sequence: str, archive: Path, out: Path, skip_repeats: bool = False) -> None:
     """Lay out the frames of one shot; `archive` is its `{name}.json`."""
     from lrtl.media.decoding import content_of
 
@@ -143,4 +143,5 @@ def prepare(sequence: str, archive: Path, out: Path) -> None:
     if content_of(clip) != shot.content:
         raise ValueError(f"{clip} has changed since its shots were found; run `lrtl segment` again")
     named = zip(shot.names(), map(encode_jpeg, shot.pictures()), strict=True)
-    write_sequence(out, NAME, sequence, named, [], shot.to_json(), shot.rate, shot.aspect)
+    about = shot.to_json(), shot.rate, shot.aspect
+    write_sequence(out, NAME, sequence, named, [], *about, skip_repeats)

@@ -188,7 +188,13 @@ class Folder:
 
 
 def prepare_folder(
-    dataset: str, sequence: str, out: Path, frames: Path, annotations: Path | None = None
+    dataset: str,
+    sequence: str,
+    out: Path,
+    frames: Path,
+    annotations: Path | None = None,
+    *,
+    skip_repeats: bool = False,
 ) -> None:
     """Lay out a sequence from the folders of its frames and annotations, and report what was read.
 
@@ -200,7 +206,8 @@ def prepare_folder(
     size = _size(images)
     truth = Annotations(masks, images, size)
     source = source_of(images, masks, truth.warnings)
-    write_sequence(out, dataset, sequence, _jpegs(images, size), truth.read(), source)
+    jpegs = _jpegs(images, size)
+    write_sequence(out, dataset, sequence, jpegs, truth.read(), source, skip_repeats=skip_repeats)
     print(f"{dataset}/{sequence}: {len(images)} frames, {truth.summary()}", file=sys.stderr)
     for text in (*warnings, *truth.warnings):
         logger.warning(text)

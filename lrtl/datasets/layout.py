@@ -3,8 +3,11 @@
 import hashlib
 import io
 import json
+import shutil
+import sys
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Self
 
@@ -16,6 +19,9 @@ from lrtl.files.images import read_image, read_mask, read_pixels, write_mask
 from lrtl.files.whole import SUMS, check_folder, checked, whole_folder
 
 VOID = 255  # of ground truth: pixels of which nobody says what they are; they do not count
+# The indices of the frames that repeat the picture before them. The file lies among the frames, so
+# it is part of their checksum.
+REPEATS = "frames/repeats.json"
 
 
 @dataclass(frozen=True)
@@ -31,6 +37,38 @@ class Sequence:
     width: int
     rate: float | None  # frames per second, None if nothing says
     aspect: float = 1.0  # width over height of a pixel when it is shown
+    repeats: tuple[int, ...] = ()  # the indices, in the whole video, of frames that are left out
+    repeated: tuple[str, ...] = ()  # their stems
+
+    @classmethod
+    def distinct(cls, folder: Path) -> Self:
+        """Open a sequence without the frames that repeat a picture, as all work on motion does."""
+        return cls.open(folder).without_repeats()
+
+    def without_repeats(self) -> Self:
+        """Leave out the frames that `prepare` has found to repeat the picture before them."""
+        if self.repeats or not (self.folder / REPEATS).exists():
+            return self
+        repeats = tuple(json.loads((self.folder / REPEATS).read_bytes()))
+        kept = tuple(np.delete(self.frames, repeats).tolist())
+        repeated = tuple(self.frames[t] for t in repeats)
+        return replace(self, frames=kept, repeats=repeats, repeated=repeated)
+
+    @property
+    def skipped(self) -> dict[str, list[int]]:
+        """The attribute by which a store leaves the rows of repeated frames empty, if any."""
+        return {"repeats": [*self.repeats]} if self.repeats else {}
+
+    @property
+    def numbers(self) -> np.ndarray:
+        """The index (F,) of each frame in the whole video."""
+        return np.delete(np.arange(len(self.frames) + len(self.repeats)), [*self.repeats])
+
+    @property
+    def originals(self) -> dict[str, str]:
+        """Map the stem of each frame that is left out to that of the frame which it repeats."""
+        firsts = np.searchsorted(self.numbers, self.repeats) - 1
+        return {name: self.frames[t] for name, t in zip(self.repeated, firsts, strict=True)}
 
     @classmethod
     def open(cls, folder: Path) -> Self:
@@ -75,9 +113,14 @@ class Sequence:
 
     def mask(self, index: int) -> np.ndarray | None:
         """Ids (H, W) uint8 of objects of a frame, 0 the background, `VOID`; None without truth."""
-        if self.frames[index] not in self.annotated:
-            return None
-        return read_mask(self.folder / "masks" / f"{self.frames[index]}.png", self.size)
+        name = self.mask_names.get(self.frames[index])
+        return None if name is None else read_mask(self.folder / f"masks/{name}.png", self.size)
+
+    @cached_property
+    def mask_names(self) -> dict[str, str]:
+        """Map each frame that has ground truth to the stem of its mask, which may be a repeat's."""
+        originals = self.originals
+        return {originals.get(name, name): name for name in reversed(self.annotated)}
 
     def _check(self) -> None:
         """Raise ValueError if a frame or a mask is missing."""
@@ -112,6 +155,12 @@ def frames_sha256(folder: Path) -> str:
     return hashlib.sha256("\n".join(frames).encode()).hexdigest()
 
 
+def copy_to_repeats(folder: Path, video: Sequence) -> None:
+    """Give each frame that a sequence leaves out the PNG of its original."""
+    for name, original in video.originals.items():
+        shutil.copyfile(folder / f"{original}.png", folder / f"{name}.png")
+
+
 def any_object(truth: np.ndarray) -> np.ndarray:
     """Where ground truth (H, W), ids of objects, has any of them: bool."""
     return (truth > 0) & (truth != VOID)
@@ -126,7 +175,7 @@ def checked_masks(folder: Path, sequence: Sequence) -> Path:
     stems = sequence.frames
     paths = [p for p in checked(folder).iterdir() if p.suffix.lower() == ".png"]
     seen = [path for path in paths if not path.name.startswith(".")]
-    names = {f"{stem}.png" for stem in stems}
+    names = {f"{stem}.png" for stem in (*stems, *sequence.repeated)}
     strays = sorted(path for path in seen if path.name not in names)
     if strays:
         raise ValueError(
@@ -145,6 +194,7 @@ def write_sequence(
     source: dict,
     rate: float | None = None,
     aspect: float = 1.0,
+    skip_repeats: bool = False,
 ) -> None:
     """Write a sequence in the common layout; the folder appears when it is whole.
 
@@ -156,6 +206,7 @@ def write_sequence(
         source: where it comes from, recorded in `sequence.json`.
         rate: frames per second, if it is known.
         aspect: width over height of a pixel when it is shown.
+        skip_repeats: whether to find repeated frames, which `Sequence.distinct` then leaves out.
 
     Raises:
         ValueError: fewer than two frames, an unreadable frame, a mask without its frame, or sizes
@@ -165,6 +216,8 @@ def write_sequence(
         label = f"{dataset}/{name}"
         stems, size = _write_frames(folder / "frames", label, frames)
         annotated = _write_masks(folder / "masks", label, masks, stems, size)
+        if skip_repeats:
+            _note_repeats(folder, label, stems, rate)
         about = {
             "dataset": dataset,
             "sequence": name,
@@ -194,6 +247,19 @@ def _write_frames(folder: Path, label: str, frames) -> tuple[list[str], tuple[in
     if len(stems) < 2:
         raise ValueError(f"{label} has {len(stems)} frame; at least two are needed")
     return stems, size
+
+
+def _note_repeats(folder: Path, label: str, stems: list[str], rate: float | None) -> None:
+    from lrtl.media.repeats import THUMBNAIL, describe_repeats, mark_repeats
+
+    def read(stem: str) -> np.ndarray:
+        path = folder / f"frames/{stem}.jpg"
+        return read_pixels(path, "RGB", None, str(path), "prepare it again", least=THUMBNAIL)
+
+    marked = enumerate(mark_repeats(stems, read, rate))
+    if repeats := [t for t, (_, is_repeat) in marked if is_repeat]:
+        (folder / REPEATS).write_text(json.dumps(repeats) + "\n")
+        print(f"{label}: {describe_repeats(len(repeats), len(stems))}", file=sys.stderr)
 
 
 def _write_masks(folder: Path, label: str, masks, stems: list[str], size) -> list[str]:

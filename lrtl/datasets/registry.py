@@ -105,7 +105,14 @@ def warn_if_altered(sequence: Sequence) -> None:
         )
 
 
-def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None = None) -> None:
+def prepare(
+    dataset: str,
+    sequence: str,
+    out: Path,
+    archive: list[Path] | None = None,
+    *,
+    skip_repeats: bool = False,
+) -> None:
     """Write the frames and ground truth of a sequence in the common layout.
 
     A benchmark's sequence gets a warning if its length or size differs from the published one.
@@ -117,13 +124,19 @@ def prepare(dataset: str, sequence: str, out: Path, archive: list[Path] | None =
         archive: the archives that hold the sequence; a synthetic dataset needs none. For a user's
             dataset, a video or a folder of frames, followed by any folder of annotations. For
             davis, the folder of an unpacked copy may take the archive's place.
+        skip_repeats: note the frames of a user's video that only repeat a picture. Later steps
+            then measure motion between the others.
     """
-    _lay_out(dataset, sequence, out, archive)
+    _lay_out(dataset, sequence, out, archive, skip_repeats)
     if extent_of(dataset, sequence):
         warn_if_altered(Sequence.open(out))
 
 
-def _lay_out(dataset: str, sequence: str, out: Path, archive: list[Path] | None) -> None:
+def _lay_out(
+    dataset: str, sequence: str, out: Path, archive: list[Path] | None, skip_repeats: bool
+) -> None:
+    if dataset == clips.NAME and archive:
+        return clips.prepare(sequence, archive[0], out, skip_repeats)
     if dataset == davis.NAME and archive and archive[0].is_dir():
         from lrtl.datasets.davis_copy import prepare_copy
 
@@ -131,10 +144,9 @@ def _lay_out(dataset: str, sequence: str, out: Path, archive: list[Path] | None)
     if dataset not in DATASETS and archive:
         from lrtl.datasets import folder, listing, video_folder
 
-        if archive[0].is_dir():
-            return folder.prepare_folder(dataset, sequence, out, *archive)
-        if listing.is_video(archive[0]):
-            return video_folder.prepare_video(dataset, sequence, out, *archive)
+        if archive[0].is_dir() or listing.is_video(archive[0]):
+            lay_out = folder.prepare_folder if archive[0].is_dir() else video_folder.prepare_video
+            return lay_out(dataset, sequence, out, *archive, skip_repeats=skip_repeats)
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")
     if not archive and (names := getattr(DATASETS[dataset], "ARCHIVES", None)):

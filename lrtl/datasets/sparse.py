@@ -1,17 +1,43 @@
-"""The annotated frames of a sparsely annotated sequence, as a sequence of their own.
+"""Some frames of a sequence, as a sequence of their own.
 
-The paper's protocol segments each frame by itself. Its score therefore needs no other frame.
+The paper's protocol segments each frame by itself, so its score needs only the annotated frames.
+Self-training needs its teachers only around the training frames.
 """
 
 import json
+import re
 import shutil
+from collections.abc import Iterable
 from pathlib import Path
 
 from lrtl.datasets.layout import Sequence
 from lrtl.files.whole import whole_folder
 
-# Such a sequence and its outputs lie in this subfolder, beside those of the whole sequences.
+# Such sequences and their outputs lie in these subfolders, beside those of the whole sequences.
 ANNOTATED = "@annotated/"
+FRAMES = "@frames{}/"  # the training frames in so many clips, which are in @clips{}/
+PART = "@(?:annotated|clips[0-9]+|frames[0-9]+)/"
+CLIP_FRAMES, FRAMES_PER_CLIP = 24, 2  # of one excerpt, and the training frames among them
+
+
+def split_part(sequence: str) -> tuple[str, str]:
+    """Split a sequence's name into its subfolder, if any, and the name of the whole sequence.
+
+    >>> split_part("@frames8/bear"), split_part("bear")
+    (('@frames8/', 'bear'), ('', 'bear'))
+    """
+    found = re.match(PART, sequence)
+    return (found[0], sequence[found.end() :]) if found else ("", sequence)
+
+
+def is_consecutive(sequence: str) -> bool:
+    """Tell by its name whether a sequence's frames have their neighbours in time."""
+    return not sequence.startswith(("@annotated", "@frames"))
+
+
+def with_neighbours(sequence: str) -> str:
+    """Name the sequence in which the training frames of another have their neighbours in time."""
+    return re.sub("^@frames(?=[0-9]+/)", "@clips", sequence)
 
 
 def write_annotated_frames(sequence: Path, out: Path) -> None:
@@ -24,12 +50,20 @@ def write_annotated_frames(sequence: Path, out: Path) -> None:
         out: the folder to write, `results/datasets/{dataset}/@annotated/{sequence}`.
     """
     video = Sequence.open(sequence)
-    kept = {video.frames[0], *video.annotated, video.frames[-1]}
+    copy_frames(video, {video.frames[0], *video.annotated, video.frames[-1]}, out, has_masks=True)
+
+
+def copy_frames(video: Sequence, names: Iterable[str], out: Path, has_masks: bool = False) -> None:
+    """Write a sequence that has only some frames of another, and maybe its ground truth."""
+    kept, source = {*names}, video.folder
     frames = [name for name in video.frames if name in kept]
-    about = json.loads((sequence / "sequence.json").read_text()) | {"frames": frames, "rate": None}
+    about = json.loads((source / "sequence.json").read_text()) | {"frames": frames, "rate": None}
     with whole_folder(out) as folder:
-        shutil.copytree(sequence / "masks", folder / "masks")
+        if has_masks:
+            shutil.copytree(source / "masks", folder / "masks")
+        else:
+            about |= {"annotated": [], "source": {}}
         (folder / "frames").mkdir()
         for name in frames:
-            shutil.copyfile(sequence / f"frames/{name}.jpg", folder / f"frames/{name}.jpg")
+            shutil.copyfile(source / f"frames/{name}.jpg", folder / f"frames/{name}.jpg")
         (folder / "sequence.json").write_text(json.dumps(about, indent=1) + "\n")

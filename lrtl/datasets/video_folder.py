@@ -83,7 +83,13 @@ class VideoFolder(Folder):
 
 
 def prepare_video(
-    dataset: str, sequence: str, out: Path, video: Path, annotations: Path | None = None
+    dataset: str,
+    sequence: str,
+    out: Path,
+    video: Path,
+    annotations: Path | None = None,
+    *,
+    skip_repeats: bool = False,
 ) -> None:
     """Lay out all frames of a video as a sequence, and report what was read.
 
@@ -105,7 +111,7 @@ def prepare_video(
     source[ANNOTATIONS] = {**READER, "warnings": truth.warnings}
     jpegs = zip(names, map(encode_jpeg, decode(video, logger.warning)), strict=True)
     timing = frame_rate(video), aspect_of(video)
-    write_sequence(out, dataset, sequence, jpegs, truth.read(), source, *timing)
+    write_sequence(out, dataset, sequence, jpegs, truth.read(), source, *timing, skip_repeats)
     print(f"{dataset}/{sequence}: {len(names)} frames, {truth.summary()}", file=sys.stderr)
     for text in truth.warnings:
         logger.warning(text)

@@ -96,7 +96,7 @@ def score_snapshots(
     for path in snapshots.lost:
         print(f"Warning: the snapshot {path} is missing or damaged, and is skipped.")
     compare = _comparison(affinity, affinity_floor, affinity_weights, snapshots.network.resize)
-    videos = [*map(Sequence.open, sequences)]
+    videos = [*map(Sequence.distinct, sequences)]
     stores = [FeatureStore.open(features[i]) if features else None for i in range(len(videos))]
     for video, store in zip(videos, stores, strict=True):
         if store:
@@ -180,7 +180,7 @@ def _counted_frames(video: Sequence) -> list[int]:
     frames = [
         frame
         for frame, name in enumerate(video.frames)
-        if name in video.annotated and counts(frame, name, last)["released"]
+        if name in video.mask_names and counts(frame, name, last)["released"]
     ]
     if not frames:
         raise ValueError(f"{video.folder} has no frame that is scored; leave it out")

@@ -42,7 +42,7 @@ def write_landscape(
         tracks: the sequence's track store.
         out: the CSV file to write, with one row per compared frame.
     """
-    opened, store = Sequence.open(sequence), TrackStore.open(tracks)
+    opened, store = Sequence.distinct(sequence), TrackStore.open(tracks)
     rows, left_out, due = [], 0, 0
     for index, name in enumerate(opened.frames):
         mask = opened.mask(index) if index >= due else None

@@ -48,7 +48,7 @@ def write_refinement_sheet(
     Raises:
         ValueError: the run's network refines no masks.
     """
-    video, (model, network) = Sequence.open(sequence), load_run(weights, backbone_weights)
+    video, (model, network) = Sequence.distinct(sequence), load_run(weights, backbone_weights)
     if isinstance(model, CueRefiner):
         clip, covered = next(read_clips(model, video, masks, network))
         (errors, *_), scores, exemplars = select_exemplars(model, clip, covered)

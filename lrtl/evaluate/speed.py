@@ -50,7 +50,7 @@ def measure_speed(
         raise ValueError(
             f"{weights} is a {network.network}; time an image network, or pass --masks"
         )
-    opened, published = Sequence.open(sequence), PUBLISHED.get(network.network)
+    opened, published = Sequence.distinct(sequence), PUBLISHED.get(network.network)
     frames = range(len(opened.frames))
     if "masks" in network.reads:
         published = round(1 / (ADAPTING if adapt else REFINING), 2)

@@ -25,7 +25,11 @@ def write_motion_sheet(sequence: Path, flow: Path, tracks: Path, out: Path) -> N
     Raises:
         ValueError: a store is damaged or of another sequence; it is named.
     """
-    frames, field, points = Sequence.open(sequence), FlowStore.open(flow), TrackStore.open(tracks)
+    frames, field, points = (
+        Sequence.distinct(sequence),
+        FlowStore.open(flow),
+        TrackStore.open(tracks),
+    )
     chosen = _frames(frames, field, points)
     rows = {"frame": [frames.frame(i) for i in chosen]}
     gap = min(field.attributes["gaps"], key=lambda gap: (abs(gap), gap < 0))

@@ -12,6 +12,7 @@ WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
 SNAPSHOTS = "snapshots"  # a folder of the run, and the key of its settings that lists their steps
 SNAPSHOT_SUMS = "snapshot_sha256"  # the key with their checksums, by their paths in the run
 CHECKPOINTS = "checkpoints"  # the key that describes the files from which a run was converted
+TEACHERS = "teachers"  # the key with their weights and agreement in each video of self-training
 
 
 def growing_metrics(run: Path) -> Path:
@@ -35,6 +36,11 @@ def read_settings(run: Path) -> dict[str, Any]:
 def is_converted(run: Path) -> bool:
     """Tell whether `lrtl convert` has written a run."""
     return CHECKPOINTS in read_settings(run)
+
+
+def is_self_trained(run: Path) -> bool:
+    """Tell whether a run was trained on the pseudo-labels of teachers alone."""
+    return TEACHERS in read_settings(run)
 
 
 def check_snapshots(run: Path) -> dict[int, bool]:

@@ -8,6 +8,9 @@ finished, chunks are gathered in shards of up to 64 and the whole store gets its
 interrupted build goes on with what is missing. A finished store has its metadata together too,
 which zarr-python and xarray read and other readers of Zarr 3 may ignore: its folder need not be
 listed, where other files are beside arrays.
+
+The attribute `repeats` lists the frames that only repeat a picture. Their rows are empty, and gaps,
+windows and the attribute `frames` count only the others.
 """
 
 import json
@@ -43,6 +46,9 @@ class Store:
         check_format(self.attributes, path)
         self._arrays: dict[str, zarr.Array] = {}
         self._done = np.asarray(array_of(group, "done")[:])
+        # Callers count distinct pictures. These are the rows that those have in the arrays.
+        self.rows = np.delete(np.arange(self._done.shape[-1]), self.attributes.get("repeats", []))
+        self.has_repeats = len(self.rows) < self._done.shape[-1]
 
     @classmethod
     def open(cls, path: Path) -> Self:
@@ -70,7 +76,7 @@ class Store:
             raise ValueError(f"{path} is not a Zarr store; choose another folder")
         partial = Path(f"{path}.partial")
         flags = {"shape": tuple(units.values()), "dtype": "bool", "dimensions": list(units)}
-        layout = layout | {"done": flags}
+        layout = _with_rows(layout | {"done": flags}, len(attributes.get("repeats", [])))
         attributes = json.loads(
             json.dumps(attributes | {"format": FORMAT})
         )  # as they are read back
@@ -119,14 +125,18 @@ class Store:
 
     def held_frames(self) -> np.ndarray:
         """List the frames of which the store has a unit."""
-        return np.unique(np.nonzero(self._done)[-1])
+        return np.unique(np.nonzero(self._done[..., self.rows])[-1])
 
     def is_done(self, *unit: int) -> bool:
         """Whether a unit of work is in the store."""
-        return bool(self._done[unit])
+        return bool(self._done[self._row(unit)])
+
+    def _row(self, unit: tuple[int, ...]) -> tuple[int, ...]:
+        return (*unit[:-1], int(self.rows[unit[-1]]))
 
     def _put(self, unit: tuple[int, ...], **arrays) -> None:
         """Store a unit of some arrays, and that it is done."""
+        unit = self._row(unit)
         try:
             done = array_of(self._group, "done")  # opened anew, to notice a removed store
             for name, values in arrays.items():
@@ -175,20 +185,21 @@ class Store:
         unit = array["shape"][self._done.ndim :]
         unit_bytes = prod(unit) * np.dtype(array["dtype"]).itemsize
         if unit_bytes < SMALL:
-            _create(group, name, array, array["shape"])[:] = self._read(name, ())
+            _create(group, name, array, array["shape"])[:] = self._stored(name, ())
             return
         length = min(max(SHARD_BYTES // unit_bytes, 1), SHARD_UNITS, frames)
         ones = (1,) * len(leading)
-        if self.is_sparse:  # a shard would also hold the units that were left out
+        # A shard would also hold the units that were left out.
+        if self.is_sparse or self.has_repeats:
             target = _create(group, name, array, (*ones, 1, *unit))
             for index in map(tuple, np.argwhere(self._done).tolist()):
-                target[index] = self._read(name, index)
+                target[index] = self._stored(name, index)
             return
         target = _create(group, name, array, (*ones, 1, *unit), (*ones, length, *unit))
         for first in np.ndindex(*leading):
             for start in range(0, frames, length):
                 stop = min(start + length, frames)
-                shard = [self._read(name, (*first, frame)) for frame in range(start, stop)]
+                shard = [self._stored(name, (*first, frame)) for frame in range(start, stop)]
                 target[(*first, slice(start, stop))] = np.stack(shard)
 
     def _array(self, name: str) -> zarr.Array:
@@ -199,6 +210,11 @@ class Store:
 
     def _read(self, name: str, unit: tuple) -> np.ndarray:
         """Read one unit of an array, whose last index is the frame, or all of it for ()."""
+        if unit:
+            return self._stored(name, self._row(unit))
+        return self._stored(name, ()).take(self.rows, self._done.ndim - 1)
+
+    def _stored(self, name: str, unit: tuple) -> np.ndarray:
         array = self._array(name)
         try:
             return np.asarray(array[unit])
@@ -207,6 +223,16 @@ class Store:
             where = f"{folder}: array {name}, frame {unit[-1] if unit else 'any'} (chunk {unit})"
             remedy = f"delete {folder} and run its rule again"
             raise ValueError(f"{where} is damaged ({error}); {remedy}") from error
+
+
+def _with_rows(layout: dict[str, dict], more: int) -> dict[str, dict]:
+    """Lengthen the arrays of a layout by the rows of repeated frames, which stay empty."""
+
+    def shape(array: dict) -> tuple[int, ...]:
+        named = zip(array["shape"], array["dimensions"], strict=True)
+        return tuple(length + more * (name == "frame") for length, name in named)
+
+    return {name: array | {"shape": shape(array)} for name, array in layout.items()}
 
 
 def array_of(group: zarr.Group, name: str) -> zarr.Array:

@@ -51,7 +51,7 @@ def write_objects(
         ValueError: a mask is missing, superfluous or of another size, or the tracks belong to
             another sequence or do not reach `gap` frames back.
     """
-    video, store = layout.Sequence.open(sequence), TrackStore.open(tracks)
+    video, store = layout.Sequence.distinct(sequence), TrackStore.open(tracks)
     count, size = len(video.frames), video.size
     if store.attributes["frames"] != count:
         raise ValueError(
@@ -83,6 +83,7 @@ def write_objects(
         )
     with whole_folder(out) as written:
         summary = linker.save(written, video.frames, scene)
+        layout.copy_to_repeats(written, video)
     objects, stability = summary["objects"], summary["stability"]
     logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
 

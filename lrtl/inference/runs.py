@@ -15,6 +15,7 @@ from lrtl.files.formats import LaterFormatError, check_format, migrate_run
 from lrtl.files.runs import CONFIG, WEIGHTS
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
+from lrtl.machine.guest import private_random
 from lrtl.models.building import build_network
 from lrtl.models.interface import Inputs, Predict
 from lrtl.settings.custom import is_custom, trusted
@@ -25,6 +26,7 @@ from lrtl.settings.types import explain
 UNREADABLE = (OSError, ValueError, KeyError, TypeError, yaml.YAMLError, SafetensorError)
 
 
+@private_random()
 def load_run(
     weights: Path, backbone_weights: Path | None = None
 ) -> tuple[nn.Module, NetworkConfig]:

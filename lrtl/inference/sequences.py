@@ -70,7 +70,7 @@ def write_foreground(
         raise TypeError("write_foreground needs the arguments `out` and `config`")
     if flow is None and (readers := flow_readers(config)):
         raise ValueError(f"flow is needed by {' and '.join(readers)}; pass --flow")
-    store, video = ComponentStore.open(components), layout.Sequence.open(sequence)
+    store, video = ComponentStore.open(components), layout.Sequence.distinct(sequence)
     whole = read_window(store, video, FlowStore.open(flow) if flow else None, gap, config)
     chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()
     with job_runner() as runner, whole_folder(out) as folder:
@@ -87,6 +87,7 @@ def write_foreground(
             motion = masks.motion
             del window, masks  # frees them before the next window is read
         bar.close()
+        layout.copy_to_repeats(folder, video)
         if tracked:
             np.savez(folder / TRACKED_FILE, *tracked.files)
         if config.fixed_camera == "detect" or config.field_of_view == "detect" or tracked:

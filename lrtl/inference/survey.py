@@ -2,7 +2,7 @@
 
 - A frame is idle if neither it nor the 12 frames before it differ from the last frame that changed.
   The threshold is 10 to 18 grey levels in two pixels at 180 x 320, by the noise. An idle frame
-  repeats the previous masks.
+  repeats the previous masks. So does a frame that repeats a picture; see `lrtl.media.repeats`.
 - A stretch of at least 100 other frames gets flow and the proposer in every tenth frame only. It
   gets neither if its samples show that they add nothing: their masks with and without them have a
   mean IoU of 0.9. `--refine`, `sam` and `sam2` use the flow of every frame.
@@ -32,6 +32,7 @@ class Survey(NamedTuple):
     active: np.ndarray  # rising indices of frames; any other looks like the last of these before it
     stretches: Sequence[Stretch]
     pauses: Mapping[int, int] = {}  # the frames that were not recorded, by the index that follows
+    repeats: int = 0  # the number of frames that repeat a picture
 
     @property
     def fixed_fraction(self) -> float:
@@ -46,10 +47,14 @@ class Surveyor:
     def __init__(self, found: Callable[[Stretch], object]) -> None:
         self.finder, self.active = StretchFinder(found), array("i")
         self.count = self.changed = 0  # frames so far, and the index of the last that changed
+        self.repeats = 0
         self.latest: np.ndarray | None = None  # the thumbnail of that frame
 
-    def add(self, image: np.ndarray, thumbnail: np.ndarray) -> None:
+    def add(self, image: np.ndarray, thumbnail: np.ndarray, is_repeat: bool = False) -> None:
         """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
+        if is_repeat and self.active:
+            self.count, self.repeats = self.count + 1, self.repeats + 1
+            return
         if self.latest is None or differs(thumbnail, self.latest):
             self.latest, self.changed = thumbnail, self.count
         if self.count - self.changed <= IDLE_AFTER:

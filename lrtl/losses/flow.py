@@ -9,12 +9,14 @@ from torch import Tensor
 
 from lrtl.losses.blocks import blocks
 from lrtl.losses.inputs import check_inputs
+from lrtl.losses.precision import in_float32
 
 MODELS = {"constant": 1, "affine": 3, "quadratic": 6}  # leading polynomials of the basis
 MAX_GAIN = 10.0  # of `equalise_flow`
 RIDGE = 1e-9  # of normal equations: an empty segment has a model too
 
 
+@in_float32
 def flow_loss(
     masks: Tensor, flow: Tensor, model: str = "quadratic", convention: str = "released"
 ) -> Tensor:

@@ -25,7 +25,10 @@ def sample_masks(masks: Tensor, points: Tensor, convention: str = "exact") -> Te
     released = convention == "released"
     if released:
         points = points * points.new_tensor(STRETCH)[:, None]
-    grid, padding = points.transpose(1, 2)[:, None], "zeros" if released else "border"
+    grid, padding = (
+        points.to(masks.dtype).transpose(1, 2)[:, None],
+        "zeros" if released else "border",
+    )
     return F.grid_sample(masks, grid, padding_mode=padding, align_corners=False)[:, :, 0]
 
 

@@ -4,9 +4,11 @@ import torch
 from torch import Tensor
 
 from lrtl.losses.inputs import check_inputs
+from lrtl.losses.precision import in_float32
 from lrtl.losses.sampling import sample_masks
 
 
+@in_float32
 def smoothness_loss(
     masks: Tensor,
     later: Tensor,

@@ -5,13 +5,16 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.losses.inputs import check_inputs
+from lrtl.losses.precision import in_float32
 from lrtl.losses.shapes import check_shapes
 
 DICE_WEIGHT = 0.5
 EPS = 1e-30  # keeps logarithms finite
 DICE_SMOOTHING = 50.0  # pixels added to areas, so that tiny objects count less
+TARGET_SMOOTHING = 10.0  # likewise for pseudo-labels, whose objects are often small
 
 
+@in_float32
 def foreground_loss(logits: Tensor, truth: Tensor, certain: Tensor) -> Tensor:
     """Compute binary cross-entropy plus half a Dice loss (Milletari et al. 2016), over images.
 
@@ -37,6 +40,7 @@ def foreground_loss(logits: Tensor, truth: Tensor, certain: Tensor) -> Tensor:
     return entropy + DICE_WEIGHT * dice.mean()
 
 
+@in_float32
 def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tensor:
     """Compute the cross-entropy between the last half of the components and a foreground.
 
@@ -58,3 +62,24 @@ def target_loss(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tens
     background, foreground = (side.sum(1).clamp(min=EPS).log() for side in sides)  # (B, h, w)
     confident = (2 * targets - 1).abs() >= confidence
     return -(confident * torch.lerp(background, foreground, targets)).mean()
+
+
+@in_float32
+def target_dice(masks: Tensor, targets: Tensor, confidence: float = 0.0) -> Tensor:
+    """Compute a Dice loss with the arguments of `target_loss`. A small object counts in full.
+
+    >>> import torch
+    >>> masks = torch.tensor([0.0, 0.0, 0.5, 0.5])[None, :, None, None].expand(1, 4, 80, 80)
+    >>> [round(target_dice(masks, torch.full((1, 80, 80), p)).item(), 2) for p in (0.0, 1.0)]
+    [0.5, 0.0]
+    """
+    targets = F.adaptive_avg_pool2d(targets, (masks.shape[2], masks.shape[3]))
+    confident = (2 * targets - 1).abs() >= confidence
+    found, there = foreground_of(masks) * confident, targets * confident
+    shared, areas = (found * there).sum((1, 2)), (found + there).sum((1, 2))
+    return DICE_WEIGHT * (1 - (2 * shared + TARGET_SMOOTHING) / (areas + TARGET_SMOOTHING)).mean()
+
+
+def foreground_of(masks: Tensor) -> Tensor:
+    """Add up the components (B, K, h, w) that pseudo-labels train as the foreground (B, h, w)."""
+    return masks[:, masks.shape[1] // 2 :].sum(1)

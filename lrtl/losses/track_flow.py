@@ -5,11 +5,13 @@ from torch import Tensor
 
 from lrtl.losses.flow import MODELS, monomials, squared_residuals
 from lrtl.losses.inputs import check_inputs
+from lrtl.losses.precision import in_float32
 from lrtl.losses.sampling import sample_segments
 
 CENTRE = (427.0, 240.0)  # px of a 854 x 480 frame; only the rounding depends on it
 
 
+@in_float32
 def track_flow_loss(
     masks: Tensor, points: Tensor, tracks: Tensor, model: str, convention: str = "exact"
 ) -> Tensor:

@@ -9,6 +9,7 @@ from torch import Tensor
 
 from lrtl.losses.blocks import blocks
 from lrtl.losses.inputs import check_inputs
+from lrtl.losses.precision import in_float32
 from lrtl.losses.sampling import sample_segments
 
 RELEASED_TRACKS = 70_000  # tracks per image in the released code, the scale of its weight
@@ -17,6 +18,7 @@ MAX_GAIN = 10.0  # of `equalise_tracks`
 MONOMIAL_SCALE = 3e4  # px; far above any track, and well within the range of the Gram matrix
 
 
+@in_float32
 def trajectory_loss(
     masks: Tensor, points: Tensor, tracks: Tensor, rank: int, convention: str = "exact"
 ) -> Tensor:
@@ -34,7 +36,7 @@ def trajectory_loss(
         convention: `exact`, or `released` to sample the masks as the authors' code does.
 
     Returns:
-        Scalar in the units of `tracks`, in the dtype of `masks`.
+        Scalar in the units of `tracks`, in float32 or the wider dtype of `masks`.
 
     Raises:
         ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
@@ -57,6 +59,7 @@ def trajectory_loss(
     return excess.mean() * (RELEASED_TRACKS / tracks.shape[-1]) ** 0.5
 
 
+@in_float32
 def reconstruction_loss(
     masks: Tensor, points: Tensor, tracks: Tensor, rank: int, convention: str = "exact"
 ) -> Tensor:
@@ -74,7 +77,7 @@ def reconstruction_loss(
         convention: `exact`, or `released` to sample the masks as the authors' code does.
 
     Returns:
-        Scalar, squared units of `tracks`, in the dtype of `masks`.
+        Scalar, squared units of `tracks`, in float32 or the wider dtype of `masks`.
 
     Raises:
         ValueError: the masks are logits, the points are in pixels, or the axes do not fit.
@@ -91,6 +94,7 @@ def reconstruction_loss(
     return excess.mean() * RELEASED_TRACKS / tracks.shape[-1]
 
 
+@in_float32
 def perspective_loss(
     masks: Tensor, points: Tensor, tracks: Tensor, convention: str = "exact"
 ) -> Tensor:
@@ -109,7 +113,7 @@ def perspective_loss(
         convention: `exact`, or `released` to sample the masks as the authors' code does.
 
     Returns:
-        Scalar, squared units of `tracks`, in the dtype of `masks`.
+        Scalar, squared units of `tracks`, in float32 or the wider dtype of `masks`.
 
     Raises:
         ValueError: the masks are logits, the points are in pixels, or the axes do not fit.

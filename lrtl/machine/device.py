@@ -53,7 +53,7 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
     """Compute on a device inside a block, and restore the state of the process afterwards.
 
     The choice holds for `device()` in every thread, and for the processes that the block starts.
-    `lrtl.machine.state.preserved_state` lists what is restored.
+    `lrtl.machine.state.preserved_state` lists what is restored; see also `lrtl.machine.guest`.
 
     Args:
         name: a device such as `cpu` or `cuda:1`. The default is `--device` or `LRTL_DEVICE`, else
@@ -64,9 +64,14 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
         ValueError: a device that the user chose does not work, or another thread is inside a
             block with another device.
     """
-    from lrtl.machine.state import preserved_state  # imports OpenCV, which training does not need
+    # These import OpenCV, which training does not need.
+    from lrtl.machine.guest import as_guest, in_fork
+    from lrtl.machine.state import limit_threads, preserved_state
 
-    with preserved_state():
+    with as_guest(), preserved_state(generators=False):
+        if in_fork():
+            limit_threads(1)
+            torch.set_num_threads(1)
         with _choosing:
             if name is not None:
                 if _in_use and _in_use[0] != str(_opened(str(name))):

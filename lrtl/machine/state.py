@@ -12,6 +12,7 @@ import torch
 from threadpoolctl import threadpool_limits
 
 from lrtl.machine.cores import CHOSEN_DEVICE
+from lrtl.machine.guest import in_fork
 
 _lock = Lock()
 _open_blocks = 0
@@ -19,18 +20,18 @@ _restore = ExitStack()
 
 
 @contextmanager
-def preserved_state() -> Generator[None]:
-    """Restore random generators, thread counts, TF32 and the choice of device after a block.
+def preserved_state(generators: bool = True) -> Generator[None]:
+    """Restore thread counts, TF32, the choice of device and maybe random generators after a block.
 
     These belong to the whole process. If blocks overlap in several threads, the first one saves
     them and the last one restores them. The current GPU belongs to a thread, so every block
-    restores its own.
+    restores its own. Restoring the generators repeats what other threads have drawn meanwhile.
     """
     global _open_blocks
     gpu = torch.cuda.current_device() if torch.cuda.is_initialized() else 0
     with _lock:
         if not _open_blocks:
-            _save(_restore)
+            _save(_restore, generators)
         _open_blocks += 1
     try:
         yield
@@ -65,18 +66,25 @@ def limit_threads(count: int | None) -> Callable[[], None]:
     return undo
 
 
-def _save(restore: ExitStack) -> None:
+def set_opencv_threads(count: int) -> None:
+    """Set OpenCV's number of threads, unless that would hang."""
+    if not in_fork():
+        cv2.setNumThreads(count)
+
+
+def _save(restore: ExitStack, generators: bool) -> None:
     """Add callbacks that bring back the present state. They run in reverse order."""
-    restore.callback(random.setstate, random.getstate())
-    restore.callback(np.random.set_state, np.random.get_state(legacy=False))
-    restore.callback(torch.set_rng_state, torch.get_rng_state())
-    if torch.cuda.is_initialized():
+    if generators:
+        restore.callback(random.setstate, random.getstate())
+        restore.callback(np.random.set_state, np.random.get_state(legacy=False))
+        restore.callback(torch.set_rng_state, torch.get_rng_state())
+    if generators and torch.cuda.is_initialized():
         restore.callback(torch.cuda.set_rng_state_all, torch.cuda.get_rng_state_all())
 
     torch_threads = torch.get_num_threads()  # the first call sets OpenMP's count
     restore.callback(limit_threads(None))
     restore.callback(torch.set_num_threads, torch_threads)
-    restore.callback(cv2.setNumThreads, cv2.getNumThreads())
+    restore.callback(set_opencv_threads, cv2.getNumThreads())
 
     # The older switch overwrites the newer ones, and cannot be read while they disagree with it.
     cudnn = torch.backends.cudnn

@@ -19,8 +19,9 @@ from tqdm import tqdm
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
+from lrtl.machine.guest import default_float32, in_fork
 from lrtl.machine.runner import SERIAL, Runner
-from lrtl.machine.state import limit_threads
+from lrtl.machine.state import limit_threads, set_opencv_threads
 
 GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 
@@ -34,7 +35,7 @@ class PoolRunner(Runner):
         self.turn = Lock() if _is_apple() else nullcontext()
         # These threads start at their first use. `device` makes the GPU the current one of each.
         self.gpu = ThreadPoolExecutor(
-            1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (limit_threads(1), device())
+            1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (_start_thread(), device())
         )
 
     def timed(self, stage: str, function: Callable) -> Callable:
@@ -59,12 +60,18 @@ class PoolRunner(Runner):
     @contextmanager
     def all_cores(self) -> Generator[None]:
         """Let torch use every core inside a `with` block, which must not wait for `on_device`."""
-        torch.set_num_threads(self.cores)
+        torch.set_num_threads(1 if in_fork() else self.cores)
         try:
             with self.turn:
                 yield
         finally:
             torch.set_num_threads(1)
+
+
+def _start_thread() -> None:
+    """Apply the settings that hold only for the thread that makes them, until it ends."""
+    limit_threads(1)
+    default_float32().__enter__()
 
 
 def _is_apple() -> bool:
@@ -75,8 +82,7 @@ def _is_apple() -> bool:
 @contextmanager
 def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
     """Start `cores` threads, and limit torch, OpenCV and BLAS to one thread while they run."""
-    # OpenMP's limit applies only to the thread that sets it.
-    pool = ThreadPoolExecutor(cores, "lrtl", lambda: limit_threads(1))
+    pool = ThreadPoolExecutor(cores, "lrtl", _start_thread)
     runner = PoolRunner(pool, cores, clock)
     with ONE_THREAD:
         try:
@@ -109,7 +115,7 @@ class OneThread:
                 self.before = torch.get_num_threads(), cv2.getNumThreads()
                 self.undo_limit = limit_threads(1)
                 torch.set_num_threads(1)
-                cv2.setNumThreads(1)
+                set_opencv_threads(1)
             self.users += 1
 
     def __exit__(self, *_: object) -> None:
@@ -117,7 +123,7 @@ class OneThread:
             self.users -= 1
             if not self.users:
                 torch.set_num_threads(self.before[0])
-                cv2.setNumThreads(self.before[1])
+                set_opencv_threads(self.before[1])
                 self.undo_limit()
 
 

@@ -27,7 +27,7 @@ from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
 from lrtl.motion.reading import read_flow
 from lrtl.motion.store import FlowStore
-from lrtl.settings.methods import AFFINITIES, PROPOSERS, network_entry
+from lrtl.settings.methods import AFFINITIES, BY_LABELS, PROPOSERS, network_entry
 from lrtl.settings.stages import MergeConfig
 
 logger = logging.getLogger(__name__)
@@ -63,7 +63,8 @@ def select_foreground(
     def of_block(block: range) -> Tensor:
         soft = combine(block)
         if _uses_salient_motion(components, config):
-            motions = read_salient_motion(config, block, tuple(components.attributes["size"]))
+            size = tuple(components.attributes["size"])
+            motions = read_salient_motion(config, block, size, components)
             for t, motion in enumerate(motions.numpy()):
                 kept = drop_static_regions(soft[t].numpy(), motion)
                 if is_fitted:
@@ -92,14 +93,15 @@ def _fit_to_proposals(components: ComponentStore, config: MergeConfig) -> Callab
     count, size = len(components.attributes["names"]), tuple(components.attributes["size"])
     read = read_salient_motion if config.features else read_proposals
     sample, grid = range(0, count, -(-count // MAX_FRAMES)), np.s_[..., ::STRIDE, ::STRIDE]
-    labels = read(config, sample, size)[grid] * (not _is_still(components, config))
+    labels = read(config, sample, size, components)[grid] * (not _is_still(components, config))
     foreground = fit_foreground(torch.from_numpy(components.read_frames(sample)[grid]), labels)
     return lambda frames: foreground(torch.from_numpy(components.read_frames(frames)))
 
 
 def _is_still(components: ComponentStore, config: MergeConfig) -> bool:
     frames, size = range(len(components.attributes["names"])), tuple(components.attributes["size"])
-    return is_still_scene(read_proposals(config, some, size).numpy() for some in blocks(frames))
+    proposals = (read_proposals(config, some, size, components) for some in blocks(frames))
+    return is_still_scene(some.numpy() for some in proposals)
 
 
 def blocks(frames: range) -> list[range]:
@@ -134,6 +136,8 @@ def decide(
             "%s: %d frames are too few for flow at the stored gaps", sequence.name, count
         )
         return np.zeros((1, said[0].shape[1]), bool)
+    if config.affinity == BY_LABELS:
+        return said[0][:1].numpy()
     sees_slow = PROPOSERS.get(config.affinity) == "gap_proposals"
     if sees_slow and _uses_salient_motion(components, config) and _is_still(components, config):
         return np.zeros((1, said[0].shape[1]), bool)
@@ -154,7 +158,7 @@ def by_proposals(
     """Compare components with proposals."""
     size = tuple(components.attributes["size"])
     read = read_salient_motion if _uses_salient_motion(components, config) else read_proposals
-    return lambda masks, frames: overlaps(masks, read(config, frames, size))
+    return lambda masks, frames: overlaps(masks, read(config, frames, size, components))
 
 
 def _uses_salient_motion(components: ComponentStore, config: MergeConfig) -> bool:
@@ -172,6 +176,16 @@ def by_attention(
     """Compare components with the salient patches."""
     size = tuple(components.attributes["size"])
     return lambda masks, frames: overlaps(masks, read_salient(config, frames, size))
+
+
+def by_labels(*_: object) -> Compare:
+    """Mark the components (n, K) that pseudo-labels have trained as the foreground."""
+
+    def compare(masks: Tensor, _frames: range) -> tuple[Tensor, ...]:
+        count = masks.shape[1]
+        return ((torch.arange(count) >= count // 2).expand(len(masks), -1),)
+
+    return compare
 
 
 def by_motion(
@@ -286,11 +300,19 @@ def _sum_of(components: ComponentStore, frames: range, decisions: np.ndarray) ->
     return (masks * chosen[:, :, None, None]).sum(1)
 
 
-def read_proposals(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
-    """The foreground (n, h, w) that proposals say some frames have."""
+def read_proposals(
+    config: MergeConfig, frames: range, size: tuple[int, int], of: ComponentStore | None = None
+) -> Tensor:
+    """The foreground (n, h, w) that proposals say some frames have.
+
+    Given the store `of` those frames, the proposals may have further frames.
+    """
     if config.proposals is None:
         raise ValueError("merging by proposals needs their components; pass --proposals")
-    found = ComponentStore.open(config.proposals).read_frames(frames)[:, 1:].sum(1)
+    store, indices = ComponentStore.open(config.proposals), frames
+    if of and len(store.attributes["names"]) > len(names := of.attributes["names"]):
+        indices = [store.index(names[t]) for t in frames]
+    found = np.stack([store.read(t) for t in indices])[:, 1:].sum(1)
     return F.interpolate(torch.from_numpy(found)[:, None], size, mode="bilinear")[:, 0]
 
 
@@ -303,9 +325,11 @@ def read_salient(config: MergeConfig, frames: range, size: tuple[int, int]) -> T
     return F.interpolate(torch.from_numpy(attention > 1).float(), size)[:, 0]
 
 
-def read_salient_motion(config: MergeConfig, frames: range, size: tuple[int, int]) -> Tensor:
+def read_salient_motion(
+    config: MergeConfig, frames: range, size: tuple[int, int], of: ComponentStore | None = None
+) -> Tensor:
     """Weight the proposals (n, h, w) by attention, of which ripples and reflections get little."""
     weights = read_salient(config, frames, size).clamp(
         min=UNATTENDED_WEIGHT[PROPOSERS[config.affinity]]
     )
-    return weights * read_proposals(config, frames, size)
+    return weights * read_proposals(config, frames, size, of)

@@ -11,6 +11,7 @@ from torch import nn
 from torch.nn.utils import fuse_conv_bn_eval
 
 from lrtl.machine.device import device
+from lrtl.machine.guest import private_random
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig
 
@@ -21,6 +22,7 @@ def bundled_config(run: Path) -> NetworkConfig:
     return NetworkConfig(**yaml.safe_load((run / "config.yaml").read_text("utf-8"))["network"])
 
 
+@private_random()
 def load_bundled(run: Path) -> tuple[nn.Module, NetworkConfig]:
     """Load a run on the device for inference, with batch norms folded into the convolutions."""
     network = bundled_config(run)

@@ -65,6 +65,17 @@ class ComponentStore(Store):
         """Read the components (F, K, h, w) float32 of one frame or more."""
         return np.stack([self.read(frame) for frame in frames])
 
+    def index(self, name: str) -> int:
+        """Find a frame by its name. A repeated frame has the components of its original.
+
+        Raises:
+            ValueError: the store has no frame of that name.
+        """
+        names, name = self.attributes["names"], self.attributes.get("originals", {}).get(name, name)
+        if name not in names:
+            raise ValueError(f"{self.path} has no frame {name}; delete it and run its rule again")
+        return names.index(name)
+
     def labels(self, name: str, size: tuple[int, int]) -> np.ndarray:
         """The largest component (H, W) uint8 of every pixel of a frame, at the frame's size."""
         return largest_component(self.enlarged(name, size))
@@ -75,10 +86,7 @@ class ComponentStore(Store):
         Raises:
             ValueError: the store has no frame of that name.
         """
-        names = self.attributes["names"]
-        if name not in names:
-            raise ValueError(f"{self.path} has no frame {name}; delete it and run its rule again")
-        components = self.read(names.index(name))  # (K, h, w)
+        components = self.read(self.index(name))  # (K, h, w)
         large = np.empty((len(components), *size), components.dtype)
         for soft, plane in zip(components, large, strict=True):
             cv2.resize(soft, size[::-1], plane)

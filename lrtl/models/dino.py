@@ -15,6 +15,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights, renamed
+from lrtl.machine.guest import private_random
 from lrtl.models.inputs import Normalise
 
 Attend = Callable[[Tensor, Tensor, Tensor], Tensor]  # of queries, keys and values (B, heads, N, d)
@@ -207,6 +208,7 @@ class Block(nn.Module):
         return keys, (logits / query.shape[2] ** 0.5).softmax(2).mean(1)
 
 
+@private_random()
 def load_dino(architecture: str, path: Path | None, stride: int = 4) -> DinoKeys:
     """Load a published checkpoint; patches begin every `stride` px.
 

@@ -121,9 +121,9 @@ def write_features(
     require(all(side % PATCH == 0 for side in size), "size", size, f"multiples of {PATCH} px")
     is_valid = not excerpts or encoded_fraction == 1
     require(is_valid, "encoded_fraction", encoded_fraction, "1 with --excerpts")
-    video = Sequence.open(sequence)
+    video = Sequence.distinct(sequence)
     shape = (len(video.frames), size[0] // PATCH, size[1] // PATCH, FeatureEncoder(None).channels)
-    attributes = _origin(video, size, weights) | {"version": lrtl.__version__}
+    attributes = _origin(video, size, weights) | {"version": lrtl.__version__} | video.skipped
     if encoded_fraction < 1:
         attributes["encoded_fraction"] = encoded_fraction
     starts = first_frames(video, excerpts, positions)

@@ -10,6 +10,7 @@ from torch import Tensor
 
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import checked
+from lrtl.machine.guest import private_random
 from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.stages import NetworkConfig
@@ -24,7 +25,7 @@ class ObjectPrior:
     """
 
     def __init__(self, weights: Path) -> None:
-        with torch.random.fork_rng(devices=[]):
+        with private_random():
             decoder = DinoDecoder(NetworkConfig(**_network(weights) | {"backbone_weights": None}))
         decoder.load_state_dict(load_file(checked(weights)))
         self.head = decoder.key_head.eval()

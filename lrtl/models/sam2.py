@@ -14,6 +14,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.files.weights import load_weights
+from lrtl.machine.guest import private_random
 from lrtl.machine.packages import TRANSFORMERS, optional
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.inputs import RGB_MEAN, RGB_STD
@@ -60,6 +61,7 @@ def build_model(side: int) -> Any:
     return library.Sam2VideoModel(config).eval().requires_grad_(False)
 
 
+@private_random()
 def load_sam2(weights: Path | None, side: int, device: torch.device) -> "Sam2":
     """Load the pretrained model for square inputs whose side is a multiple of 32."""
     model = load_weights(build_model(side), weights, "sam2", WEIGHTS).to(device)

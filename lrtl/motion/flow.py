@@ -15,6 +15,7 @@ from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.parts import Part
+from lrtl.motion.repeats import refuse_repeats
 from lrtl.motion.store import FlowStore
 from lrtl.motion.workers import Workers, open_workers
 from lrtl.settings.excerpts import Excerpts
@@ -51,9 +52,9 @@ def estimate_flow(
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
     """
-    frames, share = Sequence.open(sequence), Part.parse(part)
+    frames, share = Sequence.distinct(sequence), Part.parse(part)
     if config.estimator == IMPORTED["flow"]:
-        return ESTIMATORS[config.estimator](frames, folder, out, config, share)
+        return ESTIMATORS[config.estimator](refuse_repeats(frames), folder, out, config, share)
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
     starts = first_frames(frames, excerpts, positions)
     pairs = _wanted_pairs(count, gaps, excerpts, starts, only_quads)
@@ -67,7 +68,7 @@ def estimate_flow(
             "content": frames.content,
             "version": lrtl.__version__,
         }
-        made_by |= describe(excerpts, starts, positions)
+        made_by |= describe(excerpts, starts, positions) | frames.skipped
         store = FlowStore.build(out, count, size, made_by)
         _fill(store, frames, share.of(count), pairs, workers)
     if share.is_all:

@@ -115,7 +115,7 @@ class TrackStore(Store):
             query=np.pad(fixed[query_index], pad[1:], constant_values=MISSING),
             steps=steps,
             visibility=np.pad(visibility, pad[1:]),
-            window=window,
+            window=self.rows[window] if self.has_repeats else window,
             query_index=query_index,
             count=count,
         )
@@ -152,7 +152,10 @@ class TrackStore(Store):
     @cached_property
     def _small(self) -> list[np.ndarray]:
         """The arrays `count`, `query_index` and `window`, whole."""
-        return [self._read(name, ()) for name in ("count", "query_index", "window")]
+        counts, indices, rows = (self._read(n, ()) for n in ("count", "query_index", "window"))
+        if self.has_repeats:
+            rows = np.searchsorted(self.rows, rows).astype(rows.dtype)
+        return [counts, indices, rows]
 
 
 def fixed_positions(query: np.ndarray, steps: np.ndarray, index: int) -> np.ndarray:

@@ -13,12 +13,13 @@ import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.grids import query_grid
+from lrtl.motion.own_tracker import OwnTracker
 from lrtl.motion.parts import Part
+from lrtl.motion.repeats import refuse_repeats, without_repeats
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import track_queries, tracked_window
 from lrtl.settings.comparing import DEFAULTS
-from lrtl.settings.custom import load_custom
 from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
@@ -53,10 +54,10 @@ def track_sequence(
         raise ValueError(f"{config.tracker} with these queries tracks all frames; omit --excerpts")
     if config.tracker == IMPORTED["tracks"]:
         return TRACKERS[config.tracker](
-            Sequence.open(source), folder, out, config, Part.parse(part)
+            refuse_repeats(Sequence.distinct(source)), folder, out, config, Part.parse(part)
         )
-    build = TRACKERS.get(config.tracker) or load_custom(config.tracker)
-    tracker, share = build(source, config), Part.parse(part)
+    build = TRACKERS.get(config.tracker) or OwnTracker
+    (tracker, skipped), share = without_repeats(build(source, config), source), Part.parse(part)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
     stated = ("weights", "sequence", "features", "size")  # by the tracker, or by height and width
@@ -73,8 +74,8 @@ def track_sequence(
         **getattr(tracker, "made_by", {}),
         "version": lrtl.__version__,
     }
-    starts = first_frames(Sequence.open(source), excerpts, positions) if excerpts else None
-    attributes |= describe(excerpts, starts, positions)
+    starts = first_frames(Sequence.distinct(source), excerpts, positions) if excerpts else None
+    attributes |= describe(excerpts, starts, positions) | skipped
     store = TrackStore.build(out, frames, 2 * config.radius + 1, points, attributes)
     windows = [tracked_window(i, config, frames) for i in range(frames)]
     if config.queries == "shared":

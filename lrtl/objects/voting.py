@@ -13,7 +13,7 @@ from lrtl.objects.grouping import tally
 SAMPLES, SAMPLE_TRACKS = 5, 900  # time and memory grow with the square of the second
 MIN_LIFE = 3  # frames of a sampled track
 GOLDEN_RATIO = (1 + 5**0.5) / 2  # the fractions of its multiples are evenly spread
-MIN_AGREEMENT = 0.98  # of the first two samples, from which the others are not grouped
+MIN_AGREEMENT = 0.96  # IoU of each group of the first two samples, from which no more are grouped
 STRAY_CHANCE = 0.02  # that a sample puts a track in any group
 MIN_LEAD = 1.0  # log-odds of a track's object against the next
 
@@ -45,18 +45,23 @@ def vote(
     def overlap(one: np.ndarray, other: np.ndarray) -> np.ndarray:
         return tally(one, other, weights * (one > 0) * (other > 0))
 
-    def agreement(one: np.ndarray, other: np.ndarray) -> float:
+    def agreement(one: np.ndarray, other: np.ndarray) -> np.ndarray:
+        """Give each group of either result its best IoU, so that a small group counts in full."""
         table = overlap(one, other)
-        return min(table.max(0).sum(), table.max(1).sum()) / max(table.sum(), 1)
+        rows, columns = table.sum(1), table.sum(0)
+        ious = table / (rows[:, None] + columns - table).clip(1e-9)
+        return (
+            np.r_[ious.max(1)[rows > 0], ious.max(0)[columns > 0]] if table.any() else np.zeros(1)
+        )
 
     for sample in samples:
         results.append(np.zeros(len(sample), int))
         results[-1][sample] = 1 + group(sample)
-        if len(results) == 2 and agreement(*results) >= MIN_AGREEMENT:
+        if len(results) == 2 and agreement(*results).min() >= MIN_AGREEMENT:
             break
     if len(results) == 1:
         return results[0]
-    typical = max(results, key=lambda one: sum(agreement(one, other) for other in results))
+    typical = max(results, key=lambda one: sum(agreement(one, other).mean() for other in results))
     scores = np.zeros((len(typical), typical.max() + 1))
     for result in results:
         table = overlap(result, typical)

@@ -18,6 +18,7 @@ from torch import Tensor
 
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
+from lrtl.machine.guest import private_random
 from lrtl.machine.packages import optional
 from lrtl.masks.regions import find_regions
 from lrtl.models.backbones import TRANSFORMERS
@@ -140,6 +141,7 @@ class SamBoundaries(LearnedBoundaries):
 
     needs_flow = True  # for masks that are good enough as prompts
 
+    @private_random()
     def __init__(self, config: MergeConfig) -> None:
         super().__init__(config)
         self.sam = Sam(config.outlines, config.outline_weights)

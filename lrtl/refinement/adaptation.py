@@ -75,7 +75,7 @@ def adapt_network(
     model, network = load_run(start, backbone_weights)
     network = replace(network, composes=composes)
     model = model.to(device())  # now, since tensors moved in inference mode cannot be trained
-    videos, stores = [*map(Sequence.open, sequences)], [*map(FlowStore.open, flow or [])]
+    videos, stores = [*map(Sequence.distinct, sequences)], [*map(FlowStore.open, flow or [])]
     settings = {
         "network": network_settings(network),
         "training": training_settings(training),

@@ -5,7 +5,7 @@ from dataclasses import MISSING, fields
 from typing import Any
 
 from lrtl.files.formats import migrate_run, same_store, without_release
-from lrtl.settings.custom import is_custom
+from lrtl.settings.custom import OPTIONS, is_custom, spell_options, upgraded
 from lrtl.settings.stages import PACE, SECTIONS, weighs_tracks
 
 Record = Mapping[str, Any]
@@ -46,7 +46,9 @@ def changed_settings(
         values = [record.get(name, field.default) for record in (stored, wanted)]
         if name in (*PACE, *ignored) or field.default is None or MISSING in values:
             continue
-        was, now = map(canonical, values)
+        if name in OPTIONS.values():  # a flag is a list of one word
+            values = [spell_options(one[0] if isinstance(one, list) else one) for one in values]
+        was, now = ([*map(upgraded, canonical(one))] for one in values)
         if (sorted(was) != sorted(now)) if name in UNORDERED else (was != now):
             changes.append(f"{section}.{name} was {_shown(was)}, is now {_shown(now)}")
     return changes
@@ -81,5 +83,5 @@ def same_run(stored: Record, wanted: Record) -> bool:
     return all(stored.get(key) == wanted.get(key) for key in ("gaps", "starts"))
 
 
-def _shown(words: tuple[str, ...]) -> str:
+def _shown(words: list[str]) -> str:
     return words[0] if len(words) == 1 else f"[{', '.join(words)}]"

@@ -22,14 +22,14 @@ from pydantic import (
     ValidationError,
 )
 
-from lrtl.compat.config import expand_merges, without_merges
+from lrtl.compat.config import expand_merges, self_trains_folders, without_merges
 from lrtl.datasets.registry import DATASETS, folders_of
 from lrtl.datasets.stills import BENCHMARKS
 from lrtl.settings.custom import KEYS, is_custom, store_name
 from lrtl.settings.layers import CONFIG, layered
 from lrtl.settings.methods import RIGID, SYNTHETIC, TRACKERS
 from lrtl.settings.planned import check_run
-from lrtl.settings.resolve import run_of
+from lrtl.settings.resolve import SELF_TRAINED, run_of
 from lrtl.settings.stages import SECTIONS
 from lrtl.settings.types import OneOf, explain, require
 
@@ -117,8 +117,12 @@ class Experiment(Learnt):
     """Whether the scored sequences are held out of training."""
     adapt: NonNegativeInt = 0
     """Steps of test-time adaptation on each sequence."""
-    targets: str | None = None
-    """The experiment whose masks are its pseudo-labels; see `losses.target_weight`."""
+    targets: str | Names | None = None
+    """The experiment whose masks are its pseudo-labels; see `losses.target_weight`.
+
+    A list names teachers. They segment only `samples.excerpts` clips of each video, their masks are
+    weighed by evidence, and no other loss applies.
+    """
     consensus: Seeds | None = None
     """The seeds of `targets` whose masks are averaged; by default only the first seed."""
     mirrored: bool = False
@@ -175,7 +179,9 @@ class Config(Sections):
     complete_stores: bool = False
     """Whether flow has gaps that no job reads, and scores come from masks of all frames."""
     excerpt_choice: Literal["events", "even"] = "events"
-    """With even, excerpts lie as in 0.7.0, and fewer than 16 videos get at least 8 each."""
+    """With even, excerpts are spread over any change, and fewer than 16 videos get 8 or more."""
+    repeated_frames: Literal["skip", "keep"] = "skip"
+    """With skip, motion in your own videos is measured between distinct pictures."""
     pretrained_lrtl: bool = True
     """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
     clips: list[str]
@@ -300,8 +306,9 @@ def _check_datasets(config: dict) -> None:
         for index, other in enumerate(stated.get("joint_with", [])):
             where = f"config.experiments.{name}.joint_with.{index}"
             require(other in known, where, other, f"one of {', '.join(known)}")
+    rows = [*FOLDER_ROWS, *([SELF_TRAINED] if self_trains_folders(config) else [])]
     for name in folders:
-        config["tables"].setdefault(name, [*FOLDER_ROWS])
+        config["tables"].setdefault(name, [*rows])
 
 
 def custom_settings(config: dict) -> Iterator[tuple[dict, str]]:

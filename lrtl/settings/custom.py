@@ -4,6 +4,7 @@ The workflow pins each name to its code, as `module:name@digest`. An edit then c
 the cache, checkpoints and partial stores notice it like any other change.
 """
 
+import json
 import logging
 import os
 import re
@@ -13,11 +14,15 @@ from pathlib import Path
 from pkgutil import resolve_name
 from typing import Any
 
-from lrtl.files.user_code import code_digest, find_source
+from lrtl.files.imported import watch_files
+from lrtl.files.user_code import code_digest, find_source, pinned_files
 
 _DOTTED = r"[^\W\d]\w*(?:\.[^\W\d]\w*)*"
 CUSTOM = re.compile(rf"{_DOTTED}:{_DOTTED}(?:@[0-9a-f]+)?")
 KEYS = {"losses": "custom_loss", "network": "network", "tracks": "tracker"}  # by section
+OPTIONS = {"losses": "loss_options", "network": "network_options", "tracks": "tracker_options"}
+NO_OPTIONS = "{}"
+EXPONENT = re.compile(r"[-+]?[0-9.]+[eE][-+]?[0-9]+")  # YAML reads a number such as 1e-3 as text
 TRUSTED = "LRTL_TRUSTED"  # this variable lists the networks that a stored run may import
 
 logger = logging.getLogger(__name__)
@@ -40,7 +45,48 @@ def unpinned(name: str) -> str:
 
 def pinned(name: str) -> str:
     """Give a name the digest of its code as it is now."""
-    return f"{unpinned(name)}@{code_digest(*unpinned(name).split(':'))}"
+    module, attributes = unpinned(name).split(":")
+    return f"{unpinned(name)}@{code_digest(module, attributes)}"
+
+
+def upgraded(name: str) -> str:
+    """Give today's digest to a name that 0.8.0 has pinned to the code as it is now."""
+    if not is_custom(name) or name == (plain := unpinned(name)):
+        return name
+    module, attributes = plain.split(":")
+    is_same = name == f"{plain}@{code_digest(module, attributes, as_unparsed=True)}"
+    return pinned(name) if is_same else name
+
+
+def spell_options(options: object) -> str:
+    """Spell a mapping of options in one way, as JSON, which suits flags and records.
+
+    >>> spell_options({"t": "1e-3", "layers": [1, 2]})
+    '{"layers":[1,2],"t":0.001}'
+    """
+    try:
+        given = json.loads(options) if isinstance(options, str) else options
+        if isinstance(given, Mapping) and all(str(key).isidentifier() for key in given):
+            return json.dumps(_with_numbers(given), sort_keys=True, separators=(",", ":"))
+    except (TypeError, ValueError):
+        pass
+    raise ValueError(
+        f"the options {options!r} are not valid; write a mapping of argument names to numbers, "
+        "text or lists, such as {temperature: 2}"
+    )
+
+
+def _with_numbers(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {key: _with_numbers(one) for key, one in value.items()}
+    if isinstance(value, list | tuple):
+        return [*map(_with_numbers, value)]
+    return float(value) if isinstance(value, str) and EXPONENT.fullmatch(value) else value
+
+
+def read_options(options: str) -> dict[str, Any]:
+    """Turn a setting that holds options into keyword arguments."""
+    return json.loads(options)
 
 
 def store_name(method: str) -> str:
@@ -58,6 +104,9 @@ def why_missing(name: str) -> tuple[str, str] | None:
     found, own = find_source(module), Path(*module.split(".")).with_suffix(".py").absolute()
     if own.is_file() and (found is None or found.resolve() != own.resolve()):
         return f"{own} is hidden by another module of that name", "rename your file"
+    if found is None and module.endswith(".py"):
+        right = f"{module.removesuffix('.py')}:{attributes}"
+        return f"{unpinned(name)} names a file in place of its module", f"drop .py: {right}"
     if found is None:
         return f"{unpinned(name)} needs the file {own}", "create it, or install its package"
     defined = rf"\b{attributes.partition('.')[0]}\b|import \*|__getattr__|globals|setattr"
@@ -80,6 +129,7 @@ def load_custom(name: str) -> Callable[..., Any]:
     if str(Path.cwd()) not in sys.path:
         sys.path.append(str(Path.cwd()))  # last, so that no file of the project hides a library
     module, attributes = plain.split(":")
+    watch_files(pinned_files(module, attributes))
     found = resolve_name(f"{module}:")
     for attribute in attributes.split("."):
         found = getattr(found, attribute, None)
@@ -99,6 +149,6 @@ def trusted(stored: str, run: Path) -> str:
     if not (name := next((one for one in names if unpinned(one) == plain), None)):
         remedy = f"if you trust that code, set {TRUSTED}={plain}, and work in its folder"
         raise ValueError(f"{run} needs the network {plain}, which is not part of lrtl; {remedy}")
-    if not why_missing(name) and stored not in (plain, pinned(name)):
+    if not why_missing(name) and upgraded(stored) not in (plain, pinned(name)):
         logger.warning(f"{plain} was edited after {run} was trained.")
     return name

@@ -224,7 +224,9 @@ AFFINITIES = {
     "dinov2_salience": Method("lrtl.masks.foreground:by_stored_features"),
     "dinov2_contrast": Method("lrtl.masks.foreground:by_stored_features"),
     "colour": Method(_FEATURES),
+    "pseudo_labels": Method("lrtl.masks.foreground:by_labels"),
 }
+BY_LABELS = "pseudo_labels"  # they have trained the last half of the components as the foreground
 # The affinities that read a proposer's components, and the experiment that predicts those.
 PROPOSERS = {
     "proposals": "proposals",

@@ -5,11 +5,19 @@ from typing import Any
 from pydantic import ValidationError
 
 from lrtl.settings.methods import (
+    BY_LABELS,
     PROPOSERS,
     SYNTHETIC,
     network_entry,
 )
-from lrtl.settings.resolve import components_of, resolve, run_of, stores_of, tracks_follow
+from lrtl.settings.resolve import (
+    components_of,
+    has_teachers,
+    resolve,
+    run_of,
+    stores_of,
+    tracks_follow,
+)
 from lrtl.settings.stages import CLUSTERED, SECTIONS, reach_from_end
 from lrtl.settings.types import explain, require
 
@@ -45,14 +53,26 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
         samples.augment,
         f"false, because {network.network} is trained on stored features without pseudo-labels",
     )
+    if has_teachers(config["experiments"][run_of(config, dataset, experiment)[1]]):
+        others = [k for k, v in vars(losses).items() if k.endswith("_weight") and v]
+        expected = "only target_weight above 0, because `targets` lists teachers"
+        require(others == ["target_weight"], f"config.losses of {where}", others, expected)
+        expected = "1 or more clips of each video, because `targets` lists teachers"
+        require(samples.excerpts > 0, f"config.samples.excerpts of {where}", 0, expected)
     merge = stages["merge"]
+    require(
+        merge.affinity != BY_LABELS or bool(losses.target_weight),
+        f"config.merge.affinity of {where}",
+        merge.affinity,
+        "another affinity, because its network is not trained on pseudo-labels",
+    )
     require(
         merge.affinity != "attention" or "features" in network.reads,
         f"config.merge.affinity of {where}",
         merge.affinity,
         f"another affinity, because {network.network} has no stored features",
     )
-    is_grouped = merge.affinity not in (*PROPOSERS, "attention")
+    is_grouped = merge.affinity not in (*PROPOSERS, "attention", BY_LABELS)
     compared = is_grouped and merge.grouping == "correlation_clustering"
     require(
         not compared or network.components <= CLUSTERED,

@@ -4,13 +4,15 @@ Settings are the config's sections, overlaid in this order by the preset, the da
 experiment, and by what the experiment says of the preset; each states only what differs.
 """
 
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 from unicodedata import normalize
 
 import yaml
 
 from lrtl.datasets.registry import DATASETS, datasets_of
-from lrtl.settings.custom import is_custom, store_name
+from lrtl.settings.custom import KEYS, NO_OPTIONS, OPTIONS, is_custom, store_name
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
     ESTIMATORS,
@@ -27,6 +29,7 @@ METHODS = {"flow": ("estimator", ESTIMATORS), "tracks": ("tracker", TRACKERS)}
 # These train networks of their own, which the decoder's losses and optimiser were not tuned for.
 WITHOUT_FEATURES = ("demo", "sprites", SYNTHETIC)
 AS_PAPER = "_as_paper"
+SELF_TRAINED = "lrtl_self_trained"  # the recommended experiment
 # The keys of an experiment that give it components of its own.
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_look")
 # The workflow adds this key to a config; see `Project` in lrtl/workflow/project.py.
@@ -34,8 +37,8 @@ KEPT_WINDOWS = "kept_windows"
 
 # Why `combine` may replace the value of a setting that the layers give.
 WHY_REPLACED = {
-    "excerpts": "pseudo-labels, trackers that follow stored flow, and networks without stored "
-    "features need all frames",
+    "excerpts": "the pseudo-labels of a single experiment, trackers that follow stored flow, and "
+    "networks without stored features need all frames",
     "affinity": "this dataset has no stored features",
     **dict.fromkeys(("tracker", "windows"), "the project keeps its tracks from before 0.7.0"),
 }
@@ -72,6 +75,10 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
         name: {key: value for _, layer in layers for key, value in (layer.get(name) or {}).items()}
         for name in SECTIONS
     }
+    for section, key in OPTIONS.items():
+        _drop_stale_options(
+            settings[section], KEYS[section], key, [x.get(section) for _, x in layers]
+        )
     tracks, samples, network = settings["tracks"], settings["samples"], settings["network"]
     if kept := config.get(KEPT_WINDOWS, {}).get(dataset):
         _keep_tracks(tracks, kept, layers)
@@ -81,14 +88,29 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
         samples["boundary"] = "paper"
     on_features = network_entry(network["network"]).reads == ("features",)
     needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
-    if samples.get("excerpts") and (
-        needs_all or not (on_features or is_custom(network["network"]))
-    ):
+    needs_all = needs_all or not (on_features or is_custom(network["network"]))
+    is_self_trained = any(has_teachers(layer) for _, layer in layers)
+    if samples.get("excerpts") and needs_all and not is_self_trained:
         samples["excerpts"] = 0
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"
     return settings
+
+
+def _drop_stale_options(section: dict, method: str, key: str, stated: list[dict | None]) -> None:
+    """Drop the options that a lower layer has stated for other code than the final one."""
+    name, meant_for = None, None
+    for layer in filter(None, stated):
+        name = layer.get(method, name)
+        meant_for = name if key in layer else meant_for
+    if is_custom(meant_for) and meant_for != name:
+        section[key] = NO_OPTIONS
+
+
+def has_teachers(experiment: Mapping[str, Any]) -> bool:
+    """Tell whether an experiment lists teachers, which then segment only its training frames."""
+    return isinstance(experiment.get("targets"), list)
 
 
 def _keep_tracks(tracks: dict, kept: list[str], layers: list[Layer]) -> None:

@@ -13,6 +13,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, NonNegativeFloat, NonNegativeInt, PositiveFloat, PositiveInt
 from pydantic.dataclasses import dataclass
 
+from lrtl.settings.custom import NO_OPTIONS, is_custom
 from lrtl.settings.methods import (
     AFFINITIES,
     ESTIMATORS,
@@ -30,6 +31,7 @@ from lrtl.settings.types import (
     Components,
     OneOf,
     OneOfOrCustom,
+    Options,
     Precision,
     Share,
     Size,
@@ -103,6 +105,16 @@ class TracksConfig:
     """The sequence's feature store, if the tracker finds lost points by features."""
     windows: Literal["reflected", "shifted"] = "reflected"
     """With shifted, points near a video's ends are tracked further inwards."""
+    tracker_options: Options = NO_OPTIONS
+    """Keyword arguments of your own tracker."""
+
+    def __post_init__(self) -> None:
+        _check_options("tracker_options", self.tracker_options, self.tracker)
+
+
+def _check_options(key: str, options: str, method: str) -> None:
+    expected = f"none, because only your own code takes options, and not {method}"
+    require(options == NO_OPTIONS or is_custom(method), key, options, expected)
 
 
 def reach_from_end(radius: int, windows: str) -> int:
@@ -177,8 +189,9 @@ class SamplesConfig:
     """Above 0, training reads this many quads of each video, in place of all frames.
 
     A video whose motion is brief gets fewer. The workflow then computes features, flow and
-    tracks only there. It ignores this setting for pseudo-labels, trackers that follow stored flow,
-    and built-in networks without stored features.
+    tracks only there. It ignores this setting for the pseudo-labels of a single experiment,
+    trackers that follow stored flow, and built-in networks without stored features. With a list of
+    teachers as `targets`, it counts clips of 24 frames, with two training frames each.
     """
 
     def __post_init__(self) -> None:
@@ -267,8 +280,11 @@ class NetworkConfig:
     """
     stored_features: bool = False
     """Whether your own network also takes DINOv2's stored keys."""
+    network_options: Options = NO_OPTIONS
+    """Keyword arguments of your own network."""
 
     def __post_init__(self) -> None:
+        _check_options("network_options", self.network_options, self.network)
         object.__setattr__(self, "decoder", choose_decoder(self.network, self.decoder))
         multiple = network_entry(self.network).multiple
         fits = all(side % multiple == 0 for side in self.input_size)
@@ -362,8 +378,13 @@ class LossConfig:
     """Your own loss, as module:name."""
     custom_weight: NonNegativeFloat = 0.0
     """Weight of your own loss."""
+    loss_options: Options = NO_OPTIONS
+    """Keyword arguments of your own loss."""
+    custom_reads_tracks: bool = True
+    """Whether your own loss reads tracks. If no loss does, none are computed."""
 
     def __post_init__(self) -> None:
+        _check_options("loss_options", self.loss_options, self.custom_loss)
         is_named = self.custom_loss != "none"
         expected = "a weight above 0 for custom_loss" if is_named else "0 without a custom_loss"
         require(is_named == bool(self.custom_weight), "custom_weight", self.custom_weight, expected)
@@ -383,7 +404,8 @@ class LossConfig:
 
 def weighs_tracks(losses: Mapping[str, Any]) -> bool:
     """Tell whether the section `losses` gives a weight to a loss of tracks."""
-    others = (*OF_FLOW, "target_weight")
+    others = [*OF_FLOW, "target_weight"]
+    others += [] if losses.get("custom_reads_tracks", True) else ["custom_weight"]
     return any(losses[key] for key in losses if key.endswith("_weight") and key not in others)
 
 

@@ -80,6 +80,7 @@ STEPS = {
 WITHOUT_FLOW = {
     "lrtl.masks.foreground:by_proposals",
     "lrtl.masks.foreground:by_attention",
+    "lrtl.masks.foreground:by_labels",
     "lrtl.masks.foreground:by_features",
     "lrtl.masks.foreground:by_stored_features",
     "lrtl.postprocess.boundaries:BilinearBoundaries",

@@ -24,6 +24,7 @@ RULES = {
     "fetch": "lrtl.commands.fetch:fetch",
     "prepare": "lrtl.datasets.registry:prepare",
     "annotated-frames": "lrtl.datasets.sparse:write_annotated_frames",
+    "teaching-frames": "lrtl.activity.teaching:write_teaching_frames",
     "excerpts": "lrtl.activity.excerpts:write_excerpts",
     "flow": "lrtl.motion.flow:estimate_flow",
     "tracks": "lrtl.motion.tracks:track_sequence",

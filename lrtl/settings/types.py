@@ -3,16 +3,17 @@
 from collections.abc import Collection
 from typing import Annotated, Any, Literal
 
-from pydantic import ConfigDict, Field, ValidationError
+from pydantic import BeforeValidator, ConfigDict, Field, ValidationError
 from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
-from lrtl.settings.custom import is_custom
+from lrtl.settings.custom import is_custom, spell_options
 
 Share = Annotated[float, Field(ge=0, le=1)]
 Side = Annotated[int, Field(ge=16)]
 Size = tuple[Side, Side]
 Components = Annotated[int, Field(ge=2, le=255)]
 Precision = Literal["float32", "bfloat16", "float16"]  # of stores, the same on any machine
+Options = Annotated[str, BeforeValidator(spell_options)]  # a mapping in a config
 STRICT = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 

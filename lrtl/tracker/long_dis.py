@@ -24,7 +24,7 @@ class LongDis:
     """A `Tracker` of a prepared sequence. Its points are in pixels of `config.size`."""
 
     def __init__(self, source: Path, config: TracksConfig) -> None:
-        video = Sequence.open(source)
+        video = Sequence.distinct(source)
         height, width = (max(side // 2, MIN_SIDE) for side in config.size)
         self.links = Links(DisSource(video, (height, width), config.weights))
         self.frames, self.size = len(video.frames), config.size

@@ -53,7 +53,7 @@ class LongFlow:
             remedy = "pass --sequence, and --features with a store of `lrtl features`"
             raise ValueError(f"{config.tracker} needs more than the flow in {source}; {remedy}")
         features = FeatureStore.open(config.features)
-        return cls(Sequence.open(config.sequence), FlowStore.open(source), features)
+        return cls(Sequence.distinct(config.sequence), FlowStore.open(source), features)
 
     def track(
         self, points: np.ndarray, frame: int, first: int, last: int

@@ -5,7 +5,6 @@ import signal
 import sys
 from collections.abc import Callable, Generator
 from contextlib import closing, contextmanager
-from copy import deepcopy
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -23,6 +22,7 @@ from lrtl.files.tables import write_csv
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.precision import autocast, is_fast, resolve_precision
+from lrtl.models.building import copy_network, start_training
 from lrtl.models.interface import Batch, Objective
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
@@ -88,11 +88,11 @@ def fit(
     on_gpu, precision = where.type == "cuda", _precision(training.precision, where, state)
     if on_gpu:
         torch.cuda.set_device(where)  # else pinned memory opens a context on the first GPU
-    model.train().to(where)
+    start_training(model).to(where)
     would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
     if not (would_copy or hasattr(model, "keeps_layout")):
         model.to(memory_format=torch.channels_last)
-    average = deepcopy(model) if training.ema_every else model
+    average = copy_network(model) if training.ema_every else model
     groups = parameter_groups(model, training.weight_decay)
     optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
     parts = {"model": model, "average": average, "optimizer": optimizer}
@@ -280,8 +280,20 @@ def read_metrics(rows: list[dict], out: Path) -> list[dict]:
         if not math.isfinite(row["gradient_norm"]):
             loss, norm = row["loss"], row["gradient_norm"]
             where = f"{out}, step {row['step']}"
-            raise FloatingPointError(f"{where}: loss {loss}, gradient norm {norm}; {REMEDY}")
+            raise FloatingPointError(f"{where}: loss {loss}, gradient norm {norm}; {_blame(row)}")
     return rows
+
+
+def _blame(row: dict) -> str:
+    """Name the terms of a step that are not finite, with a remedy."""
+    others = ("loss", "gradient_norm", "contrast", "largest")
+    terms = [name for name in row if name not in others and not math.isfinite(row[name])]
+    has_masks = math.isfinite(row.get("contrast", 0))
+    if has_masks and "custom" in row and terms in ([], ["custom"]):
+        what = "is not finite" if terms else "may have no finite gradient"
+        return f"your custom_loss {what}; look for a logarithm, root or division at 0 or below"
+    said = f"these terms are not finite: {', '.join(terms)}; " if terms else ""
+    return said + (REMEDY if row["step"] else "check the network's first output, and its inputs")
 
 
 def parameter_groups(model: nn.Module, weight_decay: float) -> list[dict]:

@@ -42,7 +42,7 @@ def open_motions(
     own = [tuple(map(int, each.split(","))) for each in gaps] if gaps else [None] * len(flow)
     motions = []
     for video, path, store, folder, at, stored, placed in zip(
-        map(Sequence.open, sequences),
+        map(Sequence.distinct, sequences),
         flow,
         followed,
         masks,

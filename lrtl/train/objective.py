@@ -1,7 +1,7 @@
 """What training minimises: the weighted sum of losses that the config asks for."""
 
 from collections.abc import Callable
-from functools import cache, partial
+from functools import partial
 
 from torch import Tensor
 
@@ -16,13 +16,11 @@ from lrtl.losses import (
 )
 from lrtl.losses.flow import equalise_flow
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
-from lrtl.settings.custom import load_custom, unpinned
 from lrtl.settings.stages import LossConfig
+from lrtl.train.own_code import custom_term
 
 TRACKS = ("points", "tracks")  # of a batch, what every loss of tracks reads
 RAMP_START = 0.001  # of the smoothness loss's weight, the released code's
-
-_load_once = cache(load_custom)  # so that an edit during a run does not end it
 
 
 def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step: int = 0) -> dict:
@@ -127,20 +125,6 @@ def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tens
     return target_loss(masks, batch["targets"].float() / 255, losses.target_confidence)
 
 
-def _custom(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    loss, name = _load_once(losses.custom_loss), unpinned(losses.custom_loss)
-    value = loss(masks.contiguous(), batch, losses)
-    if not isinstance(value, Tensor) or value.numel() != 1:
-        found = tuple(value.shape) if isinstance(value, Tensor) else type(value).__name__
-        raise ValueError(f"{name} returned {found}; return a scalar tensor, such as a mean")
-    if masks.requires_grad and not value.requires_grad:
-        remedy = (
-            "compute it from the masks, without detach or argmax; for zero, use 0 * masks.sum()"
-        )
-        raise ValueError(f"{name} has no gradient; {remedy}")
-    return value.reshape(())
-
-
 # Each has the weight NAME_weight. They are summed in this order, which decides the rounding.
 TERMS: dict[str, Callable[[Tensor, dict[str, Tensor], LossConfig], Tensor]] = {
     "flow": _flow,
@@ -152,5 +136,5 @@ TERMS: dict[str, Callable[[Tensor, dict[str, Tensor], LossConfig], Tensor]] = {
     "track_flow": _track_flow,
     "robust_track": _robust_track,
     "target": _target,
-    "custom": _custom,
+    "custom": custom_term,
 }

@@ -7,15 +7,18 @@ from dataclasses import asdict, fields, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
+from typing import Annotated, Any
 
 import torch
 import yaml
+from cyclopts import Parameter
 from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
+from lrtl.files.runs import TEACHERS
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
@@ -29,33 +32,38 @@ from lrtl.train.explained import BATCHES, judge_network
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.motions import open_motions
 from lrtl.train.objective import loss_terms
+from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
+from lrtl.train.self_training import self_train
 from lrtl.train.survey import survey
 from lrtl.train.views import Views
+
+REQUIRED: Any = None  # the default of a required argument that follows an optional one
 
 
 def train_segmenter(
     sequences: list[Path],
-    flow: list[Path],
-    out: Path,
-    seed: int,
-    samples: SamplesConfig,
-    network: NetworkConfig,
-    losses: LossConfig,
-    training: TrainConfig,
+    flow: list[Path] | None = None,
+    out: Annotated[Path, Parameter(required=True)] = REQUIRED,
+    seed: Annotated[int, Parameter(required=True)] = REQUIRED,
+    samples: Annotated[SamplesConfig, Parameter(required=True)] = REQUIRED,
+    network: Annotated[NetworkConfig, Parameter(required=True)] = REQUIRED,
+    losses: Annotated[LossConfig, Parameter(required=True)] = REQUIRED,
+    training: Annotated[TrainConfig, Parameter(required=True)] = REQUIRED,
     tracks: list[Path] | None = None,
     start: Path | None = None,
     targets: list[Path] | None = None,
     gaps: list[str] | None = None,
     features: list[Path] | None = None,
     positions: list[Path] | None = None,
+    proposals: list[Path] | None = None,
 ) -> None:
     """Train a segmenter on the motion of its sequences; SIGTERM saves a checkpoint and ends it.
 
     Args:
         sequences: the prepared sequences to train on.
-        flow: one flow store per sequence.
+        flow: one flow store per sequence. Without flow, it is trained on pseudo-labels alone.
         out: the run's folder, `results/runs/{dataset}/{experiment}/seed{seed}`.
         seed: the random seed for initialisation, sampling and dropout.
         samples: what is drawn of the motion.
@@ -69,8 +77,14 @@ def train_segmenter(
         gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
         features: one feature store per sequence, if the network is trained on stored features.
         positions: one file of `lrtl excerpts` per sequence. Without them, excerpts lie as in 0.7.0.
+        proposals: without flow, the proposer's components of each sequence, to weigh the teachers.
     """
-    targets = targets or []
+    targets, stages = targets or [], (samples, network, losses, training)
+    if any(one is REQUIRED for one in (out, seed, *stages)):
+        raise TypeError("train_segmenter needs `out`, `seed` and the settings of its four stages")
+    if flow is None:
+        given = targets, features or [], proposals or []
+        return self_train(sequences, *given, start, stages, seed, out)
     stores = flow, tracks, targets, gaps, features, positions
     motions = open_motions(samples, network, sequences, *stores)
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])
@@ -79,8 +93,7 @@ def train_segmenter(
         if not (targets and losses.target_weight):
             raise ValueError("augmented views need pseudo-labels; pass --targets and their weight")
         masks = [targets[index :: len(flow)] for index in range(len(flow))]
-        views = Views([*map(Sequence.open, sequences)], masks, network, seed)
-    stages = samples, network, losses, training
+        views = Views([*map(Sequence.distinct, sequences)], masks, network, seed)
     train(motions, *stages, seed, out, stop_at_sigterm(), start, data, views)
 
 
@@ -126,6 +139,7 @@ def train(
     model = build_network(network)
     if start:
         model.load_state_dict(load_file(checked(start)))
+    rehearse(model, network)
     samples = replace(samples, augment=False) if views else samples
     quads = Quads(motions, samples, losses, training.workers)
     for line in survey(quads):
@@ -190,10 +204,12 @@ def adapted(
     if "losses" not in settings:
         remedy = "omit `adapt`, or use a run that lrtl trained on motion"
         raise ValueError(f"{weights.parent} has no training settings; {remedy}")
+    if TEACHERS in settings:
+        raise ValueError(f"{weights.parent} was not trained on motion; omit `adapt`")
     weighted = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")}
     others = weighted - set(OF_FLOW)
     losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
-    losses["custom_loss"] = "none"
+    losses |= {"custom_loss": "none", "loss_options": {}}
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)
     samples = settings["samples"] | {"batches": "frames", "quad_gaps": gaps, "excerpts": 0}
@@ -205,7 +221,7 @@ def adapted(
         if "features" in network.reads and network.backbone_weights:
             features = Path(folder) / "features.zarr"
             write_features(sequence, features, network.backbone_weights, network.frame_size)
-        motion = Motion.load(Sequence.open(sequence), store, None, network, features=features)
+        motion = Motion.load(Sequence.distinct(sequence), store, None, network, features=features)
         run = Path(folder) / "run"
         stages = (
             SamplesConfig(**samples),

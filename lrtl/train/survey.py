@@ -38,7 +38,7 @@ def survey(quads: Quads) -> list[str]:
         lines += [f"{motion.name}: {remark}" for remark in remarks if remark]
     if quads.offset < samples.quad_offset:
         lines.append(f"pairs are {quads.offset} frames apart, as far as samples.context reaches")
-    if not (tracked or losses.reads_flow or losses.target_weight):
+    if not (tracked or losses.reads_flow or losses.target_weight or not losses.reads_tracks):
         raise ValueError(
             f"no frame of {len(quads.motions)} sequences has {samples.track_least} tracks visible "
             f"in {samples.track_floor:.0%} of its window, and there is no flow loss; lower "

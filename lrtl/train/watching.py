@@ -14,11 +14,12 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from lrtl.files.events import EVENTS as EVENTS
+from lrtl.files.events import clear_events, events_of
 from lrtl.files.images import PALETTE
 from lrtl.files.runs import growing_metrics
 
 METRICS = "metrics.csv"
-EVENTS = Path("logs/tensorboard")  # beside results/
 PICTURES = 10  # of a run
 SHOWN_FRAMES, SHOWN_WIDTH = 4, 192  # of a picture; the width is in px a frame
 
@@ -67,8 +68,7 @@ class Watcher:
         if self.writer is None:  # its thread starts after the loader's workers were forked
             from torch.utils.tensorboard import SummaryWriter
 
-            for earlier in folder.glob("events.out.tfevents.*"):
-                earlier.unlink()
+            clear_events(folder)
             self.writer = SummaryWriter(str(folder), purge_step=0, max_queue=0)
         for row in rows:
             step = int(row["step"])
@@ -86,17 +86,6 @@ class Watcher:
             self.has_failed = True
             with suppress(OSError):
                 print(f"Warning: {self.out} trains on without logs: {error}", file=sys.stderr)
-
-
-def events_of(run: Path) -> Path | None:
-    """Find the folder of TensorBoard's events for a run, if it lies in a project.
-
-    >>> events_of(Path("results/runs/davis/lrtl/seed0")).as_posix()
-    'logs/tensorboard/davis/lrtl/seed0'
-    """
-    if run.parts[-5:-3] != ("results", "runs"):
-        return None
-    return Path(run.parents[4] if run.is_absolute() else "", EVENTS, *run.parts[-3:])
 
 
 @torch.no_grad()

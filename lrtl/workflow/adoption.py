@@ -255,8 +255,8 @@ def _training_inputs(record: Record, command: Command, planned: Planned) -> list
             found += _store_changes(record[kind], planned[command.value(kind)].command, planned)
     if [",".join(map(str, gaps)) for gaps in record.get("gaps", [])] != flags.get("gaps", []):
         found.append("the gaps of its datasets have changed")
-    stores = [*map(Path, [*flags["flow"], *flags.get("tracks", []), *flags.get("features", [])])]
-    masks = [*map(Path, flags.get("targets", []))]
+    stores = [*map(Path, [one for k in ("flow", "tracks", "features") for one in flags.get(k, [])])]
+    masks = [*map(Path, [*flags.get("targets", []), *flags.get("proposals", [])])]
     if found or not all(path.exists() for path in (*stores, *masks)):
         return found
     if record.get("data"):

@@ -8,6 +8,8 @@ from pathlib import Path
 import lrtl
 from lrtl.files.code import edited_files
 from lrtl.files.digests import digest_of
+from lrtl.files.events import replay_events
+from lrtl.files.imported import edited_among, note_of, read_note
 from lrtl.files.runs import SNAPSHOT_SUMS, read_settings
 from lrtl.files.whole import sum_of
 from lrtl.workflow.curves import is_curve
@@ -98,6 +100,10 @@ class Cache:
             for path in filter(Path.exists, map(Path, job.outputs)):
                 keep_copy(path)
         inputs = self._inputs(job)  # the record has these digests, whatever changes meanwhile
+        if edited_among(read_note(job.home)):  # of an interrupted job
+            for suffix in ("partial", "checkpoint"):
+                remove(Path(f"{job.home}.{suffix}"))
+            note_of(job.home).unlink()
         if job.command.verb not in RESUMABLE:
             return
         key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
@@ -129,7 +135,9 @@ class Cache:
             begun = read_json(begun_path(job)) or {}
             code = begun.get("code") or code_of_job(job)
             record = Record(verdicts.settings[job.name], inputs, outputs, {}, code)
-            self._write(job, job.home, self._traced(job, record._replace(first=begun.get("first"))))
+            record = record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
+            self._write(job, job.home, self._traced(job, record))
+            note_of(job.home).unlink(missing_ok=True)
             begun_path(job).unlink(missing_ok=True)
         return self.outdated_among(were_current)
 
@@ -144,6 +152,7 @@ class Cache:
             renamed = self._keep(job)
             put_back(renamed if renamed and copy.name == job.home.name else copy, job.home)
             begun_path(job).unlink(missing_ok=True)
+            replay_events(job.home)
         paths = [path for job, _ in copies for path in job.outputs]
         for job in verdicts.forget(paths):
             verdicts.of(job)  # `finish` watches the jobs that have a verdict
@@ -159,7 +168,8 @@ class Cache:
         record, digest = read_record(job.home), digest_of(Path(job.name))
         for copy in kept_copies(job):
             main, other = copy / Path(job.name).relative_to(job.home), read_record(copy)
-            if (record and record[:3]) == (other and other[:3]) and digest_of(main) == digest:
+            made = [one and (*one[:3], one.imported) for one in (record, other)]
+            if made[0] == made[1] and digest_of(main) == digest:
                 return None
         return keep_copy(job.home)
 

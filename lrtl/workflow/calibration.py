@@ -13,6 +13,7 @@ import cv2
 import numpy as np
 import torch
 
+from lrtl.machine.guest import private_random
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.machine.threads import ONE_THREAD
 from lrtl.models.dino import Block
@@ -53,7 +54,7 @@ def _ratio(workload: str, precision: str) -> float:
 def measure(workload: str, precision: str) -> float:
     """Time a workload in CPU seconds of one thread, which other programs hardly affect."""
     seconds = []
-    with ONE_THREAD, torch.random.fork_rng([]), torch.inference_mode(), autocast(CPU, precision):
+    with ONE_THREAD, torch.inference_mode(), autocast(CPU, precision):
         work = WORKLOADS[workload]()
         for _ in range(REPEATS):
             start = thread_time()
@@ -62,12 +63,14 @@ def measure(workload: str, precision: str) -> float:
     return min(seconds)
 
 
+@private_random()
 def _transformer() -> Callable[[], object]:
     """Prepare one block of DINOv2 on a frame of 280 x 504."""
     block, tokens = Block(384, 6), torch.randn(1, 721, 384)
     return lambda: block(tokens, attend)
 
 
+@private_random()
 def _convolutions() -> Callable[[], object]:
     """Prepare RAFT-small on a small frame."""
     raft, frame = Raft(small=True).eval(), 255 * torch.rand(1, 160, 288, 3).permute(0, 3, 1, 2)

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.datasets.sparse import ANNOTATED
+from lrtl.datasets.sparse import PART
 from lrtl.machine.timings import Timing
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
@@ -65,7 +65,7 @@ PER_JOB_FLAGS = (
         "positions",
     ),
 )
-SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{ANNOTATED})?[^/]+)")
+SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
 TIME_MARGIN, START_MINUTES, MAX_MINUTES = 3, 15, 24 * 60
 
 

@@ -2,8 +2,10 @@
 
 from typing import Any
 
+from lrtl.datasets import clips
 from lrtl.settings.excerpts import gaps_in, split_name
 from lrtl.settings.flags import flag, to_flags
+from lrtl.settings.methods import IMPORTED
 from lrtl.settings.resolve import at_preset, resolve
 from lrtl.settings.stages import PACE
 from lrtl.workflow.job_settings import JobSettings
@@ -48,6 +50,16 @@ class JobFlags(JobSettings):
     def mirror(self, _wildcards: Any, output: Any) -> str:
         """Params: where published files are looked for first."""
         return flag("mirror", self.config["mirror"]) if self.config["mirror"] else ""
+
+    def repeats(self, wildcards: Any, output: Any) -> str:
+        """Params: whether to skip repeated frames. Benchmarks and imported motion keep theirs."""
+        settings = resolve(self.config, wildcards.dataset)
+        methods = settings["flow"]["estimator"], settings["tracks"]["tracker"]
+        is_own = self.is_folder(wildcards) or wildcards.dataset == clips.NAME
+        skips = self.config.get("repeated_frames") == "skip" and not {*methods} & {
+            *IMPORTED.values()
+        }
+        return "--skip-repeats" if is_own and skips else ""
 
     def video_source(self, wildcards: Any) -> str:
         """Params: where MOVi-F's videos are; those of its stand-in are rendered."""

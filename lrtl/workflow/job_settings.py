@@ -8,12 +8,19 @@ from typing import Any
 
 from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
-from lrtl.datasets.registry import datasets_of, folders_of
-from lrtl.datasets.sparse import ANNOTATED
+from lrtl.datasets.registry import datasets_of, folders_of, is_benchmark
+from lrtl.datasets.sparse import FRAMES, is_consecutive
 from lrtl.settings.custom import unpinned
 from lrtl.settings.methods import MERGING, Method, Network, network_entry, network_in
 from lrtl.settings.planned import check_run
-from lrtl.settings.resolve import METHODS, resolve, resolve_store, run_of, sequence_names
+from lrtl.settings.resolve import (
+    METHODS,
+    has_teachers,
+    resolve,
+    resolve_store,
+    run_of,
+    sequence_names,
+)
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
 
 
@@ -74,6 +81,10 @@ class JobSettings:
         for name in (wildcards.dataset, *stated.get("joint_with", [])):
             excerpts = [one for one in self.config["clips"] if EXCERPT_MARK in one]
             learnt[name] = excerpts if name == "clips" and excerpts else self.sequences(name)
+            if has_teachers(stated) and is_benchmark(name) and not stated.get("unseen"):
+                # Its teachers have seen all videos. It needs only those that a table segments.
+                scored = [n for n in learnt[name] if n in self.datasets[name].SCORED]
+                learnt[name] = scored or learnt[name]
             if stated.get("unseen"):
                 learnt[name] = [n for n in learnt[name] if n not in self.datasets[name].SCORED]
                 if not learnt[name]:
@@ -81,6 +92,12 @@ class JobSettings:
                         f"{experiment} needs a sequence of {name} that is not scored; add one"
                     )
         return learnt
+
+    def teaching_frames(self, wildcards: Any) -> str:
+        """Name the subfolder of a run's training frames, if its teachers run only around those."""
+        if not has_teachers(self.config["experiments"][wildcards.experiment]):
+            return ""
+        return FRAMES.format(self.settings(wildcards)["samples"]["excerpts"])
 
     def reads_tracks(self, wildcards: Any) -> bool:
         """Whether a training has losses of tracks."""
@@ -91,18 +108,19 @@ class JobSettings:
     ) -> str | None:
         """Name the store of features that a job's network reads, or else that the job compares.
 
-        `sequence` takes the place of the job's own. Annotated frames are too far apart to follow
-        the flow from one to the next, so they are encoded in full.
+        `sequence` takes the place of the job's own. Annotated frames and training frames are too
+        far apart to follow the flow from one to the next, so they are encoded in full.
         """
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
         network = resolve(self.config, *run)["network"]
         if "features" not in network_in(network).reads:
             return features_for(self.settings(wildcards)["flow"]["size"]) if is_compared else None
         trained = NetworkConfig(**network)
-        size = (trained if learnt else trained.at_inference).frame_size
+        is_small = learnt and not self.teaching_frames(wildcards)
+        size = (trained if is_small else trained.at_inference).frame_size
         name = "dinov2-{}x{}".format(*size)
         is_large = size[0] * size[1] >= UPDATED_PATCHES * PATCH**2
-        is_video = not (sequence or wildcards.get("sequence", "")).startswith(ANNOTATED)
+        is_video = not learnt and is_consecutive(sequence or wildcards.get("sequence", ""))
         if size != trained.frame_size and is_large and is_video and trained.encoded_fraction < 1:
             name += f"-{trained.encoded_fraction:g}"
         return name

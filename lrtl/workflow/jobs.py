@@ -18,12 +18,13 @@ PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its
 
 # Kinds of subcommands.
 SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
-WRITE_FRAMES = ("prepare", "annotated-frames")
+WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames")
 TRAINING = ("train", "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
 RESUMABLE = (*EXPENSIVE, "components")
-IGNORE_ANNOTATIONS = (*RESUMABLE, "excerpts", "merge", "objects", "speed")  # they read only frames
+# These read only the frames of a sequence.
+IGNORE_ANNOTATIONS = (*RESUMABLE, "excerpts", "teaching-frames", "merge", "objects", "speed")
 SECTIONS_READ = {  # by subcommand
     **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
     "train": ("samples", "network", "losses", "training"),

@@ -1,6 +1,8 @@
 """The number of frames that a planned job will work on."""
 
 import json
+import re
+import sys
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
@@ -8,7 +10,7 @@ from pathlib import Path
 
 from lrtl.datasets import clips, davis, folder_rules
 from lrtl.datasets.registry import DATASETS, extent_of
-from lrtl.datasets.sparse import ANNOTATED
+from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, split_part
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
 
@@ -31,7 +33,8 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
 
     def of(job: Job) -> dict[str, int]:
         known = lengths[job.wildcards.get("dataset", "")]
-        return {name: known[name] for name in _sequences(job) if name in known}
+        wholes = (split_part(name)[1] for name in _sequences(job))
+        return {name: known[name] for name in wholes if name in known}
 
     return [job._replace(lengths=of(job)) for job in jobs]
 
@@ -39,7 +42,14 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
 def count_frames(job: Job, folder: Path) -> int:
     """Count the frames of a job's sequences. An unknown length is its dataset's average."""
     average = DATASETS.get(job.wildcards.get("dataset", ""), folder_rules).LENGTH
-    return sum(_length(job, folder, name) or average for name in _sequences(job))
+    return sum(min(_length(job, folder, name) or average, _most(name)) for name in _sequences(job))
+
+
+def _most(name: str) -> int:
+    """Bound the frames of a sequence by its subfolder, which may state a number of excerpts."""
+    found = re.match("@(clips|frames)([0-9]+)/", name)
+    each = CLIP_FRAMES if found and found[1] == "clips" else FRAMES_PER_CLIP
+    return each * int(found[2]) if found else sys.maxsize
 
 
 def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
@@ -47,7 +57,7 @@ def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
     named = {(j.wildcards.get("dataset", ""), j.wildcards.get("sequence", "")): j for j in jobs}
     unknown: dict[str, list[str]] = defaultdict(list)
     for (dataset, name), job in sorted(named.items()):
-        if name and not _length(job, folder, name):
+        if name and not split_part(name)[0] and not _length(job, folder, name):
             unknown[dataset].append(name)
     lines = []
     for dataset, names in unknown.items():
@@ -85,6 +95,9 @@ def _sequences(job: Job) -> list[str]:
 
 def _length(job: Job, folder: Path, name: str) -> int | None:
     dataset = job.wildcards.get("dataset", "")
+    part, whole = split_part(name)
+    if part not in ("", ANNOTATED):
+        name = whole
     if name in job.lengths:
         return job.lengths[name]
     if dataset == clips.NAME and (folder / clips.archive_of(name)).exists():

@@ -7,7 +7,9 @@ from functools import cache as memoised
 from pathlib import Path
 
 from lrtl.files.code import code_of, edited_files
+from lrtl.files.runs import TEACHERS
 from lrtl.settings.layers import read_yaml
+from lrtl.settings.resolve import SELF_TRAINED, WITHOUT_FEATURES
 from lrtl.workflow import adoption
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.curves import is_curve, lost_steps
@@ -162,8 +164,10 @@ def warn_of_collapses(jobs: Iterable[Job]) -> None:
     """Name the runs of some jobs that collapsed, or whose masks explain little motion."""
     for run in sorted(job.home for job in jobs if job.command.verb == "train"):
         with suppress(OSError, ValueError):  # a run may be deleted once it is scored
-            outcome = read_yaml(run / "config.yaml")
+            outcome, dataset = read_yaml(run / "config.yaml"), run.parts[-3]
+            advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_self_trained."
+            advice *= TEACHERS not in outcome and dataset not in (*WITHOUT_FEATURES, "clips")
             if failure := outcome.get("failure"):
-                print(f"Warning: {run} may have failed: {failure}", flush=True)
+                print(f"Warning: {run} may have failed: {failure}{advice}", flush=True)
             if collapse := outcome.get("collapse"):
-                print(f"Warning: {run} has collapsed: {collapse}", flush=True)
+                print(f"Warning: {run} has collapsed: {collapse}{advice}", flush=True)

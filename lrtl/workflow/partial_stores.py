@@ -6,13 +6,21 @@ With `complete_stores`, flow has all gaps and scores come from masks of all fram
 from collections.abc import Iterable
 from typing import Any
 
-from lrtl.datasets.sparse import ANNOTATED
+from lrtl.datasets.sparse import ANNOTATED, with_neighbours
 from lrtl.settings.excerpts import Excerpts, tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.settings.resolve import at_preset, components_of, resolve, resolve_store, stores_of
 from lrtl.settings.stages import SamplesConfig
+from lrtl.settings.steps import may_read_flow
 from lrtl.workflow.job_flags import JobFlags
+
+
+class _Named(dict[str, str]):
+    """The wildcards of another job."""
+
+    def __getattr__(self, name: str) -> str:
+        return self[name]
 
 
 class PartialStores(JobFlags):
@@ -25,6 +33,8 @@ class PartialStores(JobFlags):
 
     def excerpts(self, job: Any, dataset: str) -> Excerpts | None:
         """Describe the excerpts that a training run reads of a dataset."""
+        if self.teaching_frames(job):
+            return None
         gaps = resolve(self.config, dataset, job.experiment)["samples"]["quad_gaps"]
         videos = None if self.places_excerpts else sum(map(len, self.learnt(job).values()))
         return training_excerpts(SamplesConfig(**self.settings(job)["samples"]), videos, gaps)
@@ -73,6 +83,16 @@ class PartialStores(JobFlags):
         reads_image = {*self.entry(job).reads} <= {"frames", "features"}
         is_enough = is_per_frame and reads_image and not self._adapts(job.dataset, job.experiment)
         return ANNOTATED if is_enough else ""
+
+    def teacher_frames(self, job: Any, teacher: str) -> str:
+        """Name the subfolder in which a teacher segments: the training frames, or their clips."""
+        own = _Named(dataset=job.dataset, experiment=teacher)
+        is_per_frame = {*self.entry(own).reads} <= {"frames", "features"} and not (
+            may_read_flow(self.settings(own)["merge"], has_prior=False)
+            or self._adapts(job.dataset, teacher)
+        )
+        frames = self.teaching_frames(job)
+        return frames if is_per_frame else with_neighbours(frames)
 
     @property
     def _is_complete(self) -> bool:

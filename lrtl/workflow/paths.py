@@ -12,8 +12,10 @@ from snakemake.io import expand, local
 
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import copy_of
+from lrtl.datasets.sparse import with_neighbours
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
+    BY_LABELS,
     MATCH_FEATURES,
     ON_STORED_FEATURES,
     PRETRAINED,
@@ -54,6 +56,7 @@ class Paths(PartialStores):
         learnt: bool = False,
         needed: Callable[[Any], bool] = lambda _job: True,
         excerpts: bool = False,
+        part_of: str | None = None,
     ) -> PerJob:
         """Input: a pattern for all sequences, experiments and seeds that a job does not name.
 
@@ -64,6 +67,7 @@ class Paths(PartialStores):
         is the experiment whose components it merges. With `excerpts`, they and `{features}` are
         the stores that hold only what its training reads. `{inference_flow}` has only the gaps that
         segmenting reads, and `{frames}` is the subfolder of a score that needs only some frames.
+        The sequences of self-training are in the subfolder of its training frames, or in `part_of`.
         """
 
         def of(wildcards: Any) -> list[str]:
@@ -72,7 +76,8 @@ class Paths(PartialStores):
             if not needed(wildcards):
                 return []
             if learnt:
-                sequences = self.learnt(wildcards)
+                part = self.teaching_frames(wildcards) if part_of is None else part_of
+                sequences = {d: [part + n for n in ns] for d, ns in self.learnt(wildcards).items()}
             else:
                 sequences = {wildcards.dataset: self.sequences(wildcards.dataset, scored)}
             for dataset, names in sequences.items():
@@ -120,17 +125,37 @@ class Paths(PartialStores):
         return [f"results/excerpts/{d}/{s}/{shape}.json" for d, s, shape in found if shape]
 
     def targets(self, pattern: str) -> PerJob:
-        """Input: the masks that a training learns from, of the first seed or of a `consensus`."""
+        """Input: the masks that a training learns from.
+
+        One experiment gives its first seed, or those of a `consensus`. In a list of teachers, those
+        that are trained on the videos have the seed of their student.
+        """
 
         def of(wildcards: Any) -> list[str]:
             stated = self.config["experiments"][wildcards.experiment]
             if not (name := stated.get("targets")):
                 return []
+            if isinstance(name, list):
+                return [path for one in name for path in self._teacher(wildcards, pattern, one)]
             seeds = stated.get("consensus") or [first_seed(self.config, wildcards.dataset)]
             each = expand(pattern, targets=name, seed=seeds, allow_missing=True)
             return [path for masks in each for path in self.every(masks, learnt=True)(wildcards)]
 
         return of
+
+    def _teacher(self, job: Any, pattern: str, name: str) -> list[str]:
+        is_pretrained = run_of(self.config, job.dataset, name)[0] == SYNTHETIC
+        seed = first_seed(self.config, job.dataset) if is_pretrained else job.seed
+        (masks,) = expand(pattern, targets=name, seed=seed, allow_missing=True)
+        return self.every(masks, learnt=True, part_of=self.teacher_frames(job, name))(job)
+
+    def evidence(self, job: Any) -> list[str]:
+        """Input: the proposals by which self-training weighs its teachers."""
+        if not (frames := self.teaching_frames(job)):
+            return []
+        run = f"{PROPOSERS['gap_proposals']}/seed{first_seed(self.config, job.dataset)}"
+        pattern = f"results/components/{{dataset}}/{run}/{{sequence}}.zarr"
+        return self.every(pattern, learnt=True, part_of=with_neighbours(frames))(job)
 
     def judged(self, pattern: str) -> PerJob:
         """Input: the objects, of the first seed, that a job's network refines, if it does."""
@@ -182,7 +207,9 @@ class Paths(PartialStores):
             run = f"{proposer}/seed{first_seed(self.config, wildcards.dataset)}"
             if self.entry(wildcards).is_pretrained:
                 run = "{components}/seed{seed}"
-            return self.every(pattern.replace("{run}", run))(wildcards)
+            stores = self.every(pattern.replace("{run}", run))(wildcards)
+            name = wildcards.get("sequence", "")  # training frames have no flow of their own
+            return [path.replace(f"/{name}.", f"/{with_neighbours(name)}.") for path in stores]
 
         return of
 
@@ -224,7 +251,9 @@ class Paths(PartialStores):
     def prior(self, wildcards: Any) -> list[str]:
         """Input: the bundled LRTL network, for a probe or for merging a run that began with it."""
         has_probe = self.settings(wildcards)["merge"]["refinement"] == "probe"
-        is_used = (has_probe and is_allowed(self.config)) or self._fine_tunes(wildcards)
+        by_proposals = self.settings(wildcards)["merge"]["affinity"] != BY_LABELS
+        is_used = has_probe and is_allowed(self.config)
+        is_used |= by_proposals and self._fine_tunes(wildcards)
         return _shipped(PRETRAINED, "weights.safetensors") if is_used else []
 
     def _fine_tunes(self, wildcards: Any) -> bool:

@@ -17,6 +17,7 @@ from lrtl.files.digests import hash_values
 from lrtl.files.formats import FORMAT, check_format
 from lrtl.files.whole import RECORD, whole_file
 from lrtl.settings.comparing import canonical, unread_settings
+from lrtl.settings.custom import KEYS, upgraded
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.workflow.imports import motion_label
 from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
@@ -37,6 +38,7 @@ class Record(NamedTuple):
     code: Code | None = None
     # The digest of the store that earlier releases left here. Their outputs have read that one.
     first: str | None = None
+    imported: Digests | None = None  # of the user's files that no setting is pinned to, by path
 
 
 def record_path(home: Path) -> Path:
@@ -58,7 +60,9 @@ def read_record(home: Path) -> Record | None:
     if not all(isinstance(value, dict) for value in values[:4]):
         return None
     record = Record(*values)  # an earlier release labelled imported files by their paths
-    return record._replace(inputs={motion_label(k): v for k, v in record.inputs.items()})
+    settings = {k: upgraded(v) if k in KEYS.values() else v for k, v in record.settings.items()}
+    inputs = {motion_label(k): v for k, v in record.inputs.items()}
+    return record._replace(settings=settings, inputs=inputs)
 
 
 def write_record(home: Path, record: Record) -> None:
@@ -114,6 +118,7 @@ def ignored_flags(command: Command) -> list[str]:
     elif command.verb in TRAINING:
         weights = [name for name in command.flags if name.endswith("_weight")]
         losses = {name: canonical(command.flags[name]) != ("0",) for name in weights}
+        losses["custom_reads_tracks"] = command.value("custom_reads_tracks") != "False"
         ignored += unread_settings(
             {"losses": losses, "training": command.flags, "network": command.flags}
         )

@@ -9,7 +9,16 @@ from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import origin
-from lrtl.settings.resolve import AS_PAPER, as_paper, resolve, run_of, run_seeds, stores_of
+from lrtl.settings.resolve import (
+    AS_PAPER,
+    SELF_TRAINED,
+    as_paper,
+    has_teachers,
+    resolve,
+    run_of,
+    run_seeds,
+    stores_of,
+)
 from lrtl.settings.stages import SamplesConfig
 from lrtl.workflow.params import PerJob, each_of, folder_of
 from lrtl.workflow.paths import Paths
@@ -178,10 +187,12 @@ class Tables:
         return of
 
     def motion(self, pattern: str) -> PerJob:
-        """Build an input function for the stores of the last experiment in a dataset's table."""
+        """Build an input function for the stores of a table's last row that has no teachers."""
 
         def of(wildcards: Any) -> list[str]:
-            (*_, last) = self.config["tables"].get(wildcards.dataset) or [None]
+            rows = self.config["tables"].get(wildcards.dataset, [])
+            stated = self.config["experiments"]
+            (*_, last) = [name for name in rows if not has_teachers(stated[name])] or rows or [None]
             return expand(pattern, **stores_of(self.config, wildcards.dataset, last), **wildcards)
 
         return of
@@ -200,6 +211,18 @@ class Tables:
         return [
             f"results/foreground/{dataset}/{n}/seed{seed}.csv" for n in trained for seed in seeds
         ]
+
+    def self_trained(self, dataset: str, _job: Any = None) -> list[str]:
+        """List the network, masks and pictures of the recommended experiment."""
+        names, outputs = self.paths.sequences(dataset), []
+        if is_benchmark(dataset):
+            names = [name for name in names if name in self.paths.datasets[dataset].SCORED] or names
+        for seed in run_seeds(self.config, dataset):
+            run = f"{dataset}/{SELF_TRAINED}/seed{seed}"
+            outputs += [f"results/runs/{run}/weights.safetensors"]
+            outputs += [f"results/masks/{run}/{name}" for name in names]
+            outputs += [f"results/pictures/{run}/{name}.mp4" for name in names]
+        return outputs
 
     def products(self, dataset: str, _job: Any = None) -> list[str]:
         """List all outputs of a dataset: each run's masks, objects and pictures, and the tables."""
@@ -223,7 +246,10 @@ class Tables:
             curves = f"results/pictures/{runs}_curves.png"
             products += expand(curves, dataset=on, experiment=of, seed=seeds)
             shape = training_excerpts(SamplesConfig(**resolve(self.config, on, of)["samples"]))
-            if shape and on == dataset and self.paths.places_excerpts:
+            is_placed = self.paths.places_excerpts and not has_teachers(
+                self.config["experiments"][of]
+            )
+            if shape and on == dataset and is_placed:
                 products += [f"results/pictures/{on}/excerpts/{s}/{shape}.png" for s in sequences]
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"
         products += expand(sheets, sequence=sequences, dataset=dataset)

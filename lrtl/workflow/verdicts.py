@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.files.digests import Digest, digest_of, hash_values
+from lrtl.files.imported import edited_among
 from lrtl.files.runs import is_converted
 from lrtl.workflow import adoption
 from lrtl.workflow.curves import has_regained_snapshots, is_curve
@@ -244,6 +245,8 @@ class Verdicts:
             return self._adopt(job, home, outputs, usable)
         if any(digest.intact for digest in swapped):  # one without checksums is a user's edit
             return Verdict(reasons=(f"another file has replaced {home}",), altered=True)
+        if edited := edited_among(record.imported):  # no lineage foresees what it will give now
+            return Verdict(reasons=tuple(f"{name} was edited" for name in edited), unsettled=True)
         record = without_unread(record, job.command)
         reasons, waits_for = self._differences(job, record)
         if is_curve(job) and has_regained_snapshots(job):

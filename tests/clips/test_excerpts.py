@@ -9,7 +9,7 @@ import pytest
 import lrtl
 from lrtl.activity.measure import Activity
 from lrtl.clips import excerpts
-from lrtl.clips.excerpts import EXCERPT_FRAMES, MAX_EXCERPTS, choose_excerpts
+from lrtl.clips.excerpts import EXCERPT_FRAMES, MAX_EXCERPTS, Choice, choose_excerpts
 from lrtl.clips.qualities import Options
 from lrtl.clips.shots import find_shots
 from lrtl.commands.plan import dry_run
@@ -35,7 +35,11 @@ def passing(count, first, end):
 @pytest.mark.parametrize("seed", range(5))
 def test_the_sample_is_bounded_and_has_no_frame_twice(seed, monkeypatch):
     rng = np.random.default_rng(seed)
-    monkeypatch.setattr(excerpts, "_activity", lambda shot: Activity(rng.random(shot.length), []))
+
+    def measured(shot, _):
+        return Activity(rng.random(shot.length), []), range(shot.length)
+
+    monkeypatch.setattr(excerpts, "_activity", measured)
     lasts = 3 * rng.integers(20, 3000, rng.integers(1, 60))
     changes = {"every": 3, "damaged": ((30, 36),)}
     shots = [replace(SHOT, name=f"{n}", last=int(last), **changes) for n, last in enumerate(lasts)]
@@ -100,3 +104,23 @@ def test_the_network_finds_the_object_in_its_clip_and_in_a_photo(mirror, tmp_pat
         (lrtl.predict(tmp_path / "out", frames[:1]), truth[:1]),
     ):
         assert (found & wanted).sum() > 0.6 * (found | wanted).sum()
+
+
+@pytest.mark.long
+def test_a_folder_keeps_the_excerpts_of_its_recorded_release(tmp_path):
+    frames = passing(160, 100, 150)[0]
+    frames[:, :12, :12] = 255 * (np.arange(160) % 2)[:, None, None, None]  # a blinking light
+    write_video(tmp_path / "a.mp4", [*frames[:, ::2, ::2]])
+    shots, record = find_shots(tmp_path / "a.mp4"), tmp_path / "results/defaults.yaml"
+
+    def firsts(release, **config):
+        record.parent.mkdir(exist_ok=True)
+        record.write_text(f"defaults: {release}\n")
+        return [one.first for one in choose_excerpts(shots, 20, Choice.of(tmp_path, config))]
+
+    assert firsts("0.7.0") == [30, 110] and min(today := firsts(lrtl.__version__)) > 90
+    stored = replace(shots[0], name="a@7", first=7, last=26)
+    stored.save(tmp_path / "resources/clips")
+    (tmp_path / "clips.yaml").write_text("clips: [a, a@7]")
+    assert firsts("0.8.0") == [7]
+    assert firsts(lrtl.__version__) == firsts("0.8.0", defaults=lrtl.__version__) == today

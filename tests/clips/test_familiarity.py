@@ -17,7 +17,7 @@ def test_one_unfamiliar_shot_means_training_from_scratch(second, steps, tmp_path
     monkeypatch.delenv(CHOSEN_DEVICE, raising=False)
     monkeypatch.setattr(familiarity, "find_weights", lambda *_: None)
     monkeypatch.setattr(familiarity, "Probe", lambda _: None)
-    monkeypatch.setattr(familiarity, "recognised", lambda shot, _: known[shot.clip])
+    monkeypatch.setattr(familiarity, "recognised", lambda shot, *_: known[shot.clip])
     shots = [Shot(clip[0], clip, "", 0, 9, 90, 160, 1.0, 25.0) for clip in known]
     options = familiarity.choose_start(shots, tmp_path, Options("lrtl"))
     assert options.settings["training"]["steps"] == steps

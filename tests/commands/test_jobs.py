@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 import time
+from itertools import count
 from pathlib import Path
 
 import pandas as pd
@@ -168,3 +169,14 @@ def test_a_bar_goes_on_by_the_time_of_jobs():
         progress.follow(told + "Finished jobid: 3 (Rule: flow)\ntrain:  20%|##   | 2/10\r")
         assert progress.n == pytest.approx(36 + 0.2 * 288)
         assert progress.total == pytest.approx(360)
+
+
+def test_a_bar_never_runs_backwards(monkeypatch):
+    plan = pd.DataFrame({"rule": ["train"], "jobs": [1], "hours": [0.01]})
+    told, clock, shown = "rule train:\n    jobid: 1\n", count(0, 20), []
+    monkeypatch.setattr("lrtl.commands.progress.monotonic", lambda: next(clock))
+    with Progress(plan) as progress:
+        for more in ("", "", "train:  10%|", "train:  60%|", "train:   0%|"):
+            progress.follow(told := told + more)
+            shown.append(progress.n)
+    assert shown == sorted(shown) and shown[-1] == pytest.approx(0.6 * 36)

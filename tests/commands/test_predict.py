@@ -14,6 +14,7 @@ from PIL import Image
 from safetensors.torch import load_file, save_file
 
 import lrtl
+from lrtl.clips.finding import find_clips
 from lrtl.clips.folder import PREDICTED as ABOUT
 from lrtl.clips.prediction import segment_frames
 from lrtl.clips.set_aside import EARLIER
@@ -410,3 +411,17 @@ def test_a_range_has_the_masks_and_names_of_the_whole_clip(trained, tmp_path, fl
     assert len([*decode(out / "a.mp4")]) == len(exported(out, "coco")) == len(numbers)
     with pytest.raises(ValueError, match=r"a\.mp4 .*range"):
         predict_paths(trained, [clip], out, frames="20:")
+
+
+@pytest.mark.parametrize("inner", ["", "results", "results/runs/mine"])
+def test_the_results_of_a_project_are_never_footage(tmp_path, inner):
+    for name in ("a", "b"):
+        (run := tmp_path / f"project/results/runs/mine/{name}/seed0").mkdir(parents=True)
+        (run / "weights.safetensors").touch()
+    for photo in ("new.png", "project/results/runs/mine/a/picture.png"):
+        Image.new("RGB", (32, 32)).save(tmp_path / photo)
+    with pytest.raises(ValueError, match=r"name one of .*a/seed0, .*b/seed0"):
+        predict_paths(tmp_path / "project" / inner, [tmp_path / "new.png"], tmp_path / "out")
+    with pytest.raises(ValueError, match="no footage"):
+        find_clips(tmp_path / "project/results")
+    assert find_clips(tmp_path, photos=True) == [tmp_path]  # the one photo

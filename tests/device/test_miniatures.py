@@ -3,6 +3,7 @@
 Without CoTracker's code, chained flow takes the tracker's place.
 """
 
+import shutil
 import subprocess
 import time
 from contextlib import suppress
@@ -110,3 +111,19 @@ def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
     assert "resuming from step" in said and "rule tracks:" not in said
     assert_healthy_training(project, before + said, "bfloat16")
     assert_jobs_used_the_card(simulated, kernels_of_a_curve("bfloat16"))
+
+
+def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, comet):
+    config = yaml.safe_load((project / "config.yaml").read_text())
+    config |= {"sequences": None, "datasets": {"mine": {"folder": "data"}}}
+    small = {"network": {"input_size": [32, 48]}, "training": {"steps": STEPS}}
+    config["experiments"]["lrtl_self_trained"] = {"presets": {"paper": small}}
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
+    (frames := project / "data/JPEGImages/comet").mkdir(parents=True)
+    for name in comet.frames[:5]:
+        shutil.copy(comet.folder / f"frames/{name}.jpg", frames)
+    status, said = run_workflow(project, simulated, "mine_self_trained", "gpu")
+    assert status == 0, said
+    assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/comet/*.png")]) == 5
+    log_of_student = project / "logs/train/mine/lrtl_self_trained/seed0.log"
+    assert f"Device: {FREEST_CARD}" in log_of_student.read_text()

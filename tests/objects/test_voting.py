@@ -39,3 +39,15 @@ def test_a_minority_neither_joins_nor_splits_objects():
 
 def test_two_samples_that_agree_suffice():
     assert is_true(voted([TRUTH, 2 - TRUTH]))
+
+
+def test_a_small_object_that_most_samples_separate_is_kept():
+    large, rng = np.arange(2000) // 1000, np.random.default_rng(0)
+    separate = np.where(np.arange(2000) < 30, 2, large)
+    # The sample that joins it is the most typical one in all other tracks.
+    noisy = [
+        np.where((rng.random(2000) < 0.004) & (separate < 2), 1 - large, separate) for _ in "abcd"
+    ]
+    results = iter([large, *noisy])
+    objects = vote(np.ones((5, 2000), bool), np.ones(2000), lambda _: next(results))
+    assert len({*objects[:30]}) == 1 and objects[0] not in objects[30:]

@@ -8,7 +8,7 @@ from itertools import chain
 
 from lrtl.commands.jobs import own_paths
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
-from lrtl.datasets.sparse import ANNOTATED
+from lrtl.datasets.sparse import PART
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
@@ -75,7 +75,7 @@ WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]})))
 wildcard_constraints:
     file="|".join(ARCHIVES | WEIGHTS),
     dataset="|".join(paths.datasets),
-    sequence="(?:" + ANNOTATED + ")?" + WHOLE,
+    sequence="(?:" + PART + ")?" + WHOLE,
     flow=stores_named(ESTIMATORS | config["stores"]["flow"], GAPS),
     tracks=stores_named(
         [*(f"{name}(?:-[0-9]+)?" for name in TRACKERS), *config["stores"]["tracks"]]

@@ -49,6 +49,7 @@ rule prepare:
         runtime="10m",
     params:
         archive=given("archive"),
+        repeats=paths.repeats,
     shell:
         r"""
         lrtl prepare \
@@ -56,6 +57,7 @@ rule prepare:
             --sequence={wildcards.sequence:q} \
             --out {output:q} \
             {params.archive} \
+            {params.repeats} \
             2>&1 | tee {log:q}
         """
 

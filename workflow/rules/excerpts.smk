@@ -54,3 +54,45 @@ rule excerpt_sheet:
         lrtl show {input.positions:q} --sequence {input.sequence:q} --out {output:q} \
             2>&1 | tee {log:q}
         """
+
+
+rule teaching_clips:
+    """Copy short clips from all over one sequence, for the teachers of self-training."""
+    input:
+        "results/datasets/{dataset}/{sequence}",
+    output:
+        directory("results/datasets/{dataset}/@clips{number}/{sequence}"),
+    log:
+        "logs/teaching_clips/{dataset}/{number}/{sequence}.log",
+    wildcard_constraints:
+        sequence=WHOLE,
+        number="[1-9][0-9]*",
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1000),
+        runtime="1h",
+    params:
+        thin="",
+    shell:
+        r"""
+        lrtl teaching-frames \
+            --sequence {input:q} \
+            --out {output:q} \
+            --excerpts {wildcards.number} \
+            {params.thin} \
+            2>&1 | tee {log:q}
+        """
+
+
+use rule teaching_clips as teaching_frames with:
+    # The training frames among those clips.
+    input:
+        "results/datasets/{dataset}/@clips{number}/{sequence}",
+    output:
+        directory("results/datasets/{dataset}/@frames{number}/{sequence}"),
+    log:
+        "logs/teaching_frames/{dataset}/{number}/{sequence}.log",
+    params:
+        thin="--thin",

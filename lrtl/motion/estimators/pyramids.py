@@ -16,6 +16,7 @@ from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
+from lrtl.machine.guest import private_random
 from lrtl.settings.stages import FlowConfig
 
 REACH = 4  # px that features are matched over, each way, at every level
@@ -163,6 +164,7 @@ class PyramidFlow:
 
     batch = 4  # pairs at once
 
+    @private_random()
     def __init__(self, config: FlowConfig) -> None:
         build, file, convert = NETWORKS[config.estimator]
         model = load_weights(build(), config.weights, config.estimator, file, convert)

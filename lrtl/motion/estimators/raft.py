@@ -17,6 +17,7 @@ from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights
 from lrtl.machine.device import device
+from lrtl.machine.guest import private_random
 from lrtl.machine.precision import autocast
 from lrtl.motion.estimators.correlation import HELD_BYTES, LEVELS, Correlations, pyramid_bytes
 from lrtl.motion.estimators.layers import BottleneckBlock, Encoder, ResidualBlock, UpdateBlock
@@ -92,6 +93,7 @@ class Raft(nn.Module):
         return full[..., top : top + size[0], left : left + size[1]]
 
 
+@private_random()
 def load_raft(small: bool, weights: Path | None) -> Raft:
     """Build a RAFT and load a published checkpoint (`raft-small.pth`, `raft-things.pth`).
 

@@ -30,7 +30,7 @@ def open_alltracker(source: Path, config: TracksConfig) -> "AllTracker":
         ValueError: AllTracker's code is not there, or the weights are not of this model.
     """
     model = learned.import_code("alltracker").Net(WINDOW, init_weights=False)
-    return AllTracker(Sequence.open(source), config, learned.with_weights(model, config))
+    return AllTracker(Sequence.distinct(source), config, learned.with_weights(model, config))
 
 
 class AllTracker(learned.Learned):

@@ -71,7 +71,7 @@ def open_cotracker(source: Path, config: TracksConfig) -> "CoTracker":
     variant = VARIANTS[config.tracker]
     code = import_code("cotracker")
     model = code.build_cotracker(**variant.build)
-    return CoTracker(Sequence.open(source), config, with_weights(model, config))
+    return CoTracker(Sequence.distinct(source), config, with_weights(model, config))
 
 
 class CoTracker(Learned):

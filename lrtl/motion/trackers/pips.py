@@ -30,7 +30,7 @@ def open_pips(source: Path, config: TracksConfig) -> "Pips":
         ValueError: the code of PIPs++ is not there, or the weights are not of this model.
     """
     model = learned.import_code("pips2").Pips(stride=8)
-    return Pips(Sequence.open(source), config, learned.with_weights(model, config))
+    return Pips(Sequence.distinct(source), config, learned.with_weights(model, config))
 
 
 class Pips(learned.Learned):

@@ -18,7 +18,7 @@ class RenderedTracks:
     """
 
     def __init__(self, source: Path, config: TracksConfig) -> None:
-        video = Sequence.open(source)
+        video = Sequence.distinct(source)
         if video.dataset != sprites.NAME:
             raise ValueError(
                 f"{source} is not of the dataset {sprites.NAME}, so its exact tracks are unknown; "

@@ -45,7 +45,7 @@ def open_tapir(source: Path, config: TracksConfig) -> "Tapir":
     variant = TAPIR_VARIANTS[config.tracker]
     code = import_code("tapnet")
     model = code.TAPIR(**variant.build, initial_resolution=(256, 256))
-    return Tapir(Sequence.open(source), config, with_weights(model, config))
+    return Tapir(Sequence.distinct(source), config, with_weights(model, config))
 
 
 class Tapir(Learned):

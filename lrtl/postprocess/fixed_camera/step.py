@@ -24,6 +24,7 @@ from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_
 from lrtl.postprocess.fixed_camera.trust import is_overlooked
 from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
+from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
 UPDATE_FRAMES = 200  # interval between updates of the model
@@ -53,7 +54,7 @@ class BackgroundSubtraction(Step):
     def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
         self.propose, self.boundaries = propose, boundaries
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
-        self.is_refined = config.refinement != "none"
+        self.is_refined = config.refinement != "none" or config.affinity == BY_LABELS
         self.min_overlap = REFINED_OVERLAP if self.is_refined else unrefined
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update

@@ -1,0 +1,151 @@
+"""Train a segmenter on the pseudo-labels of a few frames of each video (our addition).
+
+It reads no motion. The last half of its components is the foreground in every video, so the run
+segments new images without a choice of components.
+"""
+
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import cv2
+import numpy as np
+import torch
+from safetensors.torch import load_file
+from torch import Tensor, nn
+
+import lrtl
+from lrtl.datasets.layout import Sequence
+from lrtl.files.formats import FORMAT, data_digest
+from lrtl.files.images import read_mask
+from lrtl.files.runs import TEACHERS
+from lrtl.files.whole import checked, sha256_of
+from lrtl.losses.supervised import target_dice, target_loss
+from lrtl.masks.foreground import UNATTENDED_WEIGHT
+from lrtl.models.building import build_network
+from lrtl.models.components import ComponentStore
+from lrtl.models.feature_store import FeatureStore
+from lrtl.models.inputs import training_frame
+from lrtl.models.interface import Batch, Forward
+from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.train.loop import fit, stop_at_sigterm
+from lrtl.train.own_code import rehearse
+from lrtl.train.runs import network_settings, settings_text, training_settings
+from lrtl.train.teachers import Lesson, describe_disagreement, weigh_teachers
+
+
+def self_train(
+    sequences: list[Path],
+    targets: list[Path],
+    features: list[Path],
+    proposals: list[Path],
+    start: Path | None,
+    stages: tuple[SamplesConfig, NetworkConfig, LossConfig, TrainConfig],
+    seed: int,
+    out: Path,
+) -> None:
+    """Train on all frames of some sequences. The arguments are those of `train_segmenter`.
+
+    Raises:
+        ValueError: a loss needs motion, or the files are not one for each sequence.
+    """
+    samples, network, losses, training = stages
+    _check(len(sequences), targets, features, proposals, network, losses)
+    lessons, frames = dict[str, Lesson](), list[Batch]()
+    for n, video in enumerate(map(Sequence.distinct, sequences)):
+        store = (
+            FeatureStore.open_for(features[n], video, network.at_inference) if features else None
+        )
+        teachers = [_read_masks(one, video, network) for one in targets[n :: len(sequences)]]
+        motion = _salient_motion(proposals[n], store, video, network) if proposals else None
+        lesson = lessons[video.name] = weigh_teachers(np.stack(teachers), motion)
+        print(f"{video.name}: teachers' weights {lesson.weights}, agreement {lesson.agreement}")
+        labels = enumerate(np.rint(255 * lesson.labels).astype(np.uint8))
+        frames += [_inputs(video, store, t, network) | {"targets": label} for t, label in labels]
+    settings = {
+        "network": network_settings(network),
+        "samples": asdict(samples),
+        "losses": asdict(losses),
+        "training": training_settings(training),
+        "seed": seed,
+        "start": start and sha256_of(start),
+        "version": lrtl.__version__,
+        "format": FORMAT,
+        "data": data_digest([*features, *targets, *proposals]),
+        "sequences": [path.name for path in sequences],
+        TEACHERS: {n: {"weights": x.weights, "agreement": x.agreement} for n, x in lessons.items()},
+    }
+    torch.manual_seed(seed)
+    model = build_network(network)
+    if start:
+        model.load_state_dict(load_file(checked(start)))
+    rehearse(model, network)
+
+    def draw(seed: int, step: int) -> Batch:
+        chosen = np.random.default_rng([seed, step]).integers(len(frames), size=4 * samples.quads)
+        return {name: np.stack([frames[t][name] for t in chosen]) for name in frames[0]}
+
+    def objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dict[str, Tensor]:
+        keys = [batch["keys"]] if "keys" in batch else []
+        masks = forward(batch["frames"].float(), *keys).float().softmax(1)
+        given = masks, batch["targets"] / 255, losses.target_confidence
+        terms = {"target": target_loss(*given), "dice": target_dice(*given)}
+        return {"loss": losses.target_weight * (terms["target"] + terms["dice"])} | terms
+
+    def judge(_trained: nn.Module) -> dict[str, Any]:
+        return {"failure": failure} if (failure := describe_disagreement(lessons)) else {}
+
+    text, stop = settings_text(settings), stop_at_sigterm()
+    watched = {"keeps_snapshots": True, "shows_masks": True}
+    fit(model, draw, objective, training, seed, text, out, stop, judge=judge, **watched)
+
+
+def _check(
+    count: int,
+    targets: list[Path],
+    features: list[Path],
+    proposals: list[Path],
+    network: NetworkConfig,
+    losses: LossConfig,
+) -> None:
+    if losses.reads_flow or losses.reads_tracks or losses.custom_weight:
+        raise ValueError("a loss other than that of pseudo-labels needs motion; pass --flow")
+    if not targets or len(targets) % count:
+        raise ValueError(f"{len(targets)} --targets for {count} sequences; pass as many for each")
+    if len(features) != count * ("features" in network.reads):
+        raise ValueError(
+            f"{network.network} does not fit {len(features)} --features; pass one each"
+        )
+    if proposals and len(proposals) != count:
+        raise ValueError(f"{len(proposals)} --proposals for {count} sequences; pass one each")
+
+
+def _inputs(video: Sequence, store: FeatureStore | None, t: int, network: NetworkConfig) -> Batch:
+    if store:
+        return dict(zip(("frames", "keys"), store.read(t, "colours", "keys"), strict=True))
+    return {"frames": training_frame(video.frame(t), network.frame_size, network.resize)}
+
+
+def _read_masks(folder: Path, video: Sequence, network: NetworkConfig) -> np.ndarray:
+    """Read a teacher's masks (n, h, w) of a sequence. The folder may have further frames."""
+    checked(folder)
+    masks = (read_mask(folder / f"{name}.png", video.size) > 0 for name in video.frames)
+    return np.stack([_resized(mask, network) for mask in masks])
+
+
+def _salient_motion(
+    proposals: Path, features: FeatureStore | None, video: Sequence, network: NetworkConfig
+) -> np.ndarray:
+    """Read the proposer's foreground (n, h, w), which counts for less where DINOv2 ignores it."""
+    store, motion = ComponentStore.open(proposals), []
+    for t, name in enumerate(video.frames):
+        motion.append(_resized(store.read(store.index(name))[1:].sum(0), network))
+        if features:
+            is_salient = _resized(features.read(t, "attention")[0][0] > 1, network)
+            motion[-1] *= is_salient.clip(UNATTENDED_WEIGHT["gap_proposals"])
+    return np.stack(motion)
+
+
+def _resized(image: np.ndarray, network: NetworkConfig) -> np.ndarray:
+    size = network.at_inference.output_size[::-1]
+    return cv2.resize(image.astype(np.float32), size, interpolation=cv2.INTER_AREA)

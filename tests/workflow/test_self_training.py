@@ -1,0 +1,89 @@
+"""The experiment `lrtl_self_trained` in a project of `lrtl init`."""
+
+import re
+
+import cv2
+import numpy as np
+import pytest
+import torch
+import yaml
+
+import lrtl
+from lrtl.commands.init import init
+from lrtl.files.images import read_mask, write_mask
+from lrtl.files.tables import read_csv
+from tests.conftest import snakemake
+from tests.dry_runs import dry_run
+from tests.recordings import walk
+from tests.workflow.test_laptop import save_random_dinov2
+
+pytestmark = pytest.mark.long
+
+RUN = "results/runs/mine/lrtl_self_trained/seed0"
+SMALL = {
+    "folder": "data",
+    "flow": {"estimator": "dis_fast", "size": [90, 160]},
+    "tracks": {"size": [90, 160]},
+    "network": {"input_size": [48, 80]},
+    "training": {"steps": 30, "decay_steps": 30},
+}
+
+
+def lay_out(project, count=10, **config):
+    init(project)
+    (project / "config.yaml").write_text(
+        yaml.safe_dump({"preset": "laptop", "datasets": {"mine": SMALL}} | config)
+    )
+    (project / "data/JPEGImages/walk").mkdir(parents=True)
+    frames, truth = walk(count, speed=200 // count)
+    for t, frame in enumerate(frames):
+        cv2.imwrite(project / f"data/JPEGImages/walk/{t:03}.jpg", frame[..., ::-1])
+    write_mask(project / "data/Annotations/walk/004.png", truth[4])
+    return frames, truth > 0
+
+
+def plan(project, *targets):
+    return dry_run(project, *targets, "-p", snakefile=project / "Snakefile")
+
+
+def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
+    frames, truth = lay_out(project := tmp_path / "project", pretrained_lrtl=False)
+    save_random_dinov2(project)
+    done = snakemake(project, "mine_self_trained", config=["preset=laptop"])
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "shipped/pretrained" not in done.stdout + done.stderr
+    assert (project / "results/pictures/mine/lrtl_self_trained/seed0/walk.mp4").exists()
+    assert not [*project.glob("results/runs/mine/lrtl"), *project.glob("results/scores")]
+    mask = read_mask(project / "results/masks/mine/lrtl_self_trained/seed0/walk/004.png") > 0
+    assert (mask & truth[4]).sum() > 0.6 * (mask | truth[4]).sum()
+    teachers = yaml.safe_load((project / RUN / "config.yaml").read_text())["teachers"]
+    assert teachers["walk"]["weights"][0] == 1
+    assert ("disagree widely on walk" in done.stdout) == (teachers["walk"]["agreement"] < 0.5)
+
+    found = lrtl.predict(project, frames[4:5])  # the project has two runs
+    np.testing.assert_array_equal(found, lrtl.predict(project / RUN, frames[4:5]))
+    logits = lrtl.load_network(project / "results")(torch.zeros(1, 3, 28, 42))
+    assert found.shape == truth[4:5].shape and logits.shape == (1, 4, 8, 12)
+
+    write_mask(project / "data/Annotations/walk/005.png", np.uint8(truth[5]))
+    done = snakemake(
+        project, "results/scores/mine/lrtl_self_trained/seed0.csv", config=["preset=laptop"]
+    )
+    assert done.returncode == 0 and "rule train:" not in done.stdout + done.stderr
+    assert len(read_csv(project / "results/scores/mine/lrtl_self_trained/seed0.csv")) == 2
+
+
+def test_no_job_of_training_reads_all_frames(tmp_path):
+    lay_out(tmp_path)
+    text = plan(tmp_path, f"{RUN}/weights.safetensors").text
+    of_all = {*re.findall(r"results/\w+/mine/(?:\w+/seed0/)?walk[^\s,;]*", text)}
+    assert all("3x0-1-5-6" in path or "/datasets/" in path for path in of_all), of_all
+    assert "shipped/pretrained" in text and "@frames8/walk" in text
+
+
+@pytest.mark.parametrize(("release", "has_row"), [(lrtl.__version__, True), ("0.8.0", False)])
+def test_only_new_projects_have_the_row_by_themselves(tmp_path, release, has_row):
+    lay_out(tmp_path, defaults=release, sequences="walk,dog")
+    for dataset in ("mine", "davis"):
+        text = plan(tmp_path, f"results/{dataset}_table.csv").text
+        assert ("lrtl_self_trained=our addition" in text) == ("@frames8" in text) == has_row
