@@ -69,8 +69,8 @@ def opencv(clip: Path, queries: Path, out: Path):
 
 
 @app.command
-def train(clip: Path, *lengths: int):
-    """Run the workflow at `preset=laptop` from a video to its trained `lrtl`, on one core."""
+def train(clip: Path, *lengths: int, experiment: str = "lrtl"):
+    """Run the workflow at `preset=laptop` from a video to a trained network, on one core."""
     from lrtl.machine.timings import read_timings
     from lrtl.settings.layers import ROOT
 
@@ -81,7 +81,7 @@ def train(clip: Path, *lengths: int):
             (work / "videos").mkdir()
             write_video((frames[t] for t in order), work / "videos/a.mp4", 25)
             (work / "config.yaml").write_text("preset: laptop\ndatasets: {mine: {folder: videos}}")
-            target = "results/runs/mine/lrtl/seed0/weights.safetensors"
+            target = f"results/runs/mine/{experiment}/seed0/weights.safetensors"
             print(length, measure("snakemake", target, "-c1", "-s", ROOT / "Snakefile", "-d", work))
             print({one.arguments[0]: f"{one.cpu_seconds:.0f} s" for one in read_timings(work)})
             for folder in sorted((work / "results").iterdir()):

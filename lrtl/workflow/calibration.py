@@ -13,7 +13,7 @@ import cv2
 import numpy as np
 import torch
 
-from lrtl.machine.guest import private_random
+from lrtl.machine.guest import as_guest, private_random
 from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.machine.threads import ONE_THREAD
 from lrtl.models.dino import Block
@@ -54,7 +54,7 @@ def _ratio(workload: str, precision: str) -> float:
 def measure(workload: str, precision: str) -> float:
     """Time a workload in CPU seconds of one thread, which other programs hardly affect."""
     seconds = []
-    with ONE_THREAD, torch.inference_mode(), autocast(CPU, precision):
+    with as_guest(), ONE_THREAD, torch.inference_mode(), autocast(CPU, precision):
         work = WORKLOADS[workload]()
         for _ in range(REPEATS):
             start = thread_time()
