@@ -13,10 +13,8 @@ import numpy as np
 
 NEAR = np.ones((5, 5), np.uint8)  # cells that join into one region
 LEVELS = 6  # of each channel, in a histogram of colours
-RECENT_STEPS, MAX_GROWTH = (
-    3,
-    4.0,
-)  # within which a region continues a kind; the second is of its area
+RECENT_STEPS = 3  # within which a region continues a kind
+MAX_GROWTH = 4.0  # of a kind's recent area, beyond which a region does not continue it
 # A colour may be so many times commoner in a region than in its kind, and so large a fraction of
 # the region's colours must fit.
 CONTINUING, RETURNING = (4.0, 0.5), (2.0, 0.8)
@@ -88,6 +86,7 @@ class Kinds:
             ranked.append(of(best := int((merits * novelty).argmax())))
             likeness = _likeness(self.colours[: self.count], self.colours[best], RETURNING[0])
             merits[best], novelty = 0, np.minimum(novelty, 1 - likeness).clip(MIN_NOVELTY)
+            merits[(lengths < BRIEF_STEPS) & (merits * novelty < MIN_MERIT)] = 0  # its fragments
         return ranked
 
     def _join(self, cells: np.ndarray, colours: np.ndarray, area: float, taken: list[int]) -> int:

@@ -15,10 +15,8 @@ from lrtl.settings.excerpts import Excerpts
 logger = logging.getLogger(__name__)
 
 QUIET_FRACTION = 0.25  # of the clips, which lie where nothing moves, so that some frames are empty
-STRIDE, MIN_FRAMES = (
-    6,
-    6,
-)  # training frames are a multiple of this apart, unless fewer would be left
+STRIDE = 6  # training frames are a multiple of this apart
+MIN_FRAMES = 6  # a short video gets a smaller stride, to have this many
 
 
 def write_teaching_frames(

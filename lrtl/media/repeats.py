@@ -22,10 +22,8 @@ WIDE = 0.005  # fraction of the pixels, whose change is clear however slow the m
 MAX_RATIO = 0.35  # of a repeat's change, which compression causes, to that of a new picture
 MIN_LEVEL = 3.0  # grey levels by which a cell of any new picture changes
 SETTLING_FRAMES = 5  # in which an encoder may still improve a held picture
-TRUSTED_HOLDS, TRUST_FRAMES = (
-    3,
-    300,
-)  # after so many within so many frames, slight changes count too
+# After so many holds within so many frames, slight changes count too.
+TRUSTED_HOLDS, TRUST_FRAMES = 3, 300
 
 
 class _Change(NamedTuple):
