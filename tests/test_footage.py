@@ -69,7 +69,7 @@ def test_the_guard_lists_small_falls_of_many_clips_and_harm_by_refining(tmp_path
 def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
     """`lrtl` misses one of them. The network's own masks are scored, after a shorter training."""
     clip, run = find_clip("fixed/HallAndMonitor"), "results/runs/hall/lrtl_self_trained/seed0"
-    init(tmp_path)
+    init(tmp_path := tmp_path / "project")
     (tmp_path / "data").mkdir()
     shutil.copy(clip, tmp_path / "data")
     (tmp_path / "resources/weights").mkdir(parents=True)

@@ -67,4 +67,5 @@ def test_the_plan_of_a_folder_has_its_lengths_and_completes_its_runs(tmp_path):
         sorted(j.wildcards["experiment"] for j in jobs if j.rule == rule)
         for rule in ("train", "foreground")
     ]
+    runs[0].remove("lrtl_rescaled")  # only a teacher, which segments a few frames
     assert runs[0] == runs[1] != []

@@ -74,8 +74,8 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
 
 
 def test_no_job_of_training_reads_all_frames(tmp_path):
-    lay_out(tmp_path)
-    text = plan(tmp_path, f"{RUN}/weights.safetensors").text
+    lay_out(project := tmp_path / "project")
+    text = plan(project, f"{RUN}/weights.safetensors").text
     of_all = {*re.findall(r"results/\w+/mine/(?:\w+/seed0/)?walk[^\s,;]*", text)}
     assert all("3x0-1-5-6" in path or "/datasets/" in path for path in of_all), of_all
     assert "shipped/pretrained" in text and "@frames8/walk" in text
@@ -83,7 +83,7 @@ def test_no_job_of_training_reads_all_frames(tmp_path):
 
 @pytest.mark.parametrize(("release", "has_row"), [(lrtl.__version__, True), ("0.8.0", False)])
 def test_only_new_projects_have_the_row_by_themselves(tmp_path, release, has_row):
-    lay_out(tmp_path, defaults=release, sequences="walk,dog")
+    lay_out(project := tmp_path / "project", defaults=release, sequences="walk,dog")
     for dataset in ("mine", "davis"):
-        text = plan(tmp_path, f"results/{dataset}_table.csv").text
+        text = plan(project, f"results/{dataset}_table.csv").text
         assert ("lrtl_self_trained=our addition" in text) == ("@frames8" in text) == has_row
