@@ -46,6 +46,7 @@ def place_excerpts(activity: Activity, excerpts: Excerpts) -> list[int]:
     wanted, missed = [peak, *(one for one in kinds if len(one.starts))], list[int]()
     shares = np.array([one.levels.sum() for one in wanted])
     due = (excerpts.number * shares / shares.sum()).astype(int).clip(1)
+    due[0] = 1
     while True:
         starts = _share([*(wanted[n] for n in sorted(missed)), *events], excerpts)
         shown = [_count_showing(starts, one) for one in wanted]
