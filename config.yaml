@@ -25,8 +25,8 @@ objects:
   # Objects that appear in fewer frames are merged into another object or dropped.
   shortest: 8
 
-# A folder with JPEGImages/SEQUENCE/, and optionally Annotations/SEQUENCE/, is a dataset. This one
-# gets results/mine_table.csv:
+# A folder of videos, or one with JPEGImages/SEQUENCE/, is a dataset. Annotations/SEQUENCE/ is
+# optional. This one gets the targets mine_self_trained and results/mine_table.csv:
 #
 # datasets:
 #   mine: {folder: /data/my-videos}

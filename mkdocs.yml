@@ -28,6 +28,7 @@ nav:
   - Guides:
       - install.md
       - clips.md
+      - datasets.md
       - export.md
       - tracks.md
       - reproduce.md

@@ -14,9 +14,10 @@ from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
+GUIDE_NAMES = "install", "clips", "datasets", "export", "tracks", "reproduce"
 GUIDES = (
     "README.md",
-    *(f"docs/{name}.md" for name in ("install", "clips", "export", "tracks", "reproduce")),
+    *(f"docs/{name}.md" for name in GUIDE_NAMES),
 )
 TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "")
 TEXT += (ROOT / "docs/cluster.md").read_text().partition("## One machine")[0]

@@ -20,7 +20,6 @@ import traceback
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from pathlib import Path
-from typing import NamedTuple
 from unittest.mock import MagicMock
 
 
@@ -46,6 +45,7 @@ except ModuleNotFoundError:
 import torch  # noqa: E402
 
 from bench.device.agreement import agreement  # noqa: E402
+from bench.device.comparing import Call  # noqa: E402
 from bench.device.paper import cotracker  # noqa: E402
 from bench.device.rows import Rows  # noqa: E402
 from bench.device.speed import halves, losses, raft, trackers  # noqa: E402
@@ -61,15 +61,6 @@ COMPARISONS = agreement, cotracker, proposers  # with the CPU; only --minutes li
 # Minutes each may take, in the order of what is most worth knowing; the last have what is left.
 PARTS = dict.fromkeys(COMPARISONS, math.inf) | {losses: 1, raft: 1, halves: 1, trackers: 0.5}
 PARTS |= {training: 60, best_row: 90}
-
-
-class Call(NamedTuple):
-    """What a part is told."""
-
-    device: torch.device
-    short: bool  # small sizes, for a CPU
-    work: Path  # where stores and checkpoints are kept
-    until: float  # time.monotonic()
 
 
 def main() -> int:

@@ -4,38 +4,15 @@ Losses and the U-Net are compared with float64 on the CPU. Convolutions and matr
 full float32 here, not in TF32, which torch takes for convolutions by default.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
-
 import torch
 from torch import Tensor
 
-CPU = torch.device("cpu")
-
-
-def full_float32():
-    """No TF32."""
-    return tf32(False)
-
-
-@contextmanager
-def tf32(allowed: bool) -> Iterator[None]:
-    """Allow or forbid TF32 in convolutions and matrix products."""
-    flags = torch.backends.cudnn, torch.backends.cuda.matmul
-    before = [flag.allow_tf32 for flag in flags]
-    try:
-        for flag in flags:
-            flag.allow_tf32 = allowed
-        yield
-    finally:
-        for flag, value in zip(flags, before, strict=True):
-            flag.allow_tf32 = value
+from bench.device.comparing import CPU, full_float32, relative, value_and_gradient
+from bench.device.paper import maskformer_step, trajectory_calls
 
 
 def agreement(call):
     """Rows of relative errors, in pixels for flow."""
-    from bench.device.paper import maskformer_step, trajectory_calls  # it imports this module
-
     with full_float32():
         yield from losses(call)
         yield from ranks(call)
@@ -193,15 +170,3 @@ def random_batch(samples) -> dict[str, Tensor]:
 def on(device: torch.device, value: Tensor) -> Tensor:
     """A value on the device, float32 if it is a number."""
     return value.to(device, torch.float32 if value.is_floating_point() else value.dtype)
-
-
-def value_and_gradient(loss, masks: Tensor, *inputs: Tensor) -> tuple[Tensor, Tensor]:
-    masks = masks.detach().requires_grad_()
-    value = loss(masks, *inputs)
-    return value.detach(), torch.autograd.grad(value, masks)[0]
-
-
-def relative(found: Tensor, expected: Tensor) -> float:
-    """Norm of the difference over that of what is expected."""
-    expected = expected.cpu().double()
-    return ((found.cpu().double() - expected).norm() / expected.norm()).item()

@@ -7,17 +7,14 @@ from collections.abc import Iterator
 from copy import deepcopy
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from unittest.mock import patch
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from bench.device.agreement import CPU, full_float32, relative, value_and_gradient
-
-if TYPE_CHECKING:
-    from bench.device.__main__ import Call
+from bench.device.comparing import CPU, Call, full_float32, relative, value_and_gradient
 
 Row = tuple[str, float, str, str, float]  # name, error, unit, reference and bound
 BATCHES, ROUNDS = 3, 4  # of the trajectory loss
@@ -25,7 +22,7 @@ QUAD = 4  # images
 TRACKED_FRAMES = 12  # two of CoTracker's sliding windows
 
 
-def trajectory_calls(call: "Call") -> Iterator[Row]:
+def trajectory_calls(call: Call) -> Iterator[Row]:
     """Find the largest error of repeated calls of the trajectory loss on a training batch.
 
     cuSOLVER's batched eigensolver can depend on the matrices' size and on earlier calls. So a short
@@ -60,7 +57,7 @@ def trajectory_calls(call: "Call") -> Iterator[Row]:
     yield "trajectory_calls_gradient", gradient, "relative", case, 1e-6
 
 
-def maskformer_step(call: "Call") -> Iterator[Row]:
+def maskformer_step(call: Call) -> Iterator[Row]:
     """Compare the logits, loss and gradient of a training step on one quad, without dropout."""
     from lrtl.models import backbones
     from lrtl.models.dino import DinoKeys
@@ -98,7 +95,7 @@ def maskformer_step(call: "Call") -> Iterator[Row]:
         yield f"maskformer_{name}", relative(found, expected), "relative", case, bounds[name]
 
 
-def cotracker(call: "Call") -> Iterator[Row]:
+def cotracker(call: Call) -> Iterator[Row]:
     """Compare the tracks of CoTracker2, through the adapter that the workflow uses."""
     from cotracker.models.core.cotracker.cotracker import CoTracker2
 

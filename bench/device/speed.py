@@ -10,7 +10,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from bench.device.agreement import estimate, full_float32, relative, tf32
+from bench.device.agreement import estimate
+from bench.device.comparing import full_float32, relative, tf32
 
 ROUNDS = 3  # timed, in turn, after one that is not
 

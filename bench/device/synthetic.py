@@ -6,7 +6,7 @@ from pathlib import Path
 
 import torch
 
-from bench.device.agreement import CPU, full_float32, relative
+from bench.device.comparing import CPU, full_float32, relative
 from bench.device.speed import seconds
 from bench.device.training import choose, load, mirror, prepare, score, stopped_in_time
 

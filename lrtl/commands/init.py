@@ -45,5 +45,7 @@ def init(folder: Path) -> None:
         for name in PROFILES:
             shutil.copytree(ROOT / name, project / name)
     print(f"Created {folder}. Its settings are in {folder / CONFIG}, over the defaults in")
-    print(f"{ROOT / 'workflow/defaults.yaml'}. To run the demo:\n")
-    print(f"  cd {shlex.quote(str(folder))} && snakemake --cores 2 demo --config preset=cpu")
+    print(f"{ROOT / 'workflow/defaults.yaml'}. To train on your videos, state there:\n")
+    print("  preset: laptop   # or gpu\n  datasets: {mine: {folder: /data/my-videos}}\n")
+    print("Then make the recommended network, with its masks and pictures:\n")
+    print(f"  cd {shlex.quote(str(folder))} && snakemake --cores 2 mine_self_trained")

@@ -64,7 +64,7 @@ class Imported:
             logger.warning(
                 f"Not used: {', '.join(map(str, folders))}. To import your {self.kind}, set "
                 f"`{self.kind}: {{{self.key}: {self.method}}}` under datasets.{dataset}; "
-                "docs/reproduce.md describes the formats."
+                "docs/datasets.md describes the formats."
             )
 
 

@@ -9,7 +9,7 @@ import torch
 
 from bench.device import __main__ as check
 from bench.device import paper, speed
-from bench.device.agreement import CPU
+from bench.device.comparing import CPU
 from bench.device.rows import Rows
 from lrtl.machine.packages import TRACKER_CODE, Package
 from tests.conftest import ROOT
