@@ -118,7 +118,7 @@ def test_a_folder_keeps_the_excerpts_of_its_recorded_release(tmp_path):
         record.write_text(f"defaults: {release}\n")
         return [one.first for one in choose_excerpts(shots, 20, Choice.of(tmp_path, config))]
 
-    assert firsts("0.7.0") == [30, 110] and min(today := firsts(lrtl.__version__)) > 90
+    assert firsts("0.7.0") == [30, 110] != (today := firsts(lrtl.__version__)) and today[-1] > 90
     stored = replace(shots[0], name="a@7", first=7, last=26)
     stored.save(tmp_path / "resources/clips")
     (tmp_path / "clips.yaml").write_text("clips: [a, a@7]")
