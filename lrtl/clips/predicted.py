@@ -67,6 +67,7 @@ def write_prediction(
             folder,
             selection,
             predictor.second_look,
+            predictor.draws,
         )
         # This gives a better error for a bad file than asking for its rate does.
         if (first := next(pictures, None)) is None:

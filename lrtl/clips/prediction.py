@@ -13,9 +13,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import numpy as np
+import torch
 import torch.nn.functional as F
 import yaml
-from torch import nn
+from torch import Tensor, nn
 from tqdm import tqdm
 
 from lrtl.clips.qualities import Options
@@ -39,9 +40,11 @@ from lrtl.media.paths import mask_file, name_of
 from lrtl.media.streams import Say, quiet
 from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
+from lrtl.postprocess.boundaries import LearnedBoundaries
+from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
-from lrtl.settings.stages import FlowConfig, NetworkConfig
+from lrtl.settings.stages import FlowConfig, MergeConfig, NetworkConfig
 from lrtl.settings.user import find_mirror
 
 logger = logging.getLogger(__name__)
@@ -59,7 +62,8 @@ class Predictor:
         backbone_weights = backbone_weights or backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
         self.second_look, self.shares_file, self.combine = False, None, foreground_of
-        if not is_self_trained(self.run):
+        self.draws = is_self_trained(self.run)
+        if not self.draws:
             self.second_look, self.shares_file = has_seen_close_ups(self.run), find_shares(self.run)
             count = self.network.components
             self.combine = read_foreground(self.shares_file, count, self.run / WEIGHTS)
@@ -96,10 +100,12 @@ def foreground(
     network: NetworkConfig,
     combine: Foreground,
     second_look: bool = False,
+    draws: bool = False,
 ) -> np.ndarray:
     """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8.
 
-    Black bars are cropped from each frame, and are background.
+    Black bars are cropped from each frame, and are background. With `draws`, the boundary network
+    enlarges the masks.
     """
     masks = []
     for bars, group in groupby(frames, bars_of):
@@ -108,10 +114,19 @@ def foreground(
         soft = combine(soft_masks(model, pictures, undistorted(network, size)))
         if second_look:
             large = map(partial(foreground_in_detail, model, network, combine), pictures, soft)
+        elif draws:
+            large = _drawn(pictures, soft)
         else:
             large = F.interpolate(soft[:, None], size, mode="bilinear")[:, 0]
         masks += (bars.put_back(one.numpy() > 0.5) for one in large)
     return np.stack(masks)
+
+
+def _drawn(pictures: list[np.ndarray], soft: Tensor) -> Iterator[Tensor]:
+    """Enlarge probabilities (B, h, w) along the edges of their pictures, each by itself."""
+    step = LearnedBoundaries(MergeConfig(**Options().settings["merge"]))
+    for picture, one in zip(pictures, soft.numpy(), strict=True):
+        yield from map(torch.from_numpy, step.draw(Window([picture], one[None], [], []), SERIAL))
 
 
 def read_pictures(clip: Path, selection: Selection, say: Say = quiet) -> Iterator[np.ndarray]:
@@ -127,6 +142,7 @@ def segment_frames(
     masks: Path,
     selection: Selection = WHOLE,
     second_look: bool = False,
+    draws: bool = False,
 ) -> Iterator[np.ndarray]:
     """Write the mask of each selected frame to a folder, and yield its overlay (H, W, 3)."""
     frames = iter(tqdm(read_pictures(clip, selection, logger.info), clip.name, unit=" frames"))
@@ -134,7 +150,7 @@ def segment_frames(
     while batch := list(islice(frames, BATCH)):
         if not any(bars) and any(bars := max(map(bars_of, batch))):
             logger.info(f"{clip}: {describe_bars(bars)}")
-        found = foreground(model, batch, network, combine, second_look)
+        found = foreground(model, batch, network, combine, second_look, draws)
         for frame, mask in zip(batch, found, strict=True):
             write_mask(mask_file(masks, next(names)), mask)
             yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))

@@ -191,8 +191,9 @@ def predict(
     with using_device():
         folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
         one = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
+        method = one.network, one.combine, one.second_look, one.draws
         while batch := [*islice(pictures, BATCH)]:
-            masks.append(foreground(one.model, batch, one.network, one.combine, one.second_look))
+            masks.append(foreground(one.model, batch, *method))
     return np.concatenate(masks)
 
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import numpy as np
 
 NO_VOTE, FULL_VOTE = 0.6, 0.9  # of a teacher's evidence, relative to the best teacher's
-MIN_AGREEMENT = 0.5  # IoU of two teachers, below which their video needs a look
+MIN_AGREEMENT = 0.6  # IoU of two teachers, below which their video needs a look
 EMPTY = 1e-4  # fraction of the frame that is added to areas, so that empty masks agree
 MAX_NAMED = 8  # videos in a warning
 
