@@ -58,10 +58,11 @@ site: .venv/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
 SPRITES = results/pictures/sprites/gap_proposals/seed0/sprites01.png
-gallery: .venv/installed  ## the pictures of the README and docs/limitations.md
+gallery: .venv/installed  ## the pictures of the README and the manual
 	snakemake --cores 2 $(SPRITES) --config preset=cpu
 	python -c "import PIL.Image; PIL.Image.open('$(SPRITES)').convert('RGB').save('docs/gallery/sprites01.jpg')"
 	python -m bench.footage gallery docs/gallery
+	rm -rf results/tutorial && python -m bench.tutorial results/tutorial docs/gallery
 	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
 	python -m bench.readme results/readme docs/gallery/readme.webp
 	lrtl track lrtl/datasets/data/box.mp4 -o results/readme_tracks

@@ -74,12 +74,18 @@ for name in [n for n in (*paths.datasets, *RIGID) if not workflow.is_rule(n)]:
         localrule: True
 
 
-# A target for only the recommended network of a dataset, with its masks and pictures.
-for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_self_trained")]:
+# Targets for a part of a dataset: the pictures of its excerpts, and the recommended network.
+for part, outputs in {
+    "excerpts": tables.excerpts,
+    "self_trained": tables.self_trained,
+}.items():
+    for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_{part}")]:
 
-    rule:
-        name:
-            f"{name}_self_trained"
-        input:
-            partial(tables.self_trained, name),
-        localrule: True
+        rule:
+            name:
+                f"{name}_{part}"
+            input:
+                partial(outputs, name),
+            localrule: True
+            message:
+                f"Done. Look at the pictures in results/pictures/{name}/."

@@ -27,6 +27,7 @@ nav:
   - Home: index.md
   - Guides:
       - install.md
+      - tutorial.md
       - clips.md
       - datasets.md
       - export.md

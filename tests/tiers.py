@@ -73,7 +73,7 @@ GROUPS = {
             lrtl/published/ lrtl/refinement/ lrtl/settings/ lrtl/synthetic/ lrtl/tracker/
             lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
-            test_own_code.py test_refinement_line.py workflow/test_self_training.py
+            test_own_code.py test_refinement_line.py test_tutorial.py workflow/test_self_training.py
             test_footage.py::test_self_training_finds_both_men
             test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
@@ -94,9 +94,9 @@ GROUPS = {
         tests="activity/ motion/ tracker/ commands/test_track.py",
     ),
     "setup": _group(
-        sources="lrtl/datasets/ lrtl/machine/ docs/extending.md examples/",
+        sources="lrtl/datasets/ lrtl/machine/ docs/extending.md docs/tutorial.md examples/",
         tests="""datasets/ portability/ test_examples.py test_extending.py test_own_code.py
-            test_wheel.py""",
+            test_tutorial.py test_wheel.py""",
     ),
 }
 

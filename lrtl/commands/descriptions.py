@@ -2,7 +2,10 @@
 
 OVERVIEW = """Segment moving objects in videos, without labels.
 
-Example: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
+- Masks now: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
+- Better masks: add `--refine`.
+- A network for new footage: `lrtl init project`, which prints the next steps.
+- The paper's experiment: `snakemake --cores 8 results/davis_table.csv`.
 
 `lrtl SUBCOMMAND --help` describes a subcommand and its flags. `lrtl --help-all` also lists the
 steps that Snakemake calls.

@@ -47,5 +47,6 @@ def init(folder: Path) -> None:
     print(f"Created {folder}. Its settings are in {folder / CONFIG}, over the defaults in")
     print(f"{ROOT / 'workflow/defaults.yaml'}. To train on your videos, state there:\n")
     print("  preset: laptop   # or gpu\n  datasets: {mine: {folder: /data/my-videos}}\n")
-    print("Then make the recommended network, with its masks and pictures:\n")
-    print(f"  cd {shlex.quote(str(folder))} && snakemake --cores 2 mine_self_trained")
+    print("Then train a network for new footage, which takes minutes for each video:\n")
+    print(f"  cd {shlex.quote(str(folder))} && snakemake --cores 2 mine_self_trained\n")
+    print("For masks of these videos alone, lrtl segment --refine is quicker.")

@@ -212,6 +212,15 @@ class Tables:
             f"results/foreground/{dataset}/{n}/seed{seed}.csv" for n in trained for seed in seeds
         ]
 
+    def excerpts(self, dataset: str, _job: Any = None, experiment: str = "lrtl") -> list[str]:
+        """List the pictures of the excerpts that an experiment trains on, if it has any."""
+        samples = SamplesConfig(**resolve(self.config, dataset, experiment)["samples"])
+        shape, folder = training_excerpts(samples), f"results/pictures/{dataset}/excerpts"
+        is_taught = has_teachers(self.config["experiments"][experiment])
+        if not shape or is_taught or not self.paths.places_excerpts:
+            return []
+        return [f"{folder}/{name}/{shape}.png" for name in self.paths.sequences(dataset)]
+
     def self_trained(self, dataset: str, _job: Any = None) -> list[str]:
         """List the network, masks and pictures of the recommended experiment."""
         names, outputs = self.paths.sequences(dataset), []
@@ -245,12 +254,7 @@ class Tables:
                 continue  # an untrained network has no training curves
             curves = f"results/pictures/{runs}_curves.png"
             products += expand(curves, dataset=on, experiment=of, seed=seeds)
-            shape = training_excerpts(SamplesConfig(**resolve(self.config, on, of)["samples"]))
-            is_placed = self.paths.places_excerpts and not has_teachers(
-                self.config["experiments"][of]
-            )
-            if shape and on == dataset and is_placed:
-                products += [f"results/pictures/{on}/excerpts/{s}/{shape}.png" for s in sequences]
+            products += self.excerpts(on, experiment=of) if on == dataset else []
         sheets = "results/pictures/{dataset}/motion/{sequence}.png"
         products += expand(sheets, sequence=sequences, dataset=dataset)
         if self.paths.datasets[dataset].SCORED:

@@ -58,7 +58,7 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
     assert (mask & truth[4]).sum() > 0.6 * (mask | truth[4]).sum()
     teachers = yaml.safe_load((project / RUN / "config.yaml").read_text())["teachers"]
     assert teachers["walk"]["weights"][0] == 1
-    assert ("disagree widely on walk" in done.stdout) == (teachers["walk"]["agreement"] < 0.5)
+    assert ("disagree widely on walk" in done.stdout) == (teachers["walk"]["agreement"] < 0.6)
 
     found = lrtl.predict(project, frames[4:5])  # the project has two runs
     np.testing.assert_array_equal(found, lrtl.predict(project / RUN, frames[4:5]))
@@ -79,6 +79,13 @@ def test_no_job_of_training_reads_all_frames(tmp_path):
     of_all = {*re.findall(r"results/\w+/mine/(?:\w+/seed0/)?walk[^\s,;]*", text)}
     assert all("3x0-1-5-6" in path or "/datasets/" in path for path in of_all), of_all
     assert "shipped/pretrained" in text and "@frames8/walk" in text
+
+
+def test_the_pictures_of_the_excerpts_need_no_weights_or_training(tmp_path):
+    lay_out(project := tmp_path / "project")
+    text = plan(project, "mine_excerpts").text
+    assert "results/pictures/mine/excerpts/walk/" in text
+    assert "resources/weights" not in text and "results/runs" not in text
 
 
 @pytest.mark.parametrize(("release", "has_row"), [(lrtl.__version__, True), ("0.8.0", False)])
