@@ -1,5 +1,6 @@
 """The stages of the pipeline as command lines, on a sequence of eight small frames."""
 
+import shlex
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -28,7 +29,7 @@ def flags(*sections: str, **changed: dict) -> list[str]:
     """Settings of config.yaml, with those of `TINY` and then the `changed`, as flags."""
     settings = resolve(read_config(preset="fast"), "demo", "lrtl")
     values = [settings[name] | TINY.get(name, {}) | changed.get(name, {}) for name in sections]
-    return " ".join(map(to_flags, values)).split()
+    return shlex.split(" ".join(map(to_flags, values)))
 
 
 @dataclass(frozen=True)
