@@ -23,9 +23,7 @@ TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "
 TEXT += (ROOT / "docs/cluster.md").read_text().partition("## One machine")[0]
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
 LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
-LINES += re.findall(
-    r"\| `((?:lrtl|snakemake) [^`]+)` \|$", TEXT.partition("\n## ")[0], re.MULTILINE
-)
+LINES += re.findall(r"\| `((?:lrtl|snakemake) [^`]+)` \|", TEXT.partition("\n## ")[0])
 HEADER = "table,row,column,value,seeds,hardware,commit,command\n"
 
 
@@ -76,13 +74,13 @@ def test_the_pages_show_every_figure():
 def test_the_readme_has_only_generated_scores():
     figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
     scores = re.findall(r"\b\d\d\.\d\b", (ROOT / "README.md").read_text())
-    assert scores == [figure["value"] for figure in figures if figure["column"] != results.COST]
+    assert scores == [one["value"].split()[0] for one in figures if one["column"].startswith("J")]
 
 
-def test_each_row_of_the_readme_has_its_current_cost():
+def test_each_method_of_the_readme_has_its_current_cost():
     figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
     with_cost = {figure["row"] for figure in figures if figure["column"] == results.COST}
-    assert with_cost == {figure["row"] for figure in figures}
+    assert with_cost == {figure["row"] for figure in figures if figure["table"] == "choice"}
     readme = (ROOT / "README.md").read_text()
     assert results.fill(readme, figures) == readme
 

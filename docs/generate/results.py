@@ -14,30 +14,48 @@ PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
 FOOTNOTE = "† No command of this project repeats this figure."
 AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
+RUN = "Run"
 TRAINED = {
     "`lrtl`": "`lrtl`: LRTL at `preset=laptop`",
-    "`flow_only`": "`flow_only`: the same network, trained on flow alone",
-    "`lrtl_second_look`": "`lrtl_second_look`: applied again to a crop around the object",
-    "`lrtl_rescaled`": "`lrtl_rescaled`: with our rescaled losses",
+    "`flow_only`": "`flow_only`: flow alone",
+    "`tracks_only`": "`tracks_only`: tracks alone",
+    "`lrtl_self_trained`": "`lrtl_self_trained`: our self-training",
 }
-# The README's table repeats these cells: (table, row, column) -> its own (row, column).
-HEADLINE = {
-    ("main", "`lrtl`", "J in the paper"): ("LRTL, as reported", AS_PAPER),
-    **{
-        ("main", row, column): (label, column)
-        for row, label in TRAINED.items()
-        for column in (AS_PAPER, LABEL_FREE)
+QUICK = "`lrtl segment`", "`lrtl segment --refine`"
+# The README's tables, whose cells name a figure as {table|row|column}.
+README = {
+    "choice": {
+        "Masks now": {
+            RUN: "`lrtl segment clip.mp4 -o out/`",
+            LABEL_FREE: "{segment|`lrtl segment`|J}",
+            COST: "{own_cost|`lrtl segment`, 100 frames|CPU seconds} CPU seconds for 100 frames",
+        },
+        "Better masks": {
+            RUN: "`lrtl segment clip.mp4 -o out/ --refine`",
+            LABEL_FREE: "{segment|`lrtl segment --refine`|J}",
+            COST: "{own_cost|The same with `--refine`|CPU seconds} CPU seconds for 100 frames",
+        },
+        "A network for new footage": {
+            RUN: "`lrtl init project`",
+            LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free}",
+            COST: "{own_cost|Self-training, 200 frames|CPU seconds} CPU seconds for a video",
+        },
+        "The paper's experiment": {
+            RUN: "`snakemake --cores 8 results/davis_table.csv`",
+            LABEL_FREE: "{main|`lrtl`|J, label-free} at `preset=laptop`",
+            COST: "Days on a GPU, or CPU hours at `laptop`",
+        },
     },
-    ("segment", "`lrtl segment`", "J"): ("`lrtl segment`", LABEL_FREE),
-    ("segment", "`lrtl segment --refine`", "J"): ("`lrtl segment --refine`", LABEL_FREE),
+    "headline": {
+        "LRTL, as reported": {AS_PAPER: "{main|`lrtl`|J in the paper}"},
+        **{
+            label: {column: f"{{main|{row}|{column}}}" for column in (AS_PAPER, LABEL_FREE)}
+            for row, label in TRAINED.items()
+        },
+        **{row: {LABEL_FREE: f"{{segment|{row}|J}}"} for row in QUICK},
+    },
 }
-REPORTED_COST = "3 GPU hours for training alone"  # on an A6000; LRTL's footnote 6
-TIMED_FRAMES = 507
-# The README's row -> the row of the table `cost` that has its time for those frames.
-TIMED = {
-    "`lrtl segment`": f"`lrtl segment`, seven clips with {TIMED_FRAMES} frames",
-    "`lrtl segment --refine`": "The same with `--refine`",
-}
+del README["headline"][TRAINED["`lrtl_self_trained`"]][AS_PAPER]  # it chooses its own foreground
 
 
 def read_figures(path: Path) -> list[Figure]:
@@ -60,20 +78,17 @@ def read_figures(path: Path) -> list[Figure]:
 
 
 def headline(figures: list[Figure]) -> list[Figure]:
-    """Copy the figures of the README's table from the tables that explain them."""
-    means = (figure | {"value": figure["value"].partition(" (")[0]} for figure in figures)
-    cells = {(figure["table"], figure["row"], figure["column"]): figure for figure in means}
-    values = {place: cells[cell]["value"] for cell, place in HEADLINE.items()}
-    values["LRTL, as reported", COST] = REPORTED_COST
-    for row, label in TRAINED.items():
-        minutes = cells["laptop_cost", f"{row} alone", "CPU minutes"]["value"]
-        values[label, COST] = f"{minutes} CPU minutes"
-    for label, row in TIMED.items():
-        seconds = float(cells["cost", row, "CPU seconds"]["value"]) / TIMED_FRAMES
-        values[label, COST] = f"{seconds:.2f} CPU seconds a frame"
+    """Copy the figures of the README's tables from the tables that explain them."""
+    means = {
+        f"{{{one['table']}|{one['row']}|{one['column']}}}": one["value"].partition(" (")[0]
+        for one in figures
+    }
     return [
-        {"table": "headline", "row": row, "column": column, "value": value}
-        for (row, column), value in values.items()
+        {"table": name, "row": row, "column": column}
+        | {"value": re.sub(r"\{.*?\}", lambda cell: means[cell[0]], text)}
+        for name, rows in README.items()
+        for row, cells in rows.items()
+        for column, text in cells.items()
     ]
 
 
