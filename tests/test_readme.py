@@ -85,15 +85,12 @@ def test_each_method_of_the_readme_has_its_current_cost():
     assert results.fill(readme, figures) == readme
 
 
-def test_the_readme_compares_the_same_seeds():
-    seeds = {
-        figure["seeds"]
-        for figure in results.read_figures(ROOT / "docs/results.csv")
-        if figure["table"] == "main"
-        and figure["row"] in results.TRAINED
-        and figure["column"] in (results.AS_PAPER, results.LABEL_FREE)
-    }
-    assert len(seeds) == 1
+def test_each_trained_row_of_the_main_results_has_the_first_three_seeds():
+    figures = results.read_figures(ROOT / "docs/results.csv")
+    rows = [one for one in figures if one["table"] == "main" and " minus " not in one["row"]]
+    trained = [one for one in rows if one["column"] != "J in the paper"]
+    assert {one["row"] for one in trained} >= results.TRAINED.keys()
+    assert [one for one in trained if not one["seeds"].startswith("0, 1, 2")] == []
 
 
 def test_a_measured_figure_has_a_command_or_says_that_it_has_none():
