@@ -25,6 +25,8 @@ TARGETS = {
     "annotated_frames": "results/datasets/fbms59/@annotated/cars1",
     "excerpts": "results/excerpts/fbms59/cars1/3x0-1-5-6.json",
     "excerpt_sheet": "results/pictures/fbms59/excerpts/cars2/3x0-1-5-6.png",
+    "teaching_clips": "results/datasets/fbms59/@clips8/cars3",
+    "teaching_frames": "results/datasets/fbms59/@frames8/cars4",
     "flow_part": "results/flow/fbms59/bear02/raft_refined.part1",
     "flow": "results/flow/fbms59/cars1/raft_refined.zarr",
     "tracks_part": "results/tracks/fbms59/cars2/chained_flow.part1",

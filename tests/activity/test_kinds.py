@@ -41,8 +41,10 @@ def subjects_shown(seed, length, number=3):
     activity = measure_activity(lambda indices: map(draw, indices), length + 22, 5, [])
     starts = place_excerpts(activity, THREE._replace(number=number))
     spans = {"animal": animal, "visitor": visit}
-    return {
-        name: sum(t + 1 in span and t + 5 in span for t in starts) for name, span in spans.items()
+    pairs = [({t, t + 1}, {t + 5, t + 6}) for t in starts]
+    return {  # as in bench.visits, an excerpt shows a subject if one of its frame pairs does
+        name: sum(any(pair <= {*span} for pair in both) for both in pairs)
+        for name, span in spans.items()
     }
 
 

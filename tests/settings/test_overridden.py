@@ -53,7 +53,8 @@ def test_the_workflow_warns_of_files_and_of_the_command_line(tmp_path):
     (tmp_path / "config.yaml").write_text(f"preset: laptop\nsequences: [dog]\n{text}")
     run = dry_run(tmp_path, "results/davis_table.csv", "--config", "tracks={stride: 2}")
     losses, tracks, steps = (line for line in run.text.splitlines() if "is overridden" in line)
-    assert "for some outputs by experiments.tracks_only.losses.flow_weight" in losses
+    assert "for some outputs by experiments.lrtl_self_trained.losses.flow_weight" in losses
+    assert "and by experiments.tracks_only.losses.flow_weight" in losses
     assert "overridden by presets.laptop.tracks.stride: 8" in tracks
     assert "overridden by presets.laptop.training.steps" in steps
 
