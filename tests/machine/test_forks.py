@@ -68,6 +68,9 @@ def start(server, code, **options):
 def waiting(server):
     with start(server, WAITING, process_group=server.pid) as client:
         worker = psutil.Process(int(client.stdout.readline()))
+        # Python postpones a signal that arrives just before a blocking call until that returns.
+        while {worker.status(), psutil.Process(client.pid).status()} != {psutil.STATUS_SLEEPING}:
+            time.sleep(0.01)
         yield {"client": client, "worker": worker, "supervisor": worker.parent()}
 
 
