@@ -15,7 +15,7 @@ FIRST = "199347e"
 VERSIONS = {  # as the key `defaults` names them
     **{FIRST: "0.0.0", "4562a2a": "0.1.0", "abf4160": "0.2.0", "ba45d60": "0.3.0"},
     **{"9e50369": "0.4.0", "51f02d0": "0.5.0", "3de4ff5": "0.6.0", "9614b3d": "0.7.0"},
-    "7ab4b7b": "0.8.0",
+    **{"7ab4b7b": "0.8.0", "0fcc195": "0.9.0"},
 }
 DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
@@ -26,6 +26,7 @@ TARGETS = (
     "results/objects/demo/lrtl/seed0/comet",
 )
 FOLDER_TARGET = "results/components/mine/flow_only/seed0/square.zarr"
+PROJECT_TARGET = "mine_self_trained"
 
 
 def releases_with(name):

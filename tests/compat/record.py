@@ -8,6 +8,7 @@ It writes those of these files that `releases/COMMIT/` lacks, all from synthetic
 - `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
   store, a checkpoint, and the command of every job.
 - `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
+- `project.tar.xz`: a project of `lrtl init` after `mine_self_trained`, and what it predicts.
 - `segment.tar.xz`: a clip, and the output folder of `lrtl segment`.
 
 The first two releases have their demos in `format1.tar.xz` and `format2.tar.xz`, and their output
@@ -30,7 +31,18 @@ import yaml
 from PIL import Image
 
 from lrtl.settings.layers import overlay
-from tests.compat.fixtures import DEMOS, FIRST, FOLDER_TARGET, HERE, RELEASES, TARGETS, with_out
+from lrtl.settings.releases import version_order
+from tests.compat.fixtures import (
+    DEMOS,
+    FIRST,
+    FOLDER_TARGET,
+    HERE,
+    PROJECT_TARGET,
+    RELEASES,
+    TARGETS,
+    VERSIONS,
+    with_out,
+)
 
 MAX_BYTES = 600 * 1024
 FEWER_BYTES = {  # edits of a release, which change no format
@@ -59,6 +71,13 @@ FOLDER = {
     "network": {"width": 2, "input_size": [16, 32]},
     "training": {"steps": 2, "warmup_steps": 0, "precision": "float32"},
 }
+PROJECT = {
+    "folder": "videos",
+    "flow": {"estimator": "dis_fast", "size": [48, 80]},
+    "tracks": {"size": [48, 80]},
+    "network": {"input_size": [16, 32]},
+    "training": {"steps": 20, "decay_steps": 20},
+}
 KEEP_CHECKPOINT = """
 import sys, pathlib, lrtl.__main__
 unlink = pathlib.Path.unlink
@@ -81,14 +100,15 @@ class Release:
         source = subprocess.check_output(["git", "archive", commit], cwd=HERE.parents[1])
         subprocess.run(["tar", "-x", "-C", self.code], input=source, check=True)
 
-    def run(self, *words):
+    def run(self, *words, folder=None):
         """Call Python with this code, and return what it prints."""
         paths = {
             "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PYTHONPATH": f"{self.code}:{os.environ.get('PYTHONPATH', '')}",
         }
         command = [sys.executable, *map(str, words)]
-        return subprocess.check_output(command, cwd=self.work, env=os.environ | paths, text=True)
+        folder = folder or self.work
+        return subprocess.check_output(command, cwd=folder, env=os.environ | paths, text=True)
 
     def configure(self, changes):
         """Lay settings over those of the working folder."""
@@ -109,7 +129,7 @@ class Release:
         (self.work / "extra/commands.json").write_text(text)
         return commands
 
-    def pack(self, out, *names):
+    def pack(self, out, *names, limit=MAX_BYTES):
         """Archive files of the working folder, which must not name this machine's paths."""
 
         def anonymous(member):
@@ -124,7 +144,7 @@ class Release:
         content = lzma.decompress(packed.read_bytes())
         for path in (self.work.parent, HERE.parents[1], Path(sys.prefix)):
             assert os.fsencode(path) not in content, f"{out.name} names {path}"
-        assert packed.stat().st_size < MAX_BYTES, f"{out.name} has {packed.stat().st_size} bytes"
+        assert packed.stat().st_size < limit, f"{out.name} has {packed.stat().st_size} bytes"
         shutil.copyfile(packed, out)
 
 
@@ -164,6 +184,20 @@ def write_folder(release, out):
     release.pack(out, "config.yaml", "videos", "results", "extra")
 
 
+def write_project(release, out):
+    sheets = release.code / "lrtl/figures/sheets.py"
+    sheets.write_text(sheets.read_text().replace("SHEET_WIDTH = 280", "SHEET_WIDTH = 40"))
+    release.work.rmdir()
+    release.run("-m", "lrtl", "init", release.work, folder=release.code)
+    write_frames(release.work / "videos/JPEGImages/square", "jpg")
+    release.configure({"preset": "laptop", "datasets": {"mine": PROJECT}})
+    release.run("-m", "snakemake", PROJECT_TARGET, "--cores=1")
+    release.run("-m", "lrtl", "predict", ".", "videos/JPEGImages/square", "-o", "../predicted")
+    shutil.copytree(release.work.parent / "predicted/square", release.work / "extra/predicted")
+    names = "Snakefile", "config.yaml", "videos", "results", "extra"
+    release.pack(out, *names, limit=2 * MAX_BYTES)  # it has three stores of features
+
+
 def write_segment(release, out):
     write_frames(release.work / "square", "png")
     release.run("-m", "lrtl", "segment", "square", "-o", "out", "--threads=1")
@@ -190,6 +224,8 @@ def record(commit):
         writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
     if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets
         writers |= {"folder.tar.xz": write_folder}
+    if version_order(VERSIONS[commit]) >= (0, 9):  # it introduced self-training
+        writers |= {"project.tar.xz": write_project}
     (RELEASES / commit).mkdir(exist_ok=True)
     for name, write in writers.items():
         if not (out := RELEASES / commit / name).exists():

@@ -14,6 +14,7 @@ import pytest
 import yaml
 from safetensors.torch import load_file
 
+from lrtl import load_network
 from lrtl.__main__ import app, parse
 from lrtl.compat.commands import upgrade_command
 from lrtl.compat.modules import RENAMED
@@ -28,6 +29,7 @@ from tests.compat.fixtures import (
     COMMITS,
     FIRST,
     FOLDER_TARGET,
+    PROJECT_TARGET,
     RUN,
     SEQUENCE,
     TARGETS,
@@ -179,6 +181,31 @@ def test_a_folder_dataset_stays_current_and_its_features_are_read(
     change_config(work, {"datasets": {"mine": {"training": {"steps": 2}}}})
     run = dry_run(work, FOLDER_TARGET)
     assert not run.expensive and "would restore" in run.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", releases_with("project"))
+def test_a_self_trained_project_plans_nothing(release, tmp_path, monkeypatch):
+    monkeypatch.setattr("lrtl.__version__", "9.0")
+    work = unpack(release, tmp_path, "project")
+    run = dry_run(work, PROJECT_TARGET, snakefile=work / "Snakefile")
+    assert not run.jobs and "--forcerun" not in run.text
+    change_config(work, {"datasets": {"mine": {"training": {"steps": 5}}}})
+    assert "train" in dry_run(work, PROJECT_TARGET, snakefile=work / "Snakefile").expensive
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", releases_with("project"))
+def test_a_self_trained_project_opens_and_predicts(release, dinov2_weights, tmp_path):
+    work = unpack(release, tmp_path / "project", "project")
+    (work / "resources/weights").mkdir(parents=True)
+    shutil.copy(dinov2_weights, work / "resources/weights")
+    stored = load_file(work / "results/runs/mine/lrtl_self_trained/seed0/weights.safetensors")
+    loaded = load_network(work).state_dict()
+    assert stored and all(value.equal(loaded[name]) for name, value in stored.items())
+    lrtl("predict", work, work / "videos/JPEGImages/square", "-o", tmp_path / "out", "--every=4")
+    was, now = masks_of(work / "extra/predicted")[::4] > 0, masks_of(tmp_path / "out/square") > 0
+    assert 0.02 < was.mean() < 0.2 and (was & now).sum() > 0.97 * (was | now).sum()
 
 
 @first_only
