@@ -5,7 +5,7 @@
 preset: paper
 
 # A project keeps the defaults of the release that it began with. To move it, name another release:
-# defaults: 0.9.0
+# defaults: 0.10.0
 
 # A folder or URL that holds archives and weights under their published names. It is searched first.
 mirror: null

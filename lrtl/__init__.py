@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from lrtl.compat import modules as _moved_modules
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 __all__ = ["Segmented", "Tracks", "load_network", "predict", "segment", "track", "training_batches"]
 
 _moved_modules.install()
