@@ -6,13 +6,12 @@ segments new images without a choice of components.
 
 from dataclasses import asdict
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
 import torch
 from safetensors.torch import load_file
-from torch import Tensor, nn
+from torch import Tensor
 
 import lrtl
 from lrtl.datasets.layout import Sequence
@@ -31,7 +30,7 @@ from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, Train
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, settings_text, training_settings
-from lrtl.train.teachers import Lesson, describe_disagreement, weigh_teachers
+from lrtl.train.teachers import Lesson, weigh_teachers
 
 
 def self_train(
@@ -92,12 +91,9 @@ def self_train(
         terms = {"target": target_loss(*given), "dice": target_dice(*given)}
         return {"loss": losses.target_weight * (terms["target"] + terms["dice"])} | terms
 
-    def judge(_trained: nn.Module) -> dict[str, Any]:
-        return {"failure": failure} if (failure := describe_disagreement(lessons)) else {}
-
     text, stop = settings_text(settings), stop_at_sigterm()
     watched = {"keeps_snapshots": True, "shows_masks": True}
-    fit(model, draw, objective, training, seed, text, out, stop, judge=judge, **watched)
+    fit(model, draw, objective, training, seed, text, out, stop, **watched)
 
 
 def _check(

@@ -8,12 +8,14 @@ leaves it out.
 
 from collections.abc import Mapping
 from itertools import combinations
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
 NO_VOTE, FULL_VOTE = 0.6, 0.9  # of a teacher's evidence, relative to the best teacher's
-MIN_AGREEMENT = 0.6  # IoU of two teachers, below which their video needs a look
+MIN_WEIGHT = 0.5  # of a teacher; below it, the others decide the labels
+# 1 - IoU is a metric, so if two teachers have a lower IoU than this, one of them has a J below 65.
+MIN_AGREEMENT = 0.3
 EMPTY = 1e-4  # fraction of the frame that is added to areas, so that empty masks agree
 MAX_NAMED = 8  # videos in a warning
 
@@ -40,15 +42,26 @@ def weigh_teachers(masks: np.ndarray, motion: np.ndarray | None) -> Lesson:
     return Lesson(labels, weights.round(2).tolist(), round(agreement, 2))
 
 
-def describe_disagreement(lessons: Mapping[str, Lesson]) -> str | None:
-    """Name the videos whose teachers disagree widely, the worst first."""
-    names = sorted(lessons, key=lambda name: lessons[name].agreement)
-    if not (names := [name for name in names if lessons[name].agreement < MIN_AGREEMENT]):
+def describe_conflicts(teachers: Mapping[str, Mapping[str, Any]]) -> str | None:
+    """Name the videos without usable labels, the worst first, if they are at least half of all.
+
+    A video has none if its teachers contradict each other and its motion favours none of them.
+    A teacher that has lost its vote does no harm, and other videos make up for a few such ones.
+
+    Args:
+        teachers: the `weights` and `agreement` of each video, as a run's config.yaml has them.
+    """
+    names = [
+        name
+        for name, video in sorted(teachers.items(), key=lambda item: item[1]["agreement"])
+        if video["agreement"] < MIN_AGREEMENT and min(video["weights"]) >= MIN_WEIGHT
+    ]
+    if not names or 2 * len(names) < len(teachers):
         return None
     more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
     return (
-        f"its teachers disagree widely on {', '.join(names[:MAX_NAMED])}{more}; look at the masks "
-        "of these videos, and leave out any whose object was missed"
+        f"its teachers mark different things in {', '.join(names[:MAX_NAMED])}{more}; look at the "
+        "masks of these videos, and add videos in which the object moves more clearly"
     )
 
 

@@ -10,6 +10,7 @@ from lrtl.files.code import code_of, edited_files
 from lrtl.files.runs import TEACHERS
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.resolve import SELF_TRAINED, WITHOUT_FEATURES
+from lrtl.train.teachers import describe_conflicts
 from lrtl.workflow import adoption
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.curves import is_curve, lost_steps
@@ -167,7 +168,9 @@ def warn_of_collapses(jobs: Iterable[Job]) -> None:
             outcome, dataset = read_yaml(run / "config.yaml"), run.parts[-3]
             advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_self_trained."
             advice *= TEACHERS not in outcome and dataset not in (*WITHOUT_FEATURES, "clips")
-            if failure := outcome.get("failure"):
+            # A self-trained run of 0.9.0 has a `failure` wherever its teachers disagreed.
+            teachers = outcome.get(TEACHERS)
+            if failure := describe_conflicts(teachers) if teachers else outcome.get("failure"):
                 print(f"Warning: {run} may have failed: {failure}{advice}", flush=True)
             if collapse := outcome.get("collapse"):
                 print(f"Warning: {run} has collapsed: {collapse}{advice}", flush=True)

@@ -6,7 +6,7 @@ import pytest
 from lrtl.activity.teaching import training_frames, write_teaching_frames
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
-from lrtl.train.teachers import describe_disagreement, weigh_teachers
+from lrtl.train.teachers import describe_conflicts, weigh_teachers
 from tests.activity.test_choice import RATE, recording
 
 
@@ -24,14 +24,21 @@ OBJECT, WATER, NOTHING = box(5, 15), box(20, 40), box(0, 0)
 def test_a_failed_teacher_has_no_vote_wherever_it_is_listed(failed, order):
     lesson = weigh_teachers(np.stack([OBJECT, failed][::order]), box(6, 14))
     np.testing.assert_array_equal(lesson.labels, OBJECT)
-    warning = describe_disagreement({"surf": lesson, "calm": lesson._replace(agreement=0.9)})
+    assert lesson.agreement < 0.2 and describe_conflicts({"surf": lesson._asdict()}) is None
+
+
+def test_teachers_that_contradict_each_other_in_most_videos_are_named():
+    torn = weigh_teachers(np.stack([OBJECT, box(25, 35)]), OBJECT + box(25, 35))._asdict()
+    calm = torn | {"agreement": 0.5}
+    warning = describe_conflicts({"surf": torn, "calm": calm})
     assert "surf" in warning and "calm" not in warning
+    assert describe_conflicts({"surf": torn, "calm": calm, "dog": calm}) is None
 
 
 def test_good_teachers_leave_their_differences_open():
     lesson = weigh_teachers(np.stack([box(5, 15), box(4, 14)]), box(5, 14))
     assert lesson.labels[0, 10, [3, 4, 5, 14]].tolist() == [0, 0.5, 1, 0.5]
-    assert describe_disagreement({"a": lesson}) is None
+    assert describe_conflicts({"a": lesson._asdict()}) is None
 
 
 def test_where_nothing_moves_an_empty_teacher_wins():

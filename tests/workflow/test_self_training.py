@@ -58,7 +58,7 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
     assert (mask & truth[4]).sum() > 0.6 * (mask | truth[4]).sum()
     teachers = yaml.safe_load((project / RUN / "config.yaml").read_text())["teachers"]
     assert teachers["walk"]["weights"][0] == 1
-    assert ("disagree widely on walk" in done.stdout) == (teachers["walk"]["agreement"] < 0.6)
+    assert f"{RUN} may have failed" not in done.stdout + done.stderr
 
     found = lrtl.predict(project, frames[4:5])  # the project has two runs
     np.testing.assert_array_equal(found, lrtl.predict(project / RUN, frames[4:5]))
