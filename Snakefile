@@ -7,6 +7,7 @@
 #   results/tracks/{dataset}/{sequence}/{tracks}.zarr
 #   results/features/{dataset}/{sequence}/{features}.zarr                     rules/features.smk
 #   results/runs/{dataset}/{experiment}/seed{seed}/             a network     rules/train.smk
+#                                                  self-trained               rules/self_training.smk
 #                                                  adapted to a data set      rules/adapt.smk
 #   results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr      rules/masks.smk
 #   results/masks/...  results/objects/...                      indexed PNGs
@@ -49,6 +50,7 @@ include: "workflow/rules/excerpts.smk"
 include: "workflow/rules/motion.smk"
 include: "workflow/rules/features.smk"
 include: "workflow/rules/train.smk"
+include: "workflow/rules/self_training.smk"
 include: "workflow/rules/adapt.smk"
 include: "workflow/rules/masks.smk"
 include: "workflow/rules/evaluate.smk"
@@ -89,3 +91,16 @@ for part, outputs in {
             localrule: True
             message:
                 f"Done. Look at the pictures in results/pictures/{name}/."
+
+
+# A target for only that network. The call ends with the text of `closing`.
+for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_network")]:
+
+    rule:
+        name:
+            f"{name}_network"
+        input:
+            partial(tables.network, name),
+        localrule: True
+        params:
+            closing=tables.usage(name),

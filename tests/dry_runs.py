@@ -16,7 +16,16 @@ import snakemake.cli
 import lrtl.workflow.setup  # noqa: F401
 from lrtl.settings.layers import ROOT
 
-EXPENSIVE = {"fetch", "prepare", "flow", "tracks", "train", "train_synthetic", "adapt"}
+EXPENSIVE = {
+    "fetch",
+    "prepare",
+    "flow",
+    "tracks",
+    "train",
+    "self_train",
+    "train_synthetic",
+    "adapt",
+}
 
 
 class DryRun(NamedTuple):

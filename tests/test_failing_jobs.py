@@ -35,6 +35,7 @@ TARGETS = {
     "landscape": "results/landscape/fbms59/cats01.csv",
     "motion_sheet": "results/pictures/fbms59/motion/cats03.png",
     "train": "results/runs/demo/rank_3/seed0/weights.safetensors",
+    "self_train": "results/runs/demo/lrtl_self_trained/seed0/weights.safetensors",
     "train_synthetic": "results/runs/synthetic/proposals/seed1/weights.safetensors",
     "adapt": "results/runs/demo/ar_corrector/seed0/weights.safetensors",
     "components": "results/components/demo/rank_4/seed0/comet.zarr",

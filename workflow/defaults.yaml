@@ -123,7 +123,7 @@ samples:
   # Above 0, a network on stored features is trained on this many quads of each video, or on fewer
   # if its motion is brief. Features, flow and tracks are computed only for these.
   # The pseudo-labels of a single experiment, and trackers that follow stored flow, keep all frames.
-  # With a list of teachers as `targets`, this counts clips of 24 frames, with two training frames each.
+  # Self-training has self_training.clips instead.
   excerpts: 0
 
 network:
@@ -248,6 +248,13 @@ training:
   checkpoint_every: 250
   # This many processes load batches. With 0 the training process loads them itself.
   workers: 4
+
+# An experiment with `teachers`, such as lrtl_self_trained, is trained on their masks and on no motion.
+self_training:
+  # The teachers segment this many clips of 24 frames in each video, with two training frames each.
+  clips: 8
+  # Above 0, a further small network for fixed cameras is trained for this many steps.
+  fixed_camera_steps: 0
 
 # Merging groups the components into foreground and background, without ground truth. The paper uses
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.

@@ -49,10 +49,10 @@ experiments:
   # The recommended experiment. LRTL and `lrtl segment --refine` make different mistakes, so a decoder
   # on DINOv2 features is trained on the pixels where they agree. It starts from the bundled network.
   lrtl_self_trained: &self_trained
-    targets: [segment_refined, lrtl_rescaled]
+    teachers: [segment_refined, lrtl_rescaled]
     flow: instant
     tracks: instant
-    samples: {batches: frames, quads: 1, excerpts: 8}
+    samples: {batches: frames, quads: 1}
     network: {
       network: dino_decoder, width: 16, components: 4, encoded_fraction: 0.12, key_noise: 0.0,
       logit_range: 0.0,
@@ -139,8 +139,8 @@ experiments:
 
   # What each part of lrtl_self_trained adds.
   self_trained_alone: {of: lrtl_self_trained, merge: {outlines: components, fixed_camera: ignore}}
-  self_trained_on_refine: {<<: *self_trained, targets: [segment_refined]}
-  self_trained_on_lrtl: {<<: *self_trained, targets: [lrtl_rescaled]}
+  self_trained_on_refine: {<<: *self_trained, teachers: [segment_refined]}
+  self_trained_on_lrtl: {<<: *self_trained, teachers: [lrtl_rescaled]}
 
 paper_tables:
   self_training:

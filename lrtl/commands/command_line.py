@@ -34,13 +34,13 @@ from lrtl.settings.stages import SECTIONS
 from lrtl.settings.subcommands import RULES, USER_COMMANDS
 from lrtl.settings.types import explain
 
-LINUX_ONLY = ("init", "plan", "train", "train-synthetic", "adapt")
+LINUX_ONLY = ("init", "plan", "train", "self-train", "train-synthetic", "adapt")
 WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name an output
 LESS = {  # the remedy if a subcommand runs out of memory
     "flow": "lower flow.size",
     "tracks": "use a larger GPU, which keeps the finished frames, or lower tracks.points_per_call, "
     "which changes the tracks",
-    "train": "lower samples.quads or network.input_size",
+    **dict.fromkeys(("train", "self-train"), "lower samples.quads or network.input_size"),
     "components": "lower network.input_size",
 }
 NO_MEMORY = re.compile("out of memory|allocate memory")  # in what torch raises

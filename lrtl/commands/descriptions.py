@@ -21,6 +21,7 @@ WORKFLOW_STEPS = {
     "tracks": "Track a grid of points through a sequence.",
     "features": "Compute the DINOv2 features of a sequence.",
     "train": "Train a segmenter on flow and tracks.",
+    "self-train": "Train a segmenter on the masks of teachers.",
     "train-synthetic": "Pretrain a network on synthetic videos.",
     "adapt": "Fine-tune a pretrained network on pseudo-labels.",
     "components": "Predict the soft components of a sequence.",

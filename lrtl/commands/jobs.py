@@ -29,6 +29,7 @@ ACTIVITIES = {  # of rules, for users who did not call Snakemake themselves
     "tracks": "tracking points",
     "features": "encoding frames",
     "train": "training",
+    "self_train": "training",
     "components": "segmenting",
     "merge": "drawing masks",
     "objects": "linking objects",

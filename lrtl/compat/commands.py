@@ -1,8 +1,12 @@
-"""Command lines and rule names of format version 1, in today's terms."""
+"""Command lines, calls and rule names of earlier releases, in today's terms."""
 
 import json
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from functools import wraps
+from inspect import signature
 from pathlib import Path
+from pkgutil import resolve_name
+from typing import Any
 
 from lrtl.compat.config import IMPLIED_BY_VERSION_1
 
@@ -21,6 +25,8 @@ RENAMED_RULES = {
 # Subcommands that only the rules for old targets call. They are left out of the help.
 HIDDEN_SUBCOMMANDS = {"component-labels": "lrtl.retired.components:write_labels"}
 REMOVED_FLAGS = {"tracks": "--boundary", "table": "--runs", "paper-table": "--runs"}
+REMOVED_FLAGS |= {"train": "--proposals"}
+OF_MOTION = ("flow", "tracks", "gaps", "positions")  # the arguments that self-training never read
 OLD_MERGE = {"refinement": "none", "outlines": "components", "steady": 0, "proposed": 0.0}
 
 Flags = dict[str, list[str]]
@@ -39,9 +45,28 @@ def upgrade_command(words: Sequence[str]) -> list[list[str]]:
         return [["merge" if verb == "masks" else verb, *rest]]
     if verb == "masks":
         return _masks(flags)
+    implied = _missing(flags, _implied(verb, flags))
+    if verb == "train" and rest and "--flow" not in flags:  # as 0.9.0 called self-training
+        unread = {f"--{name}" for name in OF_MOTION}
+        return [["self-train", *_words(flags, flags.keys() - unread), *implied]]
     if REMOVED_FLAGS.get(verb) in flags:
         rest = _words(flags, flags.keys() - {REMOVED_FLAGS[verb]})
-    return [[verb, *rest, *_missing(flags, _implied(verb, flags))]]
+    return [[verb, *rest, *implied]]
+
+
+def self_trains_without_flow(train: Callable[..., None]) -> Callable[..., None]:
+    """Keep the calls by which `train_segmenter` of 0.9.0 did self-training."""
+    names = [*signature(train).parameters, "proposals"]
+
+    @wraps(train)
+    def call(*values: Any, **named: Any) -> None:
+        given = dict(zip(names, values, strict=False), **named)
+        if given.get("flow") is not None:
+            return train(**{name: given[name] for name in given.keys() - {"proposals"}})
+        self_train = resolve_name("lrtl.train.self_training:self_train")
+        return self_train(**{name: given[name] for name in given.keys() - {*OF_MOTION}})
+
+    return call
 
 
 def upgrade_rule_names(names: Iterable[str], known: Collection[str]) -> frozenset[str]:

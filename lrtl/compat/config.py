@@ -63,6 +63,24 @@ def self_trains_folders(config: Layer) -> bool:
     return config["preset"] == "laptop" and [*map(int, release.split("."))] >= [0, 9]
 
 
+def name_teachers(config: Layer) -> None:
+    """Rewrite the keys by which 0.9.0 chose self-training, in a config whose layers are joined.
+
+    A list in `targets` named the teachers, and `samples.excerpts` counted their clips.
+    """
+    config.setdefault("self_training", {})  # the rules of 0.1.0 load no defaults
+    for stated in config["experiments"].values():
+        counts_excerpts = False
+        if isinstance(stated.get("targets"), list):
+            counts_excerpts = "teachers" not in stated  # a shipped experiment had a number
+            stated["teachers"] = stated.pop("targets")
+        elif "targets" in stated:  # a user has replaced the shipped list
+            stated.pop("teachers", None)
+        for layer in (stated, *stated.get("presets", {}).values()) if "teachers" in stated else ():
+            if "excerpts" in layer.get("samples", {}) or (counts_excerpts and layer is stated):
+                layer["self_training"] = {"clips": 0} | layer.get("self_training", {})
+
+
 def has_label_free_table(config: Layer, dataset: str) -> bool:
     """Tell whether a project has defaults from before 0.8.0, when only DAVIS had both protocols.
 
@@ -117,7 +135,7 @@ def expand_merges(config: Layer) -> Layer:
         if name not in merges:
             raise ValueError(f"config.paper_merge is {name!r}, expected one of {', '.join(merges)}")
         config["paper_merge"] = merges[name]
-    later_keys = {"of", "trained_on", "start", "targets"}  # version 1 had none of them
+    later_keys = {"of", "trained_on", "start", "targets", "teachers"}  # version 1 had none
     return {
         f"{name}.{merge}": {"of": name, "merge": settings}
         for name, stated in experiments.items()

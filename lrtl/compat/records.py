@@ -8,6 +8,10 @@ from lrtl.compat.config import IMPLIED_BY_VERSION_1, add_implied, move_keys
 
 Record = dict[str, Any]
 
+# A job's record keeps the subcommand that did its work before. That name is part of the hashes by
+# which later outputs refer to the job.
+FORMER_SUBCOMMANDS = {"self-train": "train"}
+
 
 def unnumbered_format(record: Mapping[str, Any]) -> int:
     """Tell format version 1 from 2 by a key that version 2 added. Neither states its number."""

@@ -9,6 +9,7 @@ import yaml
 from lrtl.files.digests import digest_of
 
 WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
+FIXED_CAMERA = "fixed_camera.safetensors"  # of a self-trained run; it may hold no tensors
 SNAPSHOTS = "snapshots"  # a folder of the run, and the key of its settings that lists their steps
 SNAPSHOT_SUMS = "snapshot_sha256"  # the key with their checksums, by their paths in the run
 CHECKPOINTS = "checkpoints"  # the key that describes the files from which a run was converted

@@ -22,7 +22,7 @@ from pydantic import (
     ValidationError,
 )
 
-from lrtl.compat.config import expand_merges, self_trains_folders, without_merges
+from lrtl.compat.config import expand_merges, name_teachers, self_trains_folders, without_merges
 from lrtl.datasets.registry import DATASETS, folders_of
 from lrtl.datasets.stills import BENCHMARKS
 from lrtl.settings.custom import KEYS, is_custom, store_name
@@ -44,8 +44,10 @@ UNTRAINED = (
     "network",
     "losses",
     "training",
+    "self_training",
     "start",
     "targets",
+    "teachers",
     "consensus",
     "unseen",
     "joint_with",
@@ -65,6 +67,7 @@ class Learnt(Strict):
     network: Overlay = {}
     losses: Overlay = {}
     training: Overlay = {}
+    self_training: Overlay = {}
     merge: Overlay = {}
     objects: Overlay = {}
 
@@ -120,9 +123,10 @@ class Experiment(Learnt):
     targets: str | Names | None = None
     """The experiment whose masks are its pseudo-labels; see `losses.target_weight`.
 
-    A list names teachers. They segment only `samples.excerpts` clips of each video, their masks are
-    weighed by evidence, and no other loss applies.
+    A list is read as `teachers`.
     """
+    teachers: Names | None = None
+    """The experiments whose masks it is self-trained on, with no other loss."""
     consensus: Seeds | None = None
     """The seeds of `targets` whose masks are averaged; by default only the first seed."""
     mirrored: bool = False
@@ -248,6 +252,7 @@ def check(config: dict) -> None:
             remedy = f"; name a folder as `{fault['loc'][-1]}: {{folder: PATH}}`"
         raise ValueError(f"config.{explain(error)}{remedy}") from error
     _check_datasets(config)
+    name_teachers(config)
     aliases = expand_merges(config)
     _add_custom_stores(config)
     for where, section, overlay in _overlays(config):

@@ -21,6 +21,7 @@ class Use(NamedTuple):
     layers: Sequence[Layer]
     resolved: Mapping[str, Any]  # the values that the job gets
     is_planned: bool = True  # else its outputs are finished
+    unread: tuple[str, ...] = ()  # the keys that the job has no use for
 
 
 def read_stated(files: Iterable[Path], overrides: Mapping[str, Any]) -> dict[Keys, Any]:
@@ -43,7 +44,7 @@ def describe_overridden(stated: Mapping[Keys, Any], uses: Iterable[Use]) -> list
     replaced: dict[Keys, Any] = {}
     applied, planned = set[Keys](), set[Keys]()
     for use in uses:
-        values = [*_values(use)]
+        values = [one for one in _values(use) if one[0][-1] not in use.unread]
         final = {keys[-1]: (keys, value) for keys, value in values}
         for keys, value in (one for one in values if one[0] in stated):
             winner, used = final[keys[-1]]

@@ -55,10 +55,10 @@ def check_run(config: dict, dataset: str, experiment: str) -> None:
     )
     if has_teachers(config["experiments"][run_of(config, dataset, experiment)[1]]):
         others = [k for k, v in vars(losses).items() if k.endswith("_weight") and v]
-        expected = "only target_weight above 0, because `targets` lists teachers"
+        expected = "only target_weight above 0, because it has teachers"
         require(others == ["target_weight"], f"config.losses of {where}", others, expected)
-        expected = "1 or more clips of each video, because `targets` lists teachers"
-        require(samples.excerpts > 0, f"config.samples.excerpts of {where}", 0, expected)
+        expected = "1 or more clips of each video, because it has teachers"
+        require(samples.excerpts > 0, f"config.self_training.clips of {where}", 0, expected)
     merge = stages["merge"]
     require(
         merge.affinity != BY_LABELS or bool(losses.target_weight),
@@ -124,10 +124,11 @@ def _check_experiment(
         "an experiment if the network is a refiner, and none otherwise",
     )
     needed = goes_on and "flow" in entry.reads if synthetic else taught
+    key = "teachers" if has_teachers(run) else "targets"
     require(
-        needed == bool(run.get("targets")),
-        f"config.experiments.{experiment}.targets",
-        run.get("targets"),
+        needed == bool(run.get(key)),
+        f"config.experiments.{experiment}.{key}",
+        run.get(key),
         "an experiment for pseudo-labels" if needed else "none, as it uses no pseudo-labels",
     )
 

@@ -89,8 +89,10 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
     on_features = network_entry(network["network"]).reads == ("features",)
     needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
     needs_all = needs_all or not (on_features or is_custom(network["network"]))
-    is_self_trained = any(has_teachers(layer) for _, layer in layers)
-    if samples.get("excerpts") and needs_all and not is_self_trained:
+    if any(has_teachers(layer) for _, layer in layers):
+        own = settings["self_training"]  # a run records its clips as `samples.excerpts`
+        own["clips"] = samples["excerpts"] = own["clips"] or samples["excerpts"]
+    elif samples.get("excerpts") and needs_all:
         samples["excerpts"] = 0
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
@@ -109,8 +111,8 @@ def _drop_stale_options(section: dict, method: str, key: str, stated: list[dict 
 
 
 def has_teachers(experiment: Mapping[str, Any]) -> bool:
-    """Tell whether an experiment lists teachers, which then segment only its training frames."""
-    return isinstance(experiment.get("targets"), list)
+    """Tell whether an experiment is self-trained."""
+    return bool(experiment.get("teachers"))
 
 
 def _keep_tracks(tracks: dict, kept: list[str], layers: list[Layer]) -> None:

@@ -190,8 +190,8 @@ class SamplesConfig:
 
     A video whose motion is brief gets fewer. The workflow then computes features, flow and
     tracks only there. It ignores this setting for the pseudo-labels of a single experiment,
-    trackers that follow stored flow, and built-in networks without stored features. With a list of
-    teachers as `targets`, it counts clips of 24 frames, with two training frames each.
+    trackers that follow stored flow, and built-in networks without stored features.
+    Self-training has `self_training.clips` instead.
     """
 
     def __post_init__(self) -> None:
@@ -452,6 +452,19 @@ PACE = ("checkpoint_every", "workers")  # of these, what a training's result doe
 
 
 @dataclass(frozen=True, config=STRICT)
+class SelfTrainingConfig:
+    """Training on the masks of an experiment's `teachers`."""
+
+    clips: NonNegativeInt = 8
+    """Clips of 24 frames that the teachers segment in each video, with two training frames each.
+
+    0 takes the number from `samples.excerpts`.
+    """
+    fixed_camera_steps: NonNegativeInt = 0
+    """Training steps of a further small network for fixed cameras; with 0 there is none."""
+
+
+@dataclass(frozen=True, config=STRICT)
 class MergeConfig:
     """Merging components to foreground and background."""
 
@@ -525,6 +538,7 @@ SECTIONS = {
     "network": NetworkConfig,
     "losses": LossConfig,
     "training": TrainConfig,
+    "self_training": SelfTrainingConfig,
     "merge": MergeConfig,
     "objects": ObjectsConfig,
     "movi": MoviConfig,

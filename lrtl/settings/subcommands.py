@@ -30,6 +30,7 @@ RULES = {
     "tracks": "lrtl.motion.tracks:track_sequence",
     "features": "lrtl.models.feature_store:write_features",
     "train": "lrtl.train.segmenter:train_segmenter",
+    "self-train": "lrtl.train.self_training:self_train",
     "train-synthetic": "lrtl.train.synthetic:train_synthetic",
     "adapt": "lrtl.refinement.adaptation:adapt_network",
     "components": "lrtl.commands.components:write_components",

@@ -7,15 +7,14 @@ from dataclasses import asdict, fields, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Event
-from typing import Annotated, Any
 
 import torch
 import yaml
-from cyclopts import Parameter
 from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
+from lrtl.compat.commands import self_trains_without_flow
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
 from lrtl.files.runs import TEACHERS
@@ -35,35 +34,32 @@ from lrtl.train.objective import loss_terms
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, settings_text, training_settings
 from lrtl.train.samples import Motion, Quads
-from lrtl.train.self_training import self_train
 from lrtl.train.survey import survey
 from lrtl.train.views import Views
 
-REQUIRED: Any = None  # the default of a required argument that follows an optional one
 
-
+@self_trains_without_flow
 def train_segmenter(
     sequences: list[Path],
-    flow: list[Path] | None = None,
-    out: Annotated[Path, Parameter(required=True)] = REQUIRED,
-    seed: Annotated[int, Parameter(required=True)] = REQUIRED,
-    samples: Annotated[SamplesConfig, Parameter(required=True)] = REQUIRED,
-    network: Annotated[NetworkConfig, Parameter(required=True)] = REQUIRED,
-    losses: Annotated[LossConfig, Parameter(required=True)] = REQUIRED,
-    training: Annotated[TrainConfig, Parameter(required=True)] = REQUIRED,
+    flow: list[Path],
+    out: Path,
+    seed: int,
+    samples: SamplesConfig,
+    network: NetworkConfig,
+    losses: LossConfig,
+    training: TrainConfig,
     tracks: list[Path] | None = None,
     start: Path | None = None,
     targets: list[Path] | None = None,
     gaps: list[str] | None = None,
     features: list[Path] | None = None,
     positions: list[Path] | None = None,
-    proposals: list[Path] | None = None,
 ) -> None:
     """Train a segmenter on the motion of its sequences; SIGTERM saves a checkpoint and ends it.
 
     Args:
         sequences: the prepared sequences to train on.
-        flow: one flow store per sequence. Without flow, it is trained on pseudo-labels alone.
+        flow: one flow store per sequence.
         out: the run's folder, `results/runs/{dataset}/{experiment}/seed{seed}`.
         seed: the random seed for initialisation, sampling and dropout.
         samples: what is drawn of the motion.
@@ -77,14 +73,8 @@ def train_segmenter(
         gaps: one list of frame gaps per sequence, such as 1,2. It overrides `samples.quad_gaps`.
         features: one feature store per sequence, if the network is trained on stored features.
         positions: one file of `lrtl excerpts` per sequence. Without them, excerpts lie as in 0.7.0.
-        proposals: without flow, the proposer's components of each sequence, to weigh the teachers.
     """
     targets, stages = targets or [], (samples, network, losses, training)
-    if any(one is REQUIRED for one in (out, seed, *stages)):
-        raise TypeError("train_segmenter needs `out`, `seed` and the settings of its four stages")
-    if flow is None:
-        given = targets, features or [], proposals or []
-        return self_train(sequences, *given, start, stages, seed, out)
     stores = flow, tracks, targets, gaps, features, positions
     motions = open_motions(samples, network, sequences, *stores)
     data = data_digest([*flow, *(tracks or []), *(features or []), *targets])

@@ -10,14 +10,15 @@ from pathlib import Path
 import cv2
 import numpy as np
 import torch
+from pydantic import NonNegativeInt
 from safetensors.torch import load_file
-from torch import Tensor
+from torch import Tensor, nn
 
 import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.images import read_mask
-from lrtl.files.runs import TEACHERS
+from lrtl.files.runs import FIXED_CAMERA, TEACHERS
 from lrtl.files.whole import checked, sha256_of
 from lrtl.losses.supervised import target_dice, target_loss
 from lrtl.masks.foreground import UNATTENDED_WEIGHT
@@ -27,29 +28,54 @@ from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
 from lrtl.models.interface import Batch, Forward
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.train.footage import Footage
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.own_code import rehearse
-from lrtl.train.runs import network_settings, settings_text, training_settings
+from lrtl.train.runs import network_settings, save_weights, settings_text, training_settings
 from lrtl.train.teachers import Lesson, weigh_teachers
 
 
 def self_train(
     sequences: list[Path],
-    targets: list[Path],
-    features: list[Path],
-    proposals: list[Path],
-    start: Path | None,
-    stages: tuple[SamplesConfig, NetworkConfig, LossConfig, TrainConfig],
-    seed: int,
     out: Path,
+    seed: int,
+    samples: SamplesConfig,
+    network: NetworkConfig,
+    losses: LossConfig,
+    training: TrainConfig,
+    *,
+    targets: list[Path] | None = None,
+    features: list[Path] | None = None,
+    proposals: list[Path] | None = None,
+    start: Path | None = None,
+    fixed_camera_steps: NonNegativeInt = 0,
+    footage: list[Path] | None = None,
+    footage_masks: list[Path] | None = None,
 ) -> None:
-    """Train on all frames of some sequences. The arguments are those of `train_segmenter`.
+    """Train a segmenter on its teachers' masks; SIGTERM saves a checkpoint and ends it.
+
+    Args:
+        sequences: the training frames of each video, as prepared sequences.
+        out: the run's folder, `results/runs/{dataset}/{experiment}/seed{seed}`.
+        seed: the random seed for initialisation, sampling and dropout.
+        samples: the size of a batch, which has four frames for each of `quads`.
+        network: the segmenter.
+        losses: the weight and the confidence of pseudo-labels.
+        training: steps, learning rate and averaging.
+        targets: the first teacher's folder of masks for each sequence, then those of the next.
+        features: one feature store per sequence, if the network is trained on stored features.
+        proposals: the proposer's components of each sequence, to weigh the teachers.
+        start: initial weights, from a network with the same settings.
+        fixed_camera_steps: the training steps of a further small network for fixed cameras.
+        footage: for that network, the clips of each video, as prepared sequences.
+        footage_masks: one teacher's folder of masks for each of them.
 
     Raises:
         ValueError: a loss needs motion, or the files are not one for each sequence.
     """
-    samples, network, losses, training = stages
+    targets, features, proposals = targets or [], features or [], proposals or []
     _check(len(sequences), targets, features, proposals, network, losses)
+    clips = _open_footage(len(sequences), footage, footage_masks) if fixed_camera_steps else []
     lessons, frames = dict[str, Lesson](), list[Batch]()
     for n, video in enumerate(map(Sequence.distinct, sequences)):
         store = (
@@ -70,10 +96,12 @@ def self_train(
         "start": start and sha256_of(start),
         "version": lrtl.__version__,
         "format": FORMAT,
-        "data": data_digest([*features, *targets, *proposals]),
+        "data": data_digest([*features, *targets, *proposals, *(one.masks for one in clips)]),
         "sequences": [path.name for path in sequences],
         TEACHERS: {n: {"weights": x.weights, "agreement": x.agreement} for n, x in lessons.items()},
     }
+    if fixed_camera_steps:
+        settings["self_training"] = {"fixed_camera_steps": fixed_camera_steps}
     torch.manual_seed(seed)
     model = build_network(network)
     if start:
@@ -94,6 +122,15 @@ def self_train(
     text, stop = settings_text(settings), stop_at_sigterm()
     watched = {"keeps_snapshots": True, "shows_masks": True}
     fit(model, draw, objective, training, seed, text, out, stop, **watched)
+    save_weights(out / FIXED_CAMERA, nn.Module())
+
+
+def _open_footage(count: int, clips: list[Path] | None, masks: list[Path] | None) -> list[Footage]:
+    if not (clips and masks and len(clips) == len(masks) == count):
+        raise ValueError(
+            "--fixed-camera-steps needs --footage and --footage-masks of each sequence"
+        )
+    return [Footage(Sequence.distinct(a), checked(b)) for a, b in zip(clips, masks, strict=True)]
 
 
 def _check(
@@ -105,7 +142,7 @@ def _check(
     losses: LossConfig,
 ) -> None:
     if losses.reads_flow or losses.reads_tracks or losses.custom_weight:
-        raise ValueError("a loss other than that of pseudo-labels needs motion; pass --flow")
+        raise ValueError("a loss other than that of pseudo-labels needs `lrtl train --flow`")
     if not targets or len(targets) % count:
         raise ValueError(f"{len(targets)} --targets for {count} sequences; pass as many for each")
     if len(features) != count * ("features" in network.reads):

@@ -39,7 +39,7 @@ from lrtl.settings.types import TargetError
 from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
-from lrtl.workflow.call import Call, before_jobs, settings_used
+from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
 from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
 from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
@@ -114,6 +114,13 @@ def on_success(workflow: Any) -> None:
     if workflow.lrtl_adapter.running and not submits_only:
         raise _unsupported("has finished jobs without lrtl recording them")
     warn_of_imports(jobs_of(workflow))
+    if not submits_only:
+        _say_closing(workflow.dag)
+
+
+def _say_closing(dag: Any) -> None:
+    """End the call with the param `closing` of each of its targets."""
+    POSTPONED.texts += sorted(filter(None, (node.params.get("closing") for node in dag.targetjobs)))
 
 
 def count_local_jobs(workflow: Any) -> int:
@@ -244,6 +251,8 @@ class Adapter:
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
+            if not self.has_begun and not any(map(dag.needrun, dag.jobs)):  # no `onsuccess` follows
+                _say_closing(dag)
         self.has_begun = True
 
     def register_running(self, register: Callable[[Any], None], batch: Any) -> None:

@@ -28,13 +28,14 @@ from lrtl.files.formats import (
 from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
-from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
+from lrtl.workflow.jobs import SELF_DESCRIBING, SELF_TRAIN, TRAINING, Command, Job, portable
 from lrtl.workflow.records import ignored_flags, read_json, unread_inputs
 
 Record = Mapping[str, Any]  # the description in an output
 Planned = Mapping[str, Job]  # the job that makes each path of the workflow
 
 READ_BY_PATH = ("start", "targets", "masks")  # inputs that another experiment may take the place of
+TAUGHT_BY = ("targets", "proposals", "footage_masks")  # in the order of a run's `data`
 NEW_FLAGS = ("origins",)  # an output is adopted although its command lacked these
 UNREADABLE = (OSError, KeyError, TypeError, ValueError, yaml.YAMLError)
 
@@ -232,6 +233,8 @@ def _run_changes(record: Record, command: Command, planned: Planned) -> list[str
         inherited = stored if (command.verb, section) == ("adapt", "network") else {}
         if stored:
             found += changed_settings(section, stored, inherited | flags, unread_settings(record))
+    if command.verb == SELF_TRAIN:
+        found += changed_settings("self_training", record.get("self_training") or {}, flags)
     if canonical(record["seed"]) != canonical(flags["seed"]):
         found.append(f"the seed was {record['seed']}, is now {command.value('seed')}")
     found += _changed_file(record["network"]["backbone_weights"], command.value("backbone_weights"))
@@ -256,7 +259,7 @@ def _training_inputs(record: Record, command: Command, planned: Planned) -> list
     if [",".join(map(str, gaps)) for gaps in record.get("gaps", [])] != flags.get("gaps", []):
         found.append("the gaps of its datasets have changed")
     stores = [*map(Path, [one for k in ("flow", "tracks", "features") for one in flags.get(k, [])])]
-    masks = [*map(Path, [*flags.get("targets", []), *flags.get("proposals", [])])]
+    masks = [Path(one) for flag in TAUGHT_BY for one in flags.get(flag, [])]
     if found or not all(path.exists() for path in (*stores, *masks)):
         return found
     if record.get("data"):

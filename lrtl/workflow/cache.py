@@ -83,7 +83,7 @@ class Cache:
 
     def is_spared(self, job: Job) -> bool:
         """Tell whether a planned job need not run, now that its inputs are there."""
-        is_complete = len(self.verdicts.of(job).usable) == len(job.outputs)
+        is_complete = self.verdicts.of(job).usable >= job.required
         return is_complete and job.name not in self.verdicts.forced
 
     def spare(self, job: Job) -> None:
@@ -130,7 +130,7 @@ class Cache:
         if job.command.verb != "fetch":
             digests = {p: verdicts.digest(p) for p in job.outputs if not p.endswith(".sha256")}
             outputs = {output_label(job, p): one.data for p, one in digests.items() if one}
-            if job.command.verb == "train":
+            if job.command.family == "train":
                 outputs |= read_settings(job.home).get(SNAPSHOT_SUMS, {})
             begun = read_json(begun_path(job)) or {}
             code = begun.get("code") or code_of_job(job)

@@ -42,7 +42,7 @@ def _network_of(command: Command) -> str | None:
     if command.verb == "features":
         return "transformer"
     is_raft = command.verb == "flow" and command.value("estimator").startswith("raft")
-    is_unet = command.verb == "train" and command.value("network").startswith("unet")
+    is_unet = command.family == "train" and command.value("network").startswith("unet")
     return "convolutions" if is_raft or is_unet else None
 
 

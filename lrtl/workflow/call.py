@@ -16,7 +16,7 @@ from lrtl.settings.resolve import METHODS, combine, named_layers, resolve, store
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_of_imports
-from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, Job
+from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, SELF_TRAIN, Job
 from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
 from lrtl.workflow.preflight import preflight, report
@@ -95,7 +95,9 @@ def settings_used(
                 and split_name(store)[0] != resolve(config, dataset)[section][METHODS[section][0]]
             ):
                 layers.append(store_layer(config, section, store))
-            yield Use(section, layers, combine(config, dataset, layers)[section], is_planned)
+            unread = ("excerpts",) if subcommand == SELF_TRAIN else ()  # they are its teacher's
+            resolved = combine(config, dataset, layers)[section]
+            yield Use(section, layers, resolved, is_planned, unread)
 
 
 def before_jobs(

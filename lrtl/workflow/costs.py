@@ -63,6 +63,8 @@ PER_JOB_FLAGS = (
         "start",
         "gaps",
         "positions",
+        "footage",
+        "footage_masks",
     ),
 )
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
@@ -143,7 +145,7 @@ def hours_without_gpu(job: Job, gflops_per_core: float, threads: int) -> float:
 
 def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[float, Cost]]:
     """List the amounts of a job's work with their costs, its main work first."""
-    command = job.command
+    command = job.command._replace(verb=job.command.family)
     method = Path(command.value(METHOD_FLAGS.get(command.verb, "method"))).name
     if "checkpoint" in job.wildcards:  # one network, in place of a run's snapshots
         method = "checkpoint"
@@ -194,7 +196,7 @@ def amount(job: Job, folder: Path = Path()) -> float:
     """Count a job's work in the units of `costs.csv`."""
     command = job.command
     share = 1 / int(command.value("part", "1/1").partition("/")[2])
-    match command.verb:
+    match command.family:
         case "flow":
             frames = _stored_frames(job, folder)
             ways = 0.5 if frames < count_frames(job, folder) else 1  # a quad's frame has one
@@ -227,7 +229,7 @@ def _stored_frames(job: Job, folder: Path, around: int = 0) -> int:
 
 def load(command: Command) -> float:
     """Measure what a job holds at once: megapixels of a frame or batch, or thousands of points."""
-    match command.verb:
+    match command.family:
         case "flow" | "features":
             return _pixels(command, "size") / 1e6
         case "tracks":

@@ -28,7 +28,7 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
     places = {verb: place for place, verb in enumerate(verbs)}
     # Snakemake's own order differs from call to call.
     jobs = sorted(
-        jobs, key=lambda j: (places.get(j.command.verb, -1), j.rule, *j.wildcards.values())
+        jobs, key=lambda j: (places.get(j.command.family, -1), j.rule, *j.wildcards.values())
     )
     split = {job.rule.removesuffix("_part") for job in jobs if job.rule.endswith("_part")}
     timings = timings_of_this_machine(folder)

@@ -94,10 +94,17 @@ class JobSettings:
         return learnt
 
     def teaching_frames(self, wildcards: Any) -> str:
-        """Name the subfolder of a run's training frames, if its teachers run only around those."""
+        """Return `@framesN/` for self-training, and an empty string otherwise."""
         if not has_teachers(self.config["experiments"][wildcards.experiment]):
             return ""
-        return FRAMES.format(self.settings(wildcards)["samples"]["excerpts"])
+        return FRAMES.format(self.settings(wildcards)["self_training"]["clips"])
+
+    def fixed_camera_steps(self, wildcards: Any) -> int:
+        """Count the training steps of the network for fixed cameras in the run that a job uses."""
+        run = run_of(self.config, wildcards.dataset, wildcards.experiment)
+        if not has_teachers(self.config["experiments"][run[1]]):
+            return 0
+        return resolve(self.config, *run)["self_training"]["fixed_camera_steps"]
 
     def reads_tracks(self, wildcards: Any) -> bool:
         """Whether a training has losses of tracks."""
@@ -126,11 +133,16 @@ class JobSettings:
         return name
 
     def adapting(self, yes: bool) -> str:
-        """Regex of the experiments that go on from a run on synthetic videos, or of all others."""
-        experiments = self.config["experiments"]
+        """Regex of the experiments that go on from a run on synthetic videos, or of `train`'s."""
+        experiments = {n: x for n, x in self.config["experiments"].items() if not has_teachers(x)}
         begun = [name for name, stated in experiments.items() if stated.get("start")]
         used = {name: resolve(self.config, "davis", name)["network"]["network"] for name in begun}
         return "|".join(n for n in experiments if network_entry(used.get(n)).is_pretrained == yes)
+
+    def self_training(self) -> str:
+        """Regex of the self-trained experiments."""
+        names = (name for name, one in self.config["experiments"].items() if has_teachers(one))
+        return "|".join(names) or "(?!)"
 
     def architecture(self, wildcards: Any) -> str:
         """The network that a job uses: that of its run, which may be of another data set."""

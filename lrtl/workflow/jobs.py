@@ -7,6 +7,8 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
+from lrtl.compat.records import FORMER_SUBCOMMANDS
+from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
 
@@ -19,7 +21,8 @@ PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its
 # Kinds of subcommands.
 SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
 WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames")
-TRAINING = ("train", "train-synthetic", "adapt")
+SELF_TRAIN = "self-train"
+TRAINING = ("train", SELF_TRAIN, "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
 RESUMABLE = (*EXPENSIVE, "components")
@@ -28,6 +31,7 @@ IGNORE_ANNOTATIONS = (*RESUMABLE, "excerpts", "teaching-frames", "merge", "objec
 SECTIONS_READ = {  # by subcommand
     **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
     "train": ("samples", "network", "losses", "training"),
+    SELF_TRAIN: ("samples", "network", "losses", "training", "self_training"),
     "train-synthetic": ("network", "training"),
     "adapt": ("training",),
     "exact-segment": ("movi",),
@@ -72,6 +76,11 @@ class Command(NamedTuple):
                 calls.append([*takewhile(lambda w: not END_OF_COMMAND.fullmatch(w), arguments)])
         return cls.from_words(calls[0]) if len(calls) == 1 and calls[0] else None
 
+    @property
+    def family(self) -> str:
+        """The subcommand under which this one is recorded, and whose costs it shares."""
+        return FORMER_SUBCOMMANDS.get(self.verb, self.verb)
+
     def value(self, flag: str, default: str = "") -> str:
         """Get the value of a flag that has one."""
         return (self.flags.get(flag) or [default])[0]
@@ -88,7 +97,7 @@ class Command(NamedTuple):
             if name not in WITHOUT_EFFECT
         }
         usual = {name: canonical(DEFAULTS[name]) for name in stated.keys() & DEFAULTS.keys()}
-        return {"lrtl": (self.verb,)} | {k: v for k, v in stated.items() if v != usual.get(k)}
+        return {"lrtl": (self.family,)} | {k: v for k, v in stated.items() if v != usual.get(k)}
 
 
 class Job(NamedTuple):
@@ -106,6 +115,12 @@ class Job(NamedTuple):
     def name(self) -> str:
         """The main output, which identifies the job."""
         return self.outputs[0]
+
+    @property
+    def required(self) -> set[str]:
+        """The outputs without which the job is unfinished. Runs of 0.9.0 lack an empty one."""
+        has_steps = self.command.value("fixed_camera_steps", "0") != "0"
+        return {path for path in self.outputs if has_steps or f"/{FIXED_CAMERA}" not in path}
 
     @property
     def home(self) -> Path:

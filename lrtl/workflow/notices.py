@@ -163,7 +163,7 @@ def print_new_tables(since: float) -> None:
 
 def warn_of_collapses(jobs: Iterable[Job]) -> None:
     """Name the runs of some jobs that collapsed, or whose masks explain little motion."""
-    for run in sorted(job.home for job in jobs if job.command.verb == "train"):
+    for run in sorted(job.home for job in jobs if job.command.family == "train"):
         with suppress(OSError, ValueError):  # a run may be deleted once it is scored
             outcome, dataset = read_yaml(run / "config.yaml"), run.parts[-3]
             advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_self_trained."

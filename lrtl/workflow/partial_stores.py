@@ -6,7 +6,7 @@ With `complete_stores`, flow has all gaps and scores come from masks of all fram
 from collections.abc import Iterable
 from typing import Any
 
-from lrtl.datasets.sparse import ANNOTATED, with_neighbours
+from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.excerpts import Excerpts, tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
@@ -33,8 +33,6 @@ class PartialStores(JobFlags):
 
     def excerpts(self, job: Any, dataset: str) -> Excerpts | None:
         """Describe the excerpts that a training run reads of a dataset."""
-        if self.teaching_frames(job):
-            return None
         gaps = resolve(self.config, dataset, job.experiment)["samples"]["quad_gaps"]
         videos = None if self.places_excerpts else sum(map(len, self.learnt(job).values()))
         return training_excerpts(SamplesConfig(**self.settings(job)["samples"]), videos, gaps)
@@ -84,15 +82,13 @@ class PartialStores(JobFlags):
         is_enough = is_per_frame and reads_image and not self._adapts(job.dataset, job.experiment)
         return ANNOTATED if is_enough else ""
 
-    def teacher_frames(self, job: Any, teacher: str) -> str:
-        """Name the subfolder in which a teacher segments: the training frames, or their clips."""
-        own = _Named(dataset=job.dataset, experiment=teacher)
-        is_per_frame = {*self.entry(own).reads} <= {"frames", "features"} and not (
+    def reads_neighbours(self, dataset: str, experiment: str) -> bool:
+        """Tell whether an experiment needs other frames to segment one."""
+        own = _Named(dataset=dataset, experiment=experiment)
+        return not {*self.entry(own).reads} <= {"frames", "features"} or (
             may_read_flow(self.settings(own)["merge"], has_prior=False)
-            or self._adapts(job.dataset, teacher)
+            or self._adapts(dataset, experiment)
         )
-        frames = self.teaching_frames(job)
-        return frames if is_per_frame else with_neighbours(frames)
 
     @property
     def _is_complete(self) -> bool:

@@ -13,6 +13,7 @@ from snakemake.io import expand, local
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import copy_of
 from lrtl.datasets.sparse import with_neighbours
+from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
     BY_LABELS,
@@ -56,7 +57,7 @@ class Paths(PartialStores):
         learnt: bool = False,
         needed: Callable[[Any], bool] = lambda _job: True,
         excerpts: bool = False,
-        part_of: str | None = None,
+        part_of: str = "",
     ) -> PerJob:
         """Input: a pattern for all sequences, experiments and seeds that a job does not name.
 
@@ -67,7 +68,7 @@ class Paths(PartialStores):
         is the experiment whose components it merges. With `excerpts`, they and `{features}` are
         the stores that hold only what its training reads. `{inference_flow}` has only the gaps that
         segmenting reads, and `{frames}` is the subfolder of a score that needs only some frames.
-        The sequences of self-training are in the subfolder of its training frames, or in `part_of`.
+        The sequences that are `learnt` lie in the subfolder `part_of`.
         """
 
         def of(wildcards: Any) -> list[str]:
@@ -76,8 +77,8 @@ class Paths(PartialStores):
             if not needed(wildcards):
                 return []
             if learnt:
-                part = self.teaching_frames(wildcards) if part_of is None else part_of
-                sequences = {d: [part + n for n in ns] for d, ns in self.learnt(wildcards).items()}
+                trained = self.learnt(wildcards).items()
+                sequences = {data: [part_of + name for name in names] for data, names in trained}
             else:
                 sequences = {wildcards.dataset: self.sequences(wildcards.dataset, scored)}
             for dataset, names in sequences.items():
@@ -125,37 +126,17 @@ class Paths(PartialStores):
         return [f"results/excerpts/{d}/{s}/{shape}.json" for d, s, shape in found if shape]
 
     def targets(self, pattern: str) -> PerJob:
-        """Input: the masks that a training learns from.
-
-        One experiment gives its first seed, or those of a `consensus`. In a list of teachers, those
-        that are trained on the videos have the seed of their student.
-        """
+        """Input: the masks a training learns from, of the first seed or those of a `consensus`."""
 
         def of(wildcards: Any) -> list[str]:
             stated = self.config["experiments"][wildcards.experiment]
             if not (name := stated.get("targets")):
                 return []
-            if isinstance(name, list):
-                return [path for one in name for path in self._teacher(wildcards, pattern, one)]
             seeds = stated.get("consensus") or [first_seed(self.config, wildcards.dataset)]
             each = expand(pattern, targets=name, seed=seeds, allow_missing=True)
             return [path for masks in each for path in self.every(masks, learnt=True)(wildcards)]
 
         return of
-
-    def _teacher(self, job: Any, pattern: str, name: str) -> list[str]:
-        is_pretrained = run_of(self.config, job.dataset, name)[0] == SYNTHETIC
-        seed = first_seed(self.config, job.dataset) if is_pretrained else job.seed
-        (masks,) = expand(pattern, targets=name, seed=seed, allow_missing=True)
-        return self.every(masks, learnt=True, part_of=self.teacher_frames(job, name))(job)
-
-    def evidence(self, job: Any) -> list[str]:
-        """Input: the proposals by which self-training weighs its teachers."""
-        if not (frames := self.teaching_frames(job)):
-            return []
-        run = f"{PROPOSERS['gap_proposals']}/seed{first_seed(self.config, job.dataset)}"
-        pattern = f"results/components/{{dataset}}/{run}/{{sequence}}.zarr"
-        return self.every(pattern, learnt=True, part_of=with_neighbours(frames))(job)
 
     def judged(self, pattern: str) -> PerJob:
         """Input: the objects, of the first seed, that a job's network refines, if it does."""
@@ -240,6 +221,11 @@ class Paths(PartialStores):
         sums = [f"{name}.sha256" for name in names]
         weights, config, *sums = self._run(wildcards, experiment, *names, *sums)
         return {"weights": weights, "config": config, "sums": sums}
+
+    def fixed_camera(self, wildcards: Any) -> list[str]:
+        """Input: the network for fixed cameras, if the run that a job uses trains one."""
+        has_one = self.fixed_camera_steps(wildcards)
+        return self._run(wildcards, wildcards.experiment, FIXED_CAMERA) if has_one else []
 
     def start(self, wildcards: Any) -> list[str]:
         """Input: the weights that a training begins with, if its experiment names some."""

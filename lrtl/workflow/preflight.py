@@ -28,7 +28,7 @@ CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced
 LOWER = {  # the setting that saves the most GPU memory
     "flow": "flow.size",
     "tracks": "tracks.points_per_call",
-    "train": "samples.quads or network.input_size",
+    **dict.fromkeys(("train", "self-train"), "samples.quads or network.input_size"),
 }
 
 
@@ -107,7 +107,7 @@ def _check_cluster_build(conda: bool) -> Iterator[Finding]:
 
 def _check_gpu(jobs: Sequence[Job], conda: bool) -> Iterator[Finding]:
     chosen = os.environ.get(CHOSEN_DEVICE, "")
-    if chosen.startswith("mps") and any(job.command.verb == "train" for job in jobs):
+    if chosen.startswith("mps") and any(job.command.family == "train" for job in jobs):
         yield Finding(f"Training needs float64, which {chosen} lacks.", f"set {CHOSEN_DEVICE}=cpu")
     if chosen and not chosen.startswith("cuda"):
         return

@@ -1,10 +1,13 @@
 """Inputs and params of the rules that aggregate many jobs: tables, and all outputs of a dataset."""
 
+import shlex
+from pathlib import Path
 from typing import Any
 
 from snakemake.io import expand
 
 from lrtl.datasets.registry import is_benchmark
+from lrtl.files.runs import CONFIG, FIXED_CAMERA, WEIGHTS
 from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
@@ -221,14 +224,28 @@ class Tables:
             return []
         return [f"{folder}/{name}/{shape}.png" for name in self.paths.sequences(dataset)]
 
+    def network(self, dataset: str, _job: Any = None) -> list[str]:
+        """List the files by which `lrtl predict` applies the recommended experiment."""
+        own = resolve(self.config, dataset, SELF_TRAINED)["self_training"]
+        names = [WEIGHTS, CONFIG, *[FIXED_CAMERA] * bool(own["fixed_camera_steps"])]
+        return [f"{run}/{name}" for run in self._self_trained_runs(dataset) for name in names]
+
+    def usage(self, dataset: str) -> str:
+        """Give the command that applies the first of those networks."""
+        run = shlex.quote(str(Path(self._self_trained_runs(dataset)[0]).absolute()))
+        return f"The network is ready. Apply it with:\n  lrtl predict {run} VIDEO -o masks"
+
+    def _self_trained_runs(self, dataset: str) -> list[str]:
+        seeds = run_seeds(self.config, dataset)
+        return [f"results/runs/{dataset}/{SELF_TRAINED}/seed{seed}" for seed in seeds]
+
     def self_trained(self, dataset: str, _job: Any = None) -> list[str]:
         """List the network, masks and pictures of the recommended experiment."""
-        names, outputs = self.paths.sequences(dataset), []
+        names, outputs = self.paths.sequences(dataset), self.network(dataset)
         if is_benchmark(dataset):
             names = [name for name in names if name in self.paths.datasets[dataset].SCORED] or names
         for seed in run_seeds(self.config, dataset):
             run = f"{dataset}/{SELF_TRAINED}/seed{seed}"
-            outputs += [f"results/runs/{run}/weights.safetensors"]
             outputs += [f"results/masks/{run}/{name}" for name in names]
             outputs += [f"results/pictures/{run}/{name}.mp4" for name in names]
         return outputs

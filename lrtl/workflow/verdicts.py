@@ -205,7 +205,7 @@ class Verdicts:
         is_forced = job.name in self.forced and job.command.verb not in SOURCES
         if is_forced or (not here.record and self._was_forced(job)):
             return Verdict(reasons=(FORCED, *here.reasons), altered=here.altered, unsettled=True)
-        if len(here.usable) < len(job.outputs):
+        if not here.usable >= job.required:
             for copy in kept_copies(job):
                 there = self._judge_at(job, copy)
                 if there.usable > here.usable:
@@ -308,7 +308,7 @@ class Verdicts:
         return None
 
     def _judge_by_dates(self, job: Job) -> Verdict | None:
-        if not all(Path(path).exists() for path in job.outputs):
+        if not all(Path(path).exists() for path in job.required):
             return None
         record = read_record(job.home) or Record({}, {}, {}, {})
         for label, path in self.inputs[job.name].items():

@@ -125,5 +125,5 @@ def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, c
     status, said = run_workflow(project, simulated, "mine_self_trained", "gpu")
     assert status == 0, said
     assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/comet/*.png")]) == 5
-    log_of_student = project / "logs/train/mine/lrtl_self_trained/seed0.log"
+    log_of_student = project / "logs/self_train/mine/lrtl_self_trained/seed0.log"
     assert f"Device: {FREEST_CARD}" in log_of_student.read_text()

@@ -32,12 +32,14 @@ def test_every_setting_goes_through_flags_unchanged(config):
         "flow": ("--sequence=a --out=b", ["flow"]),
         "tracks": ("--source=a --out=b", ["tracks"]),
         "train": ("--sequences a --flow b --out=c --seed=0", ["samples", "network", "losses"]),
+        "self-train": ("--sequences a --out=c --seed=0", ["samples", "network", "losses"]),
         "merge": ("--components=a --sequence=b --flow=c --out=d", ["merge"]),
         "objects": ("--sequence=a --masks=b --tracks=c --out=d", ["objects"]),
         "exact-segment": ("--video=a --method=lrtl --out=b", ["movi"]),
         "feasibility": ("--file=a --rows=b --figure=c --masks=d", ["feasibility"]),
     }
-    verbs["train"][1].append("training")
+    for verb in ("train", "self-train"):
+        verbs[verb][1].append("training")
     for preset in config["presets"]:
         settings = resolve(config | {"preset": preset}, "davis", "lrtl")
         for verb, (flags, sections) in verbs.items():

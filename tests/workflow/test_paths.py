@@ -107,7 +107,8 @@ def test_networks_that_know_what_is_drawn_go_on_by_a_rule_of_their_own(config):
     assert going_on == ["ar_corrector", "layered_adapted", "ar_corrector_alone"]
     composes = [paths.composes(Job(dataset="davis", experiment=name)) for name in going_on]
     assert composes == ["--composes=True", "--composes=True", "--composes=False"]
-    assert sorted([*going_on, *others]) == sorted(config["experiments"])
+    self_trained = paths.self_training().split("|")
+    assert sorted([*going_on, *others, *self_trained]) == sorted(config["experiments"])
     objects = "results/objects/{dataset}/{taught}/seed{seed}/{sequence}"
     for experiment, taught in (("ar_corrector", "layered"), ("layered_adapted", "ar")):
         job = Job(dataset="davis", experiment=experiment, seed="1")

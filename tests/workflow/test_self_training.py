@@ -49,9 +49,13 @@ def plan(project, *targets):
 def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
     frames, truth = lay_out(project := tmp_path / "project", pretrained_lrtl=False)
     save_random_dinov2(project)
+    for _ in range(2):  # the second call has nothing to do
+        done = snakemake(project, "mine_network", config=["preset=laptop"])
+        assert done.stderr.endswith(f"lrtl predict {project / RUN} VIDEO -o masks\n"), done.stderr
+    assert not (project / "results/masks/mine/lrtl_self_trained").exists()
     done = snakemake(project, "mine_self_trained", config=["preset=laptop"])
     assert done.returncode == 0, done.stdout + done.stderr
-    assert "shipped/pretrained" not in done.stdout + done.stderr
+    assert yaml.safe_load((project / RUN / "config.yaml").read_text())["start"] is None
     assert (project / "results/pictures/mine/lrtl_self_trained/seed0/walk.mp4").exists()
     assert not [*project.glob("results/runs/mine/lrtl"), *project.glob("results/scores")]
     mask = read_mask(project / "results/masks/mine/lrtl_self_trained/seed0/walk/004.png") > 0
@@ -69,7 +73,7 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
     done = snakemake(
         project, "results/scores/mine/lrtl_self_trained/seed0.csv", config=["preset=laptop"]
     )
-    assert done.returncode == 0 and "rule train:" not in done.stdout + done.stderr
+    assert done.returncode == 0 and "train:" not in done.stdout + done.stderr
     assert len(read_csv(project / "results/scores/mine/lrtl_self_trained/seed0.csv")) == 2
 
 
@@ -94,3 +98,38 @@ def test_only_new_projects_have_the_row_by_themselves(tmp_path, release, has_row
     for dataset in ("mine", "davis"):
         text = plan(project, f"results/{dataset}_table.csv").text
         assert ("lrtl_self_trained=our addition" in text) == ("@frames8" in text) == has_row
+
+
+def command_of(project, rule="self_train", target=f"{RUN}/weights.safetensors"):
+    job = plan(project, target).text.partition(f"rule {rule}:")[2]
+    return re.search(r"lrtl [a-z-]+ .*?2>&1", job, re.DOTALL)[0]
+
+
+def test_self_training_has_its_own_rule_and_the_network_its_own_target(tmp_path):
+    lay_out(project := tmp_path / "project")
+    planned = plan(project, "mine_network")
+    assert planned.jobs["train"] == planned.jobs["self_train"] == 1
+    assert "components/mine/lrtl_self_trained" not in planned.text
+    assert not planned.jobs.keys() & {"pictures", "score", "objects"}
+    assert "lrtl predict" not in planned.text  # a dry run makes no network
+    assert "--flow " in command_of(project, "train") and "--flow " not in command_of(project)
+
+
+def test_a_dataset_sets_the_number_of_clips_without_a_warning(tmp_path):
+    own = SMALL | {"self_training": {"clips": 16}, "samples": {"excerpts": 5}}
+    lay_out(project := tmp_path / "project", datasets={"mine": own})
+    text = plan(project, "mine_network").text
+    assert "@frames16/walk" in text and ".5x0-1-5-6" in text
+    assert "Your setting datasets.mine.s" not in text
+
+
+@pytest.mark.parametrize("steps", [0, 5])
+def test_a_network_for_fixed_cameras_reads_the_clips_and_masks_depend_on_it(tmp_path, steps):
+    own = {"lrtl_self_trained": {"self_training": {"fixed_camera_steps": steps}}}
+    lay_out(project := tmp_path / "project", experiments=own)
+    command = command_of(project)
+    masks = "--footage-masks results/masks/mine/segment_refined/seed0/@clips8/walk "
+    assert ("--footage results/datasets/mine/@clips8/walk " in command) == bool(steps)
+    assert (masks in command) == bool(steps)
+    text = plan(project, "results/masks/mine/self_trained_alone/seed0/walk").text
+    assert len(re.findall(f"input: .*{RUN}/fixed_camera.safetensors", text)) == 2 * bool(steps)

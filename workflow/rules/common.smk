@@ -19,6 +19,7 @@ from lrtl.workflow.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.params import device_flag, each_of, folder_of, given, memory
 from lrtl.workflow.paths import Paths
 from lrtl.workflow.tables import TIMED, Tables
+from lrtl.workflow.teaching import Teaching
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()
@@ -43,6 +44,7 @@ MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs bett
 paths = Paths(config)
 tables = Tables(paths)
 learning = LearningCurves(tables)
+teaching = Teaching(paths)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 
 

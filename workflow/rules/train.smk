@@ -6,10 +6,7 @@ rule train:
     input:
         sequences=paths.every("results/datasets/{dataset}/{sequence}", learnt=True),
         flow=paths.every(
-            "results/flow/{dataset}/{sequence}/{flow}.zarr",
-            learnt=True,
-            needed=lambda job: not paths.teaching_frames(job),
-            excerpts=True,
+            "results/flow/{dataset}/{sequence}/{flow}.zarr", learnt=True, excerpts=True
         ),
         tracks=paths.every(
             "results/tracks/{dataset}/{sequence}/{tracks}.zarr",
@@ -24,7 +21,6 @@ rule train:
         backbone_weights=paths.weights("network"),
         start=paths.start,
         targets=paths.targets("results/masks/{dataset}/{targets}/seed{seed}/{sequence}"),
-        proposals=paths.evidence,
     output:
         weights="results/runs/{dataset}/{experiment}/seed{seed}/weights.safetensors",
         metrics="results/runs/{dataset}/{experiment}/seed{seed}/metrics.csv",
@@ -70,13 +66,12 @@ rule train:
         read=given(
             "tracks", "features", "backbone_weights", "start", "targets", "positions"
         ),
-        motion=given("flow", "proposals"),
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""
         lrtl train \
             --sequences {input.sequences:q} \
-            {params.motion} \
+            --flow {input.flow:q} \
             --out {params.out:q} \
             --seed {wildcards.seed} \
             --threads {threads} \

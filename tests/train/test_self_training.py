@@ -1,0 +1,104 @@
+"""The stage `self_train`, and the calls and config keys by which 0.9.0 reached it."""
+
+import shlex
+from dataclasses import asdict, replace
+
+import numpy as np
+import pytest
+
+from lrtl.commands.command_line import parse
+from lrtl.compat.commands import upgrade_command
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.files.runs import FIXED_CAMERA, WEIGHTS, read_settings
+from lrtl.files.whole import whole_folder
+from lrtl.settings.config import check
+from lrtl.settings.flags import to_flags
+from lrtl.settings.layers import ROOT, layered
+from lrtl.settings.resolve import SELF_TRAINED, has_teachers, resolve
+from lrtl.settings.stages import SECTIONS
+from lrtl.train.segmenter import train_segmenter
+from lrtl.train.self_training import self_train
+
+STAGES = ("samples", "network", "losses", "training")
+SIZE = 32, 64
+
+
+def load(**stated):
+    check(config := layered(ROOT, overrides={"preset": "laptop"} | stated))
+    return config
+
+
+def small_stages(steps=2):
+    settings = resolve(load(), "davis", SELF_TRAINED)
+    stages = {name: SECTIONS[name](**settings[name]) for name in STAGES}
+    return stages | {
+        "network": replace(stages["network"], network="unet", width=4, input_size=SIZE),
+        "training": replace(stages["training"], steps=steps, decay_steps=steps),
+    }
+
+
+def two_squares(folder, count=6):
+    """Write a video of a red and a blue square, and a teacher's masks of the red one."""
+    frames, red, blue = (np.zeros((count, *SIZE, *more), np.uint8) for more in ([3], [], []))
+    for t in range(count):
+        red[t, 2:14, 6 * t : 6 * t + 12] = blue[t, 18:30, 48 - 6 * t : 60 - 6 * t] = 1
+    frames[red > 0], frames[blue > 0] = (255, 0, 0), (0, 0, 255)
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "squares", "mine", "squares", jpegs, [], {})
+    with whole_folder(folder / "teacher") as masks:
+        for t, mask in enumerate(red):
+            write_mask(masks / f"{t:03}.png", mask)
+    return Sequence.open(folder / "squares"), folder / "teacher", red, blue
+
+
+@pytest.mark.long
+def test_the_calls_of_0_9_0_train_the_same_weights(tmp_path):
+    video, teacher, *_ = two_squares(tmp_path)
+    stages = small_stages()
+    self_train([video.folder], tmp_path / "new", 0, **stages, targets=[teacher])
+    unread = {"tracks": [tmp_path], "proposals": None}
+    train_segmenter([video.folder], out=tmp_path / "a", seed=0, **stages, targets=[teacher])
+    train_segmenter([video.folder], None, tmp_path / "b", 0, **stages, targets=[teacher], **unread)
+    stated = {k: v for one in stages.values() for k, v in asdict(one).items() if v is not None}
+    files = {"sequences": video.folder, "targets": teacher, "gaps": 1, "out": tmp_path / "c"}
+    (words,) = upgrade_command(["train", "--seed=0", *shlex.split(to_flags(stated | files))])
+    function, given = parse(words)
+    function(*given.args, **given.kwargs)
+    assert len({(tmp_path / run / WEIGHTS).read_bytes() for run in ("new", *"abc")}) == 1
+    assert "self_training" not in read_settings(tmp_path / "new")
+    assert (tmp_path / "new" / FIXED_CAMERA).exists()
+
+
+def test_with_flow_lrtl_train_is_the_papers_training():
+    words = ["train", "--flow", "a", "--batches=frames"]
+    assert upgrade_command([*words, "--proposals", "b"]) == [words]
+
+
+def test_a_network_for_fixed_cameras_needs_its_footage(tmp_path):
+    with pytest.raises(ValueError, match="needs --footage and --footage-masks"):
+        self_train(
+            [tmp_path], tmp_path, 0, **small_stages(), targets=[tmp_path], fixed_camera_steps=1
+        )
+
+
+@pytest.mark.long
+def test_the_config_keys_of_0_9_0_keep_their_meaning():
+    listed = {"targets": ["segment"], "losses": resolve(load(), "davis", SELF_TRAINED)["losses"]}
+    config = load(
+        datasets={"davis": {"samples": {"excerpts": 5}}},
+        experiments={
+            SELF_TRAINED: {"targets": ["segment"]},
+            "self_trained_on_refine": {"samples": {"excerpts": 16}},
+            "self_trained_on_lrtl": {"targets": "proposals"},
+            "own": listed,
+            "own_at_preset": listed | {"presets": {"laptop": {"samples": {"excerpts": 2}}}},
+        },
+    )
+    check(config)  # a second check changes nothing
+    clips = {SELF_TRAINED: 8, "self_trained_on_refine": 16, "own": 5, "own_at_preset": 2}
+    for name, number in clips.items():
+        settings = resolve(config, "davis", name)
+        assert settings["self_training"]["clips"] == settings["samples"]["excerpts"] == number
+    assert config["experiments"][SELF_TRAINED]["teachers"] == ["segment"]
+    assert not has_teachers(config["experiments"]["self_trained_on_lrtl"])
