@@ -33,6 +33,7 @@ def flow_loss(
 
     Returns:
         Scalar, squared pixels; for `paper` and `gwm_paper` too a mean over pixels and directions.
+        It has a gradient by the masks and by the flow.
 
     Raises:
         ValueError: the masks are logits, or the axes do not fit.
@@ -79,7 +80,7 @@ def _upsample(masks: Tensor, size: tuple[int, ...]) -> Tensor:
 def _separate(masks: Tensor, flow: Tensor, basis: Tensor, power: int) -> Tensor:
     """Sum over segments of their own squared residuals, weighted by m^power in fit and sum."""
     weights = _upsample(masks, flow.shape[-2:]).pow(power)
-    return (weights * squared_residuals(weights, flow.flatten(1), basis)).sum()
+    return (weights * _residuals_at_fit(weights.detach(), flow.flatten(1), basis)).sum()
 
 
 @lru_cache(maxsize=2)
@@ -113,7 +114,15 @@ def squared_residuals(weights: Tensor, target: Tensor, basis: Tensor) -> Tensor:
         target: (..., 2, N).
         basis: (..., P, N) float64.
     """
-    _, theta = _fit(weights, target, basis)  # (..., K, P, 2)
+    return _residuals_at_fit(weights, target, basis)
+
+
+def _residuals_at_fit(weights: Tensor, target: Tensor, basis: Tensor) -> Tensor:
+    """Compute `squared_residuals` with a gradient by the target that holds the models fixed.
+
+    That gradient is exact for the weighted sum which the models minimise.
+    """
+    _, theta = _fit(weights, target.detach(), basis)  # (..., K, P, 2)
     residuals = torch.zeros_like(weights)
     for direction in range(2):
         models = (theta[..., direction] @ basis).to(weights.dtype)  # (..., K, N)
@@ -167,18 +176,20 @@ class _Explained(torch.autograd.Function):
     def backward(ctx, *gradients: Tensor):
         (gradient,), (masks, flow, rows, *fits) = gradients, ctx.saved_tensors
         result = torch.empty_like(masks)
+        by_flow = torch.empty_like(flow) if ctx.needs_input_grad[1] else None
         images = zip(masks, flow, gradient, fits[::2], fits[1::2], result, strict=True)
-        for *image, out in images:
-            _explain_backward(*image, rows, out)
-        return result, None, None
+        for index, (*image, out) in enumerate(images):
+            _explain_backward(*image, rows, out, None if by_flow is None else by_flow[index])
+        return result, by_flow, None
 
 
-def _explain_backward(mask, flow, gradient, normal, theta, rows, out) -> None:
+def _explain_backward(mask, flow, gradient, normal, theta, rows, out, by_flow) -> None:
     """Turn a gradient (2, H, W) by what is explained into one by the mask, written into `out`.
 
     Both sides of P diag(m^2) P^T theta = P diag(m^2) F^T depend on m: with the solution l of the
     same equations for the gradient by theta, that by m_n is 2 m_n l^T p_n (f_n - theta^T p_n)^T
-    through the fit, and theta^T p_n times the given gradient beside it.
+    through the fit, and theta^T p_n times the given gradient beside it. That by the flow f_n is
+    the sum of m_n^2 l^T p_n over the segments, and is written into `by_flow` if that is given.
     """
     with torch.enable_grad():
         mask = mask.detach().requires_grad_()
@@ -194,4 +205,6 @@ def _explain_backward(mask, flow, gradient, normal, theta, rows, out) -> None:
         residuals = torch.sub(flow[direction], models, out=models)
         through_fit.addcmul_(residuals, adjoint[..., direction] @ rows)
     by_weights.addcmul_(through_fit, weights, value=2)
+    if by_flow is not None:
+        by_flow.copy_(((adjoint.mT @ rows) * weights.square()[:, None]).sum(0).view_as(by_flow))
     out.copy_(*torch.autograd.grad(upsampled, mask, by_weights))

@@ -1,4 +1,4 @@
-"""Have a loss compute in float32 or better, and treat motion as data."""
+"""Have a loss compute in float32 or better, and treat tracks as data."""
 
 from collections.abc import Callable
 from contextlib import nullcontext
@@ -13,7 +13,7 @@ Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
 
 HALF = (torch.float16, torch.bfloat16)
-DATA = ("flow", "tracks")  # the losses' own backward passes give no gradient by these
+DATA = "tracks"  # the losses' own backward passes give no gradient by this argument
 
 
 def in_float32(loss: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
@@ -23,7 +23,7 @@ def in_float32(loss: Callable[Arguments, Result]) -> Callable[Arguments, Result]
     def prepared(name: str, value: Any) -> Any:
         if not isinstance(value, Tensor):
             return value
-        value = value.detach() if name in DATA else value
+        value = value.detach() if name == DATA else value
         return value.float() if value.dtype in HALF else value
 
     @wraps(loss)

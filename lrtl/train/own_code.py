@@ -1,5 +1,6 @@
 """Check a user's loss and network, so that they fail early and not silently."""
 
+import sys
 from collections.abc import Callable
 from functools import cache, partial
 from inspect import isclass
@@ -16,10 +17,10 @@ from lrtl.settings.stages import CELL, LossConfig, NetworkConfig
 
 
 def custom_term(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    """Compute a user's loss.
+    """Compute a user's loss. If it has parameters of its own, warn once that they stay fixed.
 
     Raises:
-        ValueError: it is no scalar, has no gradient by the masks, or has parameters of its own.
+        ValueError: it is no scalar, or has no gradient.
     """
     name, masks = unpinned(losses.custom_loss), masks.contiguous()
     value = _loss(losses.custom_loss, losses.loss_options, masks.device)(masks, batch, losses)
@@ -32,11 +33,17 @@ def custom_term(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> 
         )
         raise ValueError(f"{name} has no gradient; {remedy}")
     if _has_parameters(value, masks):
-        raise ValueError(
-            f"{name} has learnable parameters, but only the network is trained; freeze them with "
-            "requires_grad_(False), or make them part of your own network"
-        )
+        _warn_of_parameters(name)
     return value.reshape(())
+
+
+@cache
+def _warn_of_parameters(name: str) -> None:
+    print(
+        f"Warning: the parameters of {name} stay fixed, because only the network is trained. To "
+        "train them, make them part of your own network. requires_grad_(False) ends this warning.",
+        file=sys.stderr,
+    )
 
 
 @cache  # so that an edit during a run does not end it

@@ -1,4 +1,6 @@
-"""The losses compute in float32 whatever they are given, and treat motion as data."""
+"""The losses compute in float32 whatever they are given, and treat tracks as data."""
+
+from functools import partial
 
 import pytest
 import torch
@@ -30,4 +32,17 @@ def test_half_precision_gives_the_float32_result(name, dtype):
         value = LOSSES[name](masks, flow, tracks)
     assert torch.equal(value, LOSSES[name](masks.float(), FLOW, TRACKS)) and value > 0
     value.backward()
-    assert masks.grad.abs().sum() > 0 and flow.grad is None and tracks.grad is None
+    assert masks.grad.abs().sum() > 0 and tracks.grad is None
+    assert (flow.grad is not None) == (name in ("flow", "paper's flow"))
+
+
+@pytest.mark.parametrize("model", ["constant", "quadratic"])
+@pytest.mark.parametrize("convention", ["released", "paper", "gwm_paper"])
+@pytest.mark.parametrize("is_hard", [False, True])
+def test_the_gradient_by_the_flow_is_that_of_finite_differences(is_hard, convention, model):
+    masks = torch.cat([MASKS, MASKS.flip(3)]).double()
+    masks = masks.round() if is_hard else masks
+    for size in ((6, 8), (9, 12)):
+        flow = torch.randn(2, 2, *size, generator=RANDOM).double().requires_grad_()
+        loss = partial(losses.flow_loss, masks, model=model, convention=convention)
+        assert torch.autograd.gradcheck(loss, flow, fast_mode=True, atol=1e-8)

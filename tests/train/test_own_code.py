@@ -57,9 +57,11 @@ def test_a_function_and_a_class_get_their_options(own):
     assert term(own(SCALED), scale=4.0) == 2
 
 
-def test_the_parameters_of_a_loss_are_refused(own):
-    with pytest.raises(ValueError, match="learnable parameters"):
-        term(own(SCALED), scale=4.0, learns=True)
+@pytest.mark.parametrize("learns", [False, True])
+def test_the_parameters_of_a_loss_are_named_once(own, capsys, learns):
+    name = own(SCALED)
+    assert [term(name, scale=4.0, learns=learns) for _ in range(2)] == [2, 2]
+    assert capsys.readouterr().err.count(f"parameters of {name} stay fixed") == learns
 
 
 def test_options_belong_to_the_code_that_they_were_stated_for():
