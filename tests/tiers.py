@@ -49,7 +49,7 @@ GROUPS = {
     "clips": _group(
         sources="""lrtl/activity/ lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/
             lrtl/datasets/clips.py lrtl/settings/pretrained.py lrtl/settings/user.py""",
-        tests="clips/ commands/ figures/ media/ compat/test_outputs.py",
+        tests="clips/ commands/ figures/ media/ compat/test_outputs.py compat/test_programs.py",
     ),
     "workflow": _group(
         sources="""lrtl/compat/ lrtl/machine/ lrtl/settings/ lrtl/workflow/ lrtl/commands/init.py
@@ -74,6 +74,7 @@ GROUPS = {
             lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
             test_own_code.py test_refinement_line.py test_tutorial.py workflow/test_self_training.py
+            compat/test_programs.py
             test_footage.py::test_self_training_finds_both_men
             test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol

@@ -43,6 +43,12 @@ def unpack(release, folder, name="demo"):
     return folder
 
 
+def lay_out_programs(folder):
+    """Give the programs their data: the demo of 0.8.0, and that of 0.1.0 in `first/`."""
+    unpack("4562a2a", folder / "first")
+    return unpack("7ab4b7b", folder)
+
+
 def command_of(folder, rule, out=None):
     """The arguments of `lrtl` with which the release ran a rule."""
     words = json.loads((folder / "extra/commands.json").read_text())[rule]

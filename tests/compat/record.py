@@ -5,6 +5,7 @@ It writes those of these files that `releases/COMMIT/` lacks, all from synthetic
 - `surface.txt`: the public surface; see `surface.py`.
 - `defaults.json.xz`: the default settings of every run; see `defaults.py`.
 - `cells.json.xz`: the cells of the benchmarks' tables; see `cells.py`.
+- `programs.json.xz`: the values and gradients of the programs in `programs/` that it can run.
 - `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
   store, a checkpoint, and the command of every job.
 - `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
@@ -41,6 +42,7 @@ from tests.compat.fixtures import (
     RELEASES,
     TARGETS,
     VERSIONS,
+    lay_out_programs,
     with_out,
 )
 
@@ -160,6 +162,11 @@ def write_cells(release, out):
     out.write_bytes(lzma.compress(release.run(HERE / "cells.py").encode()))
 
 
+def write_programs(release, out):
+    lay_out_programs(release.work)
+    out.write_bytes(lzma.compress(release.run(HERE / "programs").encode()))
+
+
 def write_demo(release, out):
     for name, (old, new) in FEWER_BYTES.items():
         if (path := release.code / name).exists():
@@ -220,6 +227,7 @@ def record(commit):
     writers = {"surface.txt": write_surface}
     if commit != FIRST:
         writers |= {"defaults.json.xz": write_defaults, "cells.json.xz": write_cells}
+        writers |= {"programs.json.xz": write_programs}
     if commit not in DEMOS:
         writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
     if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets
