@@ -46,7 +46,7 @@ def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_p
     project, data = tmp_path / "project", tmp_path / "my data"
     init(project)
     config = {"datasets": {"mine": {"folder": "../my data", **SMALL}}}
-    config["tables"] = {"mine": ["proposals", "lrtl"]}  # test_self_training.py has the third row
+    config["tables"] = {"mine": ["proposals", "lrtl"]}  # test_annotations_only_score.py has all
     (project / "config.yaml").write_text(yaml.safe_dump(config))
     save_random_dinov2(project)
     for name, size in SIZES.items():
