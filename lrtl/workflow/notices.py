@@ -163,11 +163,14 @@ def print_new_tables(since: float) -> None:
 
 def warn_of_collapses(jobs: Iterable[Job]) -> None:
     """Name the runs of some jobs that collapsed, or whose masks explain little motion."""
-    for run in sorted(job.home for job in jobs if job.command.family == "train"):
+    runs = sorted(job.home for job in jobs if job.command.family == "train")
+    asked_for = {run.parts[-3] for run in runs if run.parent.name == SELF_TRAINED}
+    for run in runs:
         with suppress(OSError, ValueError):  # a run may be deleted once it is scored
             outcome, dataset = read_yaml(run / "config.yaml"), run.parts[-3]
-            advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_self_trained."
-            advice *= TEACHERS not in outcome and dataset not in (*WITHOUT_FEATURES, "clips")
+            advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_network."
+            advice *= TEACHERS not in outcome
+            advice *= dataset not in (*asked_for, *WITHOUT_FEATURES, "clips")
             # A self-trained run of 0.9.0 has a `failure` wherever its teachers disagreed.
             teachers = outcome.get(TEACHERS)
             if failure := describe_conflicts(teachers) if teachers else outcome.get("failure"):

@@ -37,6 +37,12 @@ def test_a_network_says_the_same_of_any_frames(untrained, tmp_path):
         np.testing.assert_allclose(found, expected, atol=1e-5)
 
 
+def test_a_network_on_a_backbone_is_refused_with_a_remedy_that_exists(tmp_path):
+    with pytest.raises(ValueError, match="lrtl predict") as error:
+        export(SHIPPED / "pretrained/seed0", to="onnx", out=tmp_path / "net.onnx")
+    assert "backbone_weights" not in str(error.value) and not [*tmp_path.iterdir()]
+
+
 def test_a_network_that_sees_flow_is_refused(tmp_path):
     with pytest.raises(ValueError, match="flow as input"):
         export(SHIPPED / "proposals/seed0", to="onnx", out=tmp_path / "net.onnx")

@@ -6,6 +6,7 @@ from threading import Event
 import numpy as np
 import pytest
 import torch
+import yaml
 
 from lrtl.train.collapse import find_collapse, mask_statistics
 from lrtl.train.loop import fit
@@ -44,6 +45,34 @@ def test_very_faint_masks_may_recover_until_the_run_ends():
 
 def warn_below_the_table(run):
     warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+
+
+def warnings_of(results, capsys, **outcomes):
+    """Give the warnings of a call that has runs with these settings, by their experiment."""
+    jobs = []
+    for name, outcome in outcomes.items():
+        (run := results / f"runs/mine/{name}/seed0").mkdir(parents=True, exist_ok=True)
+        (run / "config.yaml").write_text(yaml.safe_dump(outcome))
+        verb = "self-train" if "teachers" in outcome else "train"
+        jobs.append(Job("train", {}, {}, Command(verb, {}), (), (f"{run}/weights",)))
+    warn_of_collapses(jobs)
+    return capsys.readouterr().out
+
+
+def test_a_call_is_not_advised_to_ask_for_what_it_has_made(tmp_path, capsys):
+    poor, student = {"failure": "poor"}, {"teachers": {"a": {"weights": [1, 0], "agreement": 0.1}}}
+    assert "ask for mine_network" in warnings_of(tmp_path, capsys, lrtl_rescaled=poor)
+    text = warnings_of(tmp_path, capsys, lrtl_rescaled=poor, lrtl_self_trained=student)
+    assert text.count("may have failed") == 1 and "ask for" not in text
+
+
+@pytest.mark.parametrize(("torn", "warns"), [(2, False), (10, True)])
+def test_an_earlier_self_trained_run_is_judged_by_its_teachers(tmp_path, capsys, torn, warns):
+    videos = {
+        f"v{n}": {"weights": [1, 1], "agreement": 0.2 if n < torn else 0.8} for n in range(20)
+    }
+    stored = {"teachers": videos, "failure": "its teachers disagree widely on v0, v1"}
+    assert warnings_of(tmp_path, capsys, lrtl_self_trained=stored).count("may have failed") == warns
 
 
 def test_the_first_collapse_is_named_once_in_each_log_and_below_the_table(tmp_path, capsys):

@@ -5,10 +5,11 @@ from io import StringIO
 from pathlib import Path
 
 import torch
+import yaml
 from torch import Tensor, nn
 from torch.export import Dim
 
-from lrtl.inference.runs import WEIGHTS, folder_of, load_run
+from lrtl.inference.runs import CONFIG, UNREADABLE, WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import Foreground, find_shares, read_foreground
 
 MULTIPLE = 32  # px, of the sides of its input: what every network takes
@@ -26,6 +27,13 @@ class Segmenter(nn.Module):
         return self.combine(self.model(frames).softmax(1))
 
 
+def _has_backbone(run: Path) -> bool:
+    try:
+        return bool(yaml.safe_load((run / CONFIG).read_bytes())["network"]["backbone_weights"])
+    except UNREADABLE:
+        return False  # `load_run` says what is wrong
+
+
 def write_onnx(run: Path, out: Path) -> None:
     """Write a run's segmenter, normalisation inside, for any number of frames of any size.
 
@@ -37,10 +45,15 @@ def write_onnx(run: Path, out: Path) -> None:
         out: the file.
 
     Raises:
-        ValueError: the run is not whole, or is of a network that sees no frames alone; or a package
-            is missing.
+        ValueError: the run is not whole, or its network takes flow or has a pretrained backbone; or
+            a package is missing.
     """
     folder = folder_of(run)
+    if _has_backbone(folder):
+        raise ValueError(
+            f"{folder} is built on a pretrained backbone, which ONNX export does not support; "
+            f"apply it with lrtl predict, or in Python with lrtl.load_network({str(folder)!r})"
+        )
     model, network = load_run(folder / WEIGHTS)
     if "flow" in network.reads:
         raise ValueError(f"{folder} takes flow as input; export a network that takes frames")
