@@ -8,7 +8,7 @@ import tomllib
 import pytest
 import yaml
 
-from docs.generate import pages, results
+from docs.generate import WITH_FIGURES, pages, results
 from lrtl.__main__ import parse
 from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
@@ -91,6 +91,43 @@ def test_each_trained_row_of_the_main_results_has_the_first_three_seeds():
     trained = [one for one in rows if one["column"] != "J in the paper"]
     assert {one["row"] for one in trained} >= results.TRAINED.keys()
     assert [one for one in trained if not one["seeds"].startswith("0, 1, 2")] == []
+
+
+def test_each_trained_row_of_the_main_results_is_the_mean_of_all_its_seeds():
+    for one in results.read_figures(ROOT / "docs/results.csv"):
+        if one["table"] == "main" and " minus " not in one["row"] and one["seeds"] != "none":
+            mean, *scores = map(float, re.findall(r"[\d.]+", one["value"]))
+            assert one["seeds"] == ", ".join(map(str, range(len(scores)))), one
+            assert mean == pytest.approx(sum(scores) / len(scores), abs=0.1), one
+
+
+def test_a_table_from_different_processors_names_that_of_each_row(tmp_path):
+    lines = (
+        "t,a,J,2,0,a shared Intel Xeon,abc,run",
+        "t,b,J,3,0,an AMD EPYC with bfloat16; seed 0 on an Intel Xeon,abc,run",
+        "t,c,J,4,none,the authors' GPU,abc,run",
+        "same,a,J,2,0,a shared Intel Xeon,abc,run",
+        "same,b,J,2,0,1 core of an Intel Xeon without bfloat16,abc,run",
+    )
+    (path := tmp_path / "results.csv").write_text(HEADER + "\n".join(lines))
+    mixed, same = (
+        results.fill(f"<!-- figures: {name} -->\n<!-- end -->", results.read_figures(path))
+        for name in ("t", "same")
+    )
+    assert "| aᵃ | 2 |\n| bᵃᵇ | 3 |\n| c | 4 |" in mixed and "| a | 2 |\n| b | 2 |" in same
+    assert f"{results.MIXED} ᵃIntel Xeon, ᵇAMD EPYC with bfloat16." in mixed
+    assert results.MIXED not in same
+
+
+def test_the_pages_say_where_rows_come_from_a_xeon_and_from_an_epyc():
+    figures = results.read_figures(ROOT / "docs/results.csv")
+    figures += results.headline(figures)
+    text = "".join((ROOT / name).read_text() for name in WITH_FIGURES)
+    for place in results.PLACE.finditer(text):
+        hardware = " ".join(one["hardware"] for one in figures if one["table"] == place[2])
+        assert results.MIXED in place[0] or not ("Xeon" in hardware and "EPYC" in hardware), place[
+            2
+        ]
 
 
 def test_a_measured_figure_has_a_command_or_says_that_it_has_none():

@@ -11,10 +11,14 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+CITATION = re.compile(r"\{.*?\}")
 NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
 FOOTNOTE = "† No command of this project repeats this figure."
 AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
 RUN = "Run"
+PROCESSOR = re.compile(r"(?:Intel|AMD|Apple|NVIDIA) \w+")
+NOT_MEASURED = ("the authors'", "Not measured", "none")  # start the `hardware` of other figures
+MIXED, MARKS = "The rows come from different processors:", "ᵃᵇᶜᵈᵉᶠᵍʰ"
 TRAINED = {
     "`lrtl`": "`lrtl`: LRTL at `preset=laptop`",
     "`flow_only`": "`flow_only`: flow alone",
@@ -35,9 +39,9 @@ README = {
             LABEL_FREE: "{segment|`lrtl segment --refine`|J}",
             COST: "{own_cost|The same with `--refine`|CPU seconds} CPU seconds for 100 frames",
         },
-        "A network for new footage": {
-            RUN: "`lrtl init project`",
-            LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free}",
+        "A network for more footage of the same scenes": {
+            RUN: "`lrtl init project`, then `snakemake --cores 2 mine_network`",
+            LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free} on its own training videos",
             COST: "{own_cost|Self-training, 200 frames|CPU seconds} CPU seconds for a video",
         },
         "The paper's experiment": {
@@ -79,13 +83,15 @@ def read_figures(path: Path) -> list[Figure]:
 
 def headline(figures: list[Figure]) -> list[Figure]:
     """Copy the figures of the README's tables from the tables that explain them."""
-    means = {
-        f"{{{one['table']}|{one['row']}|{one['column']}}}": one["value"].partition(" (")[0]
-        for one in figures
-    }
+    cited = {f"{{{one['table']}|{one['row']}|{one['column']}}}": one for one in figures}
+
+    def copy(text: str, is_score: bool) -> Figure:
+        sources = [cited[name] for name in CITATION.findall(text)]
+        value = CITATION.sub(lambda name: cited[name[0]]["value"].partition(" (")[0], text)
+        return {"value": value, "hardware": sources[0]["hardware"] if is_score else ""}
+
     return [
-        {"table": name, "row": row, "column": column}
-        | {"value": re.sub(r"\{.*?\}", lambda cell: means[cell[0]], text)}
+        {"table": name, "row": row, "column": column} | copy(text, column.startswith("J"))
         for name, rows in README.items()
         for row, cells in rows.items()
         for column, text in cells.items()
@@ -120,5 +126,34 @@ def _values(figures: list[Figure]) -> str:
     for figure in unrepeatable:
         cells[figure["row"], figure["column"]] += "†"
     columns = _distinct(figures, "column")
-    rows = ([r, *(cells.get((r, c), "") for c in columns)] for r in _distinct(figures, "row"))
-    return table(["", *columns], rows) + (f"\n\n{FOOTNOTE}" if unrepeatable else "")
+    labels, notes = _mark_processors(figures)
+    rows = ([label, *(cells.get((r, c), "") for c in columns)] for r, label in labels.items())
+    return "\n\n".join([table(["", *columns], rows), *notes, *[FOOTNOTE] * bool(unrepeatable)])
+
+
+def processors_of(hardware: str) -> list[str]:
+    """Name the processors in a figure's `hardware`, whose parts are separated by semicolons.
+
+    >>> processors_of("1 core of an AMD EPYC without bfloat16; three clips with bfloat16")
+    ['AMD EPYC', 'AMD EPYC with bfloat16']
+    """
+    if not hardware or hardware.startswith(NOT_MEASURED):
+        return []
+    names, model = [], "an unrecorded model"
+    for part in hardware.split(";"):
+        model = found[0] if (found := PROCESSOR.search(part)) else model
+        names.append(model + " with bfloat16" * bool(re.search("(with|,) bfloat16", part)))
+    return names
+
+
+def _mark_processors(figures: list[Figure]) -> tuple[dict[str, str], list[str]]:
+    """Label each row with its processors and explain the marks, unless all rows have the same."""
+    used: dict[str, list[str]] = {row: [] for row in _distinct(figures, "row")}
+    for figure in figures:
+        used[figure["row"]] += processors_of(figure.get("hardware", ""))
+    names = dict.fromkeys(name for row in used.values() for name in row)
+    if len(names) < 2:
+        return {row: row for row in used}, []
+    marks = {name: MARKS[index] for index, name in enumerate(names)}
+    labels = {row: row + "".join(sorted({marks[name] for name in used[row]})) for row in used}
+    return labels, [f"{MIXED} {', '.join(mark + name for name, mark in marks.items())}."]
