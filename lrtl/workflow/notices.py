@@ -10,9 +10,9 @@ from lrtl.files.code import code_of, edited_files
 from lrtl.files.runs import TEACHERS
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.resolve import SELF_TRAINED, WITHOUT_FEATURES
-from lrtl.train.teachers import describe_conflicts
 from lrtl.workflow import adoption
 from lrtl.workflow.cache import Cache
+from lrtl.workflow.conflicts import describe_conflicts
 from lrtl.workflow.curves import is_curve, lost_steps
 from lrtl.workflow.edits import modules_of
 from lrtl.workflow.jobs import TRAINING, Job

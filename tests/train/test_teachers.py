@@ -6,7 +6,8 @@ import pytest
 from lrtl.activity.teaching import training_frames, write_teaching_frames
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
-from lrtl.train.teachers import describe_conflicts, weigh_teachers
+from lrtl.train.teachers import weigh_teachers
+from lrtl.workflow.conflicts import describe_conflicts
 from tests.activity.test_choice import RATE, recording
 
 
