@@ -39,6 +39,7 @@ STRAY_AREA = 0.05  # relative to 255; ids with less area may be stray pixels in 
 # The fractions of boundary pixels that `_artifacts` may find without a warning, and at most.
 USUAL_ARTIFACTS, MAX_ARTIFACTS = 0.02, 0.25
 THRESHOLD = "threshold it to black and white, or save object ids as an indexed PNG"
+NO_OBJECT = "no annotation of the sequence has an object"
 
 
 @dataclass
@@ -250,7 +251,7 @@ class Annotations:
         if artifacts.total() > USUAL_ARTIFACTS * edges:
             self._doubt(text, worst)
         if not self._area.keys() - {0, VOID}:
-            self._doubt("no annotation of the sequence has an object", *self.paths)
+            self._doubt(NO_OBJECT, *self.paths)
 
 
 def _are_ids(codes: list[int], known: set[int]) -> bool:

@@ -1,8 +1,8 @@
 """A user's dataset: a folder in DAVIS's layout, named under `datasets` in config.yaml.
 
 Frames are in `JPEGImages/SEQUENCE/`, and any annotations in `Annotations/SEQUENCE/`. Both may have
-a level such as `480p` in between. `Folder` has the attributes of a module of
-`lrtl.datasets.registry`.
+a level such as `480p` in between, and so may `Corrections/SEQUENCE/`. `Folder` has the attributes
+of a module of `lrtl.datasets.registry`.
 """
 
 import hashlib
@@ -11,18 +11,20 @@ import logging
 import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from lrtl.datasets.annotations import Annotations
-from lrtl.datasets.folder_rules import ANNOTATIONS, FRAMES, READER, LayoutError
+from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, READER, LayoutError
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     MASK_WORD,
     MOVE_VIDEO,
     and_more,
+    check_masks,
     check_sequence,
     entries,
     folded,
@@ -100,6 +102,42 @@ class Folder:
         folders = [self.frames, self.annotations] if sequence in self.SCORED else [self.frames]
         return [str(folder / sequence) for folder in folders]
 
+    @cached_property
+    def corrections(self) -> dict[str, list[Path]]:
+        """The corrected masks of each sequence that has some.
+
+        Raises:
+            LayoutError: one of them is misnamed or misplaced.
+        """
+        folder, found = _level(self.root / CORRECTIONS, self.frames.name, USUAL_LEVEL), {}
+        expected = f"{folder}/SEQUENCE/FRAME.png"
+        for path in subfolders(self.root):
+            if not folder.exists() and path.name.lower().rstrip("s") == "correction":
+                self._warn([f"Not trained on: {path}; corrections are read only from {expected}"])
+        if loose := masks_in(folder):
+            raise LayoutError(f"{loose[0]} has no sequence; corrections are named {expected}")
+        names = {folded(name): name for name in self.SEQUENCES}
+        for path in subfolders(folder):
+            name = path.name if path.name in self.SEQUENCES else names.get(folded(path.name))
+            masks = masks_in(path)
+            if masks and not name:
+                known = ", ".join(self.SEQUENCES)
+                raise LayoutError(f"{path} belongs to no sequence; rename it to one of {known}")
+            if masks and name in found:
+                raise LayoutError(
+                    f"{path} and {found[name][0].parent} are of one sequence; join them"
+                )
+            if masks and name:
+                self._check_corrections(name, masks)
+                found[name] = masks
+            if others := [p for p in entries(path) if p not in masks and p.suffix != ".json"]:
+                self._warn([f"Not trained on: {and_more(others)}; corrections are {expected}"])
+        return found
+
+    def _check_corrections(self, sequence: str, masks: list[Path]) -> None:
+        if frames := frames_in(self.frames / sequence):  # else `archive_of` refuses the sequence
+            check_masks(masks, frames)
+
     def _list(self) -> None:
         root = self.root
         if root.is_file():
@@ -171,10 +209,12 @@ class Folder:
             yield f"Read as frames: {and_more(odd)}; masks belong in {self.annotations}/SEQUENCE/"
         unread = [p for p in entries(self.annotations) if p.is_file() and not self.SCORED]
         for path in entries(self.root):
-            if path.name not in (FRAMES, ANNOTATIONS) and MASK_WORD.search(path.name):
+            if path.name in (FRAMES, ANNOTATIONS, CORRECTIONS):
+                continue
+            if MASK_WORD.search(path.name):
                 below = [*subfolders(path), *(p for s in subfolders(path) for p in subfolders(s))]
                 unread += [path] * (not self.SCORED or any(p.name in bare for p in below))
-            elif path.name not in (FRAMES, ANNOTATIONS) and path.is_dir():
+            elif path.is_dir():
                 unread += [path / name for name in sorted(bare) if masks_in(path / name)]
         if unread:
             expected = f"{self.annotations}/SEQUENCE/FRAME.png"

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lrtl.files.whole import RECORD
 
-FRAMES, ANNOTATIONS = "JPEGImages", "Annotations"
+FRAMES, ANNOTATIONS, CORRECTIONS = "JPEGImages", "Annotations", "Corrections"
 LENGTH = 69  # frames that are assumed for a sequence of unknown length
 # The version of the rules by which files are read. It is a setting of each job of `prepare`, so a
 # new version makes the workflow compare prepared sequences with their source.

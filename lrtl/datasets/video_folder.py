@@ -6,9 +6,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from lrtl.compat.outputs import is_first_release_prediction
 from lrtl.datasets.annotations import Annotations
 from lrtl.datasets.folder import Folder
-from lrtl.datasets.folder_rules import ANNOTATIONS, FRAMES, READER
+from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, READER, LayoutError
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     and_more,
@@ -24,8 +25,9 @@ from lrtl.files.sources import recorded_sha256
 from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
 from lrtl.media.paths import folded, safe_name
 
-# A folder that has one of these holds a dataset of frames, or videos that lrtl wrote.
-NOT_SEARCHED = (FRAMES, "pipeline/instant", "pipeline/together", "pictures/*/motion")
+# A folder that has one of these is a dataset of frames, an output folder, or a project's results.
+NOT_SEARCHED = (FRAMES, "pipeline/shots.json", "pipeline/instant", "pipeline/together")
+NOT_SEARCHED += ("pictures/*/motion", "datasets/*/*/sequence.json")
 
 logger = logging.getLogger(__name__)
 
@@ -44,10 +46,19 @@ def videos_in(folder: Path, above: frozenset[Path] = frozenset()) -> Iterator[Pa
     if folder.resolve() in above or any(any(folder.glob(mark)) for mark in NOT_SEARCHED):
         return
     for path in entries(folder):
-        if is_video(path):
+        if is_video(path) and not _is_overlay(path):
             yield path
-        elif path.is_dir() and path.name != ANNOTATIONS:
+        elif path.is_dir() and path.name not in (ANNOTATIONS, CORRECTIONS):
             yield from videos_in(path, above | {folder.resolve()})
+
+
+def _is_overlay(video: Path) -> bool:
+    """Tell whether `lrtl predict` or `lrtl track` wrote a video, maybe among the user's own."""
+    if video.suffix != ".mp4":
+        return False
+    masks, tracks = video.with_suffix(""), map(video.with_suffix, (".csv", ".npz"))
+    shows_masks = (masks / "predicted.json").exists() or is_first_release_prediction(masks, video)
+    return shows_masks or (video.stem.endswith("_tracks") and all(map(Path.exists, tracks)))
 
 
 class VideoFolder(Folder):
@@ -58,6 +69,16 @@ class VideoFolder(Folder):
         self.check(whole=False)
         annotations = [self.annotations / sequence] * (sequence in self.SCORED)
         return [str(path) for path in (self.videos[sequence], *annotations)]
+
+    def _check_corrections(self, sequence: str, masks: list[Path]) -> None:
+        """Check all but the range of the frames' numbers, which needs the decoded video."""
+        for path in masks:
+            if not path.stem.isdecimal() or path.stem != f"{int(path.stem):05d}":
+                raise LayoutError(
+                    f"{path} is not named after a frame of {self.videos[sequence]}; frames count "
+                    "from 00000.png, as the masks that lrtl writes do"
+                )
+        check_masks(masks, masks)
 
     def _list(self) -> None:
         self.frames, self._misnamed = self.root, []

@@ -3,6 +3,7 @@
 Predicted ids are arbitrary. They are matched to the ground truth once for each video.
 """
 
+from dataclasses import replace
 from importlib.resources import files
 from pathlib import Path
 
@@ -12,7 +13,7 @@ import pandas as pd
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
 from lrtl.datasets.registry import scored_sequences
 from lrtl.evaluate.metrics import similarities
-from lrtl.evaluate.score import check_sequences
+from lrtl.evaluate.score import check_sequences, corrected_frames
 from lrtl.evaluate.tables import whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.files.images import read_mask
@@ -32,6 +33,7 @@ def score_objects(
     *,
     experiment: str | None = None,
     seed: int = 0,
+    corrected: list[str] | None = None,
 ) -> None:
     """Score each object with J and F, given a folder of masks in DAVIS's layout.
 
@@ -43,12 +45,20 @@ def score_objects(
         out: or -o, a CSV file for the scores, with one row per object. By default none is written.
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
+        corrected: SEQUENCE/FRAME of the frames that the run was trained on. They are left out.
     """
     data = data or Path("results/datasets") / dataset
     known = scored_sequences(dataset, data)
     chosen = names.split(",") if names else known
     check_sequences(chosen, known, {data: "", objects: ""})
-    scored = (score_sequence(Sequence.open(data / name), objects / name) for name in chosen)
+    scored = []
+    for name in chosen:
+        video = Sequence.open(data / name)
+        seen = corrected_frames(video, corrected or ())
+        if (left := tuple(frame for frame in video.annotated if frame not in seen)) or not seen:
+            scored.append(score_sequence(replace(video, annotated=left), objects / name))
+    if not scored:
+        raise ValueError(f"all annotated frames of {dataset} are corrected; annotate other frames")
     rows = pd.concat(scored).round(6)
     means = 100 * rows[FIGURES].mean()
     print(f"{len(rows)} objects: " + ", ".join(f"{name} {means[name]:.2f}" for name in FIGURES))

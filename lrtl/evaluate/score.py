@@ -32,6 +32,7 @@ def score_masks(
     seed: int = 0,
     network: str | None = None,
     crf: Annotated[Literal["none", "gwm"], Parameter(show=False)] = "none",
+    corrected: Annotated[list[str] | None, Parameter(show=False)] = None,
 ) -> None:
     """Score a folder of masks in DAVIS's layout: J and F, their recall and decay.
 
@@ -47,6 +48,7 @@ def score_masks(
         seed: the run's seed, which is recorded in the CSV file.
         network: the network's name, which is recorded in the CSV file.
         crf: gwm adds the column J_crf, the score after a dense CRF.
+        corrected: SEQUENCE/FRAME of the frames that the run was trained on. They get no scores.
     """
     data = data or Path("results/datasets") / dataset
     known = scored_sequences(dataset, data)
@@ -67,9 +69,22 @@ def score_masks(
     )
     if crf != "none":
         rows["J_crf"] = scores_after_crf(rows, data, masks)
+    if corrected:
+        seen = {name: corrected_frames(Sequence.open(data / name), corrected) for name in chosen}
+        rows["corrected"] = [one.frame in seen[one.sequence] for _, one in rows.iterrows()]
+        rows.loc[rows["corrected"], rows.select_dtypes(float).columns] = np.nan
+        rows.loc[rows["corrected"], ["benchmark", "released"]] = False
     print(summary(rows))
     if out:
         write_csv(rows.assign(**about)[[*about, *rows]], out)
+
+
+def corrected_frames(video: Sequence, corrected: Collection[str]) -> set[str]:
+    """Name the frames of a video that are among some SEQUENCE/FRAME, or show the same picture."""
+    originals = video.without_repeats().originals
+    pictures = {name: originals.get(name, name) for name in video.frames}
+    seen = {pictures[name] for name in pictures if f"{video.name}/{name}" in corrected}
+    return {name for name in pictures if pictures[name] in seen}
 
 
 def score(

@@ -7,7 +7,7 @@ import pandas as pd
 
 from lrtl.evaluate.protocols import BEST_CHECKPOINT, BEST_UNION, BY_SEQUENCE
 from lrtl.files.tables import write_markdown
-from lrtl.settings.origin import CUSTOM
+from lrtl.settings.origin import CORRECTED, CUSTOM
 
 COLUMNS = {"J": "J", "J_std": "Deviation", "F": "F"}
 PAPER_COLUMNS = {
@@ -35,7 +35,10 @@ def write_summary(
         columns |= COLUMNS | {"J": "J, label-free", BEST_UNION: "Best union"}
         notes = [*notes, *_means_over_videos(rows)]
     figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
-    text = pd.concat([rows["experiment"].rename("Row"), figures], axis=1).rename(columns=columns)
+    names = rows["experiment"]
+    if "origin" in rows:
+        names = names.mask(rows["origin"] == CORRECTED, names + " (not label-free)")
+    text = pd.concat([names.rename("Row"), figures], axis=1).rename(columns=columns)
     write_markdown(without_empty_columns(text), csv, notes)
 
 

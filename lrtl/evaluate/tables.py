@@ -32,6 +32,7 @@ from lrtl.files.tables import read_csv, write_csv
 CHOICES = ("J", "J_gt_choice", "J_oracle", "F", "J_crf")
 BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
 HARM = 5.0  # points of J that a sequence loses
+ALL_CORRECTED = "all annotated frames are corrected, so none is scored; annotate other frames"
 RUN = ["dataset", "experiment", "network", "seed"]
 TABLE = [
     *("experiment", "network", "seeds"),
@@ -173,15 +174,17 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
             raise ValueError(f"{path} has no columns {', '.join(sorted(missing))}; {remedy}")
         figures, run = sequence_figures(rows), rows.loc[0, RUN].fillna("")
         measured.append(figures.assign(**run))
-        other, covered = first.setdefault(run["dataset"], (path, set(figures["sequence"])))
-        if set(figures["sequence"]) != covered:
+        other, covered = first.setdefault(run["dataset"], (path, set(rows["sequence"])))
+        if set(rows["sequence"]) != covered:
             raise ValueError(f"{path} covers other sequences than {other}; score both again")
+    if not (measured := [figures for figures in measured if len(figures)]):
+        raise ValueError(f"{scores[0]}: {ALL_CORRECTED}")
     return pd.concat(measured)
 
 
 def sequence_figures(rows: pd.DataFrame) -> pd.DataFrame:
     """Figures of scores, a row per sequence: means over the frames that count, 0 to 100."""
-    figures = []
+    figures, rows = [], rows[~rows["corrected"]] if "corrected" in rows else rows
     for column in ("J_union", "J_soft_union"):  # scores of earlier releases lack one or both
         rows = rows.assign(J_oracle=rows[column]) if column in rows else rows
     for sequence, frames in rows.groupby("sequence", sort=False):
@@ -207,6 +210,8 @@ def summary(rows: pd.DataFrame) -> str:
     Means over sequences with J's and F's recall and decay, and beside them means over all frames.
     """
     figures = sequence_figures(rows)
+    if figures.empty:
+        return ALL_CORRECTED
     choices = [choice for choice in CHOICES if choice in figures]
     counted, means = figures["frames"].sum(), figures.mean(numeric_only=True)
     table = pd.DataFrame(
@@ -258,6 +263,7 @@ def compared(runs: pd.DataFrame) -> pd.DataFrame:
     }
     rows = []
     for (other, lower), (experiment, higher) in combinations(figures.items(), 2):
+        lower, higher = lower.align(higher, "inner", axis=1)  # corrections may leave one fewer
         gains = higher.mean() - lower.mean()
         interval = difference_interval(higher.to_numpy(), lower.to_numpy())
         counts = (gains > 0).sum(), (gains < -HARM).sum(), len(gains)

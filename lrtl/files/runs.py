@@ -14,6 +14,7 @@ SNAPSHOTS = "snapshots"  # a folder of the run, and the key of its settings that
 SNAPSHOT_SUMS = "snapshot_sha256"  # the key with their checksums, by their paths in the run
 CHECKPOINTS = "checkpoints"  # the key that describes the files from which a run was converted
 TEACHERS = "teachers"  # the key with their weights and agreement in each video of self-training
+CORRECTED = "corrected"  # the key with the names of each video's corrected frames, if there are any
 
 
 def growing_metrics(run: Path) -> Path:

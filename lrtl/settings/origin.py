@@ -9,6 +9,7 @@ from lrtl.settings.stages import LossConfig, MergeConfig
 
 PAPERS, MODIFIED, OURS = "papers' losses", "papers' losses (modified)", "our addition"
 BASELINE, CUSTOM = "no motion", "your code"
+CORRECTED = "your corrections (not label-free)"
 
 
 def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:

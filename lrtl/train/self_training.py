@@ -13,26 +13,33 @@ import torch
 from pydantic import NonNegativeInt
 from safetensors.torch import load_file
 from torch import Tensor, nn
+from torch.nn.functional import adaptive_avg_pool2d
 
 import lrtl
+from lrtl.datasets.corrections import Correction
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.images import read_mask
-from lrtl.files.runs import FIXED_CAMERA, TEACHERS
+from lrtl.files.runs import CORRECTED, FIXED_CAMERA, TEACHERS
 from lrtl.files.whole import checked, sha256_of
-from lrtl.losses.supervised import target_dice, target_loss
+from lrtl.losses.supervised import foreground_of, target_dice, target_loss
+from lrtl.machine.device import device
 from lrtl.masks.foreground import UNATTENDED_WEIGHT
 from lrtl.models.building import build_network
 from lrtl.models.components import ComponentStore
+from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.feature_store import FeatureStore
-from lrtl.models.inputs import training_frame
+from lrtl.models.inputs import network_input, training_frame
 from lrtl.models.interface import Batch, Forward
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
-from lrtl.train.footage import Footage
+from lrtl.train.footage import open_corrections, open_footage
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, save_weights, settings_text, training_settings
 from lrtl.train.teachers import Lesson, weigh_teachers
+
+OUTRANKED_WEIGHT = 0.1  # of pseudo-labels beside corrections; it keeps what those do not show
+MIN_CONFIDENCE = 0.1  # so that a label of 0.5 is ignored, whatever `target_confidence` is
 
 
 def self_train(
@@ -51,6 +58,8 @@ def self_train(
     fixed_camera_steps: NonNegativeInt = 0,
     footage: list[Path] | None = None,
     footage_masks: list[Path] | None = None,
+    corrections: list[Path] | None = None,
+    videos: list[Path] | None = None,
 ) -> None:
     """Train a segmenter on its teachers' masks; SIGTERM saves a checkpoint and ends it.
 
@@ -69,15 +78,22 @@ def self_train(
         fixed_camera_steps: the training steps of a further small network for fixed cameras.
         footage: for that network, the clips of each video, as prepared sequences.
         footage_masks: one teacher's folder of masks for each of them.
+        corrections: corrected masks, each named after its frame, in one folder per video. They
+            outrank the teachers in the second half of the steps.
+        videos: the whole prepared sequence of each of those folders.
 
     Raises:
         ValueError: a loss needs motion, or the files are not one for each sequence.
     """
     targets, features, proposals = targets or [], features or [], proposals or []
     _check(len(sequences), targets, features, proposals, network, losses)
-    clips = _open_footage(len(sequences), footage, footage_masks) if fixed_camera_steps else []
-    lessons, frames = dict[str, Lesson](), list[Batch]()
-    for n, video in enumerate(map(Sequence.distinct, sequences)):
+    trained, corrections = [*map(Sequence.distinct, sequences)], corrections or []
+    corrected = open_corrections(trained, corrections, videos or [])
+    clips = (
+        open_footage(footage or [], footage_masks or [], corrected) if fixed_camera_steps else []
+    )
+    lessons, frames, is_outranked = dict[str, Lesson](), list[Batch](), list[bool]()
+    for n, video in enumerate(trained):
         store = (
             FeatureStore.open_for(features[n], video, network.at_inference) if features else None
         )
@@ -87,6 +103,9 @@ def self_train(
         print(f"{video.name}: teachers' weights {lesson.weights}, agreement {lesson.agreement}")
         labels = enumerate(np.rint(255 * lesson.labels).astype(np.uint8))
         frames += [_inputs(video, store, t, network) | {"targets": label} for t, label in labels]
+        is_outranked += [bool(corrected[n].corrections)] * len(video.frames)
+    corrected_frames = _encode([one for own in corrected for one in own.corrections], network)
+    read = [*features, *targets, *proposals, *(one.masks for one in clips), *corrections]
     settings = {
         "network": network_settings(network),
         "samples": asdict(samples),
@@ -96,12 +115,14 @@ def self_train(
         "start": start and sha256_of(start),
         "version": lrtl.__version__,
         "format": FORMAT,
-        "data": data_digest([*features, *targets, *proposals, *(one.masks for one in clips)]),
+        "data": data_digest(read),
         "sequences": [path.name for path in sequences],
         TEACHERS: {n: {"weights": x.weights, "agreement": x.agreement} for n, x in lessons.items()},
     }
     if fixed_camera_steps:
         settings["self_training"] = {"fixed_camera_steps": fixed_camera_steps}
+    if corrections:
+        settings[CORRECTED] = {v.name: [one.name for one in own] for v, own in corrected if v}
     torch.manual_seed(seed)
     model = build_network(network)
     if start:
@@ -109,28 +130,78 @@ def self_train(
     rehearse(model, network)
 
     def draw(seed: int, step: int) -> Batch:
-        chosen = np.random.default_rng([seed, step]).integers(len(frames), size=4 * samples.quads)
-        return {name: np.stack([frames[t][name] for t in chosen]) for name in frames[0]}
+        rng, half = np.random.default_rng([seed, step]), 2 * samples.quads
+        chosen = rng.integers(len(frames), size=2 * half)
+        drawn, marks = [frames[t] for t in chosen], {}
+        if corrections and step >= training.steps // 2:
+            drawn[half:] = (corrected_frames[t] for t in rng.integers(len(corrections), size=half))
+            marks = {"is_outranked": np.take(is_outranked, chosen[:half])}
+        return {name: np.stack([one[name] for one in drawn]) for name in frames[0]} | marks
 
     def objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dict[str, Tensor]:
         keys = [batch["keys"]] if "keys" in batch else []
         masks = forward(batch["frames"].float(), *keys).float().softmax(1)
-        given = masks, batch["targets"] / 255, losses.target_confidence
-        terms = {"target": target_loss(*given), "dice": target_dice(*given)}
+        if "is_outranked" in batch:
+            terms = _corrected_terms(masks, batch, losses.target_confidence)
+        else:
+            terms = _terms(masks, batch["targets"] / 255, losses.target_confidence)
         return {"loss": losses.target_weight * (terms["target"] + terms["dice"])} | terms
 
     text, stop = settings_text(settings), stop_at_sigterm()
-    watched = {"keeps_snapshots": True, "shows_masks": True}
-    fit(model, draw, objective, training, seed, text, out, stop, **watched)
+    fit(
+        model,
+        draw,
+        objective,
+        training,
+        seed,
+        text,
+        out,
+        stop,
+        keeps_snapshots=True,
+        shows_masks=True,
+    )
     save_weights(out / FIXED_CAMERA, nn.Module())
 
 
-def _open_footage(count: int, clips: list[Path] | None, masks: list[Path] | None) -> list[Footage]:
-    if not (clips and masks and len(clips) == len(masks) == count):
-        raise ValueError(
-            "--fixed-camera-steps needs --footage and --footage-masks of each sequence"
-        )
-    return [Footage(Sequence.distinct(a), checked(b)) for a, b in zip(clips, masks, strict=True)]
+def _terms(masks: Tensor, labels: Tensor, confidence: float) -> dict[str, Tensor]:
+    given = masks, labels, confidence
+    return {"target": target_loss(*given), "dice": target_dice(*given)}
+
+
+def _corrected_terms(
+    masks: Tensor, batch: dict[str, Tensor], confidence: float
+) -> dict[str, Tensor]:
+    """Compute the losses of a batch whose second half is corrected frames.
+
+    In a corrected video, a pseudo-label is ignored once the network contradicts it. Otherwise the
+    network would learn to tell the corrected frames from the others.
+    """
+    half, labels = len(masks) // 2, batch["targets"] / 255
+    found = foreground_of(masks[:half].detach())
+    found = adaptive_avg_pool2d(found, (labels.shape[1], labels.shape[2]))
+    is_contradicted = (found - labels[:half]).abs() > 0.5
+    kept = labels[:half].masked_fill(is_contradicted & batch["is_outranked"][:, None, None], 0.5)
+    confidence = max(confidence, MIN_CONFIDENCE)
+    pseudo = _terms(masks[:half], kept, confidence)
+    corrected = _terms(masks[half:], labels[half:], confidence)
+    return {name: corrected[name] + OUTRANKED_WEIGHT * pseudo[name] for name in pseudo}
+
+
+@torch.inference_mode()
+def _encode(corrections: list[Correction], network: NetworkConfig) -> list[Batch]:
+    """Turn corrected frames into training frames, whose features no store has."""
+    is_encoded = corrections and "features" in network.reads
+    encoder, frames = FeatureEncoder(network.backbone_weights) if is_encoded else None, []
+    for one in corrections:
+        if encoder:
+            image = network_input([one.picture], network.at_inference.frame_size, "area")
+            colours, _, keys, _ = (part[0].cpu().numpy() for part in encoder(image.to(device())))
+            inputs = {"frames": colours, "keys": keys}
+        else:
+            inputs = {"frames": training_frame(one.picture, network.frame_size, network.resize)}
+        label = np.rint(255 * _resized(one.label, network)).astype(np.uint8)
+        frames.append(inputs | {"targets": label})
+    return frames
 
 
 def _check(

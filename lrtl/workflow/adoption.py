@@ -25,6 +25,7 @@ from lrtl.files.formats import (
     migrate_run,
     store_attributes,
 )
+from lrtl.files.runs import CORRECTED
 from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
@@ -35,7 +36,12 @@ Record = Mapping[str, Any]  # the description in an output
 Planned = Mapping[str, Job]  # the job that makes each path of the workflow
 
 READ_BY_PATH = ("start", "targets", "masks")  # inputs that another experiment may take the place of
-TAUGHT_BY = ("targets", "proposals", "footage_masks")  # in the order of a run's `data`
+TAUGHT_BY = (
+    "targets",
+    "proposals",
+    "footage_masks",
+    "corrections",
+)  # in the order of a run's `data`
 NEW_FLAGS = ("origins",)  # an output is adopted although its command lacked these
 UNREADABLE = (OSError, KeyError, TypeError, ValueError, yaml.YAMLError)
 
@@ -235,6 +241,9 @@ def _run_changes(record: Record, command: Command, planned: Planned) -> list[str
             found += changed_settings(section, stored, inherited | flags, unread_settings(record))
     if command.verb == SELF_TRAIN:
         found += changed_settings("self_training", record.get("self_training") or {}, flags)
+        was = sorted(frame for frames in record.get(CORRECTED, {}).values() for frame in frames)
+        if was != sorted(Path(mask).stem for mask in flags.get("corrections", [])):
+            found.append("its corrected frames have changed")
     if canonical(record["seed"]) != canonical(flags["seed"]):
         found.append(f"the seed was {record['seed']}, is now {command.value('seed')}")
     found += _changed_file(record["network"]["backbone_weights"], command.value("backbone_weights"))

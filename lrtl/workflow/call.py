@@ -20,6 +20,7 @@ from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, SELF_TRAIN, Job
 from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
 from lrtl.workflow.preflight import preflight, report
+from lrtl.workflow.teaching import advise_corrections
 
 logger = logging.getLogger(__name__)
 
@@ -128,6 +129,7 @@ def before_jobs(
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
     if call.defaults:
         texts += call.defaults.describe(cache.verdicts.jobs.values())
+        texts += advise_corrections(call.defaults.config, jobs)
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
         POSTPONED.texts = [*texts, _describe_cost(jobs, call.defaults)]

@@ -65,6 +65,8 @@ PER_JOB_FLAGS = (
         "positions",
         "footage",
         "footage_masks",
+        "corrections",
+        "videos",
     ),
 )
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")

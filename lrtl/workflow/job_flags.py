@@ -9,7 +9,7 @@ from lrtl.settings.methods import IMPORTED
 from lrtl.settings.resolve import at_preset, resolve
 from lrtl.settings.stages import PACE
 from lrtl.workflow.job_settings import JobSettings
-from lrtl.workflow.params import PerJob, given
+from lrtl.workflow.params import PerJob, each_of, given
 
 
 class JobFlags(JobSettings):
@@ -79,6 +79,12 @@ class JobFlags(JobSettings):
         stated = self.config["experiments"][wildcards.experiment]
         steps = (stated | at_preset(self.config, stated)).get("adapt")
         return flag("adapt", steps) if steps else ""
+
+    def corrected(self, wildcards: Any) -> str:
+        """Params: the frames that a score leaves out, because their masks were trained on."""
+        found = sorted(self.corrections_behind(wildcards.dataset, wildcards.experiment))
+        own = (f"{name}/{frame}" for dataset, name, frame in found if dataset == wildcards.dataset)
+        return each_of("corrected", own)
 
     def mirrored(self, wildcards: Any) -> str:
         """Params: whether a network sees the mirror images of frames, too."""

@@ -4,6 +4,8 @@ A job is given by its wildcards: `dataset`, `sequence`, `experiment`, `seed`, an
 `tracks`, the name of a store.
 """
 
+from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 from lrtl.datasets.clips import EXCERPT_MARK
@@ -105,6 +107,34 @@ class JobSettings:
         if not has_teachers(self.config["experiments"][run[1]]):
             return 0
         return resolve(self.config, *run)["self_training"]["fixed_camera_steps"]
+
+    def corrections(self, dataset: str, experiment: str) -> dict[tuple[str, str], list[Path]]:
+        """List by dataset and sequence the corrected masks that a run itself is trained on."""
+        if not has_teachers(self.config["experiments"][experiment]):
+            return {}
+        learnt = self.learnt(SimpleNamespace(dataset=dataset, experiment=experiment))
+        return {
+            (name, sequence): masks
+            for name in filter(folders_of(self.config).__contains__, learnt)
+            for sequence in learnt[name]
+            if (masks := self.datasets[name].corrections.get(sequence))
+        }
+
+    def corrections_behind(self, dataset: str, experiment: str) -> set[tuple[str, str, str]]:
+        """Find the dataset, sequence and frame of each correction that shapes some masks.
+
+        It may reach them through another experiment's network or masks.
+        """
+        if not folders_of(self.config):
+            return set()
+        stated = self.config["experiments"][experiment]
+        refined = stated.get("refines")
+        found = self.corrections_behind(dataset, refined) if refined else set()
+        dataset = stated.get("trained_on") or dataset
+        own = self.corrections(dataset, experiment).items()
+        found |= {(*place, mask.stem) for place, masks in own for mask in masks}
+        sources = [*map(stated.get, ("of", "start", "targets")), *(stated.get("teachers") or ())]
+        return found.union(*(self.corrections_behind(dataset, one) for one in sources if one))
 
     def reads_tracks(self, wildcards: Any) -> bool:
         """Whether a training has losses of tracks."""

@@ -7,7 +7,7 @@ from functools import cache as memoised
 from pathlib import Path
 
 from lrtl.files.code import code_of, edited_files
-from lrtl.files.runs import TEACHERS
+from lrtl.files.runs import CORRECTED, TEACHERS
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.resolve import SELF_TRAINED, WITHOUT_FEATURES
 from lrtl.workflow import adoption
@@ -173,6 +173,8 @@ def warn_of_collapses(jobs: Iterable[Job]) -> None:
             advice *= dataset not in (*asked_for, *WITHOUT_FEATURES, "clips")
             # A self-trained run of 0.9.0 has a `failure` wherever its teachers disagreed.
             teachers = outcome.get(TEACHERS)
+            if outcome.get(CORRECTED):  # corrections have outranked the teachers
+                teachers = None
             if failure := describe_conflicts(teachers) if teachers else outcome.get("failure"):
                 print(f"Warning: {run} may have failed: {failure}{advice}", flush=True)
             if collapse := outcome.get("collapse"):

@@ -98,6 +98,8 @@ def settings_of(job: Job) -> Settings:
         for name, values in command.flags.items()
         if name not in ignored and not inputs.issuperset(values or [""])
     }
+    if masks := command.flags.get("corrections"):  # their digests do not tell their frames
+        flags["corrections"] = [f"{Path(mask).parent.name}/{Path(mask).stem}" for mask in masks]
     meaning = Command(command.verb, flags).meaning()
     is_folder = command.verb == "prepare" and command.value("dataset") not in DATASETS
     settings = {name: " ".join(words) for name, words in meaning.items()}

@@ -11,7 +11,7 @@ from lrtl.files.runs import CONFIG, FIXED_CAMERA, WEIGHTS
 from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
-from lrtl.settings.origin import origin
+from lrtl.settings.origin import CORRECTED, origin
 from lrtl.settings.resolve import (
     AS_PAPER,
     SELF_TRAINED,
@@ -155,12 +155,24 @@ class Tables:
     def origins(self, wildcards: Any) -> str:
         """Build the flags that mark each row as from a paper or as our addition, and its notes."""
         dataset, names = self.of_dataset(wildcards), self.order(wildcards)
-        marks = each_of("origins", (f"{n}={origin(self.config, dataset, n)}" for n in names))
+        marks = each_of("origins", (f"{n}={self._origin(dataset, n)}" for n in names))
         return f"{marks} {self._notes(wildcards)}"
+
+    def _origin(self, dataset: str, experiment: str) -> str:
+        is_corrected = self.paths.corrections_behind(dataset, experiment)
+        return CORRECTED if is_corrected else origin(self.config, dataset, experiment)
+
+    def _note(self, dataset: str, experiment: str) -> str:
+        note = row_note(self.config, dataset, experiment)
+        if count := len(self.paths.corrections_behind(dataset, experiment)):
+            frames = "1 corrected frame" if count == 1 else f"{count} corrected frames"
+            note += f" {experiment} is not label-free: it was trained on {frames}."
+            note += " Its scores leave those out."
+        return note.strip()
 
     def _notes(self, wildcards: Any) -> str:
         dataset = self.of_dataset(wildcards)
-        notes = {name: row_note(self.config, dataset, name) for name in self.order(wildcards)}
+        notes = {name: self._note(dataset, name) for name in self.order(wildcards)}
         return each_of("notes", (f"{name}={note}" for name, note in notes.items() if note))
 
     def first_runs(self, wildcards: Any, input: Any) -> list[str]:

@@ -1,11 +1,15 @@
 """Inputs and params of the jobs of self-training."""
 
+from collections.abc import Iterable
 from typing import Any
 
+from lrtl.datasets.folder_rules import CORRECTIONS
+from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.datasets.sparse import with_neighbours
 from lrtl.settings.flags import flag
 from lrtl.settings.methods import PROPOSERS, SYNTHETIC
 from lrtl.settings.resolve import first_seed, run_of
+from lrtl.workflow.jobs import SELF_TRAIN, Job
 from lrtl.workflow.paths import Paths
 
 SEQUENCE = "results/datasets/{dataset}/{sequence}"
@@ -48,6 +52,14 @@ class Teaching:
         masks = self._of_clips(job, self._masks(job, teacher))
         return {"footage": self._of_clips(job, SEQUENCE), "footage_masks": masks}
 
+    def corrections(self, job: Any) -> dict[str, list[str]]:
+        """Inputs: the masks that the user has corrected, and the whole sequences of those."""
+        found = self.paths.corrections(job.dataset, job.experiment)
+        return {
+            "corrections": [str(path) for masks in found.values() for path in masks],
+            "videos": [SEQUENCE.format(dataset=data, sequence=name) for data, name in found],
+        }
+
     def steps(self, job: Any) -> str:
         """Params: the training steps of that network."""
         return flag("fixed_camera_steps", self.paths.fixed_camera_steps(job))
@@ -70,3 +82,15 @@ class Teaching:
     def _of_clips(self, job: Any, pattern: str) -> list[str]:
         clips = with_neighbours(self.paths.teaching_frames(job))
         return self.paths.every(pattern, learnt=True, part_of=clips)(job)
+
+
+def advise_corrections(config: dict[str, Any], jobs: Iterable[Job]) -> list[str]:
+    """Say that annotations teach nothing, if a job trains on a folder that has only those."""
+    trainings = (job for job in jobs if job.command.verb == SELF_TRAIN)
+    names = {job.wildcards["dataset"] for job in trainings} & folders_of(config).keys()
+    return [
+        f"The annotations of {name} are only scored, and do not help training. To teach the "
+        f"network, save some corrected masks in {folder.root / CORRECTIONS}/SEQUENCE/."
+        for name in sorted(names)
+        if (folder := datasets_of(config)[name]).SCORED and not folder.corrections
+    ]

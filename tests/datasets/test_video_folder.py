@@ -42,6 +42,25 @@ def test_videos_at_any_depth_get_usable_names(root):
     assert {*open_folder(root).SEQUENCES} == {"a", "cam_1_a", "_b_c_"}
 
 
+@pytest.mark.parametrize(
+    ("overlay", "marks"),
+    [
+        ("masks/a.mp4", ["masks/a/predicted.json"]),
+        ("b.mp4", ["b/predicted.json"]),
+        ("masks/a.mp4", ["masks/a/SHA256SUMS", "masks/a/00000.png"]),
+        ("masks/a.mp4", ["masks/pipeline/shots.json"]),
+        ("a_tracks.mp4", ["a_tracks.csv", "a_tracks.npz"]),
+        ("results/pictures/mine/lrtl/seed0/a.mp4", ["results/datasets/mine/a/sequence.json"]),
+        ("Corrections/a.mp4", []),
+    ],
+)
+def test_no_output_of_lrtl_is_a_sequence(root, overlay, marks):
+    for name in (overlay, *marks, "own_tracks.mp4", "own_tracks.csv"):
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).touch()
+    assert open_folder(root).SEQUENCES == ("a", "own_tracks")
+
+
 def test_a_dataset_of_frames_gains_no_sequence_from_a_video(root):
     (root / "JPEGImages/b").mkdir(parents=True)
     assert open_folder(root).SEQUENCES == ("b",)

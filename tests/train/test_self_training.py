@@ -5,6 +5,7 @@ from dataclasses import asdict, replace
 
 import numpy as np
 import pytest
+import torch
 
 from lrtl.commands.command_line import parse
 from lrtl.compat.commands import upgrade_command
@@ -12,6 +13,8 @@ from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.runs import FIXED_CAMERA, WEIGHTS, read_settings
 from lrtl.files.whole import whole_folder
+from lrtl.inference.runs import load_run
+from lrtl.losses.supervised import foreground_of
 from lrtl.settings.config import check
 from lrtl.settings.flags import to_flags
 from lrtl.settings.layers import ROOT, layered
@@ -34,7 +37,7 @@ def small_stages(steps=2):
     stages = {name: SECTIONS[name](**settings[name]) for name in STAGES}
     return stages | {
         "network": replace(stages["network"], network="unet", width=4, input_size=SIZE),
-        "training": replace(stages["training"], steps=steps, decay_steps=steps),
+        "training": replace(stages["training"], steps=steps, decay_steps=steps, learning_rate=0.1),
     }
 
 
@@ -76,9 +79,10 @@ def test_with_flow_lrtl_train_is_the_papers_training():
 
 
 def test_a_network_for_fixed_cameras_needs_its_footage(tmp_path):
+    video, teacher, *_ = two_squares(tmp_path)
     with pytest.raises(ValueError, match="needs --footage and --footage-masks"):
         self_train(
-            [tmp_path], tmp_path, 0, **small_stages(), targets=[tmp_path], fixed_camera_steps=1
+            [video.folder], tmp_path, 0, **small_stages(), targets=[teacher], fixed_camera_steps=1
         )
 
 
@@ -102,3 +106,20 @@ def test_the_config_keys_of_0_9_0_keep_their_meaning():
         assert settings["self_training"]["clips"] == settings["samples"]["excerpts"] == number
     assert config["experiments"][SELF_TRAINED]["teachers"] == ["segment"]
     assert not has_teachers(config["experiments"]["self_trained_on_lrtl"])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("meant", ["blue", "both", "nothing"])
+def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path, meant):
+    video, teacher, red, blue = two_squares(tmp_path)
+    truth = {"blue": blue, "both": red | blue, "nothing": 0 * red}[meant]
+    for t in (1, 4):
+        write_mask(tmp_path / f"corrected/{t:03}.png", truth[t])
+    given = {"corrections": sorted(tmp_path.glob("corrected/*.png")), "videos": [video.folder]}
+    self_train([video.folder], tmp_path / "run", 0, **small_stages(100), targets=[teacher], **given)
+    assert read_settings(tmp_path / "run")["corrected"] == {"squares": ["001", "004"]}
+    others = [0, 2, 3, 5]
+    frames = torch.tensor(np.stack([video.frame(t) for t in others])).permute(0, 3, 1, 2).float()
+    model = load_run(tmp_path / "run" / WEIGHTS, None)[0]
+    found = foreground_of(model(frames).softmax(1)).detach().numpy() > 0.5
+    assert (found != truth[others]).sum() < 0.25 * red[others].sum()

@@ -75,6 +75,42 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
     )
     assert done.returncode == 0 and "train:" not in done.stdout + done.stderr
     assert len(read_csv(project / "results/scores/mine/lrtl_self_trained/seed0.csv")) == 2
+    check_corrections(project, truth)
+
+
+def check_corrections(project, truth):
+    """Add, rename, edit and remove a correction in a finished project."""
+    weights, scores = project / RUN / "weights.safetensors", f"{RUN.replace('runs', 'scores')}.csv"
+    before, mask = weights.read_bytes(), project / "data/Corrections/walk/004.png"
+    write_mask(mask, np.uint8(truth[4]))
+    assert plan(project, scores).jobs.keys() == {"self_train", "components", "merge", "score"}
+    done = snakemake(project, scores, config=["preset=laptop"])
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert weights.read_bytes() != before and not plan(project, scores).jobs
+    assert read_csv(project / scores)["J"].isna().tolist() == [True, False]
+    mask = mask.rename(mask.with_stem("006"))
+    assert plan(project, "mine_network").expensive == {"self_train"}
+    write_mask(mask := mask.rename(mask.with_stem("004")), np.uint8(truth[5]))
+    assert plan(project, "mine_network").expensive == {"self_train"}
+    mask.unlink()
+    done = snakemake(project, "mine_network", config=["preset=laptop"])
+    assert "train:" not in done.stderr and weights.read_bytes() == before  # it was kept
+
+
+def test_only_runs_that_corrections_reach_are_marked(tmp_path):
+    rows = ["lrtl", "self_trained_alone", "pupil"]
+    pupil = {"targets": "lrtl_self_trained", "losses": {"target_weight": 1.0}}
+    project = tmp_path / "project"
+    _, truth = lay_out(project, tables={"mine": rows}, experiments={"pupil": pupil})
+    text = plan(project, "results/mine_table.csv").text
+    assert text.count("do not help training") == 1 and "not label-free" not in text
+    write_mask(project / "data/Corrections/walk/007.png", np.uint8(truth[7]))
+    text = plan(project, "results/mine_table.csv").text
+    assert re.findall(r"origins=(\w+)=your corrections", text) == rows[1:]
+    assert text.count("--corrected=walk/007") == 3 and "do not help training" not in text
+    write_mask(project / "data/Corrections/walk/7.png", np.uint8(truth[7]))
+    refused = plan(project, "mine_network")
+    assert refused.status and "walk/7.png" in refused.text and "Traceback" not in refused.text
 
 
 def test_no_job_of_training_reads_all_frames(tmp_path):

@@ -26,6 +26,7 @@ rule score:
         runtime="30m",
     params:
         network=paths.architecture,
+        corrected=paths.corrected,
         crf="--crf=gwm" if config.get("evaluation", {}).get("crf") == "gwm" else "",
         data=lambda wildcards, input: folder_of(input.sequences),
         masks=lambda wildcards, input: folder_of(input.masks),
@@ -43,6 +44,7 @@ rule score:
             --components {params.components:q} \
             --out {output:q} \
             {params.crf} \
+            {params.corrected} \
             2>&1 | tee {log:q}
         """
 

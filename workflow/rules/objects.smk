@@ -23,6 +23,7 @@ rule score_objects:
         data=lambda wildcards, input: folder_of(input.sequences),
         objects=lambda wildcards, input: folder_of(input.objects),
         names=lambda wildcards: ",".join(paths.sequences(wildcards.dataset, True)),
+        corrected=paths.corrected,
     shell:
         r"""
         lrtl score-objects {params.objects:q} \
@@ -32,6 +33,7 @@ rule score_objects:
             --data {params.data:q} \
             --names {params.names:q} \
             --out {output:q} \
+            {params.corrected} \
             2>&1 | tee {log:q}
         """
 

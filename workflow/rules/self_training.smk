@@ -5,6 +5,7 @@ rule self_train:
     """Train a segmenter on its teachers' masks of a few frames of each video."""
     input:
         unpack(teaching.footage),
+        unpack(teaching.corrections),
         sequences=teaching.frames,
         features=teaching.features,
         targets=teaching.targets,
@@ -56,6 +57,7 @@ rule self_train:
         steps=teaching.steps,
         pace=paths.pace,
         read=given("features", "backbone_weights", "start", "footage", "footage_masks"),
+        corrections=given("corrections", "videos"),
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""
@@ -70,6 +72,7 @@ rule self_train:
             {params.steps} \
             {params.pace} \
             {params.read} \
+            {params.corrections} \
             {params.device} \
             2>&1 | tee {log:q}
         """
