@@ -11,6 +11,7 @@ import yaml
 import lrtl
 from bench.guard import DEFAULT, REFINED, below_default, falls, mean_falls, score_clip
 from lrtl.commands.init import init
+from lrtl.files.images import write_mask
 from lrtl.media.decoding import decode
 from tests.conftest import snakemake
 
@@ -85,3 +86,35 @@ def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
     found, truth = lrtl.predict(tmp_path / run, frames) & (truth != 255), truth == 1
     print(score := 100 * np.mean((found & truth).sum((1, 2)) / (found | truth).sum((1, 2))))
     assert score > 78
+
+
+@pytest.mark.long
+def test_two_corrected_frames_improve_the_others(mirror, dinov2_weights, tmp_path):
+    """The network's own masks are scored, after a shorter training."""
+    clip, project = find_clip("handheld/cars10"), tmp_path / "project"
+    init(project)
+    (project / "data").mkdir()
+    shutil.copy(clip, project / "data")
+    (project / "resources/weights").mkdir(parents=True)
+    shutil.copy(dinov2_weights, project / "resources/weights")
+    cars = {"folder": "data", "training": {"steps": 240, "decay_steps": 240}}
+    config = {"mirror": str(mirror.resolve()), "datasets": {"cars": cars}}
+    config["experiments"] = {"lrtl_self_trained": {"teachers": ["segment_refined"]}}
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
+    with np.load(clip.with_suffix(".npz")) as stored:
+        numbers, ids = stored["frames"], np.uint8(stored["ids"])
+
+    def score():
+        done = snakemake(project, "cars_network", config=["preset=laptop"])
+        assert done.returncode == 0, done.stdout + done.stderr
+        found, truth = (
+            lrtl.predict(project, np.stack([*decode(clip)])[numbers[1:-1]]),
+            ids[1:-1] > 0,
+        )
+        return 100 * np.mean((found & truth).sum((1, 2)) / (found | truth).sum((1, 2)))
+
+    before = score()
+    for index in (0, -1):
+        write_mask(project / f"data/Corrections/cars10/{numbers[index]:05d}.png", ids[index])
+    print(before, after := score())
+    assert after > before + 15

@@ -13,6 +13,7 @@ import psutil
 import pytest
 import yaml
 
+from lrtl.files.images import write_mask
 from tests.conftest import command_line
 from tests.simulated_cuda import log
 from tests.test_miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
@@ -122,6 +123,7 @@ def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, c
     (frames := project / "data/JPEGImages/comet").mkdir(parents=True)
     for name in comet.frames[:5]:
         shutil.copy(comet.folder / f"frames/{name}.jpg", frames)
+    write_mask(project / f"data/Corrections/comet/{comet.frames[2]}.png", comet.mask(2))
     status, said = run_workflow(project, simulated, "mine_self_trained", "gpu")
     assert status == 0, said
     assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/comet/*.png")]) == 5
