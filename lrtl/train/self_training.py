@@ -38,7 +38,7 @@ from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, save_weights, settings_text, training_settings
 from lrtl.train.teachers import Lesson, weigh_teachers
 
-OUTRANKED_WEIGHT = 0.1  # of pseudo-labels beside corrections; it keeps what those do not show
+OUTRANKED_WEIGHT = 0.02  # of pseudo-labels beside corrections; it keeps what those do not show
 MIN_CONFIDENCE = 0.1  # so that a label of 0.5 is ignored, whatever `target_confidence` is
 
 
