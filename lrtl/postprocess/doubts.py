@@ -13,6 +13,7 @@ STABLE = 0.75  # stability above which its masks are trusted all the same
 MIN_MATCHED = 0.65  # fraction of the foreground that flow finds in the next frame
 MIN_CONTINUITY = 0.15  # IoU of consecutive masks
 ENOUGH_FRAMES = 8  # a background model of this many frames is trusted without flow
+MAX_UNMOVED = 0.25  # see `Scene.summary`
 MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part
 
 
@@ -51,6 +52,8 @@ def find_doubts(
         doubts.append("most independent motion has no solid mask, so an object may be missing")
     if scene.get("pinned", 0) > MAX_PINNED:
         doubts.append("they stay in place while the camera moves, as a watermark or a caption does")
+    if scene.get("unmoved", 0) > MAX_UNMOVED:
+        doubts.append("much of the foreground hardly ever moves, as a parked car does")
     if area > MAX_AREA:
         doubts.append(f"they cover {area:.0%} of the frame, so they may show the background")
     return doubts

@@ -13,7 +13,7 @@ from lrtl.postprocess.window import Mask, Window
 SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks")  # fields of `Mask`
-MEASURES = ("agreement", "continuity", "matched", "retained")
+MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
 MATCH_EVERY = 8  # frames
@@ -40,6 +40,8 @@ class Scene:
         for finding in (name for name in FINDINGS if getattr(mask, name)):
             self.spans[finding] = spans([self.count], self.spans.get(finding, ()))
         self.count += 1
+        if mask.unmoved is not None:
+            self.overlaps["unmoved"] += round(100 * mask.unmoved), 100
         if mask.given is None:
             return
         small = cv2.resize(mask.soft, mask.given.shape[::-1]) > 0.5
@@ -60,7 +62,7 @@ class Scene:
         `agreement` is the IoU of the masks with `Mask.given`. `continuity` is the
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
-        Each is left out if there is no foreground to compare.
+        `unmoved` is the mean of `Mask.unmoved`. Each is left out if there is no foreground to compare.
         """
         found = {finding: own for finding, own in self.spans.items() if own}
         sums = self.overlaps.items()

@@ -45,6 +45,8 @@ class Mask(NamedTuple):
     """(h, w) bool, where flow leads to a like colour in the next frame; in some frames only."""
     only_specks: bool = False
     """Whether the objects are too small for the frame's flow, so that position must link them."""
+    unmoved: float | None = None
+    """The fraction of a refined mask that is a part of a fixed camera's background image."""
 
 
 @dataclass(frozen=True)

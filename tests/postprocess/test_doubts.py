@@ -22,6 +22,7 @@ from tests import scenes
         (None, {"agreement": 0, "retained": 0, "fixed_camera": [[0, 8]]}, 0.0, ["missing"]),
         (0.9, {"retained": 0.6, "pinned": 0.8}, 0.1, ["watermark"]),
         (0.2, {"agreement": 0.8}, 0.1, ["stability"]),
+        (0.9, {"unmoved": 0.5, "fixed_camera": [[0, 8]]}, 0.1, ["parked"]),
         (0.9, {"continuity": 0.05}, 0.1, ["between frames"]),
         (0.9, {"agreement": 0.3}, 0.6, ["agreement", "60%"]),
         (0.9, {"continuity": 0.6, "matched": 0.3}, 0.1, ["between frames"]),

@@ -23,9 +23,9 @@ from tests.conftest import merge_config
 from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
 
 
-def subtracted(frames, moving=None, length=None):
+def subtracted(frames, moving=None, length=None, **merge):
     """Masks of the step, given windows of some length; None if the camera never stands."""
-    step, found = subtraction(), []
+    step, found = subtraction(**merge), []
     moving = np.zeros(frames.shape[:3]) if moving is None else moving
     whole = no_motion(frames)
     if length:
@@ -37,8 +37,8 @@ def subtracted(frames, moving=None, length=None):
     return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
 
 
-def subtraction():
-    config = merge_config(fixed_camera="detect")
+def subtraction(**merge):
+    config = merge_config(fixed_camera="detect", **merge)
     return BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
 
 
@@ -144,6 +144,38 @@ def test_an_object_that_stirs_only_at_the_end_stays_while_it_rests(length):
     truth[:-2, 50:130, 120:180] = truth[-2:, 53:133, 123:183] = True
     frames[truth] = RED
     assert min(map(jaccard, subtracted(frames, truth), truth)) > 0.9
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("beside", ["a lorry", "leaves", "a glint"])
+def test_a_parked_lookalike_borrows_no_motion_from_what_changes_beside_it(beside):
+    parked, scene, rng = np.s_[80:100, 140:180], yard(), np.random.default_rng(0)
+    scene[parked] = RED
+    frames, truth = np.stack([scene] * 24), np.zeros((24, *scene.shape[:2]), bool)
+    for t in range(8, 14):  # it has the parked car's colour, and hides it if it drives there
+        top = 65 if beside == "a lorry" else 125
+        truth[t, top : top + 50, 45 * (t - 8) : 45 * (t - 8) + 100] = True
+    frames[truth] = RED
+    if beside == "leaves":
+        for t, y, x in rng.integers((0, 50, 110), (24, 120, 210), (2400, 3)):
+            frames[t, y : y + 2, x : x + 2] = 255
+        frames[:, *parked] = RED
+    if beside == "a glint":
+        frames[:4, 88:91, 150:154] += np.uint8([0, 18, 18])
+    marked = truth.copy()
+    marked[:, *parked] = True
+    masks = subtracted(frames, marked, refinement="probe")
+    assert not masks[:8, 82:100, 140:180].any() and not masks[14:, 82:100, 140:180].any()
+    assert jaccard(masks[8:14], truth[8:14]) > 0.8
+
+
+def test_a_refined_mask_that_rests_nearly_throughout_is_measured_as_unmoved():
+    frames, truth = np.stack([yard()] * 12), np.zeros((12, *yard().shape[:2]), bool)
+    truth[:-2, 50:130, 120:180] = truth[-2:, 47:133, 117:183] = True
+    frames[truth] = RED
+    window = replace(no_motion(frames), masks=map(Mask, truth))
+    masks = subtraction(refinement="probe")(window, SERIAL).masks
+    assert [one.unmoved for one in masks] == [1] * 10 + [0] * 2
 
 
 def test_the_motion_mask_decides_where_the_background_is_never_seen():

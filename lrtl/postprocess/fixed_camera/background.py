@@ -27,6 +27,8 @@ MIN_UNCOVERED = 0.15  # fraction of the samples without a motion mask that make 
 MIN_DISPUTED = 0.25  # fraction in which a motion mask on an unchanged pixel makes it unknown
 MIN_MOVED = 0.1  # fraction of its outline that changes if a motion mask shows an object
 ALL_MOVED = 0.8  # fraction from which one such mask proves an object, however long it then rests
+MIN_IN_PLACE, MIN_ALIKE = 0.5, 0.3  # fractions of that mask in the object's place, and unchanged
+RING = 8, 16  # distances in pixels between which the surroundings of a mask lie
 MIN_TRUE = 0.4  # fraction of the motion masks in an unchanged region that must show an object
 MARGIN = 0.012  # around motion masks, as a fraction of the longer side
 FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
@@ -38,6 +40,7 @@ GHOST_FACTOR = 1.3  # a ghost's outline is this much stronger in the background 
 MAX_SWITCHES = 3  # between changed and unchanged, where an object passes once and then rests
 MAX_SWAY = 0.03  # extent of swaying, as a fraction of the longer side
 MIN_SWINGS = 1.8  # length of a swaying pixel's path, in multiples of its extent
+NO_SWAYING = np.zeros((1, 1), bool)
 
 
 class Background(NamedTuple):
@@ -101,8 +104,9 @@ def fit_background(
         limit = typical + np.float32(EDGE_FACTOR) * edge_strength(image)  # motion raises `noise`
         each = zip(masks, differences, gains, strict=True)
         outlines = np.stack([_moved(mask, one > max(gain, 1) * limit) for mask, one, gain in each])
-        moved = (outlines > MIN_MOVED) | (disputed & (outlines > ALL_MOVED)).any(0)
         count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
+        stirs = np.stack([_stirs(*one, regions > 0) for one in zip(masks, disputed, strict=True)])
+        moved = (outlines > MIN_MOVED) | (stirs & (outlines > ALL_MOVED)).any(0)
         true, marked = (mean_by(regions, count, one.sum(0)) for one in (disputed & moved, disputed))
         unknown &= (true >= MIN_TRUE * marked)[regions]
 
@@ -149,11 +153,28 @@ def _find_stays(changed: np.ndarray, moving: np.ndarray) -> np.ndarray:
 
 
 def _moved(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:
-    """Fill each blob of a motion mask (h, w) with the fraction of its outline that has changed."""
+    """Fill each blob of a motion mask (h, w) with the fraction of its outline that has changed.
+
+    Only the excess over its surroundings counts, because leaves behind a parked car change too.
+    """
     count, blobs = label(mask)
     outlines = blobs * ~cv2.erode(mask.view(np.uint8), disc(1)).view(bool)
     near = cv2.dilate(changed.view(np.uint8), disc(3))
-    return mean_by(outlines, count, near).astype(np.float32)[blobs]
+    inner, outer = (
+        cv2.dilate(blobs.astype(np.float32), np.ones((2 * reach + 1,) * 2)) for reach in RING
+    )
+    own, usual = (mean_by(one, count, near) for one in (outlines, np.int32(outer) * (inner == 0)))
+    return ((own - usual) / (1 - usual).clip(MIN_MOVED)).astype(np.float32)[blobs] * mask
+
+
+def _stirs(mask: np.ndarray, unchanged: np.ndarray, places: np.ndarray) -> np.ndarray:
+    """Keep the unchanged pixels (h, w) of the blobs that are still mostly in a resting place.
+
+    Any other blob passes in front of that place, and matches some of its colours by chance.
+    """
+    count, blobs = label(mask)
+    in_place, alike = (mean_by(blobs, count, one) for one in (places, unchanged))
+    return unchanged & ((in_place > MIN_IN_PLACE) & (alike > MIN_ALIKE))[blobs]
 
 
 def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np.ndarray:

@@ -24,7 +24,13 @@ from lrtl.postprocess.fixed_camera.background import (
 )
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, redraw, subtract
-from lrtl.postprocess.fixed_camera.trust import at_rest, drop_untrusted, find_resting
+from lrtl.postprocess.fixed_camera.trust import (
+    at_rest,
+    drop_untrusted,
+    find_resting,
+    find_vacated,
+    keep_changed,
+)
 
 MIN_EVIDENCE = 3  # samples with objects, from which a stretch may be found to need no motion masks
 MIN_AGREEMENT = 0.9  # minimum IoU between the results with and without motion masks
@@ -48,6 +54,7 @@ class Model(NamedTuple):
     stabiliser: Stabiliser
     shakes: bool
     resting: np.ndarray = np.zeros((1, 1), bool)  # see `find_resting`
+    vacated: np.ndarray = np.zeros((1, 1), bool)  # see `find_vacated`
 
     def view(self, given: np.ndarray) -> View:
         """Give a frame (H, W, 3) uint8 the model's size, viewpoint and exposure."""
@@ -66,6 +73,8 @@ class Model(NamedTuple):
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
         (frame, motion, changed), background = view, self.background
         mask = to_reference(moving, motion) > 127
+        if only_shadows:  # a mask from appearance on a parked car is no support for a glint on it
+            mask = keep_changed(mask, changed | background.unknown)
         objects = subtract(frame, background, mask)
         objects = redraw(frame, background.image, objects, mask, min_overlap, only_shadows)
         objects = drop_untrusted(objects, mask, changed)
@@ -114,7 +123,8 @@ def fit_model(
     gains = [*map(_gain, samples, frames)]
     background = fit_background(samples, masks, swaying, before, hidden, gains)
     shakes = any(motion is not None for motion in motions) or bool(earlier and earlier.shakes)
-    return Model(background, stabiliser, shakes, find_resting(samples, masks, background))
+    vacated = find_vacated(samples, masks, background) | (earlier.vacated if earlier else False)
+    return Model(background, stabiliser, shakes, find_resting(samples, masks, background), vacated)
 
 
 def motion_matters(

@@ -11,7 +11,7 @@ import numpy as np
 
 from lrtl.activity.camera import Stabiliser
 from lrtl.masks.pixels import reduced_size
-from lrtl.postprocess.fixed_camera.background import Background, find_swaying
+from lrtl.postprocess.fixed_camera.background import NO_SWAYING, Background, find_swaying
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import (
     Model,
@@ -21,7 +21,7 @@ from lrtl.postprocess.fixed_camera.model import (
     motion_matters,
 )
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
-from lrtl.postprocess.fixed_camera.trust import is_overlooked
+from lrtl.postprocess.fixed_camera.trust import is_overlooked, unmoved_fraction
 from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
 from lrtl.settings.methods import BY_LABELS
@@ -34,7 +34,6 @@ UPDATE_SAMPLES = 12  # frames of that window
 # A mask that was drawn from the changes themselves misses no more than their faint parts.
 LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
 FAST_FRAMES = 3  # a change is new if it was absent this many frames earlier
-NO_SWAYING = np.zeros((1, 1), bool)
 
 
 class BackgroundSubtraction(Step):
@@ -233,7 +232,10 @@ class BackgroundSubtraction(Step):
                 found = cv2.resize(propose(near), mask.shape[::-1]) > 0.5
                 mask = mask | 255 * (found & view.changed).view(np.uint8)
                 soft = model.segment(view, mask, overlap, self.is_refined)
-            return Mask(cv2.resize(soft, size), fixed_camera=True)
+            unmoved = None
+            if self.is_refined and (objects := soft > 0.5).any():
+                unmoved = unmoved_fraction(view.frame, model.background, model.vacated, objects)
+            return Mask(cv2.resize(soft, size), fixed_camera=True, unmoved=unmoved)
 
         (views, later), seen = tee(views), seen | model.background.misleading
         before = chain([seen] * FAST_FRAMES, (view.changed | seen for view in later))

@@ -11,6 +11,7 @@ from lrtl.postprocess.fixed_camera.background import MARGIN, MIN_TOLERANCE, Back
 SURROUNDINGS = 1 / 12  # errors count within this fraction of the longer side around a blob
 ERROR_WEIGHT = 2.0  # a blob needs this many pixels for each pixel of error nearby
 MIN_MOVING = 0.05  # fraction of a blob under a motion mask, from which it needs no trust
+MIN_CHANGED = 0.05  # fraction of a blob that differs from the background, unless it never moved
 PATCH, MIN_UNCHANGED = 0.05, 0.85  # a patch's relative side; it rests if 85 % is unchanged
 MIN_MARKED = 0.35  # a resting place is an object if motion marks it in this fraction of samples
 MIN_OVERLOOKED = 0.001  # area of a change that the proposer should see, as a fraction of the frame
@@ -49,6 +50,30 @@ def at_rest(frame: np.ndarray, background: Background, places: np.ndarray) -> np
         unchanged = (difference(frame[box], image) <= limit).astype(np.float32)
         still[box] = cv2.blur(unchanged, (side, side)) > MIN_UNCHANGED
     return still & places
+
+
+def keep_changed(mask: np.ndarray, changed: np.ndarray) -> np.ndarray:
+    """Remove the blobs of a mask (h, w) in which hardly any pixel has changed."""
+    count, blobs = label(mask)
+    return mask & (mean_by(blobs, count, changed) > MIN_CHANGED)[blobs]
+
+
+def find_vacated(
+    samples: Sequence[np.ndarray], masks: Sequence[np.ndarray], background: Background
+) -> np.ndarray:
+    """Find where (h, w) an object in a background image has left, so that no mask covers it."""
+    changed = [difference(one, background.image) > 2 * MIN_TOLERANCE for one in samples]
+    return (np.stack(changed) & ~np.stack(masks)).any(0) & background.unknown
+
+
+def unmoved_fraction(
+    frame: np.ndarray, background: Background, vacated: np.ndarray, objects: np.ndarray
+) -> float:
+    """Measure the fraction of a mask (h, w) in blobs that are unchanged, and never leave."""
+    if not (objects & background.unknown).any():
+        return 0.0
+    changed = difference(frame, background.image) > background.tolerance
+    return float(1 - keep_changed(objects, changed | vacated)[objects].mean())
 
 
 def is_overlooked(changed: np.ndarray, earlier: np.ndarray, found: np.ndarray) -> bool:
