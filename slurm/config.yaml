@@ -48,6 +48,7 @@ set-resources:
     slurm_extra: "'--signal=TERM@120'",
     # runtime: 240,
   }
+  self_train: *training
   train_synthetic: *training
   adapt: *training
 

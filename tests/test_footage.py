@@ -9,9 +9,11 @@ import pytest
 import yaml
 
 import lrtl
+from bench.footage import UNSCORED, clip_score, read_annotated
 from bench.guard import DEFAULT, REFINED, below_default, falls, mean_falls, score_clip
 from lrtl.commands.init import init
-from lrtl.files.images import write_mask
+from lrtl.figures.videos import write_video
+from lrtl.files.images import read_mask, write_mask
 from lrtl.media.decoding import decode
 from tests.conftest import snakemake
 
@@ -77,6 +79,7 @@ def test_self_training_finds_both_men(mirror, dinov2_weights, tmp_path):
     shutil.copy(dinov2_weights, tmp_path / "resources/weights")
     hall = {"folder": "data", "training": {"steps": 100, "decay_steps": 100}}
     config = {"mirror": str(mirror.resolve()), "datasets": {"hall": hall}}
+    config["experiments"] = {"lrtl_self_trained": {"self_training": {"fixed_camera_steps": 0}}}
     (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
     done = snakemake(tmp_path, f"{run}/weights.safetensors", config=["preset=laptop"])
     assert done.returncode == 0, done.stdout + done.stderr
@@ -118,3 +121,39 @@ def test_two_corrected_frames_improve_the_others(mirror, dinov2_weights, tmp_pat
         write_mask(project / f"data/Corrections/cars10/{numbers[index]:05d}.png", ids[index])
     print(before, after := score())
     assert after > before + 15
+
+
+@pytest.mark.long
+def test_the_network_for_fixed_cameras_beats_its_teacher(mirror, dinov2_weights, tmp_path):
+    """The teacher marks the cars' shadows in some frames. Corrections then remove more of them."""
+    clip, project = find_clip("fixed/HighwayI"), tmp_path / "project"
+    frames, _, truth = (one[:72] for one in read_annotated(clip))
+    init(project)
+    (project / "data").mkdir()
+    write_video(frames, project / "data/road.mp4", 25)
+    (project / "resources/weights").mkdir(parents=True)
+    shutil.copy(dinov2_weights, project / "resources/weights")
+    road = {"folder": "data", "training": {"steps": 60, "decay_steps": 60}}
+    brief = {"teachers": ["segment_refined"], "self_training": {"fixed_camera_steps": 400}}
+    config = {"mirror": str(mirror.resolve()), "datasets": {"road": road}}
+    config["experiments"] = {"lrtl_self_trained": brief}
+    (project / "config.yaml").write_text(yaml.safe_dump(config))
+    corrected = [12, 36, 60]
+    others = np.setdiff1d(range(72), corrected)
+
+    def score(masks):
+        valid = truth != UNSCORED
+        return clip_score((np.asarray(masks) & valid)[others], ((truth > 0) & valid)[others])
+
+    def network():
+        done = snakemake(project, "road_network", config=["preset=laptop"])
+        assert done.returncode == 0, done.stdout + done.stderr
+        return score(lrtl.predict(project, project / "data/road.mp4"))
+
+    before = network()
+    taught = sorted(project.glob("results/masks/road/segment_refined/seed0/@clips8/road/*.png"))
+    teacher = score([read_mask(path) > 0 for path in taught])
+    for t in corrected:
+        write_mask(project / f"data/Corrections/road/{t:05d}.png", truth[t] == 1)
+    print(teacher, before, after := network())
+    assert before > teacher + 3 and after > before + 1

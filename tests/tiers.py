@@ -76,6 +76,7 @@ GROUPS = {
             test_own_code.py test_refinement_line.py test_tutorial.py workflow/test_self_training.py
             compat/test_programs.py workflow/test_annotations_only_score.py
             test_footage.py::test_self_training_finds_both_men
+            test_footage.py::test_the_network_for_fixed_cameras_beats_its_teacher
             test_footage.py::test_two_corrected_frames_improve_the_others
             test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol

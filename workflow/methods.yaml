@@ -50,6 +50,7 @@ experiments:
   # on DINOv2 features is trained on the pixels where they agree. It starts from the bundled network.
   lrtl_self_trained: &self_trained
     teachers: [segment_refined, lrtl_rescaled]
+    self_training: {fixed_camera_steps: 900}
     flow: instant
     tracks: instant
     samples: {batches: frames, quads: 1}
@@ -139,8 +140,8 @@ experiments:
 
   # What each part of lrtl_self_trained adds.
   self_trained_alone: {of: lrtl_self_trained, merge: {outlines: components, fixed_camera: ignore}}
-  self_trained_on_refine: {<<: *self_trained, teachers: [segment_refined]}
-  self_trained_on_lrtl: {<<: *self_trained, teachers: [lrtl_rescaled]}
+  self_trained_on_refine: {<<: *self_trained, teachers: [segment_refined], self_training: {}}
+  self_trained_on_lrtl: {<<: *self_trained, teachers: [lrtl_rescaled], self_training: {}}
 
 paper_tables:
   self_training:

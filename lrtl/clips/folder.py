@@ -1,4 +1,4 @@
-"""The output folder of `lrtl segment`: which clips it holds, and which shots are done."""
+"""The output folder of `lrtl segment` and `lrtl predict`: its clips, and which shots are done."""
 
 import hashlib
 import json
@@ -15,22 +15,24 @@ import lrtl
 from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, read_sources
 from lrtl.clips.failures import Failures
 from lrtl.clips.naming import choose_names, earlier_outputs
-from lrtl.clips.qualities import Options
+from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
 from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
+from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
+from lrtl.files.whole import sha256_of
 from lrtl.media.decoding import content_of
 from lrtl.media.paths import check_length, folded
+from lrtl.objects.labels import OBJECTS_FILE
 
 STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
 RECORDS, TIMELINES = f"{WORK}/shots.records", f"{WORK}/shots.timelines"  # no clip has such a name
-PREDICTED = "predicted.json"  # the record in a mask folder of `lrtl predict`
 MOTION_SHEET = "_motion.png"
 ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 
@@ -92,16 +94,20 @@ class OutputFolder:
     Args:
         path: of the folder.
         no_cuts: whether this call takes each clip for one shot.
+        predicts: whether this call is `lrtl predict`, which may write beside other files.
 
     Raises:
         ValueError: it holds other files, or a later release wrote it.
     """
 
-    def __init__(self, path: Path, no_cuts: bool = False) -> None:
-        if path.exists() and not (_is_ours(path) or (path.is_dir() and _is_empty(path))):
+    def __init__(self, path: Path, no_cuts: bool = False, predicts: bool = False) -> None:
+        if path.exists() and not (
+            path.is_dir() and (predicts or _is_ours(path) or _is_empty(path))
+        ):
             raise ValueError(f"{path} holds other files; name a new or empty folder with -o")
         check_folder_format(path)
         self.path, self.work, self.no_cuts = path, path / WORK, no_cuts
+        self.predicts, self.predicted = predicts, earlier_releases.predicted_clips(path)
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
         self.filled: set[Path] = set()  # the folders of earlier results that `plan` has added to
 
@@ -109,11 +115,22 @@ class OutputFolder:
         """List the outputs of a shot: masks, objects, overlay, contact sheet and motion sheet."""
         return [self.path / f"{name}{ending}" for ending in ENDINGS]
 
+    def needed(self, name: str) -> list[Path]:
+        """List the outputs without which a shot is made again, the masks first.
+
+        A single frame has its regions as objects, and a photo's overlay is an image. So it was for
+        all masks of `lrtl predict` up to 0.9.0. The first release drew no motion sheet.
+        """
+        masks, objects, video, sheet, _ = self.files(name)
+        if (masks / OBJECTS_FILE).exists() or (masks / PREDICTED).exists():
+            return [masks, video if video.exists() else sheet]
+        return [masks, objects, video, sheet]
+
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the path and content hash of its clip; the hash may be empty."""
         if (self.path / MADE_OF).exists():
-            return self._without_overwritten(read_sources(self.path))
-        sources = {}
+            return self.predicted | self._without_overwritten(read_sources(self.path))
+        sources = {**self.predicted}
         for name, clip in earlier_releases.first_release_clips(self.work).items():
             sources[name] = [clip, ""]
             with suppress(ValueError, OSError):
@@ -157,7 +174,7 @@ class OutputFolder:
         Otherwise, return the shots of the clip that this call has found.
         """
         new, former = shots[0], self.former.get(shots[0].clip)
-        if not former or self.no_cuts:
+        if not former or self.no_cuts or self.predicts:
             return shots
         names = {*former, *(shot.name for shot in shots)}
         if any(read_json(self._record_file(name)).get("no_cuts") for name in names):
@@ -194,9 +211,22 @@ class OutputFolder:
         for shot in shots:
             check_length(shot.name, Path(shot.clip))
             is_ours = shot.name in sources or (self.path / f"{shot.name}{OBJECTS}").is_dir()
-            for path in () if is_ours else self.files(shot.name):
+            masks, *_ = paths = self.files(shot.name)
+            if self.predicts:  # it replaces only its own results
+                names = [shot.name, *self.former.get(shot.clip, ())]
+                paths += [self.path / name for name in names]
+                is_ours = shot.name in sources and all(map(self._is_predicted, names))
+                is_ours |= any(
+                    earlier_releases.is_first_release_prediction(masks, p) for p in paths
+                )
+            for path in () if is_ours else paths:
                 if path.exists():
                     raise ValueError(f"{path} would be replaced; move it, or use another -o folder")
+
+    def _is_predicted(self, name: str) -> bool:
+        """Tell whether `lrtl predict` wrote a shot, or else may have begun to."""
+        settings = read_json(self._record_file(name)).get("settings")
+        return RUN in settings if settings else True
 
     def plan(
         self, wanted: dict[Shot, Record], failures: Failures, unread: str | None = None
@@ -211,7 +241,7 @@ class OutputFolder:
         earlier = {shot: self._record(shot, record) for shot, record in wanted.items()}
         pending, done, changed = {}, set(), self._of_other_files(earlier)
         for shot, record in wanted.items():
-            files = self.files(shot.name)[:-1]  # the first release drew no motion sheet
+            files = self.needed(shot.name)
             if not (reason := why_outdated(earlier[shot], record, files)):
                 done.add(shot)
                 continue
@@ -237,7 +267,8 @@ class OutputFolder:
             record,
         ) in earlier.items():  # a training may overwrite an older record
             is_same = record and record.settings.get("quality") == wanted[shot].settings["quality"]
-            if shot in done and is_same and not self._record_file(shot.name).exists():
+            is_new = shot.name not in self.predicted and not self._record_file(shot.name).exists()
+            if shot in done and is_same and is_new:
                 self.record(shot, record)
         if done:
             logger.info(f"Kept {len(done)} of {len(wanted)} shots from an earlier call")
@@ -252,7 +283,7 @@ class OutputFolder:
             for shot in earlier
             for name in (shot.name, *self.former.get(shot.clip, ()))
             if made_of.get(name, "") not in ("", shot.content) and (self.path / name).exists()
-            if not edited_file(self.files(name)[:2])
+            if not self._edited(name)
         }
 
     def _set_aside(self, clips: dict[str, str]) -> None:
@@ -274,9 +305,18 @@ class OutputFolder:
 
     def check_unedited(self, name: str) -> None:
         """Raise ValueError if the user changed a mask of a shot."""
-        if path := edited_file(self.files(name)[:2]):
+        if path := self._edited(name):
             remedy = "move its folder elsewhere to have it made again, or use another -o folder"
             raise ValueError(f"{path} was changed after lrtl wrote it and is kept; {remedy}")
+
+    def _edited(self, name: str) -> Path | None:
+        """Find a changed mask of a shot, or a changed overlay of `lrtl predict`."""
+        masks, objects, video, *_ = self.files(name)
+        stated = (read_json(masks / PREDICTED) or read_json(self._record_file(name))).get("overlay")
+        overlay = video if objects.exists() else self.needed(name)[-1]
+        if stated and overlay.exists() and sha256_of(overlay) != stated:
+            return overlay
+        return edited_file([masks, objects])
 
     def record(self, shot: Shot, record: Record | None) -> None:
         """Mark a shot as done, or with None as being written."""
@@ -285,7 +325,10 @@ class OutputFolder:
             if record
             else {}
         )
-        flags = {"no_cuts": True} if self.no_cuts else {}
+        flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
+        if record and self.predicts:
+            *_, video, sheet, _ = self.files(shot.name)
+            flags["overlay"] = sha256_of(video if video.exists() else sheet)
         write_json(self._record_file(shot.name), {"format": FORMAT} | done | flags)
         if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
             write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
@@ -320,10 +363,19 @@ class OutputFolder:
 
     def _record(self, shot: Shot, wanted: Record) -> Record | None:
         """Read the record of a shot in the form of any release."""
+        about = read_json((masks := self.path / shot.name) / PREDICTED)
         if (path := self._record_file(shot.name)).exists():
             stored = read_json(path)
             complete = stored.keys() >= {*Record._fields}
+            if complete and self.predicts and stored.get("no_cuts", False) != self.no_cuts:
+                return Record(stored["settings"] | {"no_cuts": not self.no_cuts}, ["no_cuts"])
             return Record(stored["settings"], stored["chosen"]) if complete else None
+        if about:
+            # It does not state the frames in a form that can be compared with a shot's.
+            fits = {*shot.names()} == {mask.stem for mask in masks.glob("*.png")}
+            frames = {} if fits or edited_file([masks]) else {"frames": "another range"}
+            stated = {"fps": None, "ignore": None} | earlier_releases.predicted_settings(about)
+            return Record(wanted.settings | stated | frames, [*stated])
         if not (old := earlier_releases.find_record(self.path, self.work, shot)):
             return None
         inputs = _input_settings(old.shot)

@@ -5,10 +5,9 @@ that foreground; see `lrtl.masks.shares`.
 """
 
 import hashlib
-import logging
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property, partial
-from itertools import groupby, islice
+from itertools import groupby
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -17,109 +16,111 @@ import torch
 import torch.nn.functional as F
 import yaml
 from torch import Tensor, nn
-from tqdm import tqdm
 
 from lrtl.clips.qualities import Options
-from lrtl.clips.summary import describe_bars
-from lrtl.clips.survey import WHOLE, Selection
 from lrtl.datasets.clips import NAME
 from lrtl.datasets.layout import write_sequence
-from lrtl.figures.overlays import draw_foreground, overlay_line
 from lrtl.files.cache import cached_weights
-from lrtl.files.images import encode_jpeg, write_mask
-from lrtl.files.runs import is_self_trained
+from lrtl.files.images import encode_jpeg
+from lrtl.files.runs import FIXED_CAMERA, is_self_trained
 from lrtl.files.whole import sha256_of
-from lrtl.inference.components import BATCH, soft_masks
+from lrtl.inference.applied import Network
+from lrtl.inference.components import soft_masks, soft_masks_near
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
 from lrtl.inference.second_look import foreground_in_detail
 from lrtl.losses.supervised import foreground_of
-from lrtl.masks.shares import Foreground, find_shares, read_foreground
-from lrtl.media.bars import NO_BARS, Bars, bars_of
-from lrtl.media.decoding import frame_names, read_frames
-from lrtl.media.paths import mask_file, name_of
-from lrtl.media.streams import Say, quiet
+from lrtl.masks.shares import find_shares, read_foreground
+from lrtl.media.bars import bars_of
+from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
-from lrtl.settings.stages import FlowConfig, MergeConfig, NetworkConfig
+from lrtl.settings.stages import FlowConfig, MergeConfig
 from lrtl.settings.user import find_mirror
-
-logger = logging.getLogger(__name__)
 
 
 class Predictor:
     """The network of a run, and its map from components to the foreground.
 
+    Args:
+        run: its folder, or its weights.
+        backbone_weights: the pretrained backbone, in place of a download.
+        adapt: steps of test-time adaptation to each shot.
+
     Raises:
         ValueError: the run is not finished, or is damaged.
     """
 
-    def __init__(self, run: Path, backbone_weights: Path | None = None) -> None:
-        self.run = folder_of(run)
+    def __init__(self, run: Path, backbone_weights: Path | None = None, adapt: int = 0) -> None:
+        self.run, self.adapt = folder_of(run), adapt
         backbone_weights = backbone_weights or backbone_of(self.run)
         self.model, self.network = load_run(self.run / WEIGHTS, backbone_weights)
         self.second_look, self.shares_file, self.combine = False, None, foreground_of
-        self.draws = is_self_trained(self.run)
+        self.draws, self.fixed_camera = is_self_trained(self.run), None
+        if load_fixed_camera_net(self.run / FIXED_CAMERA):
+            self.fixed_camera = self.run / FIXED_CAMERA
         if not self.draws:
             self.second_look, self.shares_file = has_seen_close_ups(self.run), find_shares(self.run)
             count = self.network.components
             self.combine = read_foreground(self.shares_file, count, self.run / WEIGHTS)
 
     @cached_property
-    def checksum(self) -> str:
-        """The hash of the files that decide the masks."""
-        files = filter(None, (self.run / WEIGHTS, self.run / CONFIG, self.shares_file))
-        lines = "".join(f"{sha256_of(path)}  {path.name}\n" for path in files)
-        return hashlib.sha256(lines.encode(errors="surrogateescape")).hexdigest()
+    def identity(self) -> str:
+        """The hash of the files that decide the masks, and any adaptation."""
+        files = self.run / WEIGHTS, self.run / CONFIG, self.shares_file, self.fixed_camera
+        lines = "".join(f"{sha256_of(path)}  {path.name}\n" for path in files if path)
+        checksum = hashlib.sha256(lines.encode(errors="surrogateescape")).hexdigest()
+        return checksum + (f", adapt {self.adapt}" if self.adapt else "")
 
-    def model_for(self, clip: Path, steps: int, selection: Selection = WHOLE) -> nn.Module:
-        """Return the network after `steps` of test-time adaptation to the flow of a clip."""
-        if not steps or len([*islice(read_pictures(clip, selection), 2)]) < 2:
-            return self.model
+    def for_frames(self, read: Callable[[], Iterable[np.ndarray]], count: int) -> Network:
+        """Return the network for a stream, after any adaptation to the frames that `read` gives."""
+        model = self._adapted(read()) if self.adapt and count > 1 else self.model
+        return Network(
+            lambda frame: self.foreground([frame], model)[0],
+            partial(self._probabilities, model),
+            "features" in self.network.reads,
+        )
+
+    def foreground(self, frames: list[np.ndarray], model: nn.Module | None = None) -> np.ndarray:
+        """Predict the foreground (B, H, W) bool of photos (H, W, 3) uint8.
+
+        Black bars are cropped from each, and are background.
+        """
+        masks, model = [], model or self.model
+        for bars, group in groupby(frames, bars_of):
+            pictures = [bars.cut_off(frame) for frame in group]
+            network = undistorted(self.network, pictures[0].shape[:2])
+            soft = self.combine(soft_masks(model, pictures, network))
+            if self.second_look:
+                large = map(partial(self._in_detail, model), pictures, soft)
+            elif self.draws:
+                large = _drawn(pictures, soft)
+            else:
+                large = F.interpolate(soft[:, None], pictures[0].shape[:2], mode="bilinear")[:, 0]
+            masks += (bars.put_back(one.numpy() > 0.5) for one in large)
+        return np.stack(masks)
+
+    def _probabilities(
+        self, model: nn.Module, frame: np.ndarray, guess: np.ndarray | None
+    ) -> np.ndarray:
+        soft = self.combine(soft_masks_near(model, frame, self.network, guess))[0]
+        return (self._in_detail(model, frame, soft) if self.second_look else soft).numpy()
+
+    def _in_detail(self, model: nn.Module, picture: np.ndarray, soft: Tensor) -> Tensor:
+        return foreground_in_detail(model, self.network, self.combine, picture, soft)
+
+    def _adapted(self, frames: Iterable[np.ndarray]) -> nn.Module:
         from lrtl.train.segmenter import adapted  # only adaptation needs training code
 
         with TemporaryDirectory() as folder:
             sequence, flow = Path(folder) / "sequence", Path(folder) / "flow.zarr"
-            bars = Bars(*np.min([*map(bars_of, read_pictures(clip, selection))], 0).tolist())
-            frames = enumerate(
-                encode_jpeg(bars.cut_off(one)) for one in read_pictures(clip, selection)
-            )
-            write_sequence(
-                sequence, NAME, name_of(clip), ((f"{t:05d}", f) for t, f in frames), [], {}
-            )
+            named = ((f"{t:05d}", encode_jpeg(frame)) for t, frame in enumerate(frames))
+            write_sequence(sequence, NAME, "clip", named, [], {})
             estimate_flow(sequence, flow, FlowConfig(**Options().settings["flow"]))
-            return adapted(self.run / WEIGHTS, self.network, sequence, flow, steps)
-
-
-def foreground(
-    model: nn.Module,
-    frames: list[np.ndarray],
-    network: NetworkConfig,
-    combine: Foreground,
-    second_look: bool = False,
-    draws: bool = False,
-) -> np.ndarray:
-    """Predict the foreground (B, H, W) bool of frames (H, W, 3) uint8.
-
-    Black bars are cropped from each frame, and are background. With `draws`, the boundary network
-    enlarges the masks.
-    """
-    masks = []
-    for bars, group in groupby(frames, bars_of):
-        pictures = [bars.cut_off(frame) for frame in group]
-        size = pictures[0].shape[:2]
-        soft = combine(soft_masks(model, pictures, undistorted(network, size)))
-        if second_look:
-            large = map(partial(foreground_in_detail, model, network, combine), pictures, soft)
-        elif draws:
-            large = _drawn(pictures, soft)
-        else:
-            large = F.interpolate(soft[:, None], size, mode="bilinear")[:, 0]
-        masks += (bars.put_back(one.numpy() > 0.5) for one in large)
-    return np.stack(masks)
+            return adapted(self.run / WEIGHTS, self.network, sequence, flow, self.adapt)
 
 
 def _drawn(pictures: list[np.ndarray], soft: Tensor) -> Iterator[Tensor]:
@@ -127,33 +128,6 @@ def _drawn(pictures: list[np.ndarray], soft: Tensor) -> Iterator[Tensor]:
     step = LearnedBoundaries(MergeConfig(**Options().settings["merge"]))
     for picture, one in zip(pictures, soft.numpy(), strict=True):
         yield from map(torch.from_numpy, step.draw(Window([picture], one[None], [], []), SERIAL))
-
-
-def read_pictures(clip: Path, selection: Selection, say: Say = quiet) -> Iterator[np.ndarray]:
-    """Yield the selected frames (H, W, 3) uint8 of a clip."""
-    return (frame.picture for frame in read_frames(clip, *selection[:3], say=say))
-
-
-def segment_frames(
-    model: nn.Module,
-    clip: Path,
-    network: NetworkConfig,
-    combine: Foreground,
-    masks: Path,
-    selection: Selection = WHOLE,
-    second_look: bool = False,
-    draws: bool = False,
-) -> Iterator[np.ndarray]:
-    """Write the mask of each selected frame to a folder, and yield its overlay (H, W, 3)."""
-    frames = iter(tqdm(read_pictures(clip, selection, logger.info), clip.name, unit=" frames"))
-    names, bars = islice(frame_names(clip), *selection[:3]), NO_BARS
-    while batch := list(islice(frames, BATCH)):
-        if not any(bars) and any(bars := max(map(bars_of, batch))):
-            logger.info(f"{clip}: {describe_bars(bars)}")
-        found = foreground(model, batch, network, combine, second_look, draws)
-        for frame, mask in zip(batch, found, strict=True):
-            write_mask(mask_file(masks, next(names)), mask)
-            yield draw_foreground(frame, mask, None, overlay_line(frame.shape[1]))
 
 
 def has_seen_close_ups(run: Path) -> bool:

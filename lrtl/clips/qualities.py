@@ -1,11 +1,11 @@
 """The qualities of `lrtl segment`, and the settings that the arguments of a call come to."""
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
@@ -61,8 +61,24 @@ QUALITIES = {
 }
 REPEATS = "repeated_frames"  # a key of the config
 RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
+RUN = "run"  # the key of a trained network in the settings of an output
+# A network's masks need only their boundaries drawn.
+OF_NETWORK = {"merge": {"steady": 0, "field_of_view": "whole", "fixed_camera": "ignore"}}
 APPLIED_SECTIONS = ("merge", "objects")  # those of `Quality.applied_by`
 TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses", "training")
+
+
+class Applied(Protocol):
+    """A trained network; see `lrtl.clips.prediction.Predictor`."""
+
+    fixed_camera: Path | None  # its weights for fixed cameras, if it has any
+
+    @property
+    def identity(self) -> str:
+        """The hash of whatever decides its masks."""
+
+    def for_frames(self, read: Callable[[], Iterable[Any]], count: int) -> Any:
+        """Prepare it for the frames of a shot."""
 
 
 class _Unstated(str):
@@ -88,6 +104,7 @@ class Options:
     timing: Timing = NO_TIMING  # --times and --fps
     from_scratch: bool = False  # whether the clips are too unfamiliar for fine-tuning
     release: str | None = None  # whose defaults the work folder keeps, if it has been used before
+    network: Applied | None = None  # which gives the foreground, for `lrtl predict`
 
     @property
     def experiment(self) -> str | None:
@@ -122,13 +139,14 @@ class Options:
         """The keys of `flat_settings` that the user set to something other than their default."""
         defaults = flatten(self._resolve(overlay(shipped_config(), self.fine_tuning)))
         keys = [key for key, value in flatten(self.settings).items() if value != defaults.get(key)]
-        keys += [key for key in ("ignore", KEY, REPEATS) if key in self.flat_settings]
+        keys += [key for key in ("ignore", RUN, KEY, REPEATS) if key in self.flat_settings]
         return keys if self.quality is DEFAULT_QUALITY else ["quality", *keys]
 
     @property
     def flat_settings(self) -> Config:
         """The quality and the settings, by keys such as `flow.size`."""
         region = {"ignore": self.ignored.digest} if self.ignored else {}
+        region |= {RUN: self.network.identity} if self.network else {}
         could_use = self.applied_by or self.settings["merge"]["refinement"] == "probe"
         refusal: Config = {KEY: False} if could_use and not is_allowed(self.user_config) else {}
         refusal |= {REPEATS: "keep"} if self.keeps_repeats else {}
@@ -158,6 +176,7 @@ class Options:
             applied = resolve(config, "clips", self.applied_by)
             sections |= {name: applied[name] for name in APPLIED_SECTIONS}
         sections["training"] = {k: v for k, v in sections["training"].items() if k not in PACE}
+        sections = overlay(sections, OF_NETWORK) if self.network else sections
         used = TRAINED_SECTIONS if self.experiment else STREAMING_SECTIONS
         return {name: sections[name] for name in used}
 

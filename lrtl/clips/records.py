@@ -13,7 +13,8 @@ REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
     "training clips": "the network is trained on other clips",
     "ignore": "the region of --ignore differs",
-    "run": "the network, the selected frames or --adapt differ",
+    "no_cuts": "--no-cuts differs",
+    "run": "the network or --adapt differs",
 }
 
 

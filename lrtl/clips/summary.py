@@ -13,25 +13,27 @@ from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.timeline import BRIEF_HINT, Timeline
+from lrtl.compat.outputs import PREDICTED
 from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
 from lrtl.media.decoding import name_frames
 from lrtl.media.paths import common_folder
-from lrtl.objects.linking import OBJECTS_FILE
+from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.objects.stability import MIN_STABILITY
-from lrtl.postprocess.doubts import find_doubts
-from lrtl.postprocess.scene import frames_of
+from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_network, find_doubts
+from lrtl.postprocess.scene import BY_NETWORK, frames_of, spans
 
 Summary = dict[str, Any]
 
-VIEWER = "index.html"
+VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
 )
+EARLIER_PREDICTION = "An earlier release made these masks without ids; remove them to get ids."
 NOTES = {  # on the findings of `lrtl.postprocess.scene`
     "fixed_camera": "The camera is fixed in {}, so a background model was used.",
     "masked_view": "A still surround hides a part of the scene in {}, and was ignored.",
@@ -45,15 +47,19 @@ def report(names: list[str], folder: OutputFolder) -> None:
     """Write the viewer for all shots in the folder, and describe those of this call."""
     summaries, unreadable = {}, Failures()
     for name in folder.sources():
-        if all(path.exists() for path in folder.files(name)[:3]):
+        if all(path.exists() for path in folder.needed(name)[:3]):
             with unreadable.caught(name):
                 summaries[name] = summarise(folder, name)
     for error in unreadable:
         logger.warning(f"The viewer leaves out {error}")
-    if summaries:
+    page = folder.path / VIEWER
+    hint = f"To view the results, open {page}"
+    if folder.predicts and page.exists() and VIEWER_MARK not in page.read_bytes():
+        hint = f"No viewer was written, because {page} is a file of yours"
+    elif summaries:
         write_viewer(folder, [*summaries.values()])
     if lines := [describe(folder, summaries[name]) for name in names if name in summaries]:
-        logger.info("\n".join([*lines, f"To view the results, open {folder.path / VIEWER}"]))
+        logger.info("\n".join([*lines, hint]))
 
 
 def summarise(out: OutputFolder, name: str) -> Summary:
@@ -62,20 +68,26 @@ def summarise(out: OutputFolder, name: str) -> Summary:
     Raises:
         ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
     """
-    masks, objects, _, sheet, motion_sheet = out.files(name)
+    masks, objects, video, sheet, motion_sheet = out.files(name)
+    objects = objects if (has_ids := objects in out.needed(name)) else masks
     if not (summary := read_json(stored := out.path / TIMELINES / f"{name}.json")):
         write_json(stored, summary := _read_timeline(masks, objects))
     about = read_json(objects / OBJECTS_FILE)
     summary |= {"name": name, "stability": about.get("stability")}
-    summary |= {"sheet": sheet.exists(), "motion_sheet": motion_sheet.exists()}
-    status, remark = _remark(
-        summary, scene := about.get("scene", {}), read_json(masks / "motion.json")
-    )
-    notes = [
-        note.format(f"{len(frames)} of {len(summary['frames'])} frames")
-        for finding, note in NOTES.items()
-        if (frames := frames_of(scene, finding))
-    ]
+    summary |= {"sheet": sheet.exists() and has_ids, "motion_sheet": motion_sheet.exists()}
+    summary |= {"has_ids": has_ids, "is_photo": not video.exists()}
+    if (scene := about.get("scene", {})).get(BY_NETWORK) or not has_ids:
+        doubtful = frames_of(summary, "doubtful") | frames_of(scene, "missed")
+        summary["doubtful"] = spans(sorted(doubtful))
+        status, remark = _remark_on_network(summary, scene)
+        notes = [EARLIER_PREDICTION] if (masks / PREDICTED).exists() else []
+    else:
+        status, remark = _remark(summary, scene, read_json(masks / "motion.json"))
+        notes = [
+            note.format(f"{len(frames)} of {len(summary['frames'])} frames")
+            for finding, note in NOTES.items()
+            if (frames := frames_of(scene, finding))
+        ]
     record = read_json(out.path / RECORDS / f"{name}.json")
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
         notes.append(describe_bars(bars))
@@ -100,8 +112,10 @@ def describe_bars(bars: Bars) -> str:
 def describe(out: OutputFolder, summary: Summary) -> str:
     """Say how many objects a shot has and where its masks are."""
     count, (masks, objects, *_) = len(summary["objects"]), out.files(summary["name"])
-    found = f"{count} object{'s' * (count != 1)} in {len(summary['frames'])} frames"
-    line = f"{summary['name']}: {found}. Masks are in {masks}/, object ids in {objects}/"
+    frames = len(summary["frames"])
+    found = f"{count} object{'s' * (count != 1)} in {frames} frame{'s' * (frames != 1)}"
+    line = f"{summary['name']}: {found}. Masks are in {masks}/"
+    line += f", object ids in {objects}/" if summary["has_ids"] else ""
     return f"{line}\n  {summary['remark']}" if summary["remark"] else line
 
 
@@ -131,6 +145,18 @@ def _read_timeline(masks: Path, objects: Path) -> Summary:
         ids = read_ids(objects / file)
         timeline.add(read_mask(masks / file) if (masks / file).exists() else ids, object_areas(ids))
     return timeline.summary(names)
+
+
+def _remark_on_network(summary: Summary, scene: Summary) -> tuple[str, str]:
+    """Do what `_remark` does for the masks of `lrtl predict`."""
+    frames, marked = len(summary["frames"]), summary["foreground_frames"]
+    empty = f"{frames - marked} of {frames} frames are empty." if marked < frames else ""
+    if doubts := doubts_of_network(scene, summary["area"]):
+        return (
+            "doubtful",
+            f"The masks are doubtful: {'; '.join(doubts)}. {ADD_VIDEO} {empty}".strip(),
+        )
+    return "" if marked else "empty", empty
 
 
 def _remark(summary: Summary, scene: Summary, motion: dict[str, Any]) -> tuple[str, str]:

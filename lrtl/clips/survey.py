@@ -52,10 +52,13 @@ class Selection(NamedTuple):
     ignored: Ignored | None = None
     no_cuts: bool = False  # whether each clip is one shot
     keep_repeats: bool = False  # whether a frame that repeats a picture is segmented by itself
+    whole: bool = False  # whether a clip has one output despite its cuts, and may be one frame
 
     def check_count(self, clip: object, count: int) -> None:
-        """Raise ValueError if fewer than two frames of a clip are selected."""
-        if count < 2:
+        """Raise ValueError if too few frames of a clip are selected."""
+        if self.whole and not count:
+            raise ValueError(f"{clip} has no frame in the selected range; choose an earlier one")
+        if count < 2 and not self.whole:
             asked = f"{self.first}:{'' if self.end is None else self.end}"
             asked += f", one in {self.every}" if self.every > 1 else ""
             raise ValueError(f"{clip}: frames in {asked}: {count}, at least two are needed")
@@ -149,9 +152,10 @@ class Surveys:
             active, stretches = journal.get("shot", shot.first)
             pauses = journal.get("pauses", shot.first) or {}
             repeats = journal.get("repeats", shot.first) or 0
+            cuts = journal.get("cuts", shot.first) or ()
         samples = partial(self._samples, shot)
         own = [Stretch(first, end, partial(samples, key)) for first, end, key in stretches]
-        return Survey(shot.length, active, own, pauses, repeats)
+        return Survey(shot.length, active, own, pauses, repeats, cuts)
 
     def discard(self, clips: Iterable[str]) -> None:
         """Remove the surveys of clips, given their absolute paths."""
@@ -167,9 +171,9 @@ class Surveys:
         return self.folder / f"{hashlib.sha256(os.fsencode(clip)).hexdigest()[:32]}.survey"
 
     def _about(self, content: str) -> list:
-        *frames, ignored, no_cuts, keep_repeats = self.selection
+        *frames, ignored, no_cuts, keep_repeats, whole = self.selection
         region = ignored and ignored.digest
-        return [lrtl.__version__, content, *frames, region, no_cuts, keep_repeats]
+        return [lrtl.__version__, content, *frames, region, no_cuts, keep_repeats, whole]
 
     def _read(self, clip: Path, journal: Journal | None) -> list[Shot]:
         first, end, every, skip_damaged, ignored, *_ = self.selection
@@ -198,14 +202,15 @@ class Surveys:
 
         A shot also spans the frames after it whose numbers are added to `damaged` meanwhile.
         """
-        first, _, every, _, ignored, no_cuts, keep_repeats = self.selection
+        first, _, every, _, ignored, no_cuts, keep_repeats, whole = self.selection
         small, builders = _reduce(frames, ignored), list[_ShotBuilder]()
         if journal and not keep_repeats:
             marked = mark_repeats(small, lambda one: one.thumbnail, rate)
             small = (one._replace(is_repeat=is_repeat) for one, is_repeat in marked)
         for one, is_cut in mark_cuts(small, lambda one: one.thumbnail):
-            is_cut = is_cut and not no_cuts
-            if is_cut:
+            if is_cut and whole and not no_cuts:
+                builders[-1].cut()
+            if is_cut := is_cut and not (no_cuts or whole):
                 builders[-1].close()
             if is_cut or not builders:
                 builders.append(_ShotBuilder(one.number if is_cut else first, one.size, journal))
@@ -248,12 +253,18 @@ class _ShotBuilder:
             self.surveyor.add(frame.image, frame.thumbnail, frame.is_repeat)
             self.times.extend([] if frame.time is None else [frame.time])
 
+    def cut(self) -> None:
+        if self.surveyor:
+            self.surveyor.cut()
+
     def close(self) -> None:
-        self.bars = self.lit.bars()
+        # A single frame cannot show whether anything moves in a bar, so `bars_of` judges it later.
+        self.bars = self.lit.bars() if self.last > self.first else NO_BARS
         if self.surveyor and self.journal:
             self.journal.put("shot", self.first, [self.surveyor.close(), self.stretches])
             self.journal.put("pauses", self.first, find_pauses(self.times))
             self.journal.put("repeats", self.first, self.surveyor.repeats)
+            self.journal.put("cuts", self.first, self.surveyor.cuts)
         self.surveyor = None
 
     def _store(self, stretch: Stretch) -> None:

@@ -1,7 +1,7 @@
-"""The qualities that train nothing: segment a shot window by window, and keep each on disk."""
+"""Segment a shot window by window without training, and keep each window on disk."""
 
 import logging
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -18,6 +18,7 @@ from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal, decode, encode
+from lrtl.inference.applied import NetworkChain
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
@@ -31,8 +32,9 @@ from lrtl.models.sam2 import INSTALL
 from lrtl.objects.linking import ObjectLinker
 from lrtl.objects.pinned import pinned_fraction
 from lrtl.objects.prediction import LONG_PAUSE
+from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
-from lrtl.postprocess.scene import Scene
+from lrtl.postprocess.scene import BY_NETWORK, Scene
 from lrtl.settings.methods import (
     ESTIMATORS,
     IMPORTED,
@@ -56,7 +58,7 @@ logger = logging.getLogger(__name__)
 
 
 class TrainingFree:
-    """The networks of a training-free quality, loaded once for all shots of a call.
+    """The networks of a training-free quality or of `lrtl predict`, loaded once for a call.
 
     Args:
         options: of the call.
@@ -90,7 +92,10 @@ class TrainingFree:
         )
         if is_allowed(options.user_config):
             merge = replace(merge, prior_weights=PRETRAINED_WEIGHTS)
-        self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap)
+        if options.network and (small := options.network.fixed_camera):
+            merge = replace(merge, fixed_camera="detect", fixed_camera_weights=small)
+        chain = NetworkChain if options.network else Chain
+        self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap, chain)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
         self.may_reduce = merge.fixed_camera == "detect" and not (
             has_networks or looks_again(merge)
@@ -116,18 +121,19 @@ class TrainingFree:
         journal = Journal(self.work / UNFINISHED / f"{shot.name}.masks")
         try:
             results = Results(journal, view, survey.active)
-            linked = _Linked(results, survey.pauses, self.objects, self.keep_soft)
+            linker = ObjectLinker(self.objects, keep_all=bool(self.options.network))
+            linked = _Linked(results, survey, linker, self.keep_soft)
             self._finish(shot, survey, pictures, linked, title)
         except BaseException:
             journal.close()
             raise
-        linker = linked.linker
         if pauses := [t for t, frames in survey.pauses.items() if frames >= LONG_PAUSE]:
             logger.info(
                 f"{shot.name}: the recording pauses before "
                 f"{name_frames(linked.numbers[t] for t in pauses)}. "
                 "Only objects that rest through a pause keep their ids."
             )
+        scene = linked.scene.summary() | pinned_fraction(linker.pinned)
         return Segmentation(
             masks := results.masks(),
             results.objects(linker.ids(), masks),
@@ -135,7 +141,7 @@ class TrainingFree:
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
-            scene=linked.scene.summary() | pinned_fraction(linker.pinned),
+            scene=scene | ({BY_NETWORK: True} if self.options.network else {}),
             journal=journal,
         )
 
@@ -162,6 +168,12 @@ class TrainingFree:
         def read(indices: np.ndarray) -> Iterator[np.ndarray]:
             return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
 
+        if self.options.network and isinstance(chain := self.segmenter.chain, NetworkChain):
+            if linked.scene.count == shot.length:  # only the writing was interrupted
+                return
+            indices = np.arange(shot.length)
+            chain.network = self.options.network.for_frames(lambda: read(indices), shot.length)
+
         def link(one: FrameResult) -> tuple[FrameResult, int]:
             before = linked.scene.count
             linked.add(one)
@@ -174,7 +186,9 @@ class TrainingFree:
             size, begun = 3 * shot.height * shot.width, state and state["segmenter"]
             for window in self.segmenter.segment(survey, read, size, runner, begun):
                 for one, count in linking.map("objects", link, window):
-                    linked.sheet.add(one, partial(self.segmenter.proposer.stream, runner=runner))
+                    if shot.length > 1:
+                        propose = partial(self.segmenter.proposer.stream, runner=runner)
+                        linked.sheet.add(one, propose)
                     bar.update(count)
                 journal.put(
                     "state", 0, {"segmenter": self.segmenter.state(), "linked": linked.state()}
@@ -186,10 +200,11 @@ class _Linked:
     """The frames of a shot so far: their tracklets, findings and pictures for the motion sheet."""
 
     def __init__(
-        self, results: Results, pauses: Mapping[int, int], config: ObjectsConfig, keep_soft: bool
+        self, results: Results, survey: Survey, linker: ObjectLinker, keep_soft: bool
     ) -> None:
         self.results, self.keep_soft, self.numbers = results, keep_soft, results.view.shot.numbers
-        self.linker, self.scene, self.pauses = ObjectLinker(config), Scene(), pauses
+        self.linker, self.scene = linker, Scene()
+        self.pauses, self.cuts = survey.pauses, {*survey.cuts}
         self.sheet = MotionSheet(results.active)
 
     def add(self, one: FrameResult) -> None:
@@ -198,14 +213,19 @@ class _Linked:
         mask, unrefined = view.visible(one.mask), view.visible(one.unrefined)
         by_position = mask.fixed_camera or mask.only_specks
         findings = {"tracked": mask.tracked, "fixed_camera": by_position, "frame": one.frame}
-        linker.add(mask.soft > 0.5, one.points, **findings)
+        if mask.is_photo:
+            linker.add_photo(mask.soft > 0.5)
+        else:
+            linker.add(mask.soft > 0.5, one.points, **findings)
         soft = mask.soft if self.keep_soft else None
         self.results.put(one.index, unrefined, soft)
         following = int(active[linker.count]) if linker.count < len(active) else len(self.numbers)
         self.scene.add(mask)
         self.scene.repeat(following - one.index - 1)
         linker.wait(following - one.index - 1, hidden=False)
-        if following < len(self.numbers):
+        if following in self.cuts:
+            linker.cut()
+        elif following < len(self.numbers):
             step = self.numbers[following] - self.numbers[following - 1]
             paused = sum(self.pauses.get(t + 1, 0) for t in range(one.index, following))
             linker.wait(max(step // view.shot.every - 1, paused), hidden=True)

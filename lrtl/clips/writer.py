@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 import numpy as np
+from PIL import Image
 
 from lrtl.clips.folder import TIMELINES, UNREFINED, OutputFolder, remove
 from lrtl.clips.records import write_json
@@ -20,10 +21,10 @@ from lrtl.figures.videos import PREVIEW, Picture, VideoKind, fits, matrix_of, wr
 from lrtl.files.images import encode_mask, resize_frame
 from lrtl.files.whole import whole_file, whole_folder
 from lrtl.machine.threads import in_order
-from lrtl.media.decoding import Frame
+from lrtl.media.decoding import Frame, is_image
 from lrtl.media.paths import mask_file
 from lrtl.media.videos import VideoPixels
-from lrtl.objects.linking import OBJECTS_FILE
+from lrtl.objects.labels import OBJECTS_FILE
 
 FRAMES_AHEAD = 2  # frames drawn ahead of the video encoder
 
@@ -51,7 +52,7 @@ class MaskWriter:
         if last is None or not (_same(mask, last.mask) and _same(ids, last.ids)):
             self.last = last = _encode(mask, ids)
         unrefined = [encode_mask(self.result.unrefined[t])] if self.result.unrefined else []
-        for folder, data in zip(self.folders, [*last.files, *unrefined], strict=True):
+        for folder, data in zip(self.folders, [*last.files, *unrefined], strict=False):
             mask_file(folder, self.names[t]).write_bytes(data)
         return last
 
@@ -66,7 +67,8 @@ def write_shot(
     """Write the outputs of a shot, given its frames; arrays (H, W, 3) uint8 have no times.
 
     The overlay is drawn after segmentation, because only then are the ids of objects known. Earlier
-    masks stay until all new ones are written.
+    masks stay until all new ones are written. A single frame gets no folder of objects, because
+    they are the regions of its mask. A photo's overlay is an image, in place of the sheets.
     """
     mask_folder, object_folder, video, sheet, motion_sheet = out.files(shot.name)
     unrefined_folder = out.path / UNREFINED / shot.name
@@ -98,26 +100,37 @@ def write_shot(
                 )
             yield overlay
 
+    is_single = shot.length == 1
+    is_photo = is_single and is_image(Path(shot.clip))
     remove(unrefined_folder)
     with (
-        whole_file(video, record=False) as file,
+        whole_file(sheet if is_photo else video, record=False) as file,
         whole_folder(mask_folder) as masks,
-        whole_folder(object_folder) as objects,
+        nullcontext() if is_single else whole_folder(object_folder) as objects,
         whole_folder(unrefined_folder) if result.unrefined else nullcontext() as unrefined,
         ThreadPoolExecutor(cores) as pool,
     ):
-        writer = MaskWriter(result, [masks, objects, *filter(None, [unrefined])], names)
+        writer = MaskWriter(result, [*filter(None, [masks, objects, unrefined])], names)
         times = (timeline.times[t] if timeline.times else None for t in count())
-        write_video(overlays(writer, pool), file, shot.rate, shot.aspect, kind, times)
+        if is_photo:
+            [picture] = overlays(writer, pool)
+            Image.fromarray(np.asarray(picture)).save(file, "PNG")
+        else:
+            write_video(overlays(writer, pool), file, shot.rate, shot.aspect, kind, times)
         found = timeline.found(names)
         about = {"objects": max(found, default=0), "stability": result.stability, "found": found}
         optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
-        write_json(objects / OBJECTS_FILE, about | {key: v for key, v in optional.items() if v})
+        optional = {key: value for key, value in optional.items() if value}
+        write_json((objects or masks) / OBJECTS_FILE, about | optional)
         for name, content in result.notes.items():
             (masks / name).write_bytes(content)
         out.check_unedited(shot.name)  # the user may have worked on them in the meantime
         out.record(shot, None)
     write_json(out.path / TIMELINES / f"{shot.name}.json", timeline.summary(names))
+    if is_single:  # an earlier call may have had more frames
+        for path in (object_folder, motion_sheet, video if is_photo else sheet):
+            remove(path)
+        return
     write_sheet(shot.name, [names[t] for t in chosen], rows, [], sheet, shot.aspect, record=False)
     result.write_motion_sheet(motion_sheet)
 

@@ -2,6 +2,7 @@
 
 import logging
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import Annotated
 
@@ -10,26 +11,26 @@ from pydantic import NonNegativeInt, PositiveInt
 
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
-from lrtl.clips.finding import find_all_clips, is_results
-from lrtl.clips.folder import PREDICTED, OutputFolder, is_output_folder
+from lrtl.clips.finding import is_results
+from lrtl.clips.folder import OutputFolder, is_output_folder
+from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import find_networks
-from lrtl.clips.predicted import name_outputs, write_prediction
 from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
-from lrtl.clips.survey import WHOLE, Selection
 from lrtl.clips.timing import Timing, parse_frames
-from lrtl.clips.waiting import expect, settle
+from lrtl.commands.segment import segment_paths
 from lrtl.commands.shot_loop import segment_shots, work_groups
 from lrtl.compat.outputs import FIRST_RUN
 from lrtl.inference.runs import WEIGHTS, folder_of
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.device import using_device
+from lrtl.masks.shares import find_shares
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
-from lrtl.media.decoding import content_of, is_image
 from lrtl.settings.methods import PHOTO_NETWORK
 from lrtl.settings.resolve import SELF_TRAINED
 from lrtl.settings.user import bundled_run
+
+TEACHER = "lrtl_rescaled"  # the experiment that is trained before the recommended one
 
 logger = logging.getLogger(__name__)
 
@@ -45,15 +46,19 @@ def predict_paths(
     times: str | None = None,
     every: PositiveInt = 1,
     fps: float | str | None = None,
+    ignore: Path | None = None,
+    skip_damaged: bool = False,
+    no_cuts: bool = False,
+    threads: Annotated[int | None, Parameter(show=False)] = None,  # every subcommand lists it
 ) -> None:
     """Apply a trained network to images and videos. It needs no motion.
 
     `lrtl predict photo.jpg -o out` uses the bundled network, which marks what can move: people,
     animals and vehicles. It was trained on DAVIS, whose README names both CC BY and CC BY-NC.
 
-    Each input gets a folder with one mask per frame, and an overlay. A folder's images are the
-    frames of a clip if they are one series of one size, and otherwise single photos. Black bars are
-    cropped.
+    The output is that of `lrtl segment`: masks, object ids, overlays and `index.html`. After an
+    interruption, the same command continues. A folder's images are the frames of a clip if they are
+    one series of one size, and otherwise single photos. Black bars are cropped.
 
     Args:
         run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
@@ -67,6 +72,10 @@ def predict_paths(
         times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
         every: use only every Nth frame.
         fps: the frames per second of clips without timestamps.
+        ignore: an image that marks a region to ignore, in white on black or on a transparent layer.
+        skip_damaged: continue past damaged frames. They are reported, and get no masks.
+        no_cuts: let objects keep their ids, however suddenly the picture changes.
+        threads: cores to use; by default all that this process may use.
 
     Raises:
         ValueError: the run is not finished; or some inputs failed, after the others are done.
@@ -81,27 +90,11 @@ def predict_paths(
     if run == PHOTO_NETWORK:
         logger.info("Using the bundled network, which marks what can move, even if it stands still")
     timing = Timing.parse(times, fps)
-    selection = Selection(*parse_frames(frames, timing), every)
-    failures, out, contents = Failures(), Path(out), {}
-    for clip in find_all_clips(paths, out, failures, min_frames=1):
-        with failures.caught():
-            contents[clip] = content_of(clip)
-    with using_device():
-        names, predictor = name_outputs(contents, out), Predictor(find_run(run), backbone_weights)
-        written = {}
-        expect(out, contents if len(contents) > 1 else ())  # a single input fails as a whole
-        for clip, content in contents.items():
-            with failures.caught(clip=clip):
-                part, rate = WHOLE, None
-                if not is_image(clip):
-                    part, rate = timing.select_in(clip, selection), timing.rate_of(clip)
-                masks = out / names[clip]
-                written[clip] = write_prediction(predictor, clip, content, masks, adapt, part, rate)
-    finished = (clip for clip in contents if (out / names[clip] / PREDICTED).exists())
-    settle(out, finished, failures.by_clip)
-    if kept := [*written.values()].count(False):
-        logger.info(f"Kept {kept} of {len(contents)} results from an earlier call in {out}")
-    failures.raise_any(len(written))
+    first, end = parse_frames(frames, timing)
+    ignored, cores = Ignored.read(Path(ignore)) if ignore else None, threads or usable_cores()
+    network = Predictor(find_run(run), backbone_weights, adapt)
+    options = Options(cores=cores, ignored=ignored, timing=timing, network=network)
+    segment_paths(paths, Path(out), options, first, end, every, skip_damaged, no_cuts)
 
 
 def _is_input(path: Path) -> bool:
@@ -132,11 +125,24 @@ def _only_run(path: Path, runs: Path) -> Path:
     """Choose the one run in a folder, or else the one of the recommended experiment."""
     found = sorted(file.parent for file in runs.rglob(WEIGHTS))
     recommended = [run for run in found if run.parent.name == SELF_TRAINED]
+    if found and all(map(_teaches, found)):
+        target = f"{found[0].parent.parent.name}_network"
+        raise ValueError(
+            f"the training of {SELF_TRAINED} in {path} is unfinished, and {found[0]} is only its "
+            f"teacher; in the project, run: snakemake --cores all {target}"
+        )
     if len(chosen := recommended or found) != 1:
         remedy = f"name one of {', '.join(map(str, found))}" if found else "train one first"
         raise ValueError(f"{path} has {len(found)} trained networks; {remedy}")
     logger.info(f"Using the network {chosen[0]}")
     return chosen[0]
+
+
+def _teaches(run: Path) -> bool:
+    """Tell whether a run is a teacher of self-training that was not made ready to predict."""
+    with suppress(ValueError):
+        return not find_shares(run)
+    return run.parent.name == TEACHER
 
 
 def find_run(path: Path) -> Path:

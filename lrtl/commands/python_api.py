@@ -9,8 +9,8 @@ from numbers import Integral
 from os import PathLike
 from pathlib import Path
 from statistics import median
-from tempfile import mkdtemp
-from typing import NamedTuple
+from tempfile import TemporaryDirectory, mkdtemp
+from typing import Any, NamedTuple
 
 import numpy as np
 import torch
@@ -24,7 +24,7 @@ from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import NOTES, describe_bars
 from lrtl.clips.survey import Selection, Surveys
-from lrtl.clips.timing import Timing, parse_frames
+from lrtl.clips.timing import NO_TIMING, Timing, parse_frames
 from lrtl.clips.training_free import Pictures
 from lrtl.commands.jobs import Stopped
 from lrtl.commands.shot_loop import Source, segment_shots, work_groups
@@ -37,8 +37,9 @@ from lrtl.machine.cores import usable_cores
 from lrtl.machine.device import using_device, without_opening_gpu
 from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
+from lrtl.media.decoding import read_frames
 from lrtl.objects.tracklets import MAX_OBJECTS
-from lrtl.postprocess.doubts import find_doubts
+from lrtl.postprocess.doubts import doubts_of_network, find_doubts
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
@@ -158,9 +159,12 @@ def predict(
     run: str | Path | Frames | None = None,
     frames: str | Path | Frames | None = None,
     backbone_weights: str | Path | None = None,
-) -> np.ndarray:
-    """Apply a trained network to frames, as `lrtl predict` does.
+    *,
+    objects: bool = False,
+) -> Any:
+    """Apply a trained network to each frame by itself, or with `objects` as `lrtl predict` does.
 
+    A run that has a network for fixed cameras always takes the frames for a clip.
     `predict(frames)` uses the bundled network, which marks what can move. It was trained on DAVIS,
     whose README names both CC BY and CC BY-NC.
 
@@ -168,32 +172,39 @@ def predict(
         run: the output folder of a `lrtl segment` that trained, a run's folder, or its weights.
         frames: an RGB array (F, H, W, 3) uint8, a list of frames, or an image's or a clip's path.
         backbone_weights: the pretrained weights that the network was built on, if it was.
+        objects: take the frames for a clip, and link their objects. That is also faster.
 
     Returns:
-        (F, H, W) bool, the foreground.
+        (F, H, W) bool, the foreground. With `objects`, the result is a `Segmented`.
 
     Raises:
         ValueError: the frames have another shape or type, or the run is not finished.
     """
     # `segment` needs none of these.
-    from lrtl.clips.prediction import BATCH, Predictor, foreground, read_pictures
+    from lrtl.clips.prediction import Predictor
     from lrtl.commands.predict import find_run
+    from lrtl.inference.components import BATCH
 
     if frames is None:
         run, frames = None, run
     if frames is None or not isinstance(run, str | PathLike | None):
         raise ValueError("expected predict(frames), or predict(run, frames) with the path of a run")
-    if isinstance(frames, str | Path):
-        pictures, masks = read_pictures(find_one_clip(Path(frames)), Selection()), []
-    else:
-        array = as_frames(frames)
-        pictures, masks = iter(array), [np.zeros((0, *array.shape[1:3]), bool)]
-    with using_device():
+    clip = find_one_clip(Path(frames)) if isinstance(frames, str | Path) else as_frames(frames)
+    with using_device(), TemporaryDirectory(prefix="lrtl-") as work:
         folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
-        one = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
-        method = one.network, one.combine, one.second_look, one.draws
+        network = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
+        if objects or (network.fixed_camera and (isinstance(clip, Path) or len(clip))):
+            surveys = Surveys(Selection(whole=True), Path(work))
+            shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
+            options = Options(cores=usable_cores(), network=network)
+            result = _collect(shots, Source(surveys.of, read), Path(work, "out", WORK), options)
+            return result if objects else np.asarray(result.masks)
+        if isinstance(clip, Path):
+            pictures, masks = (frame.picture for frame in read_frames(clip)), []
+        else:
+            pictures, masks = iter(clip), [np.zeros((0, *clip.shape[1:3]), bool)]
         while batch := [*islice(pictures, BATCH)]:
-            masks.append(foreground(one.model, batch, *method))
+            masks.append(network.foreground(batch))
     return np.concatenate(masks)
 
 
@@ -230,7 +241,8 @@ def _shots_of(
     if isinstance(frames, str | Path):
         return timing.find_shots(find_one_clip(Path(frames)), surveys), ShotReader().pictures
     array = as_frames(frames)
-    require(len(array) > 1, "number of frames", len(array), "2 or more")
+    least = 1 if surveys.selection.whole else 2
+    require(len(array) >= least, "number of frames", len(array), f"{least} or more")
     if surveys.folder:
         part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
         return part.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
@@ -246,8 +258,9 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
 
     def deliver(shot: Shot, result: Segmentation) -> None:
         nonlocal highest
-        area = median(result.masks[t].mean() for t in spread_over(shot.length, 9))
-        for doubt in find_doubts(result.stability, result.scene, shot.length, area):
+        areas = [float(result.masks[t].mean()) for t in spread_over(shot.length, 9)]
+        doubts = find_doubts(result.stability, result.scene, shot.length, median(areas))
+        for doubt in doubts_of_network(result.scene, areas) if options.network else doubts:
             logger.warning(f"The masks of {shot.name} are doubtful: {doubt}")
         if fell_back := frames_of(result.scene, "fell_back"):
             logger.info(NOTES["fell_back"].format(f"{len(fell_back)} frames of {shot.name}"))

@@ -138,12 +138,14 @@ def segment_paths(
     if options.experiment:
         require_unix(f"--quality {options.quality}")
     failures = Failures()
-    clips = find_all_clips(paths, out, failures, min_frames=2)
+    clips = find_all_clips(paths, out, failures, min_frames=1 if options.network else 2)
     if not clips:
         failures.raise_any()
-    folder, is_new = OutputFolder(out, no_cuts), not out.exists()
+    predicts = bool(options.network)
+    folder, is_new = OutputFolder(out, no_cuts, predicts), not out.exists()
+    had_work = predicts and folder.work.exists()  # it may be the user's
     frames = first, end, every, skip_damaged
-    selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats)
+    selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats, predicts)
     surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
     with (
         alone(folder.work / STREAMING) if surveys.folder else nullcontext(),
@@ -154,7 +156,7 @@ def segment_paths(
         surveys.discard({os.path.abspath(clip) for clip in clips} - {shot.clip for shot in shots})
     if not shots:
         settle(out, (), failures.by_clip)
-        if not folder.sources() and not (folder.work / UNFINISHED).exists():
+        if not (had_work or folder.sources() or (folder.work / UNFINISHED).exists()):
             remove(out if is_new else folder.work)
         failures.raise_any()
     expect(out, clips)
@@ -185,7 +187,9 @@ def _segment(
         frames, shown = second_pass.frames(shot), shot
         if fps := options.timing.rate_of(Path(shot.clip)):
             frames, shown = at_rate(frames, fps), replace(shot, rate=fps / shot.every)
-        with tqdm(frames, title, shot.length, False, unit=" frames") as bar:
+        with tqdm(
+            frames, title, shot.length, False, disable=shot.length < 2, unit=" frames"
+        ) as bar:
             write_shot(shown, result, bar, folder, options.cores)
         folder.record(shot, pending[shot].with_outcome(result.settings))
         done.add(shot)

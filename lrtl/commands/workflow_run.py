@@ -35,7 +35,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
 from lrtl.machine.gpu import probe
 from lrtl.machine.timings import read_timings
 from lrtl.masks.shares import copy_shares, find_shares
-from lrtl.objects.linking import OBJECTS_FILE
+from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
 from lrtl.settings.layers import CONFIG, overlay

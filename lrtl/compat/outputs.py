@@ -21,6 +21,7 @@ SUMS = "SHA256SUMS"
 UNREADABLE = (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError)
 FLAG_DEFAULTS = {"merge.refinement": "none", "merge.parallax": "kept"}
 MAX_JPEG_ERROR = 3.0  # mean difference, of 255, between a frame and its prepared copy
+PREDICTED = "predicted.json"  # the record in a mask folder of `lrtl predict`, up to 0.9.0
 FIRST_RUN = "clips/lrtl/seed0"  # the only run that version 1 trained
 
 
@@ -52,6 +53,25 @@ def first_release_clips(work: Path) -> dict[str, str]:
         with suppress(*UNREADABLE):
             clips[path.stem] = str(json.loads(path.read_text("utf-8"))["clip"])
     return clips
+
+
+def predicted_clips(out: Path) -> dict[str, list[str]]:
+    """Map the masks of `lrtl predict` up to 0.9.0 to the path and content hash of their clips."""
+    clips = {}
+    for path in out.glob(f"*/{PREDICTED}"):
+        if "." not in (name := path.parent.name):  # as in the folder of an interrupted call
+            clips[name] = [name, ""]
+            with suppress(*UNREADABLE):
+                about = json.loads(path.read_bytes())
+                clips[name] = [about.get("clip", name), about.get("input", "")]
+    return clips
+
+
+def predicted_settings(about: dict[str, Any]) -> dict[str, Any]:
+    """Convert the content of a `PREDICTED` file to settings of a record."""
+    run, *others = str(about.get("run")).split(", fps ")
+    rate = {"fps": float(others[0])} if others else {}
+    return {"content": about.get("input"), "run": run.split(", frames ")[0]} | rate
 
 
 def is_first_release_prediction(masks: Path, overlay: Path) -> bool:

@@ -63,7 +63,8 @@ def score_objects(
     means = 100 * rows[FIGURES].mean()
     print(f"{len(rows)} objects: " + ", ".join(f"{name} {means[name]:.2f}" for name in FIGURES))
     if out:
-        about = {"dataset": dataset, "experiment": experiment, "seed": seed}
+        label = f"{experiment} (not label-free)" if corrected and experiment else experiment
+        about = {"dataset": dataset, "experiment": label, "seed": seed}
         write_csv(rows.assign(**about)[[*about, *rows]], out)
 
 

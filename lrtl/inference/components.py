@@ -10,8 +10,9 @@ from tqdm import tqdm
 from lrtl.datasets import layout
 from lrtl.machine.device import device
 from lrtl.machine.threads import on_cores
+from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.feature_store import FeatureStore
-from lrtl.models.inputs import network_input
+from lrtl.models.inputs import network_input, undistorted
 from lrtl.models.interface import Inputs
 from lrtl.settings.stages import NetworkConfig
 
@@ -43,6 +44,21 @@ def soft_masks(model: nn.Module, frames: list[np.ndarray], network: NetworkConfi
     images = network_input(frames, network.at_inference.frame_size, resize)
     where = device()
     return model.to(where)(images.to(where)).softmax(1).cpu()
+
+
+@torch.inference_mode()
+def soft_masks_near(
+    model: nn.Module, frame: np.ndarray, network: NetworkConfig, guess: np.ndarray | None
+) -> Tensor:
+    """Compute `soft_masks` of a frame in its own aspect ratio.
+
+    Given rough probabilities (h, w), a decoder on DINOv2 approximates them in half the time.
+    """
+    network = undistorted(network, frame.shape[:2])
+    if not isinstance(model, DinoDecoder):
+        return soft_masks(model, [frame], network)
+    image = network_input([frame], network.at_inference.frame_size, "area").to(device())
+    return model.to(device())(*model.features.colours_and_keys(image, guess)).softmax(1).cpu()
 
 
 def predict_from_frames(

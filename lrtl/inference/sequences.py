@@ -23,6 +23,7 @@ from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_for
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
+from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess.chain import Chain
@@ -70,6 +71,8 @@ def write_foreground(
         raise TypeError("write_foreground needs the arguments `out` and `config`")
     if flow is None and (readers := flow_readers(config)):
         raise ValueError(f"flow is needed by {' and '.join(readers)}; pass --flow")
+    if (small := config.fixed_camera_weights) and not load_fixed_camera_net(small):
+        config = replace(config, fixed_camera_weights=None)
     store, video = ComponentStore.open(components), layout.Sequence.distinct(sequence)
     whole = read_window(store, video, FlowStore.open(flow) if flow else None, gap, config)
     chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()

@@ -1,9 +1,10 @@
-"""The streaming driver: segment a surveyed shot of any length in bounded memory, without training.
+"""The streaming driver: segment a surveyed shot of any length in bounded memory.
 
 The active frames get their optical flow as they arrive. They are collected into overlapping
 windows, which go through the bundled proposer and the post-processing chain. A long stretch of a
 fixed camera gets flow only in key frames, and the frames on either side of it are separate runs.
 Where key frames do not suffice, up to `MAX_SPAN` frames of such a stretch get flow after all.
+For `lrtl predict`, the chain takes its foreground from a trained network instead; see `applied`.
 """
 
 from collections.abc import Callable, Iterator
@@ -24,7 +25,7 @@ from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.step import NeedsFlow
 from lrtl.postprocess.window import Mask
 from lrtl.proposer.inference import REACH
-from lrtl.proposer.proposals import FlowProposer, Proposal, as_window
+from lrtl.proposer.proposals import NO_FOREGROUND, FlowProposer, Proposal, as_window
 from lrtl.settings.stages import FlowConfig, MergeConfig
 
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
@@ -36,7 +37,6 @@ MIN_STEP = 32  # minimum number of frames output per window
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
 MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch; in fewer, objects hide much of the scene
 MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory
-NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
 class FrameResult(NamedTuple):
@@ -66,12 +66,15 @@ class StreamingSegmenter:
         merge: the post-processing settings, with the paths of any pretrained weights. Settings
             that select among components do not apply, because the proposer has one foreground.
         gap: frames over which points are tracked back, for linking objects.
+        build: makes the chain, as `Chain` does.
 
     Raises:
         ValueError: a setting cannot be honoured on a stream.
     """
 
-    def __init__(self, flow: FlowConfig, merge: MergeConfig, gap: int) -> None:
+    def __init__(
+        self, flow: FlowConfig, merge: MergeConfig, gap: int, build: Callable[..., Chain] = Chain
+    ) -> None:
         if merge.still:
             raise ValueError(
                 f"merge.still is {merge.still}, but the static-scene check needs a whole sequence; "
@@ -83,7 +86,8 @@ class StreamingSegmenter:
                 "lower it, or use the workflow"
             )
         self.proposer = FlowProposer(flow, gap)
-        self.chain = Chain(merge, self.proposer, keep_unrefined=True)
+        self.chain = build(merge, self.proposer, keep_unrefined=True)
+        self.lookahead = min(LOOKAHEAD, self.chain.max_lookahead)
         self.run, self.done = Run(), 0  # the current run, and the active frames that are finished
 
     def segment(
@@ -104,9 +108,9 @@ class StreamingSegmenter:
             state: the result of `state` after some window, to continue from there.
 
         Raises:
-            ValueError: there are fewer than two frames.
+            ValueError: there are fewer than two frames, which the proposer needs.
         """
-        if survey.length < 2:
+        if survey.length < 2 and self.chain.reads_proposals:
             raise ValueError("at least two frames are needed")
         self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
         if state:
@@ -118,7 +122,7 @@ class StreamingSegmenter:
             if self.run.has_flow:
                 other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
             most = max(MIN_STEP + LOOKAHEAD, WINDOW_BYTES // (frame_bytes + other_bytes))
-            most = most if self.run.has_flow else min(most, MAX_FLOWLESS_WINDOW)
+            most = min(most, self.chain.max_frames if self.run.has_flow else MAX_FLOWLESS_WINDOW)
             yield from self._windows(survey, read, most, runner)
 
     def state(self) -> dict[str, Any]:
@@ -126,10 +130,11 @@ class StreamingSegmenter:
         return {"run": self.run, "done": self.done, "chain": self.chain.state()}
 
     def _next_run(self, survey: Survey) -> Run:
-        """Find the next stretch that needs no flow, or else all frames before that stretch."""
-        end = len(survey.active)
+        """Find the next stretch that needs no flow, or else the frames up to it or a cut."""
+        ends = np.searchsorted(survey.active, [*survey.cuts, survey.length])
+        end = int(ends[ends > self.done][0])
         for stretch in survey.stretches:
-            first, after = np.searchsorted(survey.active, stretch[:2]).clip(self.done).tolist()
+            first, after = np.searchsorted(survey.active, stretch[:2]).clip(self.done, end).tolist()
             if after - first >= MIN_FLOWLESS_FRAMES and not self.chain.needs_flow:
                 if first == self.done:
                     return Run(first, after, has_flow=False)
@@ -143,14 +148,15 @@ class StreamingSegmenter:
         """Segment the rest of the current run in windows of at most `most` frames and a context."""
         run = self.run
         numbers, start = survey.active[run.first : run.end], self.done - run.first
-        context, lookahead = (self.chain.config.steady, LOOKAHEAD) if run.has_flow else (0, 0)
+        context, lookahead = (self.chain.config.steady, self.lookahead) if run.has_flow else (0, 0)
         proposals = self._propose(numbers, read, max(start - context, 0), runner)
         held = [*islice(proposals, min(start, context))]
         while start < len(numbers):
             before, (done, end) = min(start, context), window_end(numbers, start, most, lookahead)
             held += islice(proposals, before + end - start - len(held))
+            proposes = self.chain.reads_proposals
             window = replace(
-                as_window(held[:before], held[before:], start, end - done, runner),
+                as_window(held[:before], held[before:], start, end - done, runner, proposes),
                 numbers=numbers[start - before : end].tolist(),
                 stretches=survey.stretches,
                 propose_at=None if run.has_flow else partial(self.proposer.at, runner),

@@ -33,6 +33,7 @@ class Survey(NamedTuple):
     stretches: Sequence[Stretch]
     pauses: Mapping[int, int] = {}  # the frames that were not recorded, by the index that follows
     repeats: int = 0  # the number of frames that repeat a picture
+    cuts: Sequence[int] = ()  # indices of the frames after a cut, if cuts do not end the shot
 
     @property
     def fixed_fraction(self) -> float:
@@ -47,12 +48,12 @@ class Surveyor:
     def __init__(self, found: Callable[[Stretch], object]) -> None:
         self.finder, self.active = StretchFinder(found), array("i")
         self.count = self.changed = 0  # frames so far, and the index of the last that changed
-        self.repeats = 0
+        self.repeats, self.cuts = 0, list[int]()
         self.latest: np.ndarray | None = None  # the thumbnail of that frame
 
     def add(self, image: np.ndarray, thumbnail: np.ndarray, is_repeat: bool = False) -> None:
         """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
-        if is_repeat and self.active:
+        if is_repeat and self.latest is not None:
             self.count, self.repeats = self.count + 1, self.repeats + 1
             return
         if self.latest is None or differs(thumbnail, self.latest):
@@ -61,6 +62,12 @@ class Surveyor:
             self.active.append(self.count)
             self.finder.add(self.count, image, thumbnail)
         self.count += 1
+
+    def cut(self) -> None:
+        """Let the next frame begin another scene."""
+        self.finder.close()
+        self.finder, self.latest = StretchFinder(self.finder.found), None
+        self.cuts.append(self.count)
 
     def close(self) -> np.ndarray:
         """End the shot, and return `Survey.active`."""

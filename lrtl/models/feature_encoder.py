@@ -4,12 +4,14 @@ from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
 
+import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.machine.precision import autocast, cpu_features
 from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
+from lrtl.models.token_merging import attend_to
 from lrtl.settings.stages import CELL, PATCH
 
 BACKBONE = "dinov2_vits14"
@@ -43,10 +45,18 @@ class FeatureEncoder:
             tokens, keys, attention = self.dino.to(frames.device).describe(frames, attend)
         return pack_features(frames, tokens, keys, attention)
 
-    def colours_and_keys(self, frames: Tensor) -> tuple[Tensor, Tensor]:
-        """Compute only these two `Features`, which spares most of the backbone's last block."""
+    def colours_and_keys(
+        self, frames: Tensor, near: np.ndarray | None = None
+    ) -> tuple[Tensor, Tensor]:
+        """Compute only these two `Features`, which spares most of the backbone's last block.
+
+        With probabilities `near` (h, w) of one frame, similar patches elsewhere share their tokens.
+        """
+        dino = self.dino.to(frames.device)
         with autocast(frames.device, "auto"):
-            keys, _ = self.dino.to(frames.device).attended(frames, attend)
+            keys, _ = (
+                dino.attended(frames, attend) if near is None else attend_to(dino, frames, near)
+            )
         return _colours(frames, keys), _quantise(keys)
 
 

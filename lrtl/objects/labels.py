@@ -7,6 +7,8 @@ import numpy as np
 
 from lrtl.masks.regions import bounding_box, runs_of
 
+OBJECTS_FILE = "objects.json"  # beside the PNGs of objects
+
 
 class Labels(NamedTuple):
     """The runs of equal pixels in the box around the foreground.

@@ -14,7 +14,7 @@ that hardly ever moves independently, such as glitter or a caption.
 import json
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import fields
+from dataclasses import fields, replace
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
@@ -24,11 +24,12 @@ import numpy as np
 
 from lrtl.files.images import write_mask
 from lrtl.files.on_demand import OnDemand
+from lrtl.masks.pixels import label
 from lrtl.masks.regions import find_regions
 from lrtl.motion.independence import rate_points, region_motion
-from lrtl.motion.points import NO_POINTS, POINTS, Points, values_at
+from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
 from lrtl.objects.held import Held
-from lrtl.objects.labels import Labels
+from lrtl.objects.labels import OBJECTS_FILE, Labels
 from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
 from lrtl.objects.pinned import count_pinned, pinned_fraction
 from lrtl.objects.prediction import LONG_PAUSE, Body, Predictor
@@ -44,16 +45,19 @@ from lrtl.objects.tracklets import (
 )
 from lrtl.settings.stages import ObjectsConfig
 
-OBJECTS_FILE = "objects.json"  # beside the PNGs
 BLOCK = 128  # frames whose tracks are grouped together
 OVERLAP = 24  # frames at either end of a block that belong to its neighbours
 
 
 class ObjectLinker:
-    """Take the foreground masks of a clip in order, and number the objects in them."""
+    """Take the foreground masks of a clip in order, and number the objects in them.
 
-    def __init__(self, config: ObjectsConfig) -> None:
-        self.config, self.stability = config, Stability(config.gap)
+    With `keep_all`, all foreground gets an id, however small, brief or still it is.
+    """
+
+    def __init__(self, config: ObjectsConfig, keep_all: bool = False) -> None:
+        self.config = replace(config, smallest=0.0) if keep_all else config
+        self.keep_all, self.stability = keep_all, Stability(config.gap)
         self.tracker, self.predictor = Tracker(config.gap), Predictor(config.gap)
         self.tracklets: dict[int, Tracklet] = {}
         self.block: list[Held] = []
@@ -115,6 +119,11 @@ class ObjectLinker:
         elif len(self.block) == BLOCK:
             self._link_block(BLOCK - OVERLAP)
 
+    def add_photo(self, foreground: np.ndarray) -> None:
+        """Add a mask (H, W) bool that is unrelated to the others. Each region is a new object."""
+        self.cut()
+        self.add(foreground, NO_POINTS, label(foreground)[1] + len(self.tracklets))
+
     def wait(self, frames: int, hidden: bool) -> None:
         """Let frames pass that repeat the last one, or that are `hidden` by damage or a pause."""
         if self.linked == self.count:
@@ -130,6 +139,11 @@ class ObjectLinker:
         if self.linked < self.count:
             self._link_block(len(self.block), pauses)
             self.block, self.tracker = [], Tracker(self.config.gap)
+
+    def cut(self) -> None:
+        """End all tracklets, because the next frame shows another scene."""
+        self.finish()
+        self.predictor = Predictor(self.config.gap)
 
     def _link_block(self, end: int, pauses: bool = False) -> None:
         """Group the tracks of the block, and link its waiting frames before the index `end`."""
@@ -206,6 +220,13 @@ class ObjectLinker:
             )
 
     def _keep(self, labels: np.ndarray, foreground: np.ndarray) -> None:
+        if self.keep_all and (rest := foreground & (labels == 0)).any():  # too small for a track
+            if labels.any():
+                points = np.stack(np.nonzero(labels)[::-1])
+                labels[rest] = nearest_owners(rest, points, labels[labels > 0])
+            else:
+                labels[rest] = number = len(self.tracklets) + 1
+                self.tracklets[number] = Tracklet(int(rest.sum()), alone=1)
         self.labels.append(packed := Labels.pack(labels, foreground))
         self.latest = packed.tracklets[packed.tracklets > 0].tolist()
         self.opening = self.opening if self.linked else self.latest
@@ -217,7 +238,9 @@ class ObjectLinker:
         for number in self.latest:  # it may only be waiting
             self.tracklets[number].stayed = False
         shortest = min(self.config.shortest, self.count)
-        return number_objects(self.tracklets, shortest, {*self.opening, *self.latest})
+        return number_objects(
+            self.tracklets, shortest, {*self.opening, *self.latest}, self.keep_all
+        )
 
     def objects(self) -> Sequence[np.ndarray]:
         """Return the ids (H, W) of all frames. Objects lie within the foreground."""

@@ -235,12 +235,16 @@ def _is_still(one: Tracklet, shortest: int) -> bool:
 
 
 def number_objects(
-    tracklets: dict[int, Tracklet], shortest: int, at_ends: Container[int] = ()
+    tracklets: dict[int, Tracklet],
+    shortest: int,
+    at_ends: Container[int] = (),
+    keep_all: bool = False,
 ) -> np.ndarray:
     """Map tracklet numbers to object ids, which count from 1 in order of appearance.
 
     An object lasts `shortest` frames, or half as many if it is `at_ends` of the clip and joins no
-    other, because it may last beyond them.
+    other, because it may last beyond them. With `keep_all`, a tracklet that never moves is an
+    object too, and so is a brief one that belongs to no other.
 
     The ids are uint8 for up to 255 objects, and else uint16. Of more than `MAX_OBJECTS`, those with
     their own region in the most frames are kept.
@@ -250,9 +254,10 @@ def number_objects(
     lasting = {
         n
         for n, one in tracklets.items()
-        if one.alone * (2 if n in at_ends and not one.joins else 1) >= shortest and not one.stayed
+        if one.alone * (2 if n in at_ends and not one.joins else 1) >= shortest
     }
-    lasting -= {n for n in lasting if _is_still(tracklets[n], shortest)}
+    if not keep_all:
+        lasting -= {n for n in lasting if tracklets[n].stayed or _is_still(tracklets[n], shortest)}
     whole = lasting - parts
 
     def owner(number: int) -> int:
@@ -262,7 +267,8 @@ def number_objects(
             number = tracklets[number].host if number in parts else tracklets[number].joins
         return number if number in whole else 0
 
-    for number in sorted(lasting & parts):  # two may be parts of each other, or of no object
+    # Two may be parts of each other, or of no object.
+    for number in sorted(lasting & parts) + sorted(tracklets if keep_all else ()):
         if not owner(number):
             whole.add(number)
     objects = sorted(whole)

@@ -4,6 +4,7 @@ lrtl/settings/steps.py lists the steps. Two drivers pass successive windows of a
 `lrtl.inference.sequences` for the workflow, and `lrtl.inference.streaming` for a clip.
 """
 
+import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple
@@ -51,6 +52,11 @@ class Chain:
         propose: segments the frames inside a masked field of view, and a background's samples.
         keep_unrefined: whether to compute the masks without the refinement step too.
     """
+
+    reads_proposals = True
+    """Whether a stream's windows need the proposer's foreground."""
+    max_frames = max_lookahead = sys.maxsize
+    """Limits on the frames of a stream's window, and on those that also begin the next one."""
 
     def __init__(
         self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False

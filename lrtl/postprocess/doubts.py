@@ -1,6 +1,7 @@
 """Tell without ground truth whether the masks of a clip are probably wrong."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from statistics import median
 from typing import Any
 
 from lrtl.objects.stability import MIN_STABILITY
@@ -15,6 +16,23 @@ MIN_CONTINUITY = 0.15  # IoU of consecutive masks
 ENOUGH_FRAMES = 8  # a background model of this many frames is trusted without flow
 MAX_UNMOVED = 0.25  # see `Scene.summary`
 MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part
+MAX_OVERLOOKED = 0.4  # see `Scene.summary`
+MAX_SPECK, MAX_LASTING = 0.0002, 0.25  # of the frame
+ADD_VIDEO = "Add this video to the project's dataset, and train the network again."
+
+
+def doubts_of_network(scene: Mapping[str, Any], areas: Sequence[float]) -> list[str]:
+    """List the reasons to doubt a trained network's masks, given the areas of some frames."""
+    doubts, marked = [], [area for area in areas if area]
+    if scene.get("overlooked", 0) > MAX_OVERLOOKED:
+        doubts.append("something clearly moves outside them")
+    if marked and median(marked) < MAX_SPECK:
+        doubts.append("they are only specks")
+    if "fixed_camera" in scene and min(areas) > MAX_LASTING:
+        doubts.append(
+            f"they always cover {min(areas):.0%} or more, so they may show the background"
+        )
+    return doubts
 
 
 def find_doubts(

@@ -6,17 +6,22 @@ from typing import Any
 import cv2
 import numpy as np
 
-from lrtl.masks.pixels import label
+from lrtl.masks.pixels import disc, label, mean_by, resize_by_halving
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.postprocess.window import Mask, Window
 
 SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
-FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks")  # fields of `Mask`
-MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved")
+BY_NETWORK = "by_network"  # a key of a summary, if a trained network gave the foreground
+# These are fields of `Mask`.
+FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks", "missed")
+MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved", "overlooked")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
 MATCH_EVERY = 8  # frames
+CHECK_STRIDE = 8  # frames of which one is checked for motion that a trained network has missed
+MIN_MOVING, MIN_COVERED = 0.001, 0.2  # of the frame that must move, and of a region that is found
+MAX_MISSED = 0.25  # of the moving area
 LIKE_COLOUR = 30  # largest difference in any channel, of 255
 
 
@@ -42,6 +47,8 @@ class Scene:
         self.count += 1
         if mask.unmoved is not None:
             self.overlaps["unmoved"] += round(100 * mask.unmoved), 100
+        if mask.missed is not None:
+            self.overlaps["overlooked"] += mask.missed, 1
         if mask.given is None:
             return
         small = cv2.resize(mask.soft, mask.given.shape[::-1]) > 0.5
@@ -62,7 +69,8 @@ class Scene:
         `agreement` is the IoU of the masks with `Mask.given`. `continuity` is the
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
-        `unmoved` is the mean of `Mask.unmoved`. Each is left out if there is no foreground to compare.
+        `unmoved` and `overlooked` are the means of `Mask.unmoved` and `Mask.missed`.
+        Each is left out if there is no foreground to compare.
         """
         found = {finding: own for finding, own in self.spans.items() if own}
         sums = self.overlaps.items()
@@ -84,6 +92,16 @@ def match_colours(window: Window, t: int) -> np.ndarray | None:
     )
     reached = warp(then.astype(np.float32), pixel_grid(size) + window.forward[t])
     return np.abs(now - reached).max(0) < LIKE_COLOUR
+
+
+def misses(soft: np.ndarray, moving: np.ndarray) -> bool | None:
+    """Tell whether a soft mask lacks much of what moves (h, w) bool; None if nothing does."""
+    count, regions = label(moving)
+    areas = np.bincount(regions[moving], minlength=count)
+    areas *= areas >= MIN_MOVING * moving.size
+    covered = cv2.dilate(resize_by_halving(soft, moving.shape), disc(1)) > 0.5
+    missed = areas[mean_by(regions, count, covered) < MIN_COVERED].sum()
+    return bool(missed > MAX_MISSED * areas.sum()) if areas.any() else None
 
 
 def spans(frames: Iterable[int], earlier: Iterable[list[int]] = ()) -> list[list[int]]:

@@ -47,6 +47,10 @@ class Mask(NamedTuple):
     """Whether the objects are too small for the frame's flow, so that position must link them."""
     unmoved: float | None = None
     """The fraction of a refined mask that is a part of a fixed camera's background image."""
+    missed: bool | None = None
+    """Whether a trained network's mask lacks something that clearly moves, if that was checked."""
+    is_photo: bool = False
+    """Whether the frame is unrelated to its neighbours, so that its objects are its regions."""
 
 
 @dataclass(frozen=True)

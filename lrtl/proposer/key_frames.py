@@ -63,7 +63,7 @@ def _between(
     if not frames:
         return []
     halfway = carried(middle, first, last)
-    if _agreement(*(one.values for one in halfway)) < MIN_AGREEMENT:
+    if agreement(*(one.values for one in halfway)) < MIN_AGREEMENT:
         key = middle, propose(middle)
         before = _between(first, key, propose, carried)
         after = _between(key, last, propose, carried)
@@ -71,7 +71,7 @@ def _between(
     return [_mean(halfway if t == middle else carried(t, first, last)) for t in frames]
 
 
-def _agreement(one: np.ndarray, other: np.ndarray) -> float:
+def agreement(one: np.ndarray, other: np.ndarray) -> float:
     """Compute the soft IoU of two masks where either is foreground; 1 if neither has any."""
     larger = np.maximum(one, other)
     inside = larger > 0.5

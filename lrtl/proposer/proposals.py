@@ -30,7 +30,9 @@ from lrtl.settings.methods import ESTIMATORS
 from lrtl.settings.stages import FlowConfig, NetworkConfig
 
 FLOW_MULTIPLE = 8  # pixels, of the sides of the flow
+MIN_FLOW_SIDE = 16  # pixels
 QUICK_FLOW = FlowConfig("dis_fast", (160, 288), (-1, 1), 1, "float32")  # needs no weights
+NO_FOREGROUND = np.zeros((1, 1), np.float32)
 
 
 class Proposal(NamedTuple):
@@ -136,7 +138,8 @@ class FlowProposer:
         return propose_frame(self.proposer[0], runner, frames[t], picture(t), sides, averaged=False)
 
     def _estimator(self, size: tuple[int, int], correct: Correction | None) -> Estimator:
-        flow = replace(self.flow, size=with_aspect(self.flow.size, size, FLOW_MULTIPLE))
+        height, width = with_aspect(self.flow.size, size, FLOW_MULTIPLE)
+        flow = replace(self.flow, size=(max(height, MIN_FLOW_SIDE), max(width, MIN_FLOW_SIDE)))
         return Estimator(flow, input_size(self.proposer[1], size), correct)
 
     def stream(
@@ -183,14 +186,22 @@ class FlowProposer:
 
 
 def as_window(
-    before: list[Proposal], held: list[Proposal], start: int, lookahead: int, runner: Runner
+    before: list[Proposal],
+    held: list[Proposal],
+    start: int,
+    lookahead: int,
+    runner: Runner,
+    proposes: bool = True,
 ) -> Window:
-    """Build the window of frames `held`, which begin at index `start`, after their context."""
+    """Build the window of frames `held`, which begin at index `start`, after their context.
+
+    Unless it `proposes`, its foreground is empty.
+    """
     both = [*before, *held]
     forward = [one.flows[0] for one in both[:-1] if one.flows is not None]
     backward = [-one.flows[1] for one in both[1:] if one.flows is not None]
-    soft = (one.propose() for one in both)
-    if forward:
+    soft = (one.propose() if proposes else NO_FOREGROUND for one in both)
+    if forward and proposes:
         first = start - len(before)
         soft = propose_on_key_frames(lambda t: both[t].propose(), forward, backward, first, runner)
     return Window(

@@ -513,6 +513,8 @@ class MergeConfig:
     prior_weights: Path | None = None
     """The weights of the bundled LRTL network, which tells the probe what can move. Without a
     refinement, the probe is applied to the proposals that are blended in, on stored features."""
+    fixed_camera_weights: Path | None = None
+    """A self-trained run's network for fixed cameras, which replaces background subtraction."""
 
 
 @dataclass(frozen=True, config=STRICT)

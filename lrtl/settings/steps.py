@@ -57,8 +57,11 @@ STEPS = {
     "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
     "background": Entry(
         "masks",
-        "lrtl.postprocess.fixed_camera.step:BackgroundSubtraction",
-        lambda c: c.fixed_camera == "detect",
+        {
+            "model": Method("lrtl.postprocess.fixed_camera.step:BackgroundSubtraction"),
+            "network": Method("lrtl.postprocess.fixed_camera.learned:FixedCameraNetwork"),
+        },
+        lambda c: c.fixed_camera == "detect" and ("network" if c.fixed_camera_weights else "model"),
         takes=("config", "propose", "boundaries"),
     ),
     "second_look": Entry(

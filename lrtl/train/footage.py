@@ -1,8 +1,11 @@
 """Open what self-training reads beside its training frames: whole clips, and corrections."""
 
+from collections.abc import Mapping
 from itertools import groupby
 from pathlib import Path
 from typing import NamedTuple
+
+import numpy as np
 
 from lrtl.datasets.corrections import Correction, read_corrections
 from lrtl.datasets.layout import Sequence
@@ -23,6 +26,8 @@ class Footage(NamedTuple):
     masks: Path  # a teacher's folder, with a PNG for each of those frames
     video: Sequence | None  # as in `Corrected`
     corrections: list[Correction]  # they may lie outside the clips
+    vote: float = 1.0  # that teacher's weight in this video, from 0 to 1
+    decoded: Mapping[str, np.ndarray] = {}  # the decoder's masks (h, w) of some frames, by name
 
 
 def open_corrections(

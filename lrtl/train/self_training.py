@@ -5,6 +5,7 @@ segments new images without a choice of components.
 """
 
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 
 import cv2
@@ -20,8 +21,10 @@ from lrtl.datasets.corrections import Correction
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest
 from lrtl.files.images import read_mask
-from lrtl.files.runs import CORRECTED, FIXED_CAMERA, TEACHERS
+from lrtl.files.runs import CORRECTED, FIXED_CAMERA, TEACHERS, WEIGHTS
 from lrtl.files.whole import checked, sha256_of
+from lrtl.inference.components import soft_masks_near
+from lrtl.inference.runs import load_run
 from lrtl.losses.supervised import foreground_of, target_dice, target_loss
 from lrtl.machine.device import device
 from lrtl.masks.foreground import UNATTENDED_WEIGHT
@@ -31,7 +34,9 @@ from lrtl.models.feature_encoder import FeatureEncoder
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input, training_frame
 from lrtl.models.interface import Batch, Forward
+from lrtl.proposer.proposals import NO_FOREGROUND
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.footage import open_corrections, open_footage
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.own_code import rehearse
@@ -99,7 +104,8 @@ def self_train(
         )
         teachers = [_read_masks(one, video, network) for one in targets[n :: len(sequences)]]
         motion = _salient_motion(proposals[n], store, video, network) if proposals else None
-        lesson = lessons[video.name] = weigh_teachers(np.stack(teachers), motion)
+        pictures = _grey_frames(video, network) if fixed_camera_steps else None
+        lesson = lessons[video.name] = weigh_teachers(np.stack(teachers), motion, pictures)
         print(f"{video.name}: teachers' weights {lesson.weights}, agreement {lesson.agreement}")
         labels = enumerate(np.rint(255 * lesson.labels).astype(np.uint8))
         frames += [_inputs(video, store, t, network) | {"targets": label} for t, label in labels]
@@ -160,7 +166,34 @@ def self_train(
         keeps_snapshots=True,
         shows_masks=True,
     )
-    save_weights(out / FIXED_CAMERA, nn.Module())
+    small = nn.Module()
+    if fixed_camera_steps:
+        model, applied = load_run(out / WEIGHTS, network.backbone_weights)
+        remaining = iter(frames)
+        for n, video in enumerate(trained):
+            folders, weights = targets[n :: len(trained)], lessons[video.name].weights
+            vote = weights[folders.index(clips[n].masks)] if clips[n].masks in folders else 1.0
+            decoded = {name: _foreground(model, next(remaining)) for name in video.frames}
+            clips[n] = clips[n]._replace(vote=vote, decoded=decoded)
+        decoder = partial(_rough_foreground, model, applied)
+        small = train_fixed_camera(clips, decoder, fixed_camera_steps, seed, stop)
+    save_weights(out / FIXED_CAMERA, small)
+
+
+@torch.inference_mode()
+def _foreground(model: nn.Module, frame: Batch) -> np.ndarray:
+    """Compute the mask (h, w) bool of a training frame."""
+    given = (
+        torch.tensor(frame[name], device=device())[None] for name in frame if name != "targets"
+    )
+    pixels, *keys = given
+    return (
+        foreground_of(model.to(device())(pixels.float(), *keys).softmax(1))[0].cpu().numpy() > 0.5
+    )
+
+
+def _rough_foreground(model: nn.Module, network: NetworkConfig, frame: np.ndarray) -> np.ndarray:
+    return foreground_of(soft_masks_near(model, frame, network, NO_FOREGROUND))[0].numpy()
 
 
 def _terms(masks: Tensor, labels: Tensor, confidence: float) -> dict[str, Tensor]:
@@ -248,6 +281,11 @@ def _salient_motion(
             is_salient = _resized(features.read(t, "attention")[0][0] > 1, network)
             motion[-1] *= is_salient.clip(UNATTENDED_WEIGHT["gap_proposals"])
     return np.stack(motion)
+
+
+def _grey_frames(video: Sequence, network: NetworkConfig) -> np.ndarray:
+    frames = map(video.frame, range(len(video.frames)))
+    return np.stack([_resized(frame, network).mean(2) / 255 for frame in frames])
 
 
 def _resized(image: np.ndarray, network: NetworkConfig) -> np.ndarray:

@@ -236,3 +236,16 @@ def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
     assert (first.inner_text(), page.inner_text("output")) == ("1:44.00", "00013")
     assert 4 < page.evaluate("document.querySelector('video').currentTime") < 5
     assert page.evaluate("[0.05, 0.9, 4.2].map(time => frameAt(time, shot))") == [1, 9, 13]
+
+
+@pytest.mark.long
+def test_a_photo_is_shown_without_a_player(visit, tmp_path):
+    out, ids = OutputFolder(tmp_path / "out", predicts=True), two_objects()[5:6]
+    Image.new("RGB", SIZE[::-1]).save(photo := tmp_path / "a.png")
+    out.claim([shot := Shot("a", str(photo), "12ab", 0, 0, *SIZE, 1.0, None)])
+    write_shot(shot, Segmentation(ids > 0, ids, None, print), [np.zeros((*SIZE, 3), "u1")], out, 1)
+    write_viewer(out, [summarise(out, "a")])
+    page = visit(out.path)
+    page.wait_for_function("document.querySelector('#stage img').naturalWidth > 0")
+    assert page.locator("#stage img").is_visible() and not page.locator("#play").is_visible()
+    assert page.locator("tbody tr").count() == 2

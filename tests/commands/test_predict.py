@@ -14,18 +14,20 @@ from PIL import Image
 from safetensors.torch import load_file, save_file
 
 import lrtl
+from lrtl.clips.clip_masks import WORK
 from lrtl.clips.finding import find_clips
-from lrtl.clips.folder import PREDICTED as ABOUT
-from lrtl.clips.prediction import segment_frames
 from lrtl.clips.set_aside import EARLIER
+from lrtl.clips.summary import VIEWER
 from lrtl.clips.waiting import WAITING
 from lrtl.commands.predict import predict_paths
+from lrtl.compat.outputs import PREDICTED as ABOUT
 from lrtl.files.images import read_mask
 from lrtl.files.whole import SUMS, whole_file
 from lrtl.inference.components import BATCH, predict
-from lrtl.inference.runs import WEIGHTS, load_run
-from lrtl.masks.shares import SHARES, read_foreground
+from lrtl.inference.runs import load_run
+from lrtl.masks.shares import SHARES
 from lrtl.media.decoding import decode
+from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.train.segmenter import adapted, train
 from tests.clips.export.outputs import SIZE, exported
 from tests.compat.test_outputs import unpack_outputs
@@ -98,7 +100,8 @@ def test_a_video_a_still_image_and_one_of_odd_size(trained, tmp_path):
     before = [path.read_bytes() for path in inputs]
     predict_paths(trained, inputs, out)
     assert sorted(path.name for path in out.iterdir()) == [
-        *("clip", "clip.mp4", "my_photo", "my_photo.png")
+        *("clip", "clip.mp4", "clip.png", "clip_motion.png", "clip_objects", VIEWER),
+        *("my_photo", "my_photo.png", WORK),
     ]
     assert masks_in(out / "clip").shape == (11, 60, 98)
     assert masks_in(out / "my_photo").shape == (1, 61, 97)
@@ -111,13 +114,9 @@ def test_a_video_a_still_image_and_one_of_odd_size(trained, tmp_path):
 
 def test_the_overlay_is_tinted_where_the_mask_is(trained, tmp_path):
     Image.fromarray(scene(1, 3)).save(tmp_path / "a.png")
-    model, network = load_run(trained / "weights.safetensors")
-    combine = read_foreground(trained / SHARES, network.components, trained / WEIGHTS)
-    out = tmp_path / "out"
-    out.mkdir()
-    pictures = segment_frames(model, tmp_path / "a.png", network, combine, out)
-    (picture,), (frame,) = list(pictures), list(decode(tmp_path / "a.png"))
-    mask = read_mask(out / "a.png") > 0
+    predict_paths(trained, [tmp_path / "a.png"], out := tmp_path / "out")
+    (picture,), (frame,) = decode(out / "a.png"), decode(tmp_path / "a.png")
+    mask = read_mask(out / "a/a.png") > 0
     changed = (picture != frame).any(-1)
     assert changed[mask].mean() > 0.99
     assert not changed[~mask].all()
@@ -133,7 +132,7 @@ def test_what_is_there_is_not_replaced(trained, tmp_path):
             predict_paths(trained, [photo], out)
     for _ in range(2):  # the outputs of the first call are no inputs of the second
         predict_paths(trained, [tmp_path / "a"], tmp_path / "a/new")
-    assert [path.name for path in (tmp_path / "a/new").glob("*/")] == ["a"]
+    assert {path.name for path in (tmp_path / "a/new").glob("*/")} == {"a", WORK}
     with pytest.raises(ValueError, match=r"b/photo.png .*-o"):
         predict_paths(trained, [photo], tmp_path / "b")
     assert len(list((tmp_path / "b").iterdir())) == 1
@@ -152,7 +151,7 @@ def test_what_cannot_be_read_is_named_by_the_command(trained, tmp_path):
     (tmp_path / "torn.png").write_bytes((tmp_path / "photo.png").read_bytes()[:99])
     with pytest.raises(ValueError, match=r"torn\.png .*image"):
         predict_paths(trained, [tmp_path / "torn.png"], tmp_path / "out")
-    assert list((tmp_path / "out").iterdir()) == []
+    assert not (tmp_path / "out").exists()
     (trained / SHARES).write_text("component,sequences,share\n")
     with pytest.raises(ValueError, match=r"foreground.csv is damaged"):
         predict_paths(trained, [tmp_path / "photo.png"], tmp_path / "out")
@@ -173,7 +172,9 @@ def photos_in(folder, count=3, sizes=((60, 98),)):
 
 
 def content(folder):
-    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+    """The files of an output folder, without its viewer and records."""
+    files = (path for path in folder.rglob("*") if WORK not in path.parts and path.name != VIEWER)
+    return {path: path.read_bytes() for path in files if path.is_file()}
 
 
 def test_a_bad_file_among_many_is_named_when_the_others_are_done(trained, tmp_path):
@@ -184,9 +185,8 @@ def test_a_bad_file_among_many_is_named_when_the_others_are_done(trained, tmp_pa
     with pytest.raises(ValueError, match=r"^3 of 6 .*\n.*typo.png\n.*/1.png .*\n.*out/3 .*$"):
         predict_paths(trained, [*photos, tmp_path / "typo.png"], tmp_path / "out")
     made = {path.relative_to(tmp_path / "out").as_posix() for path in content(tmp_path / "out")}
-    of = [
-        f"{k}{name}" for k in (0, 2, 4) for name in (".png", f"/{k}.png", f"/{ABOUT}", f"/{SUMS}")
-    ]
+    inside = (f"/{OBJECTS_FILE}", f"/{SUMS}")
+    of = [f"{k}{name}" for k in (0, 2, 4) for name in (".png", f"/{k}.png", *inside)]
     assert made == {*of, "3/mine.txt", WAITING}
 
 
@@ -212,7 +212,7 @@ def test_what_an_earlier_call_made_is_kept_until_its_input_or_the_run_changes(
     assert made_anew() == set()
     Image.fromarray(scene(2, 9)).save(photos[1])
     assert made_anew() == {"1", "1.png", EARLIER}
-    assert {path.name for path in (out / EARLIER / "1").iterdir()} == {"1", "1.png"}
+    assert {path.name for path in (out / EARLIER / "1").iterdir()} == {"1", "1.png", WORK, VIEWER}
     (out / "0.png").unlink()
     assert made_anew() == {"0", "0.png"}
     with whole_file(trained / SHARES) as path:
@@ -356,7 +356,7 @@ def test_results_of_the_first_release_are_replaced_after_a_warning(trained, tmp_
     old_outputs = unpack_outputs(tmp_path / "old")
     out = old_outputs / "v1_predicted"
     predict_paths(trained, [old_outputs / "ball.mp4"], out)
-    assert (out / "ball" / ABOUT).exists() and f"Replacing {out / 'ball'}" in caplog.text
+    assert (out / "ball_objects").exists() and f"Replacing {out / 'ball'}" in caplog.text
     (out / "ball" / ABOUT).write_text('{"format": 99}')
     with pytest.raises(ValueError, match=rf"{ABOUT} has format version 99"):
         predict_paths(trained, [old_outputs / "ball.mp4"], out)
@@ -380,7 +380,8 @@ def test_every_photo_of_a_folder_gets_a_mask(trained, tmp_path, names):
         else:
             Image.fromarray(scene(0, index)).save(path)
     predict_paths(trained, [tmp_path / "photos"], tmp_path / "out")
-    assert len([*tmp_path.glob("out/*/*.png")]) == len(names)
+    masks = [path for path in tmp_path.glob("out/*/*.png") if "_objects" not in path.parent.name]
+    assert len(masks) == len(names)
 
 
 @pytest.mark.parametrize("bars", [((50, 50), (0, 0)), ((0, 0), (20, 20)), ((0, 16), (0, 0))])

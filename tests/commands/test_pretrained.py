@@ -75,8 +75,10 @@ def files(tmp_path, monkeypatch):
 )
 def test_the_first_argument_is_a_network_unless_it_holds_images(monkeypatch, line, run, inputs):
     used = []
-    monkeypatch.setattr(predict, "Predictor", lambda folder, _: folder)
-    monkeypatch.setattr(predict, "write_prediction", lambda folder, *_: used.append(folder))
+    monkeypatch.setattr(predict, "Predictor", lambda folder, *_: folder)
+    monkeypatch.setattr(
+        predict, "segment_paths", lambda paths, _, by, *__: used.extend([by.network] * len(paths))
+    )
     call(f"{line} -o out")
     assert used == [Path(run)] * inputs
 

@@ -12,9 +12,11 @@ import pandas as pd
 import psutil
 import pytest
 import yaml
+from PIL import Image
 
 from lrtl.files.images import write_mask
 from tests.conftest import command_line
+from tests.recordings import walk
 from tests.simulated_cuda import log
 from tests.test_miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
 
@@ -118,14 +120,21 @@ def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, c
     config = yaml.safe_load((project / "config.yaml").read_text())
     config |= {"sequences": None, "datasets": {"mine": {"folder": "data"}}}
     small = {"network": {"input_size": [32, 48]}, "training": {"steps": STEPS}}
+    small["self_training"] = {"fixed_camera_steps": STEPS}
     config["experiments"]["lrtl_self_trained"] = {"presets": {"paper": small}}
     (project / "config.yaml").write_text(yaml.safe_dump(config))
     (frames := project / "data/JPEGImages/comet").mkdir(parents=True)
     for name in comet.frames[:5]:
         shutil.copy(comet.folder / f"frames/{name}.jpg", frames)
     write_mask(project / f"data/Corrections/comet/{comet.frames[2]}.png", comet.mask(2))
+    (fixed := frames.with_name("walk")).mkdir()
+    for t, (frame, truth) in enumerate(zip(*walk(4, speed=20), strict=True)):
+        Image.fromarray(frame).save(fixed / f"{t}.jpg")
+        write_mask(project / f"data/Corrections/walk/{t}.png", truth)
     status, said = run_workflow(project, simulated, "mine_self_trained", "gpu")
     assert status == 0, said
     assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/comet/*.png")]) == 5
     log_of_student = project / "logs/self_train/mine/lrtl_self_trained/seed0.log"
     assert f"Device: {FREEST_CARD}" in log_of_student.read_text()
+    assert "4 corrections" in log_of_student.read_text()
+    assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/walk/*.png")]) == 4

@@ -7,7 +7,7 @@ import pytest
 import torch
 from PIL import Image
 
-from lrtl.clips.prediction import segment_frames
+from lrtl.clips.prediction import Predictor
 from lrtl.models.inputs import network_input, training_frame
 from lrtl.train.samples import Motion
 from tests.small import NETWORK
@@ -70,7 +70,8 @@ def test_a_run_is_trained_on_and_segments_what_its_settings_say(comet, motions, 
         return torch.zeros(len(images), 3, 48, 80)
 
     model.to = lambda device: model
-    Image.fromarray(comet.frame(7)).save(tmp_path / "a.png")
-    (masks := tmp_path / "masks").mkdir()
-    list(segment_frames(model, tmp_path / "a.png", RELEASED, lambda soft: soft[:, 0], masks))
+    predictor = Predictor.__new__(Predictor)
+    vars(predictor).update(model=model, network=RELEASED, combine=lambda soft: soft[:, 0])
+    vars(predictor).update(second_look=False, draws=False)
+    predictor.foreground([comet.frame(7)])
     torch.testing.assert_close(seen[0], network_input([comet.frame(7)], (48, 80), "released"))

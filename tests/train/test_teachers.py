@@ -65,3 +65,15 @@ def test_the_clips_of_a_long_recording_have_its_visitor_and_empty_frames(tmp_pat
     assert len(clips) <= 8 * 24 and {*taught} <= {*clips}
     shown = sum(t in visit for t in taught)
     assert shown >= 4 and len(taught) - shown >= 4 and taught[-1] > length / 2
+
+
+def test_a_teacher_that_marks_a_plain_floor_loses_its_vote_although_flow_spreads_there():
+    mouse, floor = np.zeros((2, 6, 20, 40), np.float32)
+    for t in range(6):
+        mouse[t, 8:11, 4 * t + 6 : 4 * t + 9] = 1
+    floor[:, 2:18, 2:38] = 1
+    masks = np.stack([mouse, floor])
+    assert weigh_teachers(masks, floor).weights == [0, 1]
+    assert weigh_teachers(masks, floor, 0.6 - 0.5 * mouse).weights == [1, 0]
+    moving_camera = np.random.default_rng(0).random(mouse.shape)
+    assert weigh_teachers(masks, floor, moving_camera).weights == [0, 1]

@@ -27,6 +27,7 @@ def train(project, annotated, target):
     """Make a target, and give the bytes of the teacher, the student and the student's masks."""
     init(project)
     config = {"preset": "laptop", "datasets": {"mine": TINY}}
+    config["experiments"] = {"lrtl_self_trained": {"self_training": {"fixed_camera_steps": 20}}}
     (project / "config.yaml").write_text(yaml.safe_dump(config))
     (project / "data/JPEGImages/walk").mkdir(parents=True)
     frames, truth = walk(6, speed=20)
@@ -40,6 +41,7 @@ def train(project, annotated, target):
     runs = (f"results/runs/mine/{name}/seed0" for name in ("lrtl_rescaled", "lrtl_self_trained"))
     names = [
         *(f"{run}/weights.safetensors" for run in runs),
+        "results/runs/mine/lrtl_self_trained/seed0/fixed_camera.safetensors",
         *(f"{MASKS}/{t}.png" for t in range(6)),
     ]
     return {name: (project / name).read_bytes() for name in names}

@@ -47,7 +47,10 @@ def plan(project, *targets):
 
 
 def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
-    frames, truth = lay_out(project := tmp_path / "project", pretrained_lrtl=False)
+    brief = {"lrtl_self_trained": {"self_training": {"fixed_camera_steps": 150}}}
+    frames, truth = lay_out(
+        project := tmp_path / "project", pretrained_lrtl=False, experiments=brief
+    )
     save_random_dinov2(project)
     for _ in range(2):  # the second call has nothing to do
         done = snakemake(project, "mine_network", config=["preset=laptop"])
@@ -168,4 +171,4 @@ def test_a_network_for_fixed_cameras_reads_the_clips_and_masks_depend_on_it(tmp_
     assert ("--footage results/datasets/mine/@clips8/walk " in command) == bool(steps)
     assert (masks in command) == bool(steps)
     text = plan(project, "results/masks/mine/self_trained_alone/seed0/walk").text
-    assert len(re.findall(f"input: .*{RUN}/fixed_camera.safetensors", text)) == 2 * bool(steps)
+    assert len(re.findall(f"input: .*{RUN}/fixed_camera.safetensors", text)) == bool(steps)

@@ -11,7 +11,6 @@ rule components:
     """Predict the components of one sequence, once for all ways of merging them."""
     input:
         unpack(paths.network),
-        fixed_camera=paths.fixed_camera,
         sequence="results/datasets/{dataset}/{sequence}",
         backbone_weights=paths.weights("network"),
         features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
@@ -75,7 +74,7 @@ rule merge:
         outline_weights=paths.weights("outlines"),
         tracking_weights=paths.weights("tracking"),
         prior_weights=paths.prior,
-        fixed_camera=paths.fixed_camera,
+        fixed_camera_weights=paths.fixed_camera,
         proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
         features=paths.features(
             "results/features/{dataset}/{sequence}/{features}.zarr", merging=True
@@ -104,6 +103,7 @@ rule merge:
             "outline_weights",
             "tracking_weights",
             "prior_weights",
+            "fixed_camera_weights",
             "proposals",
             "features",
         ),

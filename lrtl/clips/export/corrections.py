@@ -26,7 +26,9 @@ from lrtl.files.images import (
     read_pixels,
 )
 from lrtl.files.whole import SUMS, check_record
+from lrtl.masks.pixels import label
 from lrtl.media.pictures import deep_colours
+from lrtl.objects.labels import OBJECTS_FILE
 
 COLOURS = np.reshape(PALETTE, (-1, 3))
 ID_OF_COLOUR = {tuple(colour): number for number, colour in enumerate(COLOURS.tolist())}
@@ -82,6 +84,8 @@ class ShotMasks:
             names = {name for name in names if any(test(name) for test in tests)}
         self.frames = sorted(names - self.foreground.deleted - self.objects.deleted, key=natural)
         self._new_ids = 0
+        self.is_photo = not paired and len(names) == 1 and (found / OBJECTS_FILE).exists()
+        self.is_photo &= not found.name.endswith(OBJECTS)
         self.unlabelled = 0  # frames of the last `read` in which much foreground had no id
         for folder in self.folders:
             used = folder.edited.intersection(self.frames)
@@ -123,6 +127,8 @@ class ShotMasks:
                     elif not self.foreground.has_checksums and (mask != covered).any():
                         unchecked.add(name)
             ids = ids * covered
+            if self.is_photo and ids.max() <= 1:
+                ids = label(covered)[1]
             if (covered & (ids == 0)).any():
                 after = [self._read(self.objects, n)[0] for n in self.frames[index + 1 : index + 2]]
                 ids = self._label(ids, covered, after if before is None else [before, *after])

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.clips.clip_masks import WORK, Clip, read_sources
-from lrtl.clips.folder import PREDICTED, check_folder_format
+from lrtl.clips.folder import check_folder_format
 from lrtl.clips.records import read_json
 from lrtl.compat.mask_names import is_first_release
-from lrtl.compat.outputs import first_release_clips
+from lrtl.compat.outputs import PREDICTED, first_release_clips
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 from lrtl.media.decoding import content_of

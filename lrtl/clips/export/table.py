@@ -39,7 +39,7 @@ def write_csv(request: Request, path: Path) -> str:
                         where = *centre, *region.box, region.area
                         row = *when, track_ids.of(shot, region), *where, name, region.id
                         file.write(",".join(map(str, row)) + "\n")
-    lines, remedy = [], "give the frame rate with lrtl segment --fps"
+    lines, remedy = [], "give the frame rate with --fps of lrtl segment or lrtl predict"
     if untimed:
         lines.append(
             f"The time is empty for {', '.join(untimed)}, whose times are not known; {remedy}."

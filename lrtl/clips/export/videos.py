@@ -64,8 +64,8 @@ class Video:
     def times(self, shot: Shot) -> Sequence[float | None]:
         """Return the time of each frame of a shot, in seconds since the clip's first frame.
 
-        The output folder has them, unless an earlier release or `lrtl predict` wrote it. They are
-        then read from the clip. Without either, or if the clip has no times, they are None.
+        The output folder has them, unless an earlier release wrote it. They are then read from the
+        clip. Without either, or if the clip has no times, they are None.
         """
         root = shot.masks.objects.path.absolute().parent
         timeline = read_json(root / TIMELINES / f"{shot.masks.name}.json")

@@ -1,0 +1,146 @@
+"""The network for fixed cameras, from its footage to the masks of the step that applies it."""
+
+from dataclasses import replace
+from threading import Event
+
+import numpy as np
+import pytest
+
+from lrtl.datasets.corrections import Correction
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.evaluate.metrics import jaccard
+from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.files.journal import decode, encode
+from lrtl.files.runs import CONFIG, FIXED_CAMERA
+from lrtl.models.fixed_camera_net import load_fixed_camera_net
+from lrtl.postprocess.chain import build_steps
+from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA, find_stretches
+from lrtl.postprocess.window import SERIAL, Mask, Window
+from lrtl.train.fixed_camera import train_fixed_camera
+from lrtl.train.fixed_camera_examples import MIN_AREA, collect_examples
+from lrtl.train.footage import Footage
+from lrtl.train.runs import save_weights
+from tests.conftest import merge_config
+from tests.postprocess.test_fixed_camera import no_motion
+from tests.recordings import CAR, GREEN, RED, lit, record, turned, yard
+
+STEPS = 200
+
+
+def traffic(count=24, size=CAR):
+    """A red car drives right, and a green one left."""
+    return record(count, lambda t: [(40 + 10 * t, 130, size, RED), (280 - 10 * t, 90, size, GREEN)])
+
+
+def footage(folder, frames, masks, corrections=()):
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "clip", "mine", "clip", jpegs, [], {})
+    (folder / "teacher").mkdir()
+    for t, mask in enumerate(masks):
+        write_mask(folder / f"teacher/{t:03}.png", mask)
+    return Footage(Sequence.open(folder / "clip"), folder / "teacher", None, [*corrections])
+
+
+def blind(frame):
+    return np.zeros(frame.shape[:2], np.float32)
+
+
+def trained(folder, one):
+    save_weights(folder / FIXED_CAMERA, train_fixed_camera([one], blind, STEPS, 0, Event()))
+    return folder / FIXED_CAMERA
+
+
+def applied(weights, frames, decoded, length=None, resumes=False):
+    """Pass windows through the step, given the decoder's masks."""
+    config, length = (
+        merge_config(fixed_camera="detect", fixed_camera_weights=weights),
+        length or len(frames),
+    )
+    whole = Window(frames, np.zeros((len(frames), 1, 1)), [], [], numbers=range(len(frames)))
+    whole, step, found = replace(whole, stretches=find_stretches(frames)), None, []
+    for t in range(0, len(frames), length):
+        if resumes or not step:
+            state = step and decode(encode(step.state()))
+            step = build_steps(config, no_motion, "draw", "masks")["background"]
+            step.restore(state)
+        masks = map(Mask, decoded[t : t + length].astype(np.float32))
+        found += step(replace(whole.crop(t, t + length), masks=masks), SERIAL).masks
+    return np.stack([one.soft > 0.5 for one in found])
+
+
+@pytest.fixture(scope="module")
+def weights(tmp_path_factory):
+    """The network of a teacher that misses the green car in every fourth frame."""
+    (frames, truth), folder = traffic(), tmp_path_factory.mktemp("fixed")
+    truth[::4] *= truth[::4] == 1
+    return trained(folder, footage(folder, frames, truth > 0))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("gain", [1, 0.5])
+def test_it_corrects_its_teacher_and_finds_a_car_of_another_colour(weights, gain):
+    frames, truth = record(
+        20, lambda t: [(40 + 12 * t, 100, CAR, GREEN), (30 + 9 * t, 150, CAR, (40, 60, 230))]
+    )
+    masks = applied(weights, lit(frames, [gain] * 20), 0 * truth)
+    assert min(map(jaccard, masks, truth > 0)) > 0.8
+
+
+@pytest.mark.long
+def test_a_car_that_never_moves_is_kept_out_of_the_empty_scene(weights):
+    frames, truth = record(12, lambda t: [(150, 110, CAR, RED)])
+    assert jaccard(applied(weights, frames, truth > 0), truth > 0) > 0.8
+    assert not applied(weights, frames, 0 * truth).any()
+
+
+@pytest.mark.long
+def test_a_car_that_stops_stays_through_updates_and_interruptions(weights, monkeypatch):
+    monkeypatch.setattr("lrtl.postprocess.fixed_camera.learned.UPDATE_FRAMES", 12)
+    frames, truth = record(60, lambda t: [(40 + 10 * min(t, 14), 130, CAR, RED)])
+    frames = lit(frames, np.linspace(1, 0.9, 60))
+    masks = applied(weights, frames, truth > 0, 12)
+    assert min(map(jaccard, masks, truth > 0)) > 0.8
+    assert np.array_equal(masks, applied(weights, frames, truth > 0, 12, resumes=True))
+
+
+@pytest.mark.long
+def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path):
+    frames, truth = traffic()
+    corrections = [Correction(t, f"{t:03}", frames[t], np.float32(truth[t] > 0)) for t in (4, 18)]
+    weights = trained(tmp_path, footage(tmp_path, frames, truth == 1, corrections))
+    assert jaccard(applied(weights, frames, 0 * truth), truth > 0) > 0.8
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("size", "area"), [((40, 25), MIN_AREA), ((5, 4), WORKING_AREA)])
+def test_small_objects_get_more_pixels(tmp_path, size, area):
+    frames, truth = traffic(10, size)
+    assert collect_examples([footage(tmp_path, frames, truth == 1)], blind)[0] == area
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("fault", ["no vote", "spectators"])
+def test_the_decoder_overrules_a_poor_teacher(tmp_path, fault):
+    frames, truth = traffic(10)
+    one = footage(tmp_path, frames, truth == 1 if fault == "no vote" else truth > 0)
+    one = one._replace(vote=float(fault != "no vote"), decoded={"002": truth[2] == 2})
+    _, taught, _ = collect_examples([one], blind)
+    colours = np.concatenate([x.image[..., :3][x.image[..., 7] > 128] for x in taught])
+    assert np.mean(colours.argmax(1) == 1) > 0.95
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has", ["a moving camera", "no object"])
+def test_other_footage_gets_no_network(tmp_path, has):
+    frames, truth = record(12, lambda t: [(150, 110, CAR, RED)], yard(480))
+    if has == "a moving camera":
+        frames, truth = (turned(one, 0, 12, 10) for one in (frames, truth))
+    masks = (truth > 0) & (has != "no object")
+    assert load_fixed_camera_net(trained(tmp_path, footage(tmp_path, frames, masks))) is None
+
+
+def test_a_copy_of_a_run_that_lacks_the_network_is_refused(tmp_path):
+    assert load_fixed_camera_net(tmp_path / FIXED_CAMERA) is None
+    (tmp_path / CONFIG).write_text("self_training: {fixed_camera_steps: 900}")
+    with pytest.raises(ValueError, match=rf"{FIXED_CAMERA} is missing"):
+        load_fixed_camera_net(tmp_path / FIXED_CAMERA)

@@ -1,0 +1,5 @@
+# The defaults that version 0.10.0 replaced. lrtl/settings/releases.py describes these files.
+
+settings:
+  experiments:
+    lrtl_self_trained: {self_training: null}
