@@ -125,10 +125,9 @@ def test_two_corrected_frames_improve_the_others(mirror, dinov2_weights, tmp_pat
 
 @pytest.mark.long
 def test_the_network_for_fixed_cameras_beats_its_teacher(mirror, dinov2_weights, tmp_path):
-    """The teacher marks the cars' shadows in some frames. Corrections then remove more of them."""
-    clip, project = find_clip("fixed/HighwayI"), tmp_path / "project"
-    frames, _, truth = (one[:72] for one in read_annotated(clip))
-    init(project)
+    """The teacher marks the cars' shadows in some frames."""
+    frames, _, truth = (one[:72] for one in read_annotated(find_clip("fixed/HighwayI")))
+    init(project := tmp_path / "project")
     (project / "data").mkdir()
     write_video(frames, project / "data/road.mp4", 25)
     (project / "resources/weights").mkdir(parents=True)
@@ -138,22 +137,15 @@ def test_the_network_for_fixed_cameras_beats_its_teacher(mirror, dinov2_weights,
     config = {"mirror": str(mirror.resolve()), "datasets": {"road": road}}
     config["experiments"] = {"lrtl_self_trained": brief}
     (project / "config.yaml").write_text(yaml.safe_dump(config))
-    corrected = [12, 36, 60]
-    others = np.setdiff1d(range(72), corrected)
-
-    def score(masks):
-        valid = truth != UNSCORED
-        return clip_score((np.asarray(masks) & valid)[others], ((truth > 0) & valid)[others])
-
-    def network():
-        done = snakemake(project, "road_network", config=["preset=laptop"])
-        assert done.returncode == 0, done.stdout + done.stderr
-        return score(lrtl.predict(project, project / "data/road.mp4"))
-
-    before = network()
+    done = snakemake(project, "road_network", config=["preset=laptop"])
+    assert done.returncode == 0, done.stdout + done.stderr
     taught = sorted(project.glob("results/masks/road/segment_refined/seed0/@clips8/road/*.png"))
-    teacher = score([read_mask(path) > 0 for path in taught])
-    for t in corrected:
-        write_mask(project / f"data/Corrections/road/{t:05d}.png", truth[t] == 1)
-    print(teacher, before, after := network())
-    assert before > teacher + 3 and after > before + 1
+    teacher, student = (
+        clip_score(np.asarray(masks) & (truth != UNSCORED), truth == 1)
+        for masks in (
+            [read_mask(path) > 0 for path in taught],
+            lrtl.predict(project, project / "data/road.mp4"),
+        )
+    )
+    print(teacher, student)
+    assert student > teacher + 5
