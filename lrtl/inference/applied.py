@@ -33,6 +33,7 @@ from lrtl.settings.stages import MergeConfig
 
 FULL_STRIDE = 16  # frames of which one is encoded in full, and guides the others
 KEY_STRIDE = 8  # frames from one key frame to the next, at most
+FOREGROUND_ODDS = 2  # factor on a key frame's odds; a network misses more than it adds
 MIN_AGREEMENT = 0.7  # soft IoU of the masks that two key frames give a frame between them
 NEW_LEVEL, MAX_NEW = 35, 0.002  # grey levels, and the fraction of a frame that may differ so much
 OTHER_SCENE = 10  # median difference in grey levels that flow leaves between unrelated pictures
@@ -125,7 +126,8 @@ class _KeyFrames:
 
     def compute(self, t: int, guess: np.ndarray | None = None) -> None:
         """Make a frame a key frame."""
-        self.soft[t] = resize_by_halving(self.network(self.frames[t], guess), self.size)
+        soft = resize_by_halving(self.network(self.frames[t], guess), self.size)
+        self.soft[t] = FOREGROUND_ODDS * soft / (1 + (FOREGROUND_ODDS - 1) * soft)
 
     def fill(self, keys: tuple[int, int]) -> list[tuple[int, int]]:
         """Fill in the frames between two key frames, or add one and return the two new gaps."""

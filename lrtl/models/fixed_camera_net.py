@@ -17,16 +17,24 @@ from lrtl.machine.guest import private_random
 WIDTHS = (16, 24, 32, 48)  # of the levels, from half the input's size downwards
 MULTIPLE = 2 ** len(WIDTHS)  # of the input's sides
 CHANNELS = 7  # of an input: the frame, the empty scene, and the noise of its pixels
+LAYOUT_SIZE = 36, 48  # of the description of a scene that it was trained on
 
 
 class FixedCameraNet(nn.Module):
-    """See the module. Frames are resized to `area` pixels, which is stored with the weights."""
+    """See the module. Both arguments are stored with the weights.
+
+    Args:
+        area: the pixels to which frames are resized.
+        layouts: (n, *LAYOUT_SIZE) of its training scenes; none if they are too many to matter.
+    """
 
     area: Tensor
+    layouts: Tensor
 
-    def __init__(self, area: int = 0) -> None:
+    def __init__(self, area: int, layouts: Tensor) -> None:
         super().__init__()
         self.register_buffer("area", torch.tensor(area))
+        self.register_buffer("layouts", layouts)
         self.stem = _layer(8, WIDTHS[0], 2)
         levels = [*pairwise(WIDTHS)]
         self.down = nn.ModuleList(nn.Sequential(_layer(a, b, 2), _layer(b, b)) for a, b in levels)
@@ -66,8 +74,8 @@ def load_fixed_camera_net(path: Path) -> FixedCameraNet | None:
     try:
         if not path.exists() or not (tensors := load_file(checked(path))):
             return None
-        (network := FixedCameraNet()).load_state_dict(tensors)
-    except (SafetensorError, RuntimeError) as error:
+        (network := FixedCameraNet(0, tensors["layouts"].clone())).load_state_dict(tensors)
+    except (SafetensorError, KeyError, RuntimeError) as error:
         raise ValueError(f"{path} is damaged ({error}); train the run again") from error
     return network.eval().requires_grad_(False)
 

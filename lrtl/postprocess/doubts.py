@@ -26,6 +26,8 @@ def doubts_of_network(scene: Mapping[str, Any], areas: Sequence[float]) -> list[
     doubts, marked = [], [area for area in areas if area]
     if scene.get("overlooked", 0) > MAX_OVERLOOKED:
         doubts.append("something clearly moves outside them")
+    if 2 * len(frames_of(scene, "new_scene")) > len(frames_of(scene, "fixed_camera")):
+        doubts.append("the network was trained on other scenes")
     if marked and median(marked) < MAX_SPECK:
         doubts.append("they are only specks")
     if "fixed_camera" in scene and min(areas) > MAX_LASTING:

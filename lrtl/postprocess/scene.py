@@ -14,7 +14,7 @@ SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 BY_NETWORK = "by_network"  # a key of a summary, if a trained network gave the foreground
 # These are fields of `Mask`.
-FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks", "missed")
+FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks", "missed", "new_scene")
 MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved", "overlooked")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained

@@ -49,6 +49,8 @@ class Mask(NamedTuple):
     """The fraction of a refined mask that is a part of a fixed camera's background image."""
     missed: bool | None = None
     """Whether a trained network's mask lacks something that clearly moves, if that was checked."""
+    new_scene: bool = False
+    """Whether a network for fixed cameras was trained only on a few other scenes."""
     is_photo: bool = False
     """Whether the frame is unrelated to its neighbours, so that its objects are its regions."""
 

@@ -28,13 +28,14 @@ def train_fixed_camera(
     footage: Sequence[Footage], decoder: Decoder, steps: int, seed: int, stop: Event
 ) -> nn.Module:
     """Train the network. It is an empty module if no fixed camera shows an object."""
-    area, taught, corrected = collect_examples(footage, decoder)
+    area, layouts, taught, corrected = collect_examples(footage, decoder)
     if not area:
         print("No fixed camera shows an object, so the decoder will segment all footage")
         return nn.Module()
     print(f"Fixed cameras: {len(taught)} frames and {len(corrected)} corrections of {area} pixels")
     torch.manual_seed(seed)
-    optimise(network := FixedCameraNet(area), taught, corrected, steps, seed, stop)
+    network = FixedCameraNet(area, torch.from_numpy(layouts))
+    optimise(network, taught, corrected, steps, seed, stop)
     return network
 
 

@@ -22,6 +22,7 @@ from lrtl.train.footage import Footage
 Decoder = Callable[[np.ndarray], np.ndarray]  # maps a frame (H, W, 3) to probabilities (h, w)
 
 MAX_VIDEOS, MAX_STRETCHES, MAX_FRAMES = 64, 16, 192  # these bound time and memory
+MANY_SCENES = 8  # from which a further scene is no reason for doubt
 MAX_DECODED = 2  # stretches that also get the rougher empty scene of the decoder's key frames
 NEAR = 0.01  # distance from the decoder's masks, as a fraction of the longer side
 CONFIRMED = 0.7, 0.8  # fraction of a teacher's masks so near them, for no trust and for full trust
@@ -73,29 +74,38 @@ class Part(NamedTuple):
 Item = TypeVar("Item", Footage, Part)
 
 
-def collect_examples(
-    footage: Sequence[Footage], decoder: Decoder
-) -> tuple[int, list[Example], list[Example]]:
-    """Return the working area, the teachers' frames and the corrected ones; 0 without objects."""
+class Examples(NamedTuple):
+    """What the network is trained on."""
+
+    area: int  # see `FixedCameraNet`; 0 if no frame has an object
+    layouts: np.ndarray  # likewise
+    taught: list[Example]
+    corrected: list[Example]
+
+
+def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
+    """Choose the working size, and read the teachers' frames and the corrected ones."""
     parts = [part for one in _some(footage, MAX_VIDEOS) for part in _parts_of(one)]
     parts = _some(parts, MAX_STRETCHES)
     most = MAX_FRAMES // max(len(parts), 1)
     sizes = _object_sizes([one.label for part in parts for one in part.corrections])
     sizes = sizes or _object_sizes([mask for part in parts for _, mask in part.labels(SAMPLES)])
     if not sizes:
-        return 0, [], []
+        return Examples(0, np.zeros(0), [], [])
     area = int(np.clip(OBJECT_PIXELS / np.median(sizes), MIN_AREA, WORKING_AREA))
-    taught, corrected = list[Example](), list[Example]()
+    taught, corrected, layouts = list[Example](), list[Example](), list[np.ndarray]()
     for index, part in enumerate(parts):
         clips = part.footage.clips
         size = working_size(area, clips.size)
         scenes = _scenes_of(part, size, decoder if index < MAX_DECODED else None)
+        layouts += [] if scenes[0].is_among(layouts) else [scenes[0].layout]
         for n, (t, mask) in enumerate(part.labels(most)):
             scene = scenes[-1 if n % ROUGH_STRIDE == 1 else 0]
             taught.append(Example.of(scene.input_for(clips.frame(t)), mask, bool(part.corrections)))
         for one in part.corrections:
             corrected.append(Example.of(scenes[0].input_for(one.picture), one.label, False))
-    return area, taught or corrected, corrected
+    known = np.stack(layouts)[: len(layouts) * (len(layouts) < MANY_SCENES)]
+    return Examples(area, known, taught or corrected, corrected)
 
 
 def _some(items: Sequence[Item], most: int) -> list[Item]:

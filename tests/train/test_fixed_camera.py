@@ -14,6 +14,7 @@ from lrtl.files.journal import decode, encode
 from lrtl.files.runs import CONFIG, FIXED_CAMERA
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.postprocess.chain import build_steps
+from lrtl.postprocess.doubts import doubts_of_network
 from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA, find_stretches
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
@@ -50,7 +51,7 @@ def trained(folder, one):
     return folder / FIXED_CAMERA
 
 
-def applied(weights, frames, decoded, length=None, resumes=False):
+def applied(weights, frames, decoded, length=None, resumes=False, field=None):
     """Pass windows through the step, given the decoder's masks."""
     config, length = (
         merge_config(fixed_camera="detect", fixed_camera_weights=weights),
@@ -65,7 +66,7 @@ def applied(weights, frames, decoded, length=None, resumes=False):
             step.restore(state)
         masks = map(Mask, decoded[t : t + length].astype(np.float32))
         found += step(replace(whole.crop(t, t + length), masks=masks), SERIAL).masks
-    return np.stack([one.soft > 0.5 for one in found])
+    return np.stack([getattr(one, field) if field else one.soft > 0.5 for one in found])
 
 
 @pytest.fixture(scope="module")
@@ -84,6 +85,17 @@ def test_it_corrects_its_teacher_and_finds_a_car_of_another_colour(weights, gain
     )
     masks = applied(weights, lit(frames, [gain] * 20), 0 * truth)
     assert min(map(jaccard, masks, truth > 0)) > 0.8
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_other", [False, True])
+def test_only_another_scene_is_doubted(weights, is_other):
+    frames, truth = record(6, lambda t: [(40 + 20 * t, 110, CAR, RED)], yard(seed=int(is_other)))
+    frames = lit(frames[:, 4:, 8:], [0.6] * 6)
+    found = applied(weights, frames, 0 * truth[:, 4:, 8:], field="new_scene")
+    assert found.tolist() == [is_other] * 6
+    scene = {"fixed_camera": [[0, 5]]} | ({"new_scene": [[0, 5]]} if found.all() else {})
+    assert len(doubts_of_network(scene, [0.01])) == is_other
 
 
 @pytest.mark.long
@@ -115,7 +127,7 @@ def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path):
 @pytest.mark.parametrize(("size", "area"), [((40, 25), MIN_AREA), ((5, 4), WORKING_AREA)])
 def test_small_objects_get_more_pixels(tmp_path, size, area):
     frames, truth = traffic(10, size)
-    assert collect_examples([footage(tmp_path, frames, truth == 1)], blind)[0] == area
+    assert collect_examples([footage(tmp_path, frames, truth == 1)], blind).area == area
 
 
 @pytest.mark.long
@@ -124,7 +136,7 @@ def test_the_decoder_overrules_a_poor_teacher(tmp_path, fault):
     frames, truth = traffic(10)
     one = footage(tmp_path, frames, truth == 1 if fault == "no vote" else truth > 0)
     one = one._replace(vote=float(fault != "no vote"), decoded={"002": truth[2] == 2})
-    _, taught, _ = collect_examples([one], blind)
+    taught = collect_examples([one], blind).taught
     colours = np.concatenate([x.image[..., :3][x.image[..., 7] > 128] for x in taught])
     assert np.mean(colours.argmax(1) == 1) > 0.95
 

@@ -14,10 +14,11 @@ import numpy as np
 
 from lrtl.activity.camera import Stabiliser, align, in_view, match_exposure, to_frame, to_reference
 from lrtl.masks.pixels import disc, extend, resize_by_halving
-from lrtl.models.fixed_camera_net import stack_input
+from lrtl.models.fixed_camera_net import LAYOUT_SIZE, stack_input
 from lrtl.postprocess.fixed_camera.background import MARGIN, NO_SWAYING, Background, fit_background
 
 KEY_FRAMES = 4  # that the decoder segments
+MAX_SHIFT, SAME_SCENE = 5, 0.55  # pixels of a layout, and the correlation of two that are alike
 ROUGH_TOLERANCE = 12  # grey levels, where no samples show a pixel's noise
 
 
@@ -80,6 +81,21 @@ class EmptyScene(NamedTuple):
     def size(self) -> tuple[int, int]:
         """Its height and width."""
         return self.background.image.shape[:2]
+
+    @property
+    def layout(self) -> np.ndarray:
+        """Its coarse structure (*LAYOUT_SIZE) float32, whatever the light."""
+        grey = cv2.cvtColor(self.background.image, cv2.COLOR_RGB2GRAY).astype(np.float32)
+        small = np.log(cv2.resize(grey, LAYOUT_SIZE[::-1], interpolation=cv2.INTER_AREA) + 10)
+        detail = cv2.GaussianBlur(small, (0, 0), 1) - cv2.GaussianBlur(small, (0, 0), 4)
+        detail -= np.median(detail, 1, keepdims=True)  # any two horizons would match
+        return np.sign(detail) * np.sqrt(np.abs(detail))  # so that no single object decides
+
+    def is_among(self, layouts: Iterable[np.ndarray]) -> bool:
+        """Tell whether it shows one of some scenes, perhaps from a slightly moved camera."""
+        middle = self.layout[MAX_SHIFT:-MAX_SHIFT, MAX_SHIFT:-MAX_SHIFT]
+        matches = (cv2.matchTemplate(one, middle, cv2.TM_CCOEFF_NORMED) for one in layouts)
+        return any(one.max() > SAME_SCENE for one in matches)
 
     def input_for(self, frame: np.ndarray) -> np.ndarray:
         """Resize a frame (H, W, 3) uint8, and add the scene at its viewpoint and exposure."""

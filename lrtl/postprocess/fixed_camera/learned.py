@@ -38,7 +38,8 @@ class FixedCameraNetwork(BackgroundSubtraction):
         assert config.fixed_camera_weights
         network = load_fixed_camera_net(config.fixed_camera_weights)
         assert network
-        self.network, self.area = network.to(device()), int(network.area)
+        self.area, self.layouts = int(network.area), network.layouts.numpy()
+        self.network = network.to(device())
         self.scene: EmptyScene | None = None
 
     def __call__(self, window: Window, runner: Runner) -> Window:
@@ -80,13 +81,15 @@ class FixedCameraNetwork(BackgroundSubtraction):
             frames = [window.frames[t] for t in spread_over(len(window), UPDATE_SAMPLES)]
             self.scene, self.updated = self._refit(self.scene, frames, runner), span[0]
         scene = self.scene
+        is_new = len(self.layouts) > 0 and not scene.is_among(self.layouts)
 
         def segment(t: int) -> Mask:
             seen = scene.input_for(window.frames[t])
             soft, missed = predict(seen), None
             if (window.start + t) % CHECK_STRIDE == 0:
                 missed = misses(soft, _solid(_change(seen) > seen[..., 6]))
-            return Mask(cv2.resize(soft, whole[::-1]), fixed_camera=True, missed=missed)
+            soft = cv2.resize(soft, whole[::-1])
+            return Mask(soft, fixed_camera=True, missed=missed, new_scene=is_new)
 
         return runner.map("network", segment, range(len(window)))
 
