@@ -57,7 +57,7 @@ def applied(weights, frames, decoded, length=None, resumes=False, field=None):
         merge_config(fixed_camera="detect", fixed_camera_weights=weights),
         length or len(frames),
     )
-    whole = Window(frames, np.zeros((len(frames), 1, 1)), [], [], numbers=range(len(frames)))
+    whole = Window(frames, np.float32(decoded), [], [], numbers=range(len(frames)))
     whole, step, found = replace(whole, stretches=find_stretches(frames)), None, []
     for t in range(0, len(frames), length):
         if resumes or not step:

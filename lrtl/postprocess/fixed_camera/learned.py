@@ -1,5 +1,6 @@
 """The step in which a run's network for fixed cameras replaces background subtraction."""
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
@@ -31,7 +32,7 @@ class FixedCameraNetwork(BackgroundSubtraction):
     """Replace the masks of the stretches in which the camera stands."""
 
     decoder: Callable[[np.ndarray], np.ndarray] | None = None
-    """Computes a key frame's probabilities. Without it, the window's masks are the decoder's."""
+    """Computes a key frame's probabilities. Without it, the window has the decoder's."""
 
     def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
         super().__init__(config, propose, boundaries)
@@ -68,8 +69,9 @@ class FixedCameraNetwork(BackgroundSubtraction):
         whole, predict = window.frames[0].shape[:2], runner.on_device(self._predict)
         chosen = spread_over(len(window), SAMPLES)
         keys = [chosen[n] for n in spread_over(len(chosen), KEY_FRAMES)]
-        decoded = [soft for t, soft in enumerate(masks) if t in keys]
+        deque(masks, 0)  # the boundary step needs every frame
         if self.scene is None or self.first != stretch.first:
+            decoded = [window.foreground[t] for t in keys]
             if self.decoder:
                 decoded = [*runner.map("network", self.decoder, [window.frames[t] for t in keys])]
             scene = self._first_scene(window, chosen, dict(zip(keys, decoded, strict=True)), runner)
