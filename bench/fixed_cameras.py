@@ -93,7 +93,7 @@ def with_seed(project: Path, clip: Path, seed: int) -> Path:
 
 def measure(run: Path | None, frames: np.ndarray, truth: np.ndarray, scored=np.s_[:]) -> dict:
     """Score a run, or else `--refine`, on frames that are all annotated."""
-    call = partial(lrtl.predict, run, objects=True) if run else partial(lrtl.segment, refine=True)
+    call = partial(lrtl.predict_objects, run) if run else partial(lrtl.segment, refine=True)
     result, _, warned = timed(lambda: call(frames), len(frames))
     masks, truth = np.asarray(result.masks)[scored], truth[scored]
     on_empty = (masks & (truth != UNSCORED))[~((truth > 0) & (truth != UNSCORED)).any((1, 2))]

@@ -36,7 +36,7 @@ def measure(network: Path, clip: Path, methods: tuple[str, ...]) -> dict[tuple[s
     frames, annotated, truth = read_annotated(clip)
     valid, some, row = truth != UNSCORED, np.s_[:: -(-len(annotated) // MAX_SCORED)], {}
     calls = {
-        "predict": lambda: lrtl.predict(network, frames, objects=True),
+        "predict": lambda: lrtl.predict_objects(network, frames),
         "--refine": lambda: lrtl.segment(frames, refine=True),
         "each frame": lambda: lrtl.predict(network, frames[annotated[some]]),
     }

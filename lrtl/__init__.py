@@ -6,14 +6,23 @@ from typing import TYPE_CHECKING
 from lrtl.compat import modules as _moved_modules
 
 __version__ = "0.10.0"
-__all__ = ["Segmented", "Tracks", "load_network", "predict", "segment", "track", "training_batches"]
+__all__ = [
+    "Segmented",
+    "Tracks",
+    "load_network",
+    "predict",
+    "predict_objects",
+    "segment",
+    "track",
+    "training_batches",
+]
 
 _moved_modules.install()
 
 if TYPE_CHECKING:
     from lrtl.clips.tracking.shots import Tracks
     from lrtl.commands.batches import training_batches
-    from lrtl.commands.python_api import Segmented, load_network, predict, segment
+    from lrtl.commands.python_api import Segmented, load_network, predict, predict_objects, segment
     from lrtl.commands.track import track
 else:
 

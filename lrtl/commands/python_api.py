@@ -1,4 +1,4 @@
-"""`lrtl.segment`, `lrtl.predict` and `lrtl.load_network`."""
+"""`lrtl.segment`, `lrtl.predict`, `lrtl.predict_objects` and `lrtl.load_network`."""
 
 import logging
 import shlex
@@ -10,7 +10,7 @@ from os import PathLike
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory, mkdtemp
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import torch
@@ -45,6 +45,9 @@ from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
 from lrtl.settings.user import bundled_run, find_mirror, read_refusal
+
+if TYPE_CHECKING:
+    from lrtl.clips.prediction import Predictor
 
 Frames = np.ndarray | Sequence[np.ndarray]
 
@@ -159,12 +162,10 @@ def predict(
     run: str | Path | Frames | None = None,
     frames: str | Path | Frames | None = None,
     backbone_weights: str | Path | None = None,
-    *,
-    objects: bool = False,
-) -> Any:
-    """Apply a trained network to each frame by itself, or with `objects` as `lrtl predict` does.
+) -> np.ndarray:
+    """Apply a trained network to each frame by itself.
 
-    A run that has a network for fixed cameras always takes the frames for a clip.
+    A run that has a network for fixed cameras takes them for a clip, as `predict_objects` does.
     `predict(frames)` uses the bundled network, which marks what can move. It was trained on DAVIS,
     whose README names both CC BY and CC BY-NC.
 
@@ -172,40 +173,65 @@ def predict(
         run: the output folder of a `lrtl segment` that trained, a run's folder, or its weights.
         frames: an RGB array (F, H, W, 3) uint8, a list of frames, or an image's or a clip's path.
         backbone_weights: the pretrained weights that the network was built on, if it was.
-        objects: take the frames for a clip, and link their objects. That is also faster.
 
     Returns:
-        (F, H, W) bool, the foreground. With `objects`, the result is a `Segmented`.
+        (F, H, W) bool, the foreground.
 
     Raises:
         ValueError: the frames have another shape or type, or the run is not finished.
     """
-    # `segment` needs none of these.
+    from lrtl.inference.components import BATCH  # `segment` does not need it
+
+    with using_device():
+        network, clip = _open(run, frames, backbone_weights)
+        if isinstance(clip, Path):
+            pictures, masks = (frame.picture for frame in read_frames(clip)), []
+        else:
+            pictures, masks = iter(clip), [np.zeros((0, *clip.shape[1:3]), bool)]
+        if network.fixed_camera and (isinstance(clip, Path) or len(clip)):
+            return np.asarray(_stream(network, clip).masks)
+        while batch := [*islice(pictures, BATCH)]:
+            masks.append(network.foreground(batch))
+    return np.concatenate(masks)
+
+
+def predict_objects(
+    run: str | Path | Frames | None = None,
+    frames: str | Path | Frames | None = None,
+    backbone_weights: str | Path | None = None,
+) -> Segmented:
+    """Apply a trained network to a clip and link its objects, as `lrtl predict` does.
+
+    The arguments and errors are those of `predict`. On a video, it is several times faster.
+    """
+    with using_device():
+        return _stream(*_open(run, frames, backbone_weights))
+
+
+def _open(
+    run: str | Path | Frames | None,
+    frames: str | Path | Frames | None,
+    backbone_weights: str | Path | None,
+) -> tuple["Predictor", Path | np.ndarray]:
+    """Load the network and find the frames that the arguments of `predict` name."""
     from lrtl.clips.prediction import Predictor
     from lrtl.commands.predict import find_run
-    from lrtl.inference.components import BATCH
 
     if frames is None:
         run, frames = None, run
     if frames is None or not isinstance(run, str | PathLike | None):
         raise ValueError("expected predict(frames), or predict(run, frames) with the path of a run")
     clip = find_one_clip(Path(frames)) if isinstance(frames, str | Path) else as_frames(frames)
-    with using_device(), TemporaryDirectory(prefix="lrtl-") as work:
-        folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
-        network = Predictor(folder, Path(backbone_weights) if backbone_weights else None)
-        if objects or (network.fixed_camera and (isinstance(clip, Path) or len(clip))):
-            surveys = Surveys(Selection(whole=True), Path(work))
-            shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
-            options = Options(cores=usable_cores(), network=network)
-            result = _collect(shots, Source(surveys.of, read), Path(work, "out", WORK), options)
-            return result if objects else np.asarray(result.masks)
-        if isinstance(clip, Path):
-            pictures, masks = (frame.picture for frame in read_frames(clip)), []
-        else:
-            pictures, masks = iter(clip), [np.zeros((0, *clip.shape[1:3]), bool)]
-        while batch := [*islice(pictures, BATCH)]:
-            masks.append(network.foreground(batch))
-    return np.concatenate(masks)
+    folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))
+    return Predictor(folder, Path(backbone_weights) if backbone_weights else None), clip
+
+
+def _stream(network: "Predictor", clip: Path | np.ndarray) -> Segmented:
+    with TemporaryDirectory(prefix="lrtl-") as work:
+        surveys = Surveys(Selection(whole=True), Path(work))
+        shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
+        options = Options(cores=usable_cores(), network=network)
+        return _collect(shots, Source(surveys.of, read), Path(work, "out", WORK), options)
 
 
 def load_network(

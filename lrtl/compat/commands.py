@@ -3,10 +3,12 @@
 import json
 from collections.abc import Callable, Collection, Iterable, Sequence
 from functools import wraps
-from inspect import signature
+from inspect import Signature, signature
 from pathlib import Path
 from pkgutil import resolve_name
-from typing import Any
+from typing import Annotated, Any
+
+from cyclopts import Parameter
 
 from lrtl.compat.config import IMPLIED_BY_VERSION_1
 
@@ -66,6 +68,13 @@ def self_trains_without_flow(train: Callable[..., None]) -> Callable[..., None]:
         self_train = resolve_name("lrtl.train.self_training:self_train")
         return self_train(**{name: given[name] for name in given.keys() - {*OF_MOTION}})
 
+    # The command line still offers both flags as optional ones.
+    own = dict(signature(train).parameters)
+    hidden = Annotated[list[Path] | None, Parameter(show=False)]
+    own["flow"] = own["flow"].replace(default=None, annotation=list[Path] | None)
+    own["proposals"] = own["positions"].replace(name="proposals", annotation=hidden)
+    call.__annotations__ = {name: one.annotation for name, one in own.items()}
+    vars(call)["__signature__"] = Signature([*own.values()], __validate_parameters__=False)
     return call
 
 

@@ -81,7 +81,7 @@ def test_a_resting_and_a_moving_object_keep_an_id_each(count, pan):
         assert max(jaccard(ids == own, truth == number) for own in (1, 2)) > 0.85
     assert RedNetwork.calls <= max(2, count / 4)
     assert summarise(OutputFolder(OUT), "a")["status"] == ""
-    result = lrtl.predict([*decode(Path("a.mp4"))], objects=True)
+    result = lrtl.predict_objects([*decode(Path("a.mp4"))])
     assert np.array_equal(result.objects, ids) and np.array_equal(result.masks, ids > 0)
 
 
@@ -106,7 +106,7 @@ def test_each_region_of_a_photo_is_an_object():
     Image.fromarray(frame).save("a.png")
     command.predict_paths(Path("a.png"), out=OUT)
     assert sorted(rows()["x"].round(-1)) == [50, 150, 250]
-    assert len(regions_of(lrtl.predict(frame[None], objects=True).objects[0])) == 3
+    assert len(regions_of(lrtl.predict_objects(frame[None]).objects[0])) == 3
 
 
 def test_unrelated_photos_of_one_size_are_segmented_one_by_one():
@@ -114,7 +114,7 @@ def test_unrelated_photos_of_one_size_are_segmented_one_by_one():
     for seed in range(6):
         scene = cv2.equalizeHist(yard(seed=seed)[..., 0])[..., None].repeat(3, 2)
         frames += [record(1, lambda _: [(rng.integers(40, 280), 90, CAR, RED)], scene)[0][0]]
-    result = lrtl.predict(frames, objects=True)
+    result = lrtl.predict_objects(frames)
     assert np.array_equal(result.masks, [RedNetwork().soft(one, None) for one in frames])
     assert [one.max() for one in result.objects] == [1, 2, 3, 4, 5, 6]
 
