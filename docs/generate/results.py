@@ -42,7 +42,7 @@ README = {
         "A network for more footage of the same scenes": {
             RUN: "`lrtl init project`, then `snakemake --cores 2 mine_network`",
             LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free} on its own training videos",
-            COST: "{network_cost|Training on 150 frames, with the teachers|CPU seconds} CPU seconds for a video",
+            COST: "{network_cost|Training on 150 frames|CPU seconds} CPU seconds for a video",
         },
         "The paper's experiment": {
             RUN: "`snakemake --cores 8 results/davis_table.csv`",

@@ -38,7 +38,7 @@ class Part(NamedTuple):
     frames: range
     corrections: list[Correction]
 
-    def mask(self, t: int) -> np.ndarray:
+    def teacher_mask(self, t: int) -> np.ndarray:
         """Read the teacher's mask (H, W) float32 of a frame."""
         clips = self.footage.clips
         return (read_mask(self.footage.masks / f"{clips.frames[t]}.png", clips.size) > 0).astype(
@@ -52,7 +52,7 @@ class Part(NamedTuple):
             own, size = decoded[names[t]].view(np.uint8), self.footage.clips.size
             near = cv2.dilate(own, disc(round(NEAR * max(own.shape))))
             own, near = (cv2.resize(one.astype("f4"), size[::-1]) for one in (own, near))
-            masks[t] = own, self.mask(t) * (near > 0.5)
+            masks[t] = own, self.teacher_mask(t) * (near > 0.5)
         return masks
 
     def labels(self, most: int) -> Iterator[tuple[int, np.ndarray]]:
@@ -63,10 +63,10 @@ class Part(NamedTuple):
         """
         checked, vote, count = self.checked(), self.footage.vote, min(most, len(self.frames))
         kept = sum(near.sum() for _, near in checked.values()) + 1
-        kept /= sum(self.mask(t).sum() for t in checked) + 1
+        kept /= sum(self.teacher_mask(t).sum() for t in checked) + 1
         trust = vote * np.interp(kept, CONFIRMED, (0, 1)) if checked else 1
         for n in spread_over(len(self.frames), round(trust * count)):
-            yield self.frames[n], self.mask(self.frames[n])
+            yield self.frames[n], self.teacher_mask(self.frames[n])
         for t in islice(cycle(checked), round((1 - trust) * count)):
             yield t, (1 - vote) * checked[t][0] + vote * checked[t][1]
 
@@ -135,7 +135,9 @@ def _scenes_of(part: Part, size: tuple[int, int], decoder: Decoder | None) -> li
     frames = [*map(part.footage.clips.frame, chosen)]
     samples = [resize_by_halving(frame, size) for frame in frames]
     # A teacher without a vote may mark what never moves.
-    masks = [resize_by_halving(part.footage.vote * part.mask(t), size) > 0.5 for t in chosen]
+    masks = [
+        resize_by_halving(part.footage.vote * part.teacher_mask(t), size) > 0.5 for t in chosen
+    ]
     scenes = [EmptyScene.fit(samples, masks, None)]
     if decoder:
         keys = spread_over(len(chosen), KEY_FRAMES)

@@ -64,8 +64,8 @@ def test_the_plan_of_a_folder_has_its_lengths_and_completes_its_runs(tmp_path):
     jobs = dry_run(["results/mine_table.csv", *where], tmp_path)
     assert {count_frames(job, tmp_path) for job in jobs if job.rule == "flow"} == {130}
     runs = [
-        sorted(j.wildcards["experiment"] for j in jobs if j.rule == rule)
-        for rule in ("train", "foreground")
+        sorted(j.wildcards["experiment"] for j in jobs if j.rule in rules)
+        for rules in (("train", "self_train"), ("foreground",))
     ]
     runs[0].remove("lrtl_rescaled")  # only a teacher, which segments a few frames
     assert runs[0] == runs[1] != []
