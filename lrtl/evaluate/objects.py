@@ -6,9 +6,11 @@ Predicted ids are arbitrary. They are matched to the ground truth once for each 
 from dataclasses import replace
 from importlib.resources import files
 from pathlib import Path
+from typing import Annotated
 
 import numpy as np
 import pandas as pd
+from cyclopts import Parameter
 
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
 from lrtl.datasets.registry import scored_sequences
@@ -33,7 +35,7 @@ def score_objects(
     *,
     experiment: str | None = None,
     seed: int = 0,
-    corrected: list[str] | None = None,
+    corrected: Annotated[list[str] | None, Parameter(show=False)] = None,
 ) -> None:
     """Score each object with J and F, given a folder of masks in DAVIS's layout.
 

@@ -75,7 +75,7 @@ Item = TypeVar("Item", Footage, Part)
 
 
 class Examples(NamedTuple):
-    """What the network is trained on."""
+    """The training frames of the network, and the settings that they decide."""
 
     area: int  # see `FixedCameraNet`; 0 if no frame has an object
     layouts: np.ndarray  # likewise

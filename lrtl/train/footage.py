@@ -20,7 +20,7 @@ class Corrected(NamedTuple):
 
 
 class Footage(NamedTuple):
-    """What a network for fixed cameras is taught of one video."""
+    """The clips and labels of one video, for the network for fixed cameras."""
 
     clips: Sequence  # runs of 24 consecutive frames, or a short video as a whole
     masks: Path  # a teacher's folder, with a PNG for each of those frames
