@@ -20,6 +20,7 @@ from lrtl.settings.loading import user_config
 from lrtl.settings.overridden import Keys, read_stated
 from lrtl.settings.releases import KEY
 from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
+from lrtl.settings.unseen import hold_out_teachers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
 from lrtl.workflow.defaults_notices import Defaults
@@ -88,6 +89,7 @@ def _load(
         section[key] = pinned(section[key])
     if is_macos():
         _refuse_names_that_differ_in_case([*config["datasets"], *DATASETS])
+    hold_out_teachers(config["experiments"])
     config["experiments"] |= merged_as_papers(config)
     return config
 
