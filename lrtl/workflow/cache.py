@@ -14,7 +14,8 @@ from lrtl.files.runs import SNAPSHOT_SUMS, read_settings
 from lrtl.files.whole import sum_of
 from lrtl.workflow.curves import is_curve
 from lrtl.workflow.edits import code_of_job
-from lrtl.workflow.jobs import EXPENSIVE, RESUMABLE, WRITE_FRAMES, Job, portable
+from lrtl.workflow.jobs import EXPENSIVE, RESUMABLE, TRAINING, WRITE_FRAMES, Job, portable
+from lrtl.workflow.lineages import Lineage, lineage_name, store_lineage
 from lrtl.workflow.records import (
     Digests,
     Record,
@@ -43,7 +44,7 @@ class Cache:
     def __init__(self, verdicts: Verdicts) -> None:
         self.verdicts = verdicts
         self.planned: dict[str, Job] = {}
-        self._lineages: dict[str, Digests] = {}
+        self._lineages: dict[str, Lineage] = {}  # what each job passes on to its readers
 
     def needed(self, wanted: Iterable[str]) -> dict[str, Job]:
         """Choose the jobs that are forced, or that the wanted paths need. This changes no file."""
@@ -123,23 +124,14 @@ class Cache:
             The jobs that were taken for current, and that its outputs have proved out of date.
         """
         verdicts = self.verdicts
-        inputs = self._inputs(job)
         verdicts.forced.discard(job.name)
         self.planned.pop(job.name, None)
-        were_current = verdicts.forget(job.outputs)
+        verdicts.forget_digests(job.outputs)
         if job.command.verb != "fetch":
-            digests = {p: verdicts.digest(p) for p in job.outputs if not p.endswith(".sha256")}
-            outputs = {output_label(job, p): one.data for p, one in digests.items() if one}
-            if job.command.family == "train":
-                outputs |= read_settings(job.home).get(SNAPSHOT_SUMS, {})
-            begun = read_json(begun_path(job)) or {}
-            code = begun.get("code") or code_of_job(job)
-            record = Record(verdicts.settings[job.name], inputs, outputs, {}, code)
-            record = record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
-            self._write(job, job.home, self._traced(job, record))
+            self._write(job, job.home, self._traced(job, self._new_record(job)))
             note_of(job.home).unlink(missing_ok=True)
             begun_path(job).unlink(missing_ok=True)
-        return self.outdated_among(were_current)
+        return self.outdated_among(verdicts.forget_verdicts(job.outputs))
 
     def outdated_among(self, jobs: Iterable[Job]) -> list[Job]:
         """Select the jobs that are neither current nor planned."""
@@ -156,6 +148,18 @@ class Cache:
         paths = [path for job, _ in copies for path in job.outputs]
         for job in verdicts.forget(paths):
             verdicts.of(job)  # `finish` watches the jobs that have a verdict
+
+    def _new_record(self, job: Job) -> Record:
+        """Describe a job that has just succeeded, without its lineage."""
+        verdicts = self.verdicts
+        digests = {p: verdicts.digest(p) for p in job.outputs if not p.endswith(".sha256")}
+        outputs = {output_label(job, p): one.data for p, one in digests.items() if one}
+        if job.command.family == "train":
+            outputs |= read_settings(job.home).get(SNAPSHOT_SUMS, {})
+        begun = read_json(begun_path(job)) or {}
+        code = begun.get("code") or code_of_job(job)
+        record = Record(verdicts.settings[job.name], self._inputs(job), outputs, {}, code)
+        return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
 
     def _inputs(self, job: Job) -> Digests:
         paths = self.verdicts.inputs[job.name]
@@ -186,7 +190,7 @@ class Cache:
 
     def _traced(self, job: Job, record: Record) -> Record:
         """Add a job's own outputs, and the lineage of its inputs, to the lineage of its record."""
-        verdicts, lineage = self.verdicts, dict(record.lineage)
+        verdicts, lineage, runs = self.verdicts, dict(record.lineage), dict(record.runs or {})
         for label, path in verdicts.inputs[job.name].items():
             if verdicts.is_source(path):
                 lineage[portable(path)] = record.inputs.get(label, UNKNOWN)
@@ -194,15 +198,26 @@ class Cache:
             producer = verdicts.producers[path]
             if producer.name not in self._lineages and (upstream := verdicts.of(producer).record):
                 self._traced(producer, upstream)
-            lineage |= self._lineages.get(producer.name, {})
+            if passed := self._lineages.get(producer.name):
+                lineage |= passed.digests
+                runs |= passed.runs
         key = job_key(record.settings, record.inputs)
         for path in job.outputs:
             if known := record.outputs.get(output_label(job, path)):
                 lineage[lineage_key(key, path)] = known
         if job.command.verb in WRITE_FRAMES and (digest := verdicts.digest(job.name)):
             lineage[lineage_key(key, job.name, frames_only=True)] = digest.frames
-        self._lineages[job.name] = lineage
-        return record._replace(lineage=lineage)
+        self._lineages[job.name] = Lineage(lineage, runs)
+        if job.command.verb in TRAINING:
+            self._store_lineage(job, lineage_name(job.name, record.outputs))
+        return record._replace(lineage=lineage, runs=runs or None)
+
+    def _store_lineage(self, run: Job, name: str) -> None:
+        """Have the readers of a run refer to its lineage. If it cannot be stored, they copy it."""
+        with suppress(OSError):
+            if store_lineage(name, self._lineages[run.name]):
+                self.verdicts.stored.pop(name, None)
+            self._lineages[run.name] = Lineage(runs={run.name: name})
 
     def _write(self, job: Job, home: Path, record: Record) -> None:
         try:

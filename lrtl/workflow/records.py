@@ -32,13 +32,14 @@ class Record(NamedTuple):
     settings: Settings
     inputs: Digests  # by the labels of `inputs_of`
     outputs: Digests  # by `output_label`
-    # The digests of everything upstream, by `lineage_key`. With them, an input that was deleted
-    # need not be made again to find out whether this output is current.
+    # The digests upstream, by `lineage_key`. With them, an input that was deleted need not be made
+    # again to find out whether this output is current. Those of training runs are in `runs`.
     lineage: Digests
     code: Code | None = None
     # The digest of the store that earlier releases left here. Their outputs have read that one.
     first: str | None = None
     imported: Digests | None = None  # of the user's files that no setting is pinned to, by path
+    runs: dict[str, str] | None = None  # the names of their stored lineages; see `lineages`
 
 
 def record_path(home: Path) -> Path:
@@ -62,7 +63,8 @@ def read_record(home: Path) -> Record | None:
     record = Record(*values)  # an earlier release labelled imported files by their paths
     settings = {k: upgraded(v) if k in KEYS.values() else v for k, v in record.settings.items()}
     inputs = {motion_label(k): v for k, v in record.inputs.items()}
-    return record._replace(settings=settings, inputs=inputs)
+    runs = record.runs if isinstance(record.runs, dict) else None
+    return record._replace(settings=settings, inputs=inputs, runs=runs)
 
 
 def write_record(home: Path, record: Record) -> None:

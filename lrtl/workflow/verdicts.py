@@ -30,6 +30,7 @@ from lrtl.workflow.jobs import (
     Job,
     portable,
 )
+from lrtl.workflow.lineages import Lineage, read_lineage
 from lrtl.workflow.preview import preview_frames
 from lrtl.workflow.records import (
     Digests,
@@ -94,6 +95,8 @@ class Verdicts:
         self.changing: set[str] = set()  # the paths that users' own rules are about to write
         self._verdicts: dict[str, Verdict] = {}
         self._digests: dict[str, Digest | None] = {}
+        self._pending: dict[str, bool] = {}  # by job, for those whose outputs are missing
+        self.stored: dict[str, Lineage | None] = {}  # the lineages of runs that have been read
 
     def of(self, job: Job) -> Verdict:
         """Judge a job."""
@@ -103,18 +106,38 @@ class Verdicts:
 
     def forget(self, paths: Collection[str]) -> list[Job]:
         """Note that paths have changed. Return the jobs downstream that were current until now."""
-        waiting = [self.producers[path] for path in paths if path in self.producers]
+        self.forget_digests(paths)
+        return self.forget_verdicts(paths)
+
+    def forget_digests(self, paths: Iterable[str]) -> None:
+        """Have paths hashed again."""
         for path in paths:
             self._digests.pop(path, None)
-            waiting += self.readers[path]
-        seen, were_current = set(), []
-        while waiting:
-            if (job := waiting.pop()).name not in seen:
-                seen.add(job.name)
-                verdict = self._verdicts.pop(job.name, None)
-                were_current += [job] if verdict and verdict.record else []
-                waiting += [reader for path in job.outputs for reader in self.readers[path]]
-        return were_current
+
+    def forget_verdicts(self, paths: Collection[str]) -> list[Job]:
+        """Do the rest of `forget`. This may judge jobs, so the paths must have their records."""
+        changed = {job.name: job for path in paths if (job := self.producers.get(path))}
+        waiting, were_current, runs = [*changed.values()], {}, []
+        waiting += [reader for path in paths for reader in self.readers[path]]
+        while waiting or runs:
+            if not waiting:  # the readers of a run keep their verdicts if the run keeps its own
+                job, verdict = runs.pop()
+                waiting += self._readers_of(job) if self.of(job) != verdict else []
+            # No verdict rests on a job that has none.
+            elif verdict := self._verdicts.pop((job := waiting.pop()).name, None):
+                self._pending.pop(job.name, None)
+                for lineage in filter(None, self.stored.values()):
+                    lineage.keys.pop(job.name, None)
+                were_current |= {job.name: job} if verdict.record else {}
+                is_run = job.command.verb in TRAINING and verdict.usable >= job.required
+                if is_run and job.name not in changed:
+                    runs.append((job, verdict))
+                else:
+                    waiting += self._readers_of(job)
+        return [*were_current.values()]
+
+    def _readers_of(self, job: Job) -> list[Job]:
+        return [reader for path in job.outputs for reader in self.readers[path]]
 
     def digest(self, path: str) -> Digest | None:
         """Hash a path once per call. Kept copies change their names, so they are not memoised."""
@@ -150,51 +173,53 @@ class Verdicts:
         verdict = self.of(job)
         if verdict.record or verdict.reasons or verdict.waits_for:
             return not verdict.record and not verdict.altered
-        return any(map(self.is_pending, self.inputs[job.name].values()))
+        if job.name not in self._pending:
+            self._pending[job.name] = any(map(self.is_pending, self.inputs[job.name].values()))
+        return self._pending[job.name]
 
-    def key_of(self, job: Job, lineage: Digests) -> str | None:
-        """Find the `job_key` that a job is going to have, if its inputs can be foreseen.
-
-        The digests that are found on the way are added to `lineage`, which spares finding them
-        twice.
-        """
-        if (known := f"key of {job.name}") not in lineage:
+    def key_of(self, job: Job, lineage: Lineage) -> str | None:
+        """Find the `job_key` that a job is going to have, if its inputs can be foreseen."""
+        if job.name not in lineage.keys:
             inputs = {}
             for label, path in self.inputs[job.name].items():
                 if (digest := self._expected(job, path, lineage)) is None:
-                    return None
+                    return lineage.keys.setdefault(job.name, None)
                 inputs[label] = digest
-            lineage[known] = job_key(self.settings[job.name], inputs)
-        return lineage[known]
+            lineage.keys[job.name] = job_key(self.settings[job.name], inputs)
+        return lineage.keys[job.name]
 
-    def _expected(self, reader: Job, path: str, lineage: Digests) -> str | None:
+    def _expected(self, reader: Job, path: str, lineage: Lineage) -> str | None:
         """Foresee the digest of what a job is going to read at a path."""
         if path in self.changing:
             return None
         if self.is_source(path):
-            return self.read_by(reader, path) or lineage.get(portable(path))
+            return self.read_by(reader, path) or lineage.digests.get(portable(path))
         job = self.producers[path]
         verdict = self.of(job)
         if path in verdict.usable:
             return self.read_by(reader, _within(job, verdict.kept, path))
+        if name := lineage.runs.get(job.name):
+            if name not in self.stored:
+                self.stored[name] = read_lineage(name)
+            lineage = self.stored[name] or lineage
         if verdict.unsettled or not (key := self.key_of(job, lineage)):
             return None
         frames_only = job.command.verb in WRITE_FRAMES and reader.command.verb in IGNORE_ANNOTATIONS
-        known = lineage.get(lineage_key(key, path, frames_only))
+        known = lineage.digests.get(lineage_key(key, path, frames_only))
         if not known and "folder" in job.command.flags:
             return self._imported_earlier(job, lineage)
         return known or (
             preview_frames(job, key) if frames_only and job.command.verb == "prepare" else None
         )
 
-    def _imported_earlier(self, job: Job, lineage: Digests) -> str | None:
+    def _imported_earlier(self, job: Job, lineage: Lineage) -> str | None:
         """Find the digest of an imported store in the lineage of an earlier release."""
         paths = self.inputs[job.name]
         digests = {name: self._expected(job, p, lineage) or UNKNOWN for name, p in paths.items()}
-        for labels in earlier_labels(paths, lineage):
+        for labels in earlier_labels(paths, lineage.digests):
             inputs = {labels.get(name, name): digest for name, digest in digests.items()}
             key = job_key(self.settings[job.name], inputs)
-            if known := lineage.get(lineage_key(key, job.name)):
+            if known := lineage.digests.get(lineage_key(key, job.name)):
                 return known
         return None
 
@@ -217,7 +242,7 @@ class Verdicts:
     def _was_forced(self, job: Job) -> bool:
         """Tell whether a forced run of this very job has started and not finished."""
         begun = read_json(begun_path(job)) or {}
-        return bool(begun.get("forced")) and begun.get("key") == self.key_of(job, {})
+        return bool(begun.get("forced")) and begun.get("key") == self.key_of(job, Lineage())
 
     def _judge_at(self, job: Job, kept: Path | None) -> Verdict:
         """Apply the rule to the outputs in their place, or to a kept copy of them."""
@@ -270,7 +295,7 @@ class Verdicts:
         ]
         if record.inputs.keys() != inputs.keys():
             return (*reasons, "it reads other files"), ()
-        lineage, waits_for = dict(record.lineage), []
+        lineage, waits_for = Lineage(dict(record.lineage), record.runs or {}), []
         for label, path in inputs.items():
             digest = self._expected(job, path, lineage)
             if digest is None:
@@ -289,7 +314,7 @@ class Verdicts:
             is_gone = was is None or (
                 path in self.producers and self.of(self.producers[path]).altered
             )
-            now = None if is_gone else self._expected(job, path, {})
+            now = None if is_gone else self._expected(job, path, Lineage())
             if now is None and self.is_pending(path):
                 waits_for.append(path)
             elif now and now != (self._first_digest(job, home, path) or was):

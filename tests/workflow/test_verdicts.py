@@ -14,7 +14,9 @@ from lrtl.files.formats import LaterFormatError
 from lrtl.files.verify import verify
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.jobs import EXPENSIVE
-from lrtl.workflow.records import record_path
+from lrtl.workflow.lineages import LINEAGES
+from lrtl.workflow.records import read_record, record_path
+from lrtl.workflow.verdicts import Verdicts
 from tests.workflow import toy
 from tests.workflow.toy import (
     ARCHIVE,
@@ -97,6 +99,9 @@ class History:
     def delete_record(self):
         record_path(self.victim()).unlink(missing_ok=True)
 
+    def delete_lineages(self):
+        delete(LINEAGES)
+
     def damage(self):
         home = self.victim()
         if (path := home / ("weights.safetensors" if home == Path(RUN) else "data")).exists():
@@ -134,6 +139,7 @@ class History:
 EVENTS = [
     *("edit_setting", "edit_setting", "edit_sources", "delete_output", "delete_record", "damage"),
     *("stash", "move_back", "scramble_dates", "interrupt", "make", "make", "make"),
+    "delete_lineages",
 ]
 
 
@@ -175,6 +181,90 @@ def test_deleted_inputs_outdate_nothing_until_their_own_inputs_change(work):
     write_weights(0)
     work.settings["stride"] = 2
     assert "train" in work.plan(NETWORK)
+
+
+def test_a_deleted_run_outdates_nothing_until_what_it_read_changes(work):
+    for path in (RUN, *SEQUENCES, *FLOW, *TRACKS, *COMPONENTS):
+        delete(path)
+    assert not work.plan() and not work.plan(MASKS[0])
+    write_archive(frames=(0, 1))  # the masks of the other video come from it through the run
+    assert "train" in work.plan(MASKS[0])
+
+
+@pytest.mark.parametrize("text", [None, "{", '{"lineage": 1}'])
+def test_a_lost_lineage_is_stored_again_or_else_costs_only_its_run(work, text):
+    (path,) = LINEAGES.iterdir()
+    stored = path.read_text()
+    path.write_text(text) if text else path.unlink()
+    assert not work.rules() and path.read_text() == stored
+    path.write_text(text) if text else path.unlink()
+    delete(RUN)
+    assert work.rules() == {"train"}
+
+
+def test_records_that_copy_the_lineage_of_their_run_stay_valid(work):
+    """Releases up to 0.9.0 wrote these."""
+    lineage = read_record(Path(RUN)).lineage
+    for path in (record_path(Path(home)) for home in (*COMPONENTS, *MASKS, TABLE)):
+        record = json.loads(path.read_text())
+        del record["runs"]
+        path.write_text(json.dumps(record | {"lineage": lineage | record["lineage"]}))
+    for path in (LINEAGES, RUN, *TRACKS):
+        delete(path)
+    assert not work.rules() and not work.plan()
+    work.settings["stride"] = 2
+    assert "train" in work.plan(MASKS[0])
+
+
+def with_videos(count, monkeypatch):
+    """Make the table of a dataset of this many videos in a new folder."""
+    Path(str(count), ".snakemake").mkdir(parents=True)
+    monkeypatch.chdir(str(count))
+    monkeypatch.setattr(toy, "NAMES", [f"v{number}" for number in range(count)])
+    for kind in ("flow", "tracks", "components"):
+        monkeypatch.setattr(toy, kind.upper(), toy.each(kind))
+    monkeypatch.setattr(toy, "SEQUENCES", toy.each("datasets", ""))
+    monkeypatch.setattr(toy, "MASKS", toy.each("masks", ""))
+    write_archive([0] * count, [0] * count), write_weights()
+    (call := Toy()).make()
+    return call
+
+
+def test_a_video_has_the_same_records_among_more_videos(work, monkeypatch):
+    sizes = []
+    for count in (2, 4):
+        with_videos(count, monkeypatch)
+        homes = map(Path, (toy.COMPONENTS[0], toy.MASKS[0]))
+        sizes.append([record_path(home).stat().st_size for home in homes])
+    assert sizes[0] == sizes[1]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("change", ["nothing", "no run", "settings", "no tracks"])
+def test_twice_the_videos_take_twice_the_verdicts(work, monkeypatch, change):
+    def counted(name):
+        method = getattr(Verdicts, name)
+        return lambda self, job, *rest: calls.append(job.rule) or method(self, job, *rest)
+
+    counts = []
+    for count in (4, 8):
+        call, calls = with_videos(count, monkeypatch), []
+        call.settings["stride"] += change == "settings"
+        for path in {"no run": [RUN], "no tracks": toy.TRACKS}.get(change, []):
+            delete(path)
+        with monkeypatch.context() as patch:
+            for name in ("_judge", "_expected"):
+                patch.setattr(Verdicts, name, counted(name))
+            if change == "no tracks":  # they come out as they were
+                cache = call.cache()
+                for job in [*cache.needed([TABLE, *toy.TRACKS]).values()]:
+                    toy.compute(job)
+                    assert not cache.finish(job)
+                calls = [rule for rule in calls if rule == "components"]
+            else:
+                call.plan()
+        counts.append(len(calls))
+    assert 0 < counts[1] <= 2 * counts[0]
 
 
 @pytest.mark.long
