@@ -26,7 +26,7 @@ objects:
   shortest: 8
 
 # A folder of videos, or one with JPEGImages/SEQUENCE/, is a dataset. Annotations/SEQUENCE/ is
-# optional. This one gets the targets mine_self_trained and results/mine_table.csv:
+# optional. This one gets the targets mine_network, mine_predicted and results/mine_table.csv:
 #
 # datasets:
 #   mine: {folder: /data/my-videos}

@@ -24,13 +24,15 @@ TOLD = "snakemake.txt"  # in a folder of the workflow: what Snakemake and its jo
 SHOWN = 5  # last lines of a log
 ACTIVITIES = {  # of rules, for users who did not call Snakemake themselves
     "fetch": "downloading",
-    "prepare": "reading frames",
+    **dict.fromkeys(("prepare", "teaching_clips", "teaching_frames"), "reading frames"),
+    "excerpts": "choosing excerpts",
     "flow": "estimating motion",
     "tracks": "tracking points",
     "features": "encoding frames",
     "train": "training",
     "self_train": "training",
     "components": "segmenting",
+    "predict": "segmenting",
     "merge": "drawing masks",
     "objects": "linking objects",
 }
@@ -147,7 +149,7 @@ def run(arguments: list[str], work: Path, lock: IO, follow: Callable[[str], None
         raise Stopped("interrupted")
     if status:
         failures = dict.fromkeys(_failures(told, work))  # some are told twice
-        raise Failed("\n".join(failures) or f"stopped, the end of {_end(told)}")
+        raise Failed("\n".join(failures) or f"stopped, the end of {end_of_log(told)}")
 
 
 @contextmanager
@@ -185,10 +187,10 @@ def _failures(told: Path, work: Path) -> Iterator[str]:
     for rule, about in re.findall(failed, told.read_text(errors="replace"), re.MULTILINE):
         named = re.search(r"^    log: (.*) \(check log file", about, re.MULTILINE)
         log = work / named[1] if named else told
-        yield f"{activity_of(rule)} failed, the end of {_end(log if log.exists() else told)}"
+        yield f"{activity_of(rule)} failed, the end of {end_of_log(log if log.exists() else told)}"
 
 
-def _end(log: Path) -> str:
+def end_of_log(log: Path) -> str:
     """The name of a log, and its last lines."""
     lines = re.split(r"[\r\n]+", log.read_text(errors="replace"))
     lines = [line for line in lines if line and not line.startswith("Device: ")]

@@ -2,6 +2,7 @@
 
 import re
 from time import monotonic
+from typing import TextIO
 
 import pandas as pd
 from tqdm import tqdm
@@ -17,14 +18,14 @@ MOST = 0.95  # the largest fraction of a job that counts as done while it is run
 class Progress(tqdm):
     """A progress bar over the estimated time of all jobs of a plan."""
 
-    def __init__(self, plan: pd.DataFrame) -> None:
+    def __init__(self, plan: pd.DataFrame, file: TextIO | None = None) -> None:
         """Start the bar from a plan; see `estimate`. Jobs without an estimate count as no time."""
         sums = plan.groupby("rule")[["hours", "jobs"]].sum()
         self.seconds = (3600 * sums["hours"] / sums["jobs"]).to_dict()  # per job, by rule
         self.whole = 3600 * float(sums["hours"].sum())
         self.since: dict[str, float] = {}  # when each job was first seen
         bar = "{percentage:3.0f}% |{bar}| {elapsed}, {remaining} left{postfix}"
-        super().__init__(total=self.whole, bar_format=bar)
+        super().__init__(total=self.whole, bar_format=bar, file=file)
 
     def follow(self, told: str) -> None:
         """Update the bar from Snakemake's log so far, `told`."""

@@ -97,7 +97,8 @@ def check_corrections(project, truth):
     assert plan(project, "mine_network").expensive == {"self_train"}
     mask.unlink()
     done = snakemake(project, "mine_network", config=["preset=laptop"])
-    assert "train:" not in done.stderr and weights.read_bytes() == before  # it was kept
+    log = max(project.glob(".snakemake/log/*.log")).read_text()
+    assert done.returncode == 0 and "train:" not in log and weights.read_bytes() == before  # kept
 
 
 def test_only_runs_that_corrections_reach_are_marked(tmp_path):

@@ -7,6 +7,7 @@ from functools import cache, partial
 from itertools import chain
 
 from lrtl.commands.jobs import own_paths
+from lrtl.commands.quiet_workflow import QuietCall
 from lrtl.datasets.registry import ARCHIVES, BENCHMARKS
 from lrtl.datasets.sparse import PART
 from lrtl.machine.cores import CHOSEN_DEVICE
@@ -45,6 +46,7 @@ paths = Paths(config)
 tables = Tables(paths)
 learning = LearningCurves(tables)
 teaching = Teaching(paths)
+quiet_call = QuietCall(workflow, paths.datasets)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 
 
@@ -97,6 +99,7 @@ onstart:
 
 onsuccess:
     local_jobs.stop_server()
+    quiet_call.finish()
     adapter.on_success(workflow)
     print_new_tables(STARTED)
     warn_of_collapses(adapter.jobs_of(workflow))
