@@ -4,28 +4,25 @@
 FLOPs and GPU memory are traced on meta tensors by `python -m bench.device.costs`. The method
 `start` is the time until a job begins its work, `update` is that of one of RAFT's updates, and
 `tracks` is that of the losses on tracks. `second_look` is added to that of components.
-`checkpoint` is the scoring of a single converted network.
+`checkpoint` is the scoring of a single converted network. The cost of a frame is for 854 x 480
+pixels, and `pixels` is that of each further megapixel in the prepared frames.
 `calibration.py` adapts CPU times to a processor.
 """
 
 import csv
 import math
-import re
 import shlex
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from functools import cache
 from pathlib import Path
-from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.datasets.sparse import PART
-from lrtl.machine.timings import Timing
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
-from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.lengths import count_frames
+from lrtl.workflow.jobs import RESUMABLE, Command, Job
+from lrtl.workflow.lengths import USUAL_PIXELS, Footage, count_frames, footage_of, with_own_footage
 from lrtl.workflow.params import PerJob
 
 METHOD_FLAGS = {
@@ -38,7 +35,7 @@ METHOD_FLAGS = {
     "merge": "affinity",
 }
 PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare", "excerpts")
-PER_FRAME += ("score", "score-selection", "score-snapshots")
+PER_FRAME += ("score", "score-objects", "score-selection", "score-snapshots", "foreground")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
@@ -48,29 +45,12 @@ SHIFTED_WORK = 0.83
 # Fast motion, whole frames and flow add this much to the `encoded_fraction` of features.
 UPDATING_WORK = 0.2
 KEY_FRAME_MARGIN = 8  # frames by which key frames and the gap in a quad extend its windows
-# A measured job stands for others of the same dataset that differ only in these flags.
-PER_JOB_FLAGS = (
-    *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
-    *(
-        "components",
-        "features",
-        "masks",
-        "proposals",
-        "targets",
-        "objects",
-        "overlay",
-        "sheet",
-        "start",
-        "gaps",
-        "positions",
-        "footage",
-        "footage_masks",
-        "corrections",
-        "videos",
-    ),
-)
-SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
+SAVED = 0.75  # the largest fraction of a cost that small frames save
 TIME_MARGIN, START_MINUTES, MAX_MINUTES = 3, 15, 24 * 60
+# Jobs verify the checksums of all frames that they open. A shared disk reads about 100 MB a second.
+READING_SECONDS_PER_MEGAPIXEL = 0.003
+FULL_HD, FRAMES_PER_HOUR = 1920 * 1088, 108_000
+MB_PER_HOUR = 300  # of the names, checksums and packed objects of frames
 
 
 class Cost(NamedTuple):
@@ -115,14 +95,21 @@ def estimate_job(
     job: Job, folder: Path = Path(), costs: Costs | None = None, slowdown: Slowdown | None = None
 ) -> Estimate:
     """Estimate a job on the device that it asks for. `slowdown` adapts the time to a CPU."""
-    memory = int(job.resources.get("mem_mb", 0)) / 1000
-    parts = _parts(job, "GPU" if job.uses_gpu else "CPU", folder, costs or read_costs())
+    memory, costs = int(job.resources.get("mem_mb", 0)) / 1000, costs or read_costs()
+    parts = _parts(job, "GPU" if job.uses_gpu else "CPU", folder, costs)
     if not parts:
         return Estimate(None, None, memory, None if job.uses_gpu else 0.0, "unknown")
     seconds = [work * cost.seconds for work, cost in parts if cost.seconds is not None]
     if slowdown and seconds and not job.uses_gpu:
         seconds = [slowdown(job.command) * seconds[0], slowdown(None) * sum(seconds[1:])]
     disk = parts[0][0] * (parts[0][1].megabytes or 0) / 1000
+    if start := costs.get((job.command.family, "start", "CPU")):
+        disk += (start.megabytes or 0) / 1000
+    if by_size := costs.get((job.command.family, "pixels", "CPU")):
+        further = _further_megapixels(job, folder)
+        speed = slowdown(None) if slowdown and not job.uses_gpu else 1
+        seconds.append(max(speed * further * (by_size.seconds or 0), -SAVED * sum(seconds)))
+        disk += max(further * (by_size.megabytes or 0) / 1000, -SAVED * disk)
     on_gpu = [
         cost.gpu_gb + (cost.gpu_gb_per_load or 0) * load(job.command)
         for _, cost in parts
@@ -220,6 +207,15 @@ def amount(job: Job, folder: Path = Path()) -> float:
             return count_frames(job, folder) if verb in PER_FRAME else 1
 
 
+def _further_megapixels(job: Job, folder: Path) -> float:
+    """Sum by how much the frames that a job works on exceed the usual size; it may be negative."""
+    footage = footage_of(job, folder)
+    further = sum(frames * (pixels - USUAL_PIXELS) for frames, pixels in footage) / 1e6
+    is_store = job.command.verb in ("flow", "tracks", "features")
+    worked_on = _stored_frames(job, folder) / max(count_frames(job, folder), 1) if is_store else 1
+    return further * worked_on / int(job.command.value("part", "1/1").partition("/")[2])
+
+
 def _stored_frames(job: Job, folder: Path, around: int = 0) -> int:
     """Count the frames that a store holds, with some further ones `around` each excerpt."""
     frames = count_frames(job, folder)
@@ -250,69 +246,61 @@ def _points(command: Command) -> float:
     return _pixels(command, "size") / command.number("stride") ** 2
 
 
-def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
-    """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
+def time_limit(
+    verb: str,
+    flags: PerJob | None = None,
+    gpu: PerJob | int = 0,
+    parts: int = 1,
+    *,
+    least: PerJob | int = 0,
+    datasets: Mapping[str, Any] | None = None,
+) -> Callable[..., int]:
+    """Resource: minutes for a job, a multiple of its estimate and of the attempt's number.
 
-    Their times are scaled to this job's estimate. Without such jobs the result is empty.
-    """
-    device, kind = "GPU" if job.uses_gpu else "CPU", _kind(job.command)
-    alike, seconds = [], []
-    for timing in timings:
-        if timing.device == device and timing.arguments[0] == job.command.verb:
-            command = Command.from_words(timing.arguments)
-            if _kind(command) == kind:
-                path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
-                wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
-                earlier = job._replace(wildcards=wildcards, command=command, lengths={})
-                then, now = (_size(one, folder) for one in (earlier, job))
-                taken = timing.seconds if job.uses_gpu else timing.cpu_seconds or timing.seconds
-                seconds.append(taken * (now / then if then else 1))
-                alike.append(timing)
-    if not alike:
-        return {}
-    return {
-        "hours": fmean(seconds) / 3600,
-        "memory_gb": max(timing.memory_gb for timing in alike),
-        "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
-        "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
-    }
-
-
-def _size(job: Job, folder: Path) -> float:
-    """Give a number that is proportional to the time of jobs of one kind."""
-    return estimate_job(job, folder).hours or amount(job, folder)
-
-
-def _kind(command: Command) -> dict[str, Any]:
-    """Describe a job by its dataset and its settings, without its sequence and its seed."""
-    kind: dict[str, Any] = command.meaning()
-    dataset = SEQUENCE_PATH.search(" ".join(word for words in kind.values() for word in words))
-    own = {*PER_JOB_FLAGS} - ({"gaps"} if command.verb == "flow" else set())
-    kind = {flag: flag in own or value for flag, value in kind.items() if flag != "part"}
-    if "weights" in kind:  # a run of any seed
-        kind["weights"] = re.sub(r"seed\d+", "", command.value("weights"))
-    return kind | {"dataset": dataset and dataset[1]}
-
-
-def time_limit(verb: str, flags: PerJob, gpu: PerJob | int, parts: int = 1) -> Callable[..., int]:
-    """Resource: minutes for a job, a multiple of its estimate and at most a day.
-
-    A job that needs longer keeps its partial work, and its retry goes on from there.
+    A job that keeps its partial work gets at most a day, and its retry goes on from there.
 
     Args:
         verb: the job's subcommand.
-        flags: the flags of its settings.
+        flags: the flags of its settings, if its cost depends on any.
         gpu: whether it asks for a GPU.
         parts: the number of jobs that share its sequence, if it is one of them.
+        least: the shortest limit, and that of a job without an estimate.
+        datasets: those of the config. Without them, only prepared sequences have a known size.
     """
 
-    def minutes(wildcards: Any) -> int:
+    def minutes(wildcards: Any, input: Iterable[str] = (), attempt: int = 1) -> int:
         part = [f"--part=1/{parts}"] if "part" in wildcards.keys() else []  # noqa: SIM118
-        command = Command.from_words([verb, *part, *shlex.split(flags(wildcards))])
+        command = Command.from_words([verb, *part, *shlex.split(flags(wildcards) if flags else "")])
         resources = {"gpu": gpu if isinstance(gpu, int) else gpu(wildcards)}
-        hours = estimate_job(Job(verb, dict(wildcards.items()), resources, command)).hours
-        if hours is None:
-            return MAX_MINUTES
-        return min(START_MINUTES + 5 * math.ceil(TIME_MARGIN * 60 * hours / 5), MAX_MINUTES)
+        job = Job(verb, dict(wildcards.items()), resources, command, (*map(str, input),))
+        known = dict[str, Any](with_own_footage(job, datasets or {}).lengths)
+        # Small frames make as many files as others, and a shared disk is slow to open them.
+        known |= {name: Footage(n, max(size, USUAL_PIXELS)) for name, (n, size) in known.items()}
+        job = job._replace(lengths=known)
+        limit = least if isinstance(least, int) else least(wildcards)
+        if (hours := estimate_job(job).hours) is not None:
+            read = sum(frames * pixels for frames, pixels in footage_of(job, Path())) / 1e6
+            work = 60 * hours + read * READING_SECONDS_PER_MEGAPIXEL / 60
+            limit = max(limit, START_MINUTES + 5 * math.ceil(TIME_MARGIN * work / 5))
+        limit = attempt * (limit or MAX_MINUTES)
+        return min(limit, MAX_MINUTES) if verb in (*RESUMABLE, "fetch", "predict") else limit
 
     return minutes
+
+
+def frame_memory(megabytes: int, datasets: Mapping[str, Any] | None = None) -> Callable[..., int]:
+    """Resource: MB for a job that holds frames at their full size, times the attempt's number.
+
+    Args:
+        megabytes: enough for a short video in Full HD. Larger or longer ones get more.
+        datasets: as for `time_limit`.
+    """
+
+    def of(wildcards: Any, input: Iterable[str] = (), attempt: int = 1) -> int:
+        job = Job("", dict(wildcards.items()), {}, Command("", {}), (*map(str, input),))
+        footage = footage_of(with_own_footage(job, datasets or {}), Path())
+        size = max([1, *(one.pixels / FULL_HD for one in footage)])
+        hours = sum(one.frames for one in footage) // FRAMES_PER_HOUR
+        return attempt * round(size * (megabytes + MB_PER_HOUR * hours))
+
+    return of

@@ -1,17 +1,44 @@
 """Sum the estimates of a call's jobs by rule and by device."""
 
+import re
+from collections.abc import Sequence
 from pathlib import Path
+from statistics import fmean
+from typing import Any
 
 import pandas as pd
 
+from lrtl.datasets.sparse import PART
 from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
-from lrtl.workflow.costs import estimate_job, measured, read_costs
-from lrtl.workflow.jobs import Job
+from lrtl.workflow.costs import amount, estimate_job, read_costs
+from lrtl.workflow.jobs import Command, Job
 
 SUMMED = ["jobs", "hours", "disk_gb"]
 LARGEST = ["memory_gb", "gpu_memory_gb"]
 COLUMNS = ["rule", "device", *SUMMED, *LARGEST, "known_from"]
+# A measured job stands for others of the same dataset that differ only in these flags.
+PER_JOB_FLAGS = (
+    *("", "out", "seed", "sequence", "sequences", "source", "part", "archive", "flow", "tracks"),
+    *(
+        "components",
+        "features",
+        "masks",
+        "proposals",
+        "targets",
+        "objects",
+        "overlay",
+        "sheet",
+        "start",
+        "gaps",
+        "positions",
+        "footage",
+        "footage_masks",
+        "corrections",
+        "videos",
+    ),
+)
+SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
 
 
 def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
@@ -44,6 +71,50 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
     )
     groups = table.groupby(["rule", "device", "known_from"], sort=False)
     return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
+
+
+def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
+    """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
+
+    Their times are scaled to this job's estimate. Without such jobs the result is empty.
+    """
+    device, kind = "GPU" if job.uses_gpu else "CPU", _kind(job.command)
+    alike, seconds = [], []
+    for timing in timings:
+        if timing.device == device and timing.arguments[0] == job.command.verb:
+            command = Command.from_words(timing.arguments)
+            if _kind(command) == kind:
+                path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
+                wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
+                earlier = job._replace(wildcards=wildcards, command=command, lengths={})
+                then, now = (_size(one, folder) for one in (earlier, job))
+                taken = timing.seconds if job.uses_gpu else timing.cpu_seconds or timing.seconds
+                seconds.append(taken * (now / then if then else 1))
+                alike.append(timing)
+    if not alike:
+        return {}
+    return {
+        "hours": fmean(seconds) / 3600,
+        "memory_gb": max(timing.memory_gb for timing in alike),
+        "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
+        "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
+    }
+
+
+def _size(job: Job, folder: Path) -> float:
+    """Give a number that is proportional to the time of jobs of one kind."""
+    return estimate_job(job, folder).hours or amount(job, folder)
+
+
+def _kind(command: Command) -> dict[str, Any]:
+    """Describe a job by its dataset and its settings, without its sequence and its seed."""
+    kind: dict[str, Any] = command.meaning()
+    dataset = SEQUENCE_PATH.search(" ".join(word for words in kind.values() for word in words))
+    own = {*PER_JOB_FLAGS} - ({"gaps"} if command.verb == "flow" else set())
+    kind = {flag: flag in own or value for flag, value in kind.items() if flag != "part"}
+    if "weights" in kind:  # a run of any seed
+        kind["weights"] = re.sub(r"seed\d+", "", command.value("weights"))
+    return kind | {"dataset": dataset and dataset[1]}
 
 
 def timings_of_this_machine(folder: Path) -> list[Timing]:

@@ -1,48 +1,74 @@
-"""The number of frames that a planned job will work on."""
+"""The number and size of the frames that a planned job will work on."""
 
 import json
 import re
 import sys
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
+from typing import Any, NamedTuple
 
 from lrtl.datasets import clips, davis, folder_rules
 from lrtl.datasets.registry import DATASETS, extent_of
 from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, split_part
+from lrtl.files.digests import remembered
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
 
 MAX_NAMED = 3  # sequences in a message
+USUAL_PIXELS = 854 * 480  # of DAVIS, and of a frame whose size is unknown
+MAX_COUNTED_BYTES = 10**7  # a larger video's length is taken from its duration, if it states one
+
+
+class Footage(NamedTuple):
+    """The length and size of a sequence."""
+
+    frames: int
+    pixels: int = USUAL_PIXELS  # of one frame
 
 
 def with_lengths(jobs: Sequence[Job]) -> list[Job]:
-    """Give jobs the lengths of the user's videos and folders that some of them will prepare."""
-    lengths: dict[str, dict[str, int]] = defaultdict(dict)
+    """Give jobs the `Footage` of the user's videos and folders that some of them will read."""
+    sources: dict[tuple[str, str], Path] = {}
     for job in jobs:
         dataset, source = job.command.value("dataset"), Path(job.command.value("archive"))
         is_copy = dataset == davis.NAME and source.is_dir()
         if job.command.verb == "prepare" and (is_copy or dataset not in DATASETS):
-            from lrtl.datasets.listing import frames_in
-            from lrtl.media.videos import video_length
+            sources[dataset, job.command.value("sequence")] = source
+    return [_with_footage(job, lambda *key: sources.get(key)) for job in jobs]
 
-            with suppress(OSError, ValueError):  # the job itself reports this
-                count = len(frames_in(source)) if source.is_dir() else video_length(source)
-                lengths[dataset][job.command.value("sequence")] = count
 
-    def of(job: Job) -> dict[str, int]:
-        known = lengths[job.wildcards.get("dataset", "")]
-        wholes = (split_part(name)[1] for name in _sequences(job))
-        return {name: known[name] for name in wholes if name in known}
+def with_own_footage(job: Job, datasets: Mapping[str, Any]) -> Job:
+    """Give one job the `Footage` of those of its sequences that are in the user's `datasets`."""
 
-    return [job._replace(lengths=of(job)) for job in jobs]
+    def source_of(dataset: str, name: str) -> Path | None:
+        if dataset in DATASETS or not (folder := datasets.get(dataset)):
+            return None
+        return folder.videos.get(name) if hasattr(folder, "videos") else folder.frames / name
+
+    return _with_footage(job, source_of)
+
+
+def _with_footage(job: Job, source_of: Callable[[str, str], Path | None]) -> Job:
+    dataset, found = job.wildcards.get("dataset", ""), {}
+    for _, name in map(split_part, _sequences(job)):
+        if (source := source_of(dataset, name)) and (footage := _read(source, _probe)):
+            found[name] = footage
+    return job._replace(lengths=found)
+
+
+def footage_of(job: Job, folder: Path) -> list[Footage]:
+    """Describe each of a job's sequences. An unknown length is its dataset's average."""
+    average = Footage(DATASETS.get(job.wildcards.get("dataset", ""), folder_rules).LENGTH)
+    found = ((name, _footage(job, folder, name) or average) for name in _sequences(job))
+    return [Footage(min(frames, _most(name)), pixels) for name, (frames, pixels) in found]
 
 
 def count_frames(job: Job, folder: Path) -> int:
-    """Count the frames of a job's sequences. An unknown length is its dataset's average."""
-    average = DATASETS.get(job.wildcards.get("dataset", ""), folder_rules).LENGTH
-    return sum(min(_length(job, folder, name) or average, _most(name)) for name in _sequences(job))
+    """Count the frames of a job's sequences."""
+    return sum(one.frames for one in footage_of(job, folder))
 
 
 def _most(name: str) -> int:
@@ -57,18 +83,16 @@ def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
     named = {(j.wildcards.get("dataset", ""), j.wildcards.get("sequence", "")): j for j in jobs}
     unknown: dict[str, list[str]] = defaultdict(list)
     for (dataset, name), job in sorted(named.items()):
-        if name and not split_part(name)[0] and not _length(job, folder, name):
+        if name and not split_part(name)[0] and not _footage(job, folder, name):
             unknown[dataset].append(name)
     lines = []
     for dataset, names in unknown.items():
         more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
         length = DATASETS.get(dataset, folder_rules).LENGTH
         lines.append(
-            f"The plan assumes {length} frames for each sequence of "
+            f"The plan assumes {length} frames of 854 x 480 pixels for each sequence of "
             f"{dataset} whose length is not known yet: {', '.join(names[:MAX_NAMED])}{more}."
         )
-    if any(name and dataset not in DATASETS for dataset, name in named):
-        lines.append("The costs of frames and masks are for 854 x 480 pixels, and grow with size.")
     if any(map(_has_more_excerpts, jobs)):
         lines.append(
             f"With fewer than {FEW_VIDEOS} videos, training reads {MIN_WITH_FEW} excerpts of each. "
@@ -86,24 +110,84 @@ def _has_more_excerpts(job: Job) -> bool:
 
 
 def _sequences(job: Job) -> list[str]:
-    if job.command.verb == "score-snapshots":
-        folder = f"results/datasets/{job.wildcards.get('dataset')}/"
-        return [path.removeprefix(folder) for path in job.command.flags["sequences"]]
-    names = job.command.value("names")
-    return names.split(",") if names else [job.wildcards.get("sequence", "")]
+    """Name the sequences of a job. Unless it states some, they are those among its inputs."""
+    if names := job.command.value("names"):
+        return names.split(",")
+    if name := job.wildcards.get("sequence"):
+        return [name]
+    dataset = re.escape(job.wildcards.get("dataset", ""))
+    for place in (f"datasets/{dataset}", f"masks/{dataset}/[^/]+/[^/]+"):
+        found = map(re.compile(f"results/{place}/(.+)").search, job.inputs)
+        if names := [one[1] for one in found if one]:
+            return [*dict.fromkeys(names)]
+    return []
 
 
-def _length(job: Job, folder: Path, name: str) -> int | None:
-    dataset = job.wildcards.get("dataset", "")
+def _footage(job: Job, folder: Path, name: str) -> Footage | None:
+    dataset, known = job.wildcards.get("dataset", ""), dict[str, Any](job.lengths)
     part, whole = split_part(name)
-    if part not in ("", ANNOTATED):
-        name = whole
-    if name in job.lengths:
-        return job.lengths[name]
-    if dataset == clips.NAME and (folder / clips.archive_of(name)).exists():
-        return clips.Shot.open(folder / clips.archive_of(name)).length
-    about = folder / "results/datasets" / dataset / name / "sequence.json"
-    if about.exists():
-        return len(json.loads(about.read_text())["frames"])
-    extent = extent_of(dataset, name.removeprefix(ANNOTATED))
-    return max(extent.masks if name.startswith(ANNOTATED) else extent.frames) if extent else None
+    if part != ANNOTATED and whole in known:
+        return Footage(*known[whole])
+    if dataset == clips.NAME and part != ANNOTATED and (folder / clips.archive_of(whole)).exists():
+        shot = clips.Shot.open(folder / clips.archive_of(whole))
+        return Footage(shot.length, shot.height * shot.width)
+    for stored in [name] if part in ("", ANNOTATED) else [name, whole]:
+        about = folder / "results/datasets" / dataset / stored / "sequence.json"
+        if footage := _read(about, _prepared):
+            return footage
+    if not (extent := extent_of(dataset, whole)):
+        return None
+    frames = max(extent.masks if part == ANNOTATED else extent.frames)
+    return Footage(frames, extent.size[0] * extent.size[1] if extent.size else USUAL_PIXELS)
+
+
+def _read(path: Path, reader: Callable[[Path, str], Footage | None]) -> Footage | None:
+    """Call a reader with a stamp, by which it reads each version of a file only once."""
+    try:
+        stat = path.stat()
+    except OSError:
+        return None
+    return reader(path.absolute(), f"{stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}")
+
+
+@cache
+def _prepared(path: Path, _stamp: str) -> Footage | None:
+    with suppress(OSError, ValueError, KeyError):  # the job that reads it reports this
+        about = json.loads(path.read_text())
+        pixels = about.get("height", 0) * about.get("width", 0)
+        return Footage(len(about["frames"]), pixels or USUAL_PIXELS)
+    return None
+
+
+@cache
+def _probe(source: Path, stamp: str) -> Footage | None:
+    """Measure a video or a folder of frames by its headers. Later calls find the result."""
+    with suppress(OSError, ValueError):  # the job that reads it reports this
+        measure = _measure_frames if source.is_dir() else _measure_video
+        frames, pixels = remembered(f"footage {source}", stamp, lambda: measure(source))
+        return Footage(frames, pixels or USUAL_PIXELS) if frames else None
+    return None
+
+
+def _measure_frames(folder: Path) -> tuple[int, int]:
+    from lrtl.datasets.listing import frames_in
+    from lrtl.files.images import UNREADABLE, open_image
+
+    frames = frames_in(folder)
+    with suppress(IndexError, *UNREADABLE), open_image(frames[0]) as image:
+        return len(frames), image.height * image.width
+    return len(frames), 0
+
+
+def _measure_video(path: Path) -> tuple[int, int]:
+    from lrtl.media.streams import UNDECODABLE, open_video, shown_stream
+    from lrtl.media.videos import MAX_RATE, video_length
+
+    with suppress(*UNDECODABLE):
+        with open_video(path) as container:
+            stream = shown_stream(container, path)
+            pixels, rate = stream.height * stream.width, float(stream.average_rate or 0)
+            stated = round((container.duration or 0) / 1e6 * rate) if rate <= MAX_RATE else 0
+        is_large = path.stat().st_size > MAX_COUNTED_BYTES  # counting would read all of it
+        return stated if stated and is_large else video_length(path), pixels
+    return 0, 0

@@ -1,13 +1,19 @@
 """A plan knows the length of videos before they are prepared, or says that it guesses."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from lrtl.commands.plan import dry_run
+from lrtl.workflow import lengths
+from lrtl.workflow.costs import estimate_job, frame_memory, time_limit
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.lengths import count_frames, describe_guesses, with_lengths
+from lrtl.workflow.lengths import count_frames, describe_guesses, footage_of, with_lengths
 from tests.conftest import ROOT
 from tests.datasets.test_clips import scene, write_video
 from tests.workflow.projects import add_sequence
+
+HOUR, SD, HD = 108_000, 854 * 480, 1920 * 1080
 
 
 def planned(source):
@@ -20,8 +26,81 @@ def planned(source):
 @pytest.mark.parametrize("suffix", ["mp4", "mkv", "avi", "ts", "h264"])
 def test_a_video_has_its_own_length(tmp_path, suffix):
     write_video(path := tmp_path / f"a.{suffix}", [scene(0, 0, 32, 48)] * 130)
-    assert [count_frames(job, tmp_path) for job in planned(path)] == [130] * 3
+    assert [footage_of(job, tmp_path) for job in planned(path)] == [[(130, 32 * 48)]] * 3
     assert "assumes" not in " ".join(describe_guesses(planned(path), tmp_path))
+
+
+def test_a_large_video_is_not_read_to_its_end(tmp_path, monkeypatch):
+    write_video(path := tmp_path / "a.mkv", [scene(0, 0, 32, 48)] * 130)
+    monkeypatch.setattr(lengths, "MAX_COUNTED_BYTES", 0)
+    monkeypatch.setattr("lrtl.media.videos.index_of", None)
+    assert count_frames(planned(path)[1], tmp_path) == 130
+
+
+def test_a_replaced_video_has_its_new_length(tmp_path):
+    for frames in (20, 30):
+        write_video(path := tmp_path / "a.mp4", [scene(0, 0, 32, 48)] * frames)
+        assert count_frames(planned(path)[1], tmp_path) == frames
+
+
+@pytest.fixture
+def mine(tmp_path, monkeypatch):
+    """A dataset whose videos are as long and large as their names say. `probed` lists reads."""
+    monkeypatch.chdir(tmp_path)
+    sizes = {"clip": (50, SD), "hour": (HOUR, SD), "hd": (HOUR, HD), "uhd": (50, 4 * HD)}
+    sizes |= {"tiny": (HOUR, 64 * 64), "torn": (0, 0)}
+    folder = SimpleNamespace(videos={name: tmp_path / name for name in sizes}, probed=[])
+    for path in folder.videos.values():
+        path.touch()
+
+    def measure(path):
+        folder.probed.append(path.name)
+        return sizes[path.name]
+
+    monkeypatch.setattr(lengths, "_measure_video", measure)
+    return {"mine": folder}
+
+
+def video(name):
+    return {"dataset": "mine", "sequence": name}
+
+
+def test_an_hour_of_full_hd_takes_its_measured_time_and_space(mine):
+    """Preparing took 0.063 seconds and 0.5 MB a frame, on a slightly faster processor."""
+    job = lengths.with_own_footage(Job("prepare", video("hd"), {}, Command("prepare", {})), mine)
+    estimate = estimate_job(job)
+    assert 1.9 < estimate.hours < 2.6 and 50 < estimate.disk_gb < 62
+
+
+@pytest.mark.parametrize("verb", ["prepare", "objects", "pictures", "score", "foreground"])
+def test_a_job_that_cannot_resume_has_time_for_its_frames_and_pixels(mine, verb):
+    limit = time_limit(verb, datasets=mine)
+    clip, hour, hd, tiny, torn = (limit(video(n)) for n in ("clip", "hour", "hd", "tiny", "torn"))
+    assert torn == clip <= 20 < tiny == hour < hd
+    job = lengths.with_own_footage(Job(verb, video("hd"), {}, Command(verb, {})), mine)
+    assert hd > 3 * 60 * estimate_job(job).hours
+    assert [limit(video("hd"), attempt=n) for n in (2, 9)] == [2 * hd, 9 * hd]
+
+
+@pytest.mark.parametrize("place", ["datasets/mine", "masks/mine/lrtl/seed0"])
+def test_a_job_on_a_dataset_has_time_for_the_videos_among_its_inputs(mine, place):
+    limit, inputs = time_limit("score", datasets=mine), [f"results/{place}/hd"]
+    assert limit({"dataset": "mine"}, inputs) == limit(video("hd"))
+    assert limit({"dataset": "mine"}, [*inputs, f"results/{place}/hour"]) > limit(video("hd"))
+    assert mine["mine"].probed == ["hd", "hour"]  # each once, and no other
+
+
+def test_limits_grow_with_each_attempt_and_stop_at_a_day_for_jobs_that_resume(mine):
+    assert [time_limit("exact-video", least=30)({}, attempt=n) for n in (1, 3)] == [30, 90]
+    limit = time_limit("features", lambda _: "--size 420 756", datasets=mine)
+    assert limit(video("clip"), attempt=2) == 2 * limit(video("clip"))
+    assert limit(video("hd"), attempt=2) == 24 * 60
+
+
+def test_memory_follows_large_and_long_videos(mine):
+    memory = frame_memory(2000, mine)
+    assert memory(video("clip")) == 2000 < memory(video("hd")) < 3000
+    assert memory(video("uhd"), attempt=2) == pytest.approx(16000, rel=0.01)
 
 
 def test_a_folder_is_counted_and_an_unreadable_video_is_a_stated_guess(tmp_path):

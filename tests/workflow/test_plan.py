@@ -14,7 +14,8 @@ from lrtl.machine.gpu import Card
 from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
 from lrtl.workflow import calibration
-from lrtl.workflow.costs import Cost, amount, estimate_job, measured, read_costs, time_limit
+from lrtl.workflow.costs import Cost, amount, estimate_job, read_costs, time_limit
+from lrtl.workflow.estimates import measured
 from lrtl.workflow.jobs import Command, Job
 
 FLOW = "flow {part} --sequence results/datasets/davis/dog --estimator=raft_small --size 240 424"
@@ -260,6 +261,7 @@ def test_costs_are_of_what_there_is():
         "update",
         "second_look",
         "checkpoint",
+        "pixels",
         "tracks",
     }
     assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())

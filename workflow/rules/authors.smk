@@ -20,7 +20,7 @@ rule convert_checkpoint:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(4000),
-        runtime="10m",
+        runtime=time_limit("convert"),
     shell:
         r"""
         lrtl convert {input.checkpoint:q} \
@@ -51,7 +51,7 @@ rule score_checkpoint:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(6000),
-        runtime="1h" if ON_GPU else "12h",
+        runtime=time_limit("score-snapshots", gpu=ON_GPU, least=60 if ON_GPU else 720),
     params:
         device=device_flag,
         read=given("backbone_weights", "affinity_weights"),

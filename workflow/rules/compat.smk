@@ -41,7 +41,7 @@ rule old_components:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="20m",
+        runtime=time_limit("foreground"),  # which does as much for each frame
     shell:
         r"""
         lrtl component-labels \

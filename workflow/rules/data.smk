@@ -1,4 +1,10 @@
 # Published files -> frames and masks in one common layout.
+from lrtl.workflow.costs import frame_memory
+
+# The resources of all rules follow the user's videos. A node has its resources, and reads no video.
+if workflow.is_main_process:
+    time_limit = partial(time_limit, datasets=paths.datasets)
+    frame_memory = partial(frame_memory, datasets=paths.datasets)
 
 
 rule fetch:
@@ -16,7 +22,7 @@ rule fetch:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="12h",
+        runtime=time_limit("fetch", least=720),
     params:
         mirror=paths.mirror,
     shell:
@@ -45,8 +51,8 @@ rule prepare:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1500),
-        runtime="10m",
+        mem_mb=frame_memory(1500),
+        runtime=time_limit("prepare"),
     params:
         archive=given("archive"),
         repeats=paths.repeats,
@@ -77,7 +83,7 @@ rule annotated_frames:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("annotated-frames"),
     shell:
         r"""
         lrtl annotated-frames \

@@ -22,8 +22,8 @@ rule score:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1000),
-        runtime="30m",
+        mem_mb=frame_memory(1000),
+        runtime=time_limit("score", least=30),
     params:
         network=paths.architecture,
         corrected=paths.corrected,
@@ -79,7 +79,7 @@ rule score_snapshots:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 3000),
-        runtime="3h",
+        runtime=time_limit("score-snapshots", gpu=ON_GPU, least=180),
     params:
         device=device_flag,
         settings=learning.flags,
@@ -122,7 +122,7 @@ rule speed:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="20m",
+        runtime=time_limit("speed", gpu=ON_GPU, least=20),
     params:
         device=device_flag,
         read=given("backbone_weights", "masks"),
@@ -157,7 +157,7 @@ rule landscape:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1500),
-        runtime="10m",
+        runtime=time_limit("landscape"),
     params:
         settings=paths.flags("samples", "losses"),
     shell:
@@ -197,7 +197,7 @@ rule speed_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("speed-table"),
     shell:
         r"""
         lrtl speed-table \

@@ -15,7 +15,7 @@ rule exact_video:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(4000),
-        runtime="30m",
+        runtime=time_limit("exact-video", least=30),
     params:
         source=paths.video_source,
     shell:
@@ -48,7 +48,9 @@ rule exact_segment:
             ON_GPU and wildcards.dataset == "movi" and wildcards.method == "lrtl"
         ),
         mem_mb=memory(lambda wildcards: 16000 if wildcards.dataset == "movi" else 2000),
-        runtime=lambda wildcards: "2d" if wildcards.dataset == "movi" else "2h",
+        runtime=time_limit(
+            "exact-segment", least=lambda job: 2880 if job.dataset == "movi" else 120
+        ),
     params:
         device=device_flag,
         settings=paths.flags("movi"),
@@ -90,7 +92,7 @@ rule exact_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(4000),
-        runtime="1h",
+        runtime=time_limit("exact-table", least=60),
     shell:
         r"""
         lrtl exact-table \
@@ -135,7 +137,7 @@ rule feasibility:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime="1h",
+        runtime=time_limit("feasibility", least=60),
     params:
         settings=paths.flags("feasibility"),
     shell:

@@ -3,6 +3,8 @@
 # only the excerpts of training.
 
 FEATURE_FLAGS = {"": "", "-": "--encoded-fraction={}", ".": "--excerpts={}"}
+encoded_flag = lambda job: FEATURE_FLAGS[job.fraction[:1]].format(job.fraction[1:])
+feature_flags = lambda job: f"--size {job.height} {job.width} {encoded_flag(job)}"
 
 
 rule features:
@@ -28,10 +30,10 @@ rule features:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(4000 if ON_GPU else 2000),
-        runtime="2h",
+        runtime=time_limit("features", feature_flags, gpu=ON_GPU, least=120),
     params:
         device=device_flag,
-        encoded=lambda job: FEATURE_FLAGS[job.fraction[:1]].format(job.fraction[1:]),
+        encoded=encoded_flag,
         read=given("positions"),
     shell:
         r"""

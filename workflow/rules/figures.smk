@@ -39,7 +39,7 @@ rule refinement_sheet:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="20m",
+        runtime=time_limit("refinement-sheet", gpu=ON_GPU),
     params:
         device=device_flag,
         read=given("backbone_weights", "masks"),

@@ -90,7 +90,7 @@ rule merge:
     threads: cores_per_sequence
     resources:
         gpu=merge_gpu,
-        mem_mb=memory(4000 if ON_GPU else 2000),
+        mem_mb=frame_memory(4000 if ON_GPU else 2000),
         runtime=time_limit("merge", paths.flags("merge"), merge_gpu),
     params:
         device=device_flag,
@@ -138,8 +138,8 @@ rule foreground:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1000),
-        runtime="30m",
+        mem_mb=frame_memory(1000),
+        runtime=time_limit("foreground", least=30),
     shell:
         r"""
         lrtl foreground \
@@ -169,8 +169,8 @@ rule objects:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(2000),
-        runtime="30m",
+        mem_mb=frame_memory(2000),
+        runtime=time_limit("objects", least=30),
     params:
         settings=paths.flags("objects"),
         read=given("components"),

@@ -17,8 +17,8 @@ rule score_objects:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1000),
-        runtime="1h",
+        mem_mb=frame_memory(1000),
+        runtime=time_limit("score-objects", least=60),
     params:
         data=lambda wildcards, input: folder_of(input.sequences),
         objects=lambda wildcards, input: folder_of(input.objects),
@@ -59,7 +59,7 @@ rule score_selection:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="1h",
+        runtime=time_limit("score-selection", gpu=ON_GPU, least=60),
     params:
         device=device_flag,
         data=lambda wildcards, input: folder_of(input.sequences),
@@ -105,7 +105,7 @@ rule objects_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("objects-table"),
     params:
         order=tables.order,
         published="",

@@ -27,7 +27,7 @@ rule paper_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("paper-table"),
     params:
         rows=tables.labels,
         experiments=tables.order,

@@ -42,8 +42,8 @@ rule pictures:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1500),
-        runtime="20m",
+        mem_mb=frame_memory(1500),
+        runtime=time_limit("pictures"),
     shell:
         r"""
         lrtl pictures \
@@ -79,7 +79,7 @@ rule motion_sheet:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime="10m",
+        runtime=time_limit("motion-sheet"),
     shell:
         r"""
         lrtl motion-sheet \
@@ -114,7 +114,7 @@ rule comparison:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1500),
-        runtime="20m",
+        runtime=time_limit("comparison"),
     params:
         runs=tables.first_runs,
         objects="",

@@ -33,7 +33,7 @@ rule stills:
     resources:
         gpu=int(ON_GPU),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime="4h",
+        runtime=time_limit("stills", gpu=ON_GPU, least=240),
     params:
         device=device_flag,
         published=given("backbone_weights"),
@@ -79,7 +79,7 @@ rule stills_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("stills-table"),
     params:
         order=tables.order,
     shell:

@@ -53,7 +53,7 @@ rule table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("table"),
     params:
         dataset=tables.of_dataset,
         order=tables.order,
@@ -94,7 +94,7 @@ rule landscape_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("landscape-table"),
     shell:
         r"""
         lrtl landscape-table \

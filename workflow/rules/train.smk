@@ -158,7 +158,7 @@ rule curves:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="10m",
+        runtime=time_limit("show"),
     shell:
         r"""
         lrtl show {input:q} --out {output:q} \
