@@ -3,10 +3,12 @@
 from base64 import b64encode
 from html import escape
 from pathlib import Path
+from urllib.parse import quote
 
 from lrtl.files.tables import read_csv
 from lrtl.files.whole import whole_file
 
+MAX_EMBEDDED_BYTES = 2**24  # of a video; embedding takes four times its size in memory
 PAGE = """<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -30,12 +32,17 @@ document.querySelectorAll("th").forEach((head, column) => head.onclick = () => {
   rows.append(...[...rows.children].sort(order));
 });
 </script>"""
+# Snakemake's report copies a page without the files beside it, so the text says where to look.
+LINKED = """<p>This video has {megabytes:,.0f} MB, so it is in neither this page nor a report.
+It plays only while this page lies beside it. Otherwise, open <a href="{link}">{path}</a>.</p>
+<video controls muted preload="metadata" src="{link}" onerror="this.remove()"></video>"""
 
 
 def write_page(product: Path) -> None:
-    """Write a page `NAME.html` beside a table `NAME.csv` or a video `NAME.mp4`, which is in it.
+    """Write a page `NAME.html` beside a table `NAME.csv` or a video `NAME.mp4`.
 
-    The page needs no other file. A table has the cells of the CSV as they stand there.
+    A table has the cells of the CSV as they stand there. A video of up to `MAX_EMBEDDED_BYTES` is
+    embedded, so that the page needs no other file. The page links to a larger one.
     """
     body = {".csv": _table, ".mp4": _video}[product.suffix](product)
     with whole_file(product.with_suffix(".html")) as temporary:
@@ -48,5 +55,8 @@ def _table(csv: Path) -> str:
 
 
 def _video(video: Path) -> str:
+    if (size := video.stat().st_size) > MAX_EMBEDDED_BYTES:
+        link = quote(video.name)
+        return LINKED.format(megabytes=size / 1e6, link=link, path=escape(video.as_posix()))
     data = b64encode(video.read_bytes()).decode()
     return f'<video controls autoplay loop muted src="data:video/mp4;base64,{data}"></video>'

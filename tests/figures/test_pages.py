@@ -1,9 +1,15 @@
 """Pages of tables and videos hold what the files hold."""
 
 import re
-from base64 import b64decode
+from base64 import b64decode, b64encode
+from urllib.parse import unquote
 
+import numpy as np
+import pytest
+
+from lrtl.figures import pages
 from lrtl.figures.pages import write_page
+from lrtl.figures.videos import write_video
 from lrtl.files.whole import check_file
 
 
@@ -24,3 +30,32 @@ def test_a_video_is_in_its_page(tmp_path):
     page = (tmp_path / "clip.html").read_text()
     assert b64decode(page.partition("base64,")[2].partition('"')[0]) == video
     assert page.count("src=") == 1
+
+
+NAME = 'a: "b" #1 & <c>?%20é'
+
+
+def test_a_large_video_is_linked(tmp_path):
+    with (video := tmp_path / f"{NAME}.mp4").open("wb") as file:
+        file.truncate(pages.MAX_EMBEDDED_BYTES + 1)
+    write_page(video)
+    page = (tmp_path / f"{NAME}.html").read_text("utf-8")
+    assert len(page) < 2000 and "<c>" not in page
+    assert [*map(unquote, re.findall(r'(?:src|href)="([\w%.]+)"', page))] == [video.name] * 2
+
+
+@pytest.mark.long
+def test_a_linked_video_plays_beside_its_page_and_is_named_elsewhere(
+    browser, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(pages, "MAX_EMBEDDED_BYTES", 0)
+    video = tmp_path / "written" / f"{NAME}.mp4"
+    write_video([np.zeros((32, 48, 3), np.uint8)] * 3, video, 10)
+    write_page(video)
+    moved = video.parent.rename(tmp_path / "moved") / f"{NAME}.html"
+    with browser.new_page() as page:
+        page.goto(moved.as_uri())
+        page.wait_for_function("document.querySelector('video').videoWidth == 48")
+        page.goto(f"data:text/html;base64,{b64encode(moved.read_bytes()).decode()}")  # as a report
+        page.wait_for_selector("video", state="detached")
+        assert str(video) in page.inner_text("body")
