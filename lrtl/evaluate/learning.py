@@ -10,6 +10,7 @@ import cv2
 import numpy as np
 import pandas as pd
 import torch
+from cyclopts import Parameter
 from pydantic import Field
 from torch import Tensor
 from tqdm import tqdm
@@ -19,6 +20,7 @@ from lrtl.datasets.layout import VOID, Sequence, any_object
 from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate.checkpoint import compare_scores
 from lrtl.evaluate.metrics import jaccard, soft_oracle_jaccard
+from lrtl.evaluate.score import corrected_frames
 from lrtl.figures.learning import Example, learning_curve
 from lrtl.figures.style import write_chart
 from lrtl.files.code import code_of
@@ -63,6 +65,7 @@ def score_snapshots(
     experiment: str | None = None,
     seed: int = 0,
     second_look: bool = False,
+    corrected: Annotated[list[str] | None, Parameter(show=False)] = None,
 ) -> None:
     """Score each snapshot of a run and its last weights, and plot the learning curve.
 
@@ -86,6 +89,7 @@ def score_snapshots(
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
         second_look: apply each network again, to a crop around the object that it finds.
+        corrected: SEQUENCE/FRAME of the frames that the run was trained on. They are left out.
     """
     if (features or affinity in DINOV2_AFFINITIES) and len(features or ()) != len(sequences):
         raise ValueError(f"pass --features with a store for each of the {len(sequences)} sequences")
@@ -97,7 +101,11 @@ def score_snapshots(
         print(f"Warning: the snapshot {path} is missing or damaged, and is skipped.")
     compare = _comparison(affinity, affinity_floor, affinity_weights, snapshots.network.resize)
     videos = [*map(Sequence.distinct, sequences)]
-    stores = [FeatureStore.open(features[i]) if features else None for i in range(len(videos))]
+    frames = [_counted_frames(video, corrected or []) for video in videos]
+    if not (kept := [i for i, own in enumerate(frames) if own]) and videos:
+        raise ValueError(f"all annotated frames of {run} are corrected; annotate other frames")
+    videos, frames = [videos[i] for i in kept], [frames[i] for i in kept]
+    stores = [FeatureStore.open(features[i]) if features else None for i in kept]
     for video, store in zip(videos, stores, strict=True):
         if store:
             store.check(video)
@@ -112,7 +120,7 @@ def score_snapshots(
     data = data_digest(filter(None, [weights, affinity_weights, *(features or ())]))
     key = [data, [*snapshots.models], affinity, affinity_floor, second_look, code_of([__name__])]
     with closing(Journal(Path(f"{out}.partial"))) as journal:
-        scores, examples = _score_videos(videos, score_frame, journal, key)
+        scores, examples = _score_videos(videos, frames, score_frame, journal, key)
     rows = [
         [experiment, seed, step, video.name, len(of_frames), *means]
         for video, of_frames in zip(videos, scores, strict=True)
@@ -146,10 +154,13 @@ def _comparison(affinity: str, floor: float, weights: Path | None, resize: str) 
 
 
 def _score_videos(
-    videos: list[Sequence], score_frame: ScoreFrame, journal: Journal, key: object
+    videos: list[Sequence],
+    frames: list[list[int]],
+    score_frame: ScoreFrame,
+    journal: Journal,
+    key: object,
 ) -> tuple[list[np.ndarray], list[Example]]:
     """Compute each video's `SCORES` (F, S, 2), apart from those that a journal has under a key."""
-    frames = [*map(_counted_frames, videos)]
     kinds = [hash_values([key, data_digest([video.folder])]) for video in videos]
     todo = [(i, t) for i, own in enumerate(frames) for t in own if journal.get(kinds[i], t) is None]
     if done := sum(map(len, frames)) - len(todo):
@@ -174,8 +185,8 @@ def _score_videos(
     )
 
 
-def _counted_frames(video: Sequence) -> list[int]:
-    """List the frames that the authors' code scores."""
+def _counted_frames(video: Sequence, corrected: list[str]) -> list[int]:
+    """List the frames that the authors' code scores, without the corrected ones."""
     counts, last = DATASETS.get(video.dataset, folder_rules).counts, len(video.frames) - 1
     frames = [
         frame
@@ -184,7 +195,8 @@ def _counted_frames(video: Sequence) -> list[int]:
     ]
     if not frames:
         raise ValueError(f"{video.folder} has no frame that is scored; leave it out")
-    return frames
+    seen = corrected_frames(Sequence.open(video.folder), corrected) if corrected else ()
+    return [frame for frame in frames if video.frames[frame] not in seen]
 
 
 def _score_frame(

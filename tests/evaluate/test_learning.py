@@ -176,3 +176,16 @@ def test_each_seed_has_one_best_step_for_all_sequences():
     best = with_best_checkpoint(runs, curves[:-4])[BEST_CHECKPOINT]
     assert best[:4].tolist() == [50, 60, 70, 80] and best[4:].isna().all()
     assert with_best_checkpoint(runs, curves[:0])[BEST_CHECKPOINT].isna().all()
+
+
+@pytest.mark.long
+def test_corrected_frames_are_left_out_of_the_curve(run, short, tmp_path):
+    names, weights = [f"{short.name}/{name}" for name in short.frames], run / WEIGHTS
+    every = curve_of(weights, short, tmp_path)
+    first = curve_of(weights, short, tmp_path, corrected=names[::2])
+    last = curve_of(weights, short, tmp_path, corrected=names[1::2])
+    assert (first["frames"] + last["frames"]).equals(every["frames"])
+    total = sum(one["frames"] * one["J_oracle"] for one in (first, last))
+    assert (total / every["frames"]).tolist() == pytest.approx(every["J_oracle"].tolist(), abs=1e-3)
+    with pytest.raises(ValueError, match="are corrected"):
+        curve_of(weights, short, tmp_path, corrected=names)

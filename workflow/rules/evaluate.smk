@@ -83,6 +83,7 @@ rule score_snapshots:
     params:
         device=device_flag,
         settings=learning.flags,
+        corrected=paths.corrected,
         read=given("backbone_weights", "affinity_weights", "features"),
     shell:
         r"""
@@ -95,6 +96,7 @@ rule score_snapshots:
             --seed {wildcards.seed} \
             --threads {threads} \
             {params.settings} \
+            {params.corrected} \
             {params.read} \
             {params.device} \
             2>&1 | tee {log:q}
