@@ -22,6 +22,7 @@ from lrtl.settings.stages import (
 )
 from lrtl.train import samples
 from lrtl.train.loop import Steps
+from lrtl.train.motions import held
 from tests.small import read_config
 
 ROOT = Path(__file__).parents[1]
@@ -76,8 +77,8 @@ def loader_speed(dog, flow, tracks, settings):
     network = NetworkConfig(**settings["network"] | {"network": "unet"})
     losses = LossConfig(**settings["losses"])
     drawn = SamplesConfig(**settings["samples"] | {"quad_gaps": (1,)})
-    motion = samples.Motion.load(dog, flow, tracks, network)
-    quads = samples.Quads([motion], drawn, losses)
+    motions = held([samples.Motion.load(dog, flow, tracks, network)], drawn, steps=24)
+    quads = samples.Quads(motions, drawn, losses)
     for workers in (1, 2):
         loader = DataLoader(Steps(quads.batch, 0), None, sampler=range(24), num_workers=workers)
         arrivals = [time.perf_counter() for _ in loader]

@@ -27,10 +27,11 @@ from lrtl.motion.tracks import track_sequence
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import FlowConfig, MergeConfig, TracksConfig
 from lrtl.synthetic.render import SIZE
+from lrtl.train.motions import held
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
 from tests import memos
-from tests.small import NETWORK
+from tests.small import NETWORK, SAMPLES
 
 pytest_plugins = ["tests.tiers", "tests.durations", "tests.warm", "tests.models.random_weights"]
 
@@ -271,7 +272,7 @@ def motions(comet, tmp_path_factory) -> list[Motion]:
     flow = FlowStore.open(folder / "flow.zarr")
     track_sequence(folder / "flow.zarr", folder / "tracks.zarr", tracks_config(radius=7, stride=8))
     tracks = TrackStore.open(folder / "tracks.zarr")
-    return [Motion.load(comet, flow, tracks, NETWORK)]
+    return held([Motion.load(comet, flow, tracks, NETWORK)], SAMPLES, steps=100)
 
 
 def in_frame(store, positions) -> np.ndarray:

@@ -14,7 +14,7 @@ from torch.utils.data import Dataset, default_convert, get_worker_info
 
 from lrtl.commands.plan import read_dry_run
 from lrtl.settings.stages import SECTIONS
-from lrtl.train.motions import open_motions
+from lrtl.train.motions import held, open_motions
 from lrtl.train.samples import Quads
 from lrtl.workflow.jobs import Command
 
@@ -120,6 +120,7 @@ class Batches(Dataset[dict[str, Tensor]]):
         motions = open_motions(samples, network, gaps=flags.get("gaps"), **files)
         samples = replace(samples, augment=False) if files["features"] else samples
         worker = get_worker_info()
+        motions = held(motions, samples, len(self))
         return Quads(motions, samples, losses, worker.num_workers if worker else 0)
 
     def _section(self, name: str) -> Any:

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
+import numpy as np
+
 
 class OnDemand(Sequence):
     """A sequence whose items are read at each access. Slicing reads nothing.
@@ -21,3 +23,7 @@ class OnDemand(Sequence):
         if isinstance(index, slice):
             return OnDemand(self.read, self.indices[index])
         return self.read(self.indices[index])
+
+    def stacked(self) -> np.ndarray:
+        """Read items of one shape into an array, without a second copy of them."""
+        return np.fromiter(self, (self[0].dtype, self[0].shape), len(self))

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator, Sequence
 from itertools import cycle, islice
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -21,7 +21,7 @@ from lrtl.train.footage import Footage
 
 Decoder = Callable[[np.ndarray], np.ndarray]  # maps a frame (H, W, 3) to probabilities (h, w)
 
-MAX_VIDEOS, MAX_STRETCHES, MAX_FRAMES = 64, 16, 192  # these bound time and memory
+MAX_STRETCHES, MAX_FRAMES = 16, 192  # these bound time and memory
 MANY_SCENES = 8  # from which a further scene is no reason for doubt
 MAX_DECODED = 2  # stretches that also get the rougher empty scene of the decoder's key frames
 NEAR = 0.01  # distance from the decoder's masks, as a fraction of the longer side
@@ -71,9 +71,6 @@ class Part(NamedTuple):
             yield t, (1 - vote) * checked[t][0] + vote * checked[t][1]
 
 
-Item = TypeVar("Item", Footage, Part)
-
-
 class Examples(NamedTuple):
     """The training frames of the network, and the settings that they decide."""
 
@@ -85,8 +82,8 @@ class Examples(NamedTuple):
 
 def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
     """Choose the working size, and read the teachers' frames and the corrected ones."""
-    parts = [part for one in _some(footage, MAX_VIDEOS) for part in _parts_of(one)]
-    parts = _some(parts, MAX_STRETCHES)
+    parts = [part for one in footage for part in _parts_of(one)]
+    parts = [parts[n] for n in choose_some(parts, MAX_STRETCHES)]
     most = MAX_FRAMES // max(len(parts), 1)
     sizes = _object_sizes([one.label for part in parts for one in part.corrections])
     sizes = sizes or _object_sizes([mask for part in parts for _, mask in part.labels(SAMPLES)])
@@ -108,11 +105,11 @@ def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
     return Examples(area, known, taught or corrected, corrected)
 
 
-def _some(items: Sequence[Item], most: int) -> list[Item]:
-    """Keep the items with corrections, and an even sample of the others."""
-    others = [one for one in items if not one.corrections]
+def choose_some(items: Sequence[Footage | Part], most: int) -> list[int]:
+    """List the indices of the items with corrections, and of an even sample of the others."""
+    others = [n for n, one in enumerate(items) if not one.corrections]
     sample = spread_over(len(others), most) if others else ()
-    return [one for one in items if one.corrections] + [others[n] for n in sample]
+    return [n for n, one in enumerate(items) if one.corrections] + [others[n] for n in sample]
 
 
 def _parts_of(footage: Footage) -> list[Part]:

@@ -4,12 +4,15 @@ from dataclasses import replace
 from pathlib import Path
 
 from lrtl.datasets.layout import Sequence
+from lrtl.files.on_demand import OnDemand
 from lrtl.files.store import Store
 from lrtl.motion.excerpts import first_frames
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.stages import NetworkConfig, SamplesConfig
 from lrtl.train.samples import Motion
+
+HELD_BYTES = 2**30  # of frames and pseudo-labels in memory; DAVIS takes 0.7 GB at the papers' size
 
 
 def open_motions(
@@ -57,6 +60,21 @@ def open_motions(
         _check_excerpts(motion, excerpts, starts if placed else ())
         motions.append(replace(motion, starts=starts, is_placed=bool(placed)))
     return motions
+
+
+def held(motions: list[Motion], samples: SamplesConfig, steps: int) -> list[Motion]:
+    """Read all frames and pseudo-labels into memory, if they fit and training will reuse them.
+
+    Otherwise they stay on disk, and each batch reads its own. The batches are the same either way.
+    """
+    unread = [{k: v for k, v in vars(one).items() if isinstance(v, OnDemand)} for one in motions]
+    size = sum(len(images) * images[0].nbytes for own in unread for images in own.values())
+    if size > HELD_BYTES or 4 * samples.quads * steps < sum(len(one.frames) for one in motions):
+        return motions
+    return [
+        replace(motion, **{name: images.stacked() for name, images in own.items()})
+        for motion, own in zip(motions, unread, strict=True)
+    ]
 
 
 def _check_excerpts(motion: Motion, excerpts: Excerpts | None, starts: object) -> None:

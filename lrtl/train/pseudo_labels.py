@@ -1,9 +1,12 @@
 """Prepare masks as pseudo-labels: temporal smoothing and augmentation."""
 
+from functools import cache, partial
+
 import cv2
 import numpy as np
 import torch
 
+from lrtl.files.on_demand import OnDemand
 from lrtl.motion.following import follow, sample
 from lrtl.motion.grids import query_grid
 from lrtl.motion.steps import steps_of
@@ -14,26 +17,41 @@ MIN_CROP = 0.7  # fraction of each side
 PASTE_PROBABILITY = 0.5  # that an image gets the foreground of another
 
 
-def smooth_targets(targets: np.ndarray, flow: FlowStore) -> np.ndarray:
+def smooth_targets(targets: np.ndarray | OnDemand, flow: FlowStore) -> np.ndarray | OnDemand:
     """Move targets (F, h, w) uint8 towards 128, which means unknown, where they flicker.
 
     Each pixel is averaged with its neighbours in time along the flow. The `DROPPED_FRAMES` with the
-    least confident or empty foreground become 128 throughout.
+    least confident or empty foreground become 128 throughout. Targets that are read on demand are
+    also smoothed on demand.
     """
-    soft, size = torch.from_numpy(targets) / 255, targets.shape[1:]
-    forward, backward = steps_of(flow, 2, size)
+    is_held, smooth = isinstance(targets, np.ndarray), partial(_smooth_frame, targets, flow)
+    smooth = cache(smooth) if is_held else smooth
+    confidence = torch.tensor([smooth(t)[1] for t in range(len(targets))])
+    is_dropped = (confidence < confidence.quantile(DROPPED_FRAMES)).numpy()
+    smoothed = OnDemand(
+        lambda t: np.full_like(targets[t], 128) if is_dropped[t] else smooth(t)[0],
+        range(len(targets)),
+    )
+    return smoothed.stacked() if is_held else smoothed
+
+
+def _smooth_frame(
+    targets: np.ndarray | OnDemand, flow: FlowStore, t: int
+) -> tuple[np.ndarray, float]:
+    """Average a target with its neighbours, and compute the confidence of its foreground."""
+    own = torch.from_numpy(targets[t]) / 255
+    forward, backward = steps_of(flow, 0, size := (len(own), own.shape[1]))
     pixels = torch.from_numpy(query_grid(size, 1, 0))  # (2, hw)
-    total, count = soft.flatten(1).clone(), torch.ones_like(soft).flatten(1)
-    for t in range(len(soft) - 1):
-        step = forward[t : t + 1], backward[t : t + 1]
-        for own, other, flows in ((t, t + 1, step), (t + 1, t, step[::-1])):
-            ((points, visible),) = follow(pixels, *flows)
-            total[own] += visible * sample(soft[other, None, None], points)[0]
-            count[own] += visible
+    total, count = own.flatten(), torch.ones(own.numel())
+    for other, ways in ((t - 1, (backward, forward)), (t + 1, (forward, backward))):
+        if 0 <= other < len(targets):
+            first = min(t, other)
+            ((points, visible),) = follow(pixels, *(way[first : first + 1] for way in ways))
+            total += visible * sample(torch.from_numpy(targets[other])[None, None] / 255, points)[0]
+            count += visible
     mean = total / count
-    confidence = mean.square().sum(1) / (mean.sum(1) + 1)
-    mean[confidence < confidence.quantile(DROPPED_FRAMES)] = 0.5
-    return (255 * mean).round().byte().reshape(targets.shape).numpy()
+    confidence = mean.square().sum() / (mean.sum() + 1)
+    return (255 * mean).round().byte().reshape(size).numpy(), confidence.item()
 
 
 def augment(

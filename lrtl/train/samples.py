@@ -6,7 +6,7 @@ of gap -g; F and F+d, and F+g and F+d+g, are compared by the smoothness loss.
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 
 import cv2
@@ -14,6 +14,7 @@ import numpy as np
 
 from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
+from lrtl.files.on_demand import OnDemand
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
 from lrtl.motion.reading import (
@@ -42,10 +43,10 @@ class Motion:
     """A sequence's frames at network size with its flow and track stores."""
 
     name: str  # of the sequence
-    frames: np.ndarray | FeatureStore  # (F, 3, h, w) uint8, or their stored features
+    frames: np.ndarray | OnDemand | FeatureStore  # (F, 3, h, w) uint8, or their stored features
     flow: FlowStore
     tracks: TrackStore | None  # where a loss reads them
-    targets: np.ndarray | None = None  # (F, h, w) uint8, the share of foreground in 255, likewise
+    targets: np.ndarray | OnDemand | None = None  # (F, h, w) uint8, see `read_targets`; likewise
     gaps: tuple[int, ...] | None = None  # of its flow; None: `samples.quad_gaps`
     starts: list[int] | None = None  # the first frames of its quads; None: all frames
     is_placed: bool = False  # whether `lrtl excerpts` chose those
@@ -81,7 +82,7 @@ class Motion:
         gaps: tuple[int, ...] | None = None,
         features: Path | None = None,
     ) -> "Motion":
-        """Read all frames of a sequence, and the mean of its masks, as a network learns them."""
+        """Open a sequence's frames and pseudo-labels, which are read on demand; see `held`."""
         count = len(sequence.frames)
         remedy = "delete the store and run its rule again, without --cache"
         for store in filter(None, (flow, tracks)):
@@ -97,12 +98,15 @@ class Motion:
         if features:
             frames = FeatureStore.open_for(features, sequence, network)
         else:
-            frames = np.empty((count, 3, *network.frame_size), np.uint8)
-            for i in range(count):
-                frames[i] = training_frame(sequence.frame(i), network.frame_size, network.resize)
-        each = [read_targets(folder, sequence, network) for folder in targets or []]
-        known = np.rint(np.mean(each, 0)).astype(np.uint8) if each else None
+            frames = OnDemand(partial(_read_frame, sequence, network), range(count))
+        known = read_targets(targets, sequence, network) if targets else None
         return cls(sequence.name, frames, flow, tracks, known, gaps)
+
+
+def _read_frame(sequence: Sequence, network: NetworkConfig, t: int) -> np.ndarray:
+    """Read a frame in the memory layout of a held one, on which a network's rounding depends."""
+    frame = training_frame(sequence.frame(t), network.frame_size, network.resize)
+    return np.ascontiguousarray(frame)
 
 
 def _content_of(store: FlowStore | TrackStore) -> str | None:
@@ -111,17 +115,19 @@ def _content_of(store: FlowStore | TrackStore) -> str | None:
     return about.get("content") or about.get("flow", {}).get("content")
 
 
-def read_targets(folder: Path, sequence: Sequence, network: NetworkConfig) -> np.ndarray:
-    """The foreground (F, h, w) of a folder of masks at a network's size, its share in 255."""
-    checked_masks(folder, sequence)
-    masks = [read_mask(folder / f"{name}.png", sequence.size) > 0 for name in sequence.frames]
-    size = network.output_size[::-1]
-    return np.stack(
-        [
-            cv2.resize(255 * mask.astype(np.uint8), size, interpolation=cv2.INTER_AREA)
+def read_targets(folders: list[Path], sequence: Sequence, network: NetworkConfig) -> OnDemand:
+    """Open the mean foreground (F, h, w) of folders of masks at a network's size, from 0 to 255."""
+    folders, size = [checked_masks(one, sequence) for one in folders], network.output_size[::-1]
+
+    def read(t: int) -> np.ndarray:
+        masks = (read_mask(one / f"{sequence.frames[t]}.png", sequence.size) for one in folders)
+        each = [
+            cv2.resize(255 * (mask > 0).astype(np.uint8), size, interpolation=cv2.INTER_AREA)
             for mask in masks
         ]
-    )
+        return np.rint(np.mean(each, 0)).astype(np.uint8)
+
+    return OnDemand(read, range(len(sequence.frames)))
 
 
 class Quads:

@@ -29,7 +29,7 @@ from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConf
 from lrtl.train.collapse import mask_statistics
 from lrtl.train.explained import BATCHES, judge_network
 from lrtl.train.loop import fit, stop_at_sigterm
-from lrtl.train.motions import open_motions
+from lrtl.train.motions import held, open_motions
 from lrtl.train.objective import loss_terms
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, settings_text, training_settings
@@ -105,6 +105,7 @@ def train(
     `data` is the `data_digest` of its stores and masks. No checkpoint of other data is resumed.
     `views` join each batch, in place of an augmentation of its frames.
     """
+    motions = held(motions, samples, training.steps)
     settings = {
         "network": network_settings(network),
         "samples": asdict(samples),
@@ -229,7 +230,7 @@ def _content(motions: list[Motion], reads_tracks: bool) -> Iterator[bytes]:
         if isinstance(motion.frames, FeatureStore):
             yield sha256_of_folder(motion.frames.path).encode()
         else:
-            yield motion.frames.tobytes()
+            yield from (frame.tobytes() for frame in motion.frames)
         for store in (motion.flow, *([motion.followed] if reads_tracks else [])):
             yield json.dumps(store.attributes).encode()
 
@@ -243,7 +244,7 @@ def _targets(motions: list[Motion]) -> Iterator[bytes]:
     for motion in motions:
         if motion.targets is None:
             raise ValueError(f"{motion.name} has no pseudo-labels; pass --targets")
-        yield motion.targets.tobytes()
+        yield from (target.tobytes() for target in motion.targets)
 
 
 def _sha256(parts: Iterable[bytes]) -> str:

@@ -4,9 +4,11 @@ It reads no motion. The last half of its components is the foreground in every v
 segments new images without a choice of components.
 """
 
+import zlib
 from dataclasses import asdict
-from functools import partial
+from functools import lru_cache, partial
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -37,14 +39,36 @@ from lrtl.models.interface import Batch, Forward
 from lrtl.proposer.proposals import NO_FOREGROUND
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.fixed_camera import train_fixed_camera
+from lrtl.train.fixed_camera_examples import choose_some
 from lrtl.train.footage import open_corrections, open_footage
 from lrtl.train.loop import fit, stop_at_sigterm
+from lrtl.train.motions import HELD_BYTES
 from lrtl.train.own_code import rehearse
 from lrtl.train.runs import network_settings, save_weights, settings_text, training_settings
-from lrtl.train.teachers import Lesson, weigh_teachers
+from lrtl.train.teachers import weigh_teachers
 
 OUTRANKED_WEIGHT = 0.02  # of pseudo-labels beside corrections; it keeps what those do not show
 MIN_CONFIDENCE = 0.1  # so that a label of 0.5 is ignored, whatever `target_confidence` is
+MAX_FIXED_VIDEOS = 64  # without corrections, in which fixed cameras are looked for
+
+
+class LabelledFrame(NamedTuple):
+    """A training frame, of which memory holds only a few kilobytes."""
+
+    video: Sequence
+    store: FeatureStore | None
+    t: int
+    label: bytes  # (h, w) uint8, compressed
+
+    def read(self, network: NetworkConfig) -> Batch:
+        """Read the network's inputs, and the pseudo-label as `targets`."""
+        video, store, t, label = self
+        if store:
+            inputs = dict(zip(("frames", "keys"), store.read(t, "colours", "keys"), strict=True))
+        else:
+            inputs = {"frames": training_frame(video.frame(t), network.frame_size, network.resize)}
+        targets = np.frombuffer(zlib.decompress(label), np.uint8)
+        return inputs | {"targets": targets.reshape(network.at_inference.output_size)}
 
 
 def self_train(
@@ -97,7 +121,7 @@ def self_train(
     clips = (
         open_footage(footage or [], footage_masks or [], corrected) if fixed_camera_steps else []
     )
-    lessons, frames, is_outranked = dict[str, Lesson](), list[Batch](), list[bool]()
+    votes, labelled, is_outranked = {}, list[list[LabelledFrame]](), list[bool]()
     for n, video in enumerate(trained):
         store = (
             FeatureStore.open_for(features[n], video, network.at_inference) if features else None
@@ -105,11 +129,16 @@ def self_train(
         teachers = [_read_masks(one, video, network) for one in targets[n :: len(sequences)]]
         motion = _salient_motion(proposals[n], store, video, network) if proposals else None
         pictures = _grey_frames(video, network) if fixed_camera_steps else None
-        lesson = lessons[video.name] = weigh_teachers(np.stack(teachers), motion, pictures)
+        lesson = weigh_teachers(np.stack(teachers), motion, pictures)
+        votes[video.name] = {"weights": lesson.weights, "agreement": lesson.agreement}
         print(f"{video.name}: teachers' weights {lesson.weights}, agreement {lesson.agreement}")
         labels = enumerate(np.rint(255 * lesson.labels).astype(np.uint8))
-        frames += [_inputs(video, store, t, network) | {"targets": label} for t, label in labels]
+        labelled.append([LabelledFrame(video, store, t, zlib.compress(x)) for t, x in labels])
         is_outranked += [bool(corrected[n].corrections)] * len(video.frames)
+    frames = [frame for own in labelled for frame in own]
+    frame_bytes = sum(x.nbytes for x in frames[0].read(network).values())
+    keep = lru_cache(HELD_BYTES // max(training.workers, 1) // frame_bytes)
+    read_frame = keep(lambda t: frames[t].read(network))
     corrected_frames = _encode([one for own in corrected for one in own.corrections], network)
     read = [*features, *targets, *proposals, *(one.masks for one in clips), *corrections]
     settings = {
@@ -123,7 +152,7 @@ def self_train(
         "format": FORMAT,
         "data": data_digest(read),
         "sequences": [path.name for path in sequences],
-        TEACHERS: {n: {"weights": x.weights, "agreement": x.agreement} for n, x in lessons.items()},
+        TEACHERS: votes,
     }
     if fixed_camera_steps:
         settings["self_training"] = {"fixed_camera_steps": fixed_camera_steps}
@@ -138,11 +167,11 @@ def self_train(
     def draw(seed: int, step: int) -> Batch:
         rng, half = np.random.default_rng([seed, step]), 2 * samples.quads
         chosen = rng.integers(len(frames), size=2 * half)
-        drawn, marks = [frames[t] for t in chosen], {}
+        drawn, marks = [read_frame(t) for t in chosen], {}
         if corrections and step >= training.steps // 2:
             drawn[half:] = (corrected_frames[t] for t in rng.integers(len(corrections), size=half))
             marks = {"is_outranked": np.take(is_outranked, chosen[:half])}
-        return {name: np.stack([one[name] for one in drawn]) for name in frames[0]} | marks
+        return {name: np.stack([one[name] for one in drawn]) for name in drawn[0]} | marks
 
     def objective(forward: Forward, batch: dict[str, Tensor], _step: int) -> dict[str, Tensor]:
         keys = [batch["keys"]] if "keys" in batch else []
@@ -169,14 +198,15 @@ def self_train(
     small = nn.Module()
     if fixed_camera_steps:
         model, applied = load_run(out / WEIGHTS, network.backbone_weights)
-        remaining = iter(frames)
-        for n, video in enumerate(trained):
-            folders, weights = targets[n :: len(trained)], lessons[video.name].weights
+        chosen = []
+        for n in choose_some(clips, MAX_FIXED_VIDEOS):
+            folders, weights = targets[n :: len(trained)], votes[trained[n].name]["weights"]
             vote = weights[folders.index(clips[n].masks)] if clips[n].masks in folders else 1.0
-            decoded = {name: _foreground(model, next(remaining)) for name in video.frames}
-            clips[n] = clips[n]._replace(vote=vote, decoded=decoded)
+            masks = (_foreground(model, frame.read(network)) for frame in labelled[n])
+            decoded = dict(zip(trained[n].frames, masks, strict=True))
+            chosen.append(clips[n]._replace(vote=vote, decoded=decoded))
         decoder = partial(_rough_foreground, model, applied)
-        small = train_fixed_camera(clips, decoder, fixed_camera_steps, seed, stop)
+        small = train_fixed_camera(chosen, decoder, fixed_camera_steps, seed, stop)
     save_weights(out / FIXED_CAMERA, small)
 
 
@@ -255,12 +285,6 @@ def _check(
         )
     if proposals and len(proposals) != count:
         raise ValueError(f"{len(proposals)} --proposals for {count} sequences; pass one each")
-
-
-def _inputs(video: Sequence, store: FeatureStore | None, t: int, network: NetworkConfig) -> Batch:
-    if store:
-        return dict(zip(("frames", "keys"), store.read(t, "colours", "keys"), strict=True))
-    return {"frames": training_frame(video.frame(t), network.frame_size, network.resize)}
 
 
 def _read_masks(folder: Path, video: Sequence, network: NetworkConfig) -> np.ndarray:

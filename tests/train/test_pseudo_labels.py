@@ -17,7 +17,7 @@ TAUGHT = replace(LOSSES, **NONE, target_weight=1.0)
 
 @pytest.fixture(scope="module")
 def truth(comet) -> np.ndarray:
-    return read_targets(comet.folder / "masks", comet, NETWORK)
+    return read_targets([comet.folder / "masks"], comet, NETWORK).stacked()
 
 
 def test_what_flickers_is_unsure_and_the_rest_stays(truth, motions):

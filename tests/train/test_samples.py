@@ -310,7 +310,7 @@ def test_targets_are_mirrored_with_their_frame(motions):
 def test_targets_are_shares_of_the_foreground(comet, tmp_path):
     for t, name in enumerate(comet.frames):
         write_mask(tmp_path / f"{name}.png", 2 * comet.mask(t))
-    found = read_targets(tmp_path, comet, NETWORK).mean((1, 2)) / 255
+    found = read_targets([tmp_path], comet, NETWORK).stacked().mean((1, 2)) / 255
     expected = [(comet.mask(t) > 0).mean() for t in range(len(comet.frames))]
     np.testing.assert_allclose(found, expected, atol=0.005)
 
