@@ -9,6 +9,7 @@
 #   results/runs/{dataset}/{experiment}/seed{seed}/             a network     rules/train.smk
 #                                                  self-trained               rules/self_training.smk
 #                                                  adapted to a data set      rules/adapt.smk
+#   results/predicted/{dataset}/                                its masks     rules/predict.smk
 #   results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr      rules/masks.smk
 #   results/masks/...  results/objects/...                      indexed PNGs
 #   results/scores/{dataset}/{experiment}/seed{seed}.csv                      rules/evaluate.smk
@@ -51,6 +52,7 @@ include: "workflow/rules/motion.smk"
 include: "workflow/rules/features.smk"
 include: "workflow/rules/train.smk"
 include: "workflow/rules/self_training.smk"
+include: "workflow/rules/predict.smk"
 include: "workflow/rules/adapt.smk"
 include: "workflow/rules/masks.smk"
 include: "workflow/rules/evaluate.smk"

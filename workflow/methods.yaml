@@ -4,7 +4,13 @@ stores:
   flow:
     # The flow of the preset `instant`.
     instant: {estimator: dis_fast, size: [160, 288], updates: 1, precision: float32}
+    # The flow and the tracks of the preset `laptop`.
+    laptop: {estimator: raft_small, size: [320, 568], gaps: [-1, 1], updates: 5, precision: auto}
   tracks:
+    laptop: {
+      tracker: long_dis, size: [320, 568], radius: 25, windows: shifted, stride: 8,
+      queries: every_frame,
+    }
     # These are enough to link objects.
     instant: {flow: instant, tracker: chained_flow, radius: 10, stride: 4, windows: reflected}
 
@@ -45,6 +51,23 @@ experiments:
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0}
     presets:
       laptop: {network: {key_noise: 0.0, logit_range: 0.0}, losses: {smoothness_ramp: 600}, training: {weight_decay: 0.05}}
+  # `lrtl_rescaled` as it is at `laptop`. It teaches at `paper` and `gpu`, whose own LRTL would need
+  # CoTracker on every frame.
+  lrtl_on_excerpts:
+    flow: laptop
+    tracks: laptop
+    samples: {
+      quad_gaps: [1], flow_size: [80, 144], flow_centre: median, track_count: 1024, neighbours: 0,
+      excerpts: 3,
+    }
+    network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
+    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
+    training: {
+      steps: 600, optimizer: muon, learning_rate: 1.0e-2, weight_decay: 0.05, warmup_steps: 20,
+      decay_steps: 600, gradient_clip: 5.0, ema_cap: 0.9999, ema_warmup: 0, ema_every: 1,
+      precision: auto, workers: 0,
+    }
+    merge: {affinity: fitted_proposals, outlines: learned, steady: 0}
 
   # The recommended experiment. LRTL and `lrtl segment --refine` make different mistakes, so a decoder
   # on DINOv2 features is trained on the pixels where they agree. It starts from the bundled network.

@@ -10,6 +10,7 @@
 """
 
 import itertools
+import json
 from array import array
 from bisect import bisect
 from collections import abc, deque
@@ -33,6 +34,7 @@ from lrtl.activity.cuts import find_cuts
 from lrtl.activity.kinds import Kinds
 from lrtl.activity.noise import MIN_CHANGE, MIN_PIXELS, noise_limit, novelty
 from lrtl.datasets.layout import Sequence
+from lrtl.datasets.sparse import CONDENSED_NOTE
 from lrtl.masks.pixels import (
     difference,
     edge_strength,
@@ -70,7 +72,13 @@ class Activity(NamedTuple):
 
 
 def sequence_activity(video: Sequence) -> Activity:
-    """Measure a prepared sequence. Most frames of a quiet one are never decoded."""
+    """Measure a prepared sequence. Most frames of a quiet one are never decoded.
+
+    A condensed sequence has the activity that was measured in its whole recording.
+    """
+    if (video.folder / CONDENSED_NOTE).exists():
+        note = json.loads((video.folder / CONDENSED_NOTE).read_bytes())
+        return Activity(np.array(note["levels"]), note["cuts"], [*map(np.array, note["kinds"])])
     size, count = reduced_size(video.size, ALIGN_AREA), len(video.frames)
 
     def read(t: int) -> np.ndarray:
@@ -80,11 +88,16 @@ def sequence_activity(video: Sequence) -> Activity:
     return _measure(((t, read(t)) for t in compared), lambda: count, find_cuts(read, count))
 
 
-def stream_activity(frames: Iterable[tuple[int, np.ndarray]], rate: float | None) -> Activity:
-    """Measure a shot, given its distinct pictures (H, W, 3) uint8 with their indices in it."""
+def stream_activity(
+    frames: Iterable[tuple[int, np.ndarray]], rate: float | None, cuts: list[int] | None = None
+) -> Activity:
+    """Measure a video, given its distinct pictures (H, W, 3) uint8 with their indices in it.
+
+    Its `cuts` may be appended while the frames pass.
+    """
     counter = itertools.count()
     counted = (one for one, _ in zip(frames, counter, strict=False))
-    return _measure(_spaced(counted, rate), lambda: next(counter), [])
+    return _measure(_spaced(counted, rate), lambda: next(counter), [] if cuts is None else cuts)
 
 
 def measure_activity(

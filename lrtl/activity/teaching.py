@@ -1,15 +1,16 @@
 """Choose the clips that the teachers of self-training segment, and the training frames in them."""
 
+import json
 import logging
 from pathlib import Path
 
 import numpy as np
 from pydantic import PositiveInt
 
-from lrtl.activity.measure import sequence_activity
+from lrtl.activity.measure import Activity, sequence_activity
 from lrtl.activity.placing import place_excerpts, place_in_quiet
 from lrtl.datasets.layout import Sequence
-from lrtl.datasets.sparse import CLIP_FRAMES, FRAMES_PER_CLIP, copy_frames
+from lrtl.datasets.sparse import CLIP_FRAMES, CONDENSED_NOTE, FRAMES_PER_CLIP, copy_frames
 from lrtl.settings.excerpts import Excerpts
 
 logger = logging.getLogger(__name__)
@@ -34,8 +35,10 @@ def write_teaching_frames(
     count, kept = len(video.frames), range(len(video.frames))
     if thin:
         kept = training_frames(count, FRAMES_PER_CLIP * excerpts)
+    elif (sequence / CONDENSED_NOTE).exists():
+        kept = json.loads((sequence / CONDENSED_NOTE).read_bytes())["clips"]
     elif count > CLIP_FRAMES * excerpts:
-        kept = [start + t for start in _clips(video, excerpts) for t in range(CLIP_FRAMES)]
+        kept = choose_clips(sequence_activity(video), excerpts)
     copy_frames(video, (video.frames[t] for t in kept), out)
     logger.info(f"{video.name}: {len(kept)} of {count} frames")
 
@@ -50,11 +53,12 @@ def training_frames(count: int, most: int) -> range:
     return range(stride // 2, count, stride)
 
 
-def _clips(video: Sequence, number: int) -> list[int]:
-    """Place clips on the motion, and a few where there is none."""
-    activity, shape = sequence_activity(video), Excerpts(number, tuple(range(CLIP_FRAMES)))
+def choose_clips(activity: Activity, number: int) -> list[int]:
+    """List the frames of clips on the motion, and of a few clips where there is none."""
+    shape = Excerpts(number, tuple(range(CLIP_FRAMES)))
     quiet = place_in_quiet(activity, shape._replace(number=int(QUIET_FRACTION * number)))
     moving = place_excerpts(activity, shape._replace(number=number - len(quiet)))
     # Among very many cuts, no shot may be long enough for a clip.
-    even = np.linspace(0, len(video.frames) - CLIP_FRAMES, number).astype(int).tolist()
-    return sorted(moving + quiet) if moving else even
+    even = np.linspace(0, len(activity.levels) - CLIP_FRAMES, number).astype(int).tolist()
+    starts = sorted(moving + quiet) if moving else even
+    return [start + t for start in starts for t in range(CLIP_FRAMES)]

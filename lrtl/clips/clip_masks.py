@@ -4,12 +4,15 @@ import json
 from pathlib import Path
 from typing import NamedTuple
 
+from lrtl.clips.records import read_json
 from lrtl.files.images import natural
 from lrtl.files.whole import PARTIAL
 
 OBJECTS = "_objects"  # behind the name of a clip: the folder with ids of its objects
 WORK = "pipeline"  # beside them: what masks are made from
 MADE_OF = f"{WORK}/shots.json"  # says what they were made of
+# A collection lists its videos in this file, and has an output folder for each in that folder.
+COLLECTION, VIDEOS = "videos.json", "videos"
 
 
 class Clip(NamedTuple):
@@ -38,16 +41,25 @@ def read_sources(folder: Path) -> dict[str, list[str]]:
     return {name: known[name] for name in inside}
 
 
+def _collected(folder: Path) -> list[str]:
+    """List the videos of a collection that have masks. Any other folder has none."""
+    listed = read_json(folder / COLLECTION).get("videos") if (folder / VIDEOS).is_dir() else None
+    present = {path.name for path in (folder / VIDEOS).iterdir()} if listed else ()
+    return [name for name in listed or () if isinstance(name, str) and name in present]
+
+
 def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
     """The clips whose masks are in a folder.
 
     Args:
-        folder: what `lrtl segment` wrote, or masks of one clip, in it or from elsewhere.
+        folder: an output folder, a collection, or masks of one clip, in those or from elsewhere.
         objects: whether masks are those with ids of objects, where there are some.
 
     Raises:
         ValueError: there are none.
     """
+    if names := _collected(folder):
+        return [clip for name in names for clip in find_clips(folder / VIDEOS / name, objects)]
     whole = (path for path in folder.glob("*") if path.suffix != PARTIAL)
     inside = {path for path in whole if path.is_dir() and any(path.glob("[!.]*.png"))}
     own = folder.absolute()

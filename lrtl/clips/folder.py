@@ -95,18 +95,21 @@ class OutputFolder:
         path: of the folder.
         no_cuts: whether this call takes each clip for one shot.
         predicts: whether this call is `lrtl predict`, which may write beside other files.
+        name: of the outputs of this call's clip, if it has only one.
 
     Raises:
         ValueError: it holds other files, or a later release wrote it.
     """
 
-    def __init__(self, path: Path, no_cuts: bool = False, predicts: bool = False) -> None:
+    def __init__(
+        self, path: Path, no_cuts: bool = False, predicts: bool = False, name: str | None = None
+    ) -> None:
         if path.exists() and not (
             path.is_dir() and (predicts or _is_ours(path) or _is_empty(path))
         ):
             raise ValueError(f"{path} holds other files; name a new or empty folder with -o")
         check_folder_format(path)
-        self.path, self.work, self.no_cuts = path, path / WORK, no_cuts
+        self.path, self.work, self.no_cuts, self.name = path, path / WORK, no_cuts, name
         self.predicts, self.predicted = predicts, earlier_releases.predicted_clips(path)
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
         self.filled: set[Path] = set()  # the folders of earlier results that `plan` has added to
@@ -161,7 +164,10 @@ class OutputFolder:
         present = [name for name in sources if any(path.exists() for path in self.files(name))]
         taken = {name + ending: name for name in present for ending in ENDINGS} | {WORK: ""}
         earlier = earlier_outputs({clip: clips[clip][0].content for clip in clips}, sources)
-        names = choose_names(earlier, sources, taken, files_of)
+        if self.name and len(clips) == 1 and folded(self.name) != WORK:
+            names = dict.fromkeys(clips, self.name)
+        else:
+            names = choose_names(earlier, sources, taken, files_of)
         named = {clip: renamed(clip, names[clip]) for clip in clips}
         current = {shot.name for shots in named.values() for shot in shots}
         for clip, shots in named.items():

@@ -3,6 +3,7 @@
 import json
 import logging
 import os
+from collections.abc import Sequence
 from importlib.resources import files
 from pathlib import Path
 from statistics import median
@@ -121,18 +122,22 @@ def describe(out: OutputFolder, summary: Summary) -> str:
 
 def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
     """Write the page that plays the shots of a folder. It needs only the files beside it."""
-    sources = {name: Path(os.path.abspath(source[0])) for name, source in out.sources().items()}
-    if sources and (root := common_folder(sources.values())):
-        sources = {name: path.relative_to(root) for name, path in sources.items()}
-    shots = [
-        summary | {"source": str(sources[summary["name"]])}
-        for summary in sorted(summaries, key=lambda summary: natural(summary["name"]))
-    ]
+    sources = out.sources()
+    write_page(out.path / VIEWER, [one | {"source": sources[one["name"]][0]} for one in summaries])
+
+
+def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = ()) -> None:
+    """Write a viewer, given shots with their `source`, and remarks on damaged videos."""
+    sources = [Path(os.path.abspath(one["source"])) for one in summaries]
+    if sources and (root := common_folder(sources)):
+        sources = [path.relative_to(root) for path in sources]
+    shots = [one | {"source": str(path)} for one, path in zip(summaries, sources, strict=True)]
+    shots.sort(key=lambda one: natural(one["name"]))
     colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
-    data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY}
+    data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
-    with whole_file(out.path / VIEWER, record=False) as path:
+    with whole_file(viewer, record=False) as path:
         path.write_text(page.replace("{{data}}", text), "utf-8", "backslashreplace")
 
 

@@ -126,11 +126,12 @@ def segment_paths(
     every: int = 1,
     skip_damaged: bool = False,
     no_cuts: bool = False,
+    name: str | None = None,
 ) -> list[Shot]:
     """Segment the clips at some paths into an output folder, and return their shots.
 
     Shots that an earlier call finished in the same way are kept, and so are the finished windows of
-    others. `Selection` explains the last five arguments.
+    others. `Selection` explains the five arguments before `name`, which names a single clip.
 
     Raises:
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
@@ -142,7 +143,7 @@ def segment_paths(
     if not clips:
         failures.raise_any()
     predicts = bool(options.network)
-    folder, is_new = OutputFolder(out, no_cuts, predicts), not out.exists()
+    folder, is_new = OutputFolder(out, no_cuts, predicts, name), not out.exists()
     had_work = predicts and folder.work.exists()  # it may be the user's
     frames = first, end, every, skip_damaged
     selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats, predicts)

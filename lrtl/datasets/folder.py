@@ -102,6 +102,10 @@ class Folder:
         folders = [self.frames, self.annotations] if sequence in self.SCORED else [self.frames]
         return [str(folder / sequence) for folder in folders]
 
+    def recording(self, sequence: str) -> Path:
+        """Name the source of a sequence's frames."""
+        return self.frames / sequence
+
     @cached_property
     def corrections(self) -> dict[str, list[Path]]:
         """The corrected masks of each sequence that has some.

@@ -5,7 +5,7 @@ import io
 import json
 import shutil
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
@@ -195,6 +195,7 @@ def write_sequence(
     rate: float | None = None,
     aspect: float = 1.0,
     skip_repeats: bool = False,
+    notes: Mapping[str, object] = {},
 ) -> None:
     """Write a sequence in the common layout; the folder appears when it is whole.
 
@@ -207,6 +208,7 @@ def write_sequence(
         rate: frames per second, if it is known.
         aspect: width over height of a pixel when it is shown.
         skip_repeats: whether to find repeated frames, which `Sequence.distinct` then leaves out.
+        notes: the values of further JSON files, by their paths in the folder.
 
     Raises:
         ValueError: fewer than two frames, an unreadable frame, a mask without its frame, or sizes
@@ -218,6 +220,8 @@ def write_sequence(
         annotated = _write_masks(folder / "masks", label, masks, stems, size)
         if skip_repeats:
             _note_repeats(folder, label, stems, rate)
+        for path, note in notes.items():
+            (folder / path).write_text(json.dumps(note) + "\n")
         about = {
             "dataset": dataset,
             "sequence": name,

@@ -16,8 +16,14 @@ from lrtl.files.whole import whole_folder
 # Such sequences and their outputs lie in these subfolders, beside those of the whole sequences.
 ANNOTATED = "@annotated/"
 FRAMES = "@frames{}/"  # the training frames in so many clips, which are in @clips{}/
-PART = "@(?:annotated|clips[0-9]+|frames[0-9]+)/"
+CONDENSED = "@condensed{}/"  # so many clips of a long recording, with their margins
+CORRECTED = "@corrected/"  # the frames of a long recording that have corrected masks
+PART = "@(?:annotated|corrected|(?:clips|condensed|frames)[0-9]+)/"
 CLIP_FRAMES, FRAMES_PER_CLIP = 24, 2  # of one excerpt, and the training frames among them
+MARGIN = 25  # frames on each side of a clip, through which LRTL's tracks pass
+WINDOW = CLIP_FRAMES + 2 * MARGIN
+# The clips and the activity of a condensed sequence. Like `REPEATS`, it is among the frames.
+CONDENSED_NOTE = "frames/condensed.json"
 
 
 def split_part(sequence: str) -> tuple[str, str]:

@@ -70,6 +70,10 @@ class VideoFolder(Folder):
         annotations = [self.annotations / sequence] * (sequence in self.SCORED)
         return [str(path) for path in (self.videos[sequence], *annotations)]
 
+    def recording(self, sequence: str) -> Path:
+        """Name a sequence's video."""
+        return self.videos[sequence]
+
     def _check_corrections(self, sequence: str, masks: list[Path]) -> None:
         """Check all but the range of the frames' numbers, which needs the decoded video."""
         for path in masks:

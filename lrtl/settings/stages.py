@@ -462,6 +462,12 @@ class SelfTrainingConfig:
     """
     fixed_camera_steps: NonNegativeInt = 0
     """Training steps of a further small network for fixed cameras; with 0 there is none."""
+    max_videos: NonNegativeInt = 0
+    """Videos of a user's folder that are trained on; a larger dataset is sampled evenly.
+
+    Of a long video, only the clips are read. Above 50 videos, `training.steps` grows in proportion.
+    All this holds for the teachers too. With 0, all videos are prepared whole.
+    """
 
 
 @dataclass(frozen=True, config=STRICT)

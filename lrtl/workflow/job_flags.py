@@ -21,6 +21,8 @@ class JobFlags(JobSettings):
 
         def of(wildcards: Any) -> str:
             stated = [self.settings(wildcards)[section] for section in sections]
+            if "training" in sections:
+                stated[sections.index("training")] = self.training(wildcards)
             store = wildcards.get("flow") or wildcards.get("tracks") or ""
             if gaps := gaps_in(store):
                 stated = [stated[0] | {"gaps": gaps}]

@@ -24,6 +24,7 @@ from lrtl.settings.resolve import (
     sequence_names,
 )
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
+from lrtl.workflow.training_videos import sample_videos, student_of, with_more_steps
 
 
 def features_for(size: list[int]) -> str:
@@ -93,7 +94,15 @@ class JobSettings:
                     raise ValueError(
                         f"{experiment} needs a sequence of {name} that is not scored; add one"
                     )
+            learnt[name] = sample_videos(self.config, name, experiment, learnt[name])
         return learnt
+
+    def training(self, job: Any) -> dict[str, Any]:
+        """Give the section `training` of a job, with the steps that its number of videos needs."""
+        training = self.settings(job)["training"]
+        if not student_of(self.config, job.dataset, job.experiment):
+            return training
+        return with_more_steps(training, sum(map(len, self.learnt(job).values())))
 
     def teaching_frames(self, wildcards: Any) -> str:
         """Return `@framesN/` for self-training, and an empty string otherwise."""

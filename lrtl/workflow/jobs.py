@@ -13,14 +13,15 @@ from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
-WITHOUT_EFFECT = ("threads", "device", "mirror", "part", *PACE)  # an output stays current
+# An output stays current if these change. A recording counts by its content, wherever it lies.
+WITHOUT_EFFECT = ("threads", "device", "mirror", "part", "recording", *PACE)
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
 
 # Kinds of subcommands.
 SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
-WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames")
+WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames", "condense", "corrected-frames")
 SELF_TRAIN = "self-train"
 TRAINING = ("train", SELF_TRAIN, "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept

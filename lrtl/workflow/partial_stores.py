@@ -16,7 +16,7 @@ from lrtl.settings.steps import may_read_flow
 from lrtl.workflow.job_flags import JobFlags
 
 
-class _Named(dict[str, str]):
+class Wildcards(dict[str, str]):
     """The wildcards of another job."""
 
     def __getattr__(self, name: str) -> str:
@@ -84,7 +84,7 @@ class PartialStores(JobFlags):
 
     def reads_neighbours(self, dataset: str, experiment: str) -> bool:
         """Tell whether an experiment needs other frames to segment one."""
-        own = _Named(dataset=dataset, experiment=experiment)
+        own = Wildcards(dataset=dataset, experiment=experiment)
         return not {*self.entry(own).reads} <= {"frames", "features"} or (
             may_read_flow(self.settings(own)["merge"], has_prior=False)
             or self._adapts(dataset, experiment)

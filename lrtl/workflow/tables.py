@@ -248,8 +248,8 @@ class Tables:
         return f"The network is ready. Apply it with:\n  lrtl predict {run} VIDEO -o masks"
 
     def _self_trained_runs(self, dataset: str) -> list[str]:
-        seeds = run_seeds(self.config, dataset)
-        return [f"results/runs/{dataset}/{SELF_TRAINED}/seed{seed}" for seed in seeds]
+        seeds, run = run_seeds(self.config, dataset), run_of(self.config, dataset, SELF_TRAINED)
+        return [f"results/runs/{'/'.join(run)}/seed{seed}" for seed in seeds]
 
     def self_trained(self, dataset: str, _job: Any = None) -> list[str]:
         """List the network, masks and pictures of the recommended experiment."""

@@ -5,12 +5,14 @@ from typing import Any
 
 from lrtl.datasets.folder_rules import CORRECTIONS
 from lrtl.datasets.registry import datasets_of, folders_of
-from lrtl.datasets.sparse import with_neighbours
+from lrtl.datasets.sparse import CORRECTED, with_neighbours
 from lrtl.settings.flags import flag
 from lrtl.settings.methods import PROPOSERS, SYNTHETIC
 from lrtl.settings.resolve import first_seed, run_of
 from lrtl.workflow.jobs import SELF_TRAIN, Job
+from lrtl.workflow.params import each_of
 from lrtl.workflow.paths import Paths
+from lrtl.workflow.training_videos import source_of
 
 SEQUENCE = "results/datasets/{dataset}/{sequence}"
 
@@ -53,12 +55,32 @@ class Teaching:
         return {"footage": self._of_clips(job, SEQUENCE), "footage_masks": masks}
 
     def corrections(self, job: Any) -> dict[str, list[str]]:
-        """Inputs: the masks that the user has corrected, and the whole sequences of those."""
-        found = self.paths.corrections(job.dataset, job.experiment)
+        """Inputs: the masks that the user has corrected, and sequences that have their frames."""
+        found, videos = self.paths.corrections(job.dataset, job.experiment), []
+        clips = self.paths.settings(job)["self_training"]["clips"]
+        for dataset, name in found:
+            is_whole = source_of(self.config, dataset, name, clips) == name
+            videos.append(
+                SEQUENCE.format(dataset=dataset, sequence=CORRECTED * (not is_whole) + name)
+            )
         return {
-            "corrections": [str(path) for masks in found.values() for path in masks],
-            "videos": [SEQUENCE.format(dataset=data, sequence=name) for data, name in found],
+            "corrections": [str(path) for own in found.values() for path in own],
+            "videos": videos,
         }
+
+    def source(self, job: Any) -> str:
+        """Input: the sequence from which a video's clips are copied."""
+        name = source_of(self.config, job.dataset, job.sequence, int(job.number))
+        return SEQUENCE.format(dataset=job.dataset, sequence=name)
+
+    def recording(self, job: Any) -> str:
+        """Input: the video, or the folder of frames, of a sequence of a user's dataset."""
+        return self.paths.archive(job)[0]
+
+    def corrected(self, job: Any) -> str:
+        """Params: the frames of a sequence that have corrected masks."""
+        masks = self.paths.datasets[job.dataset].corrections[job.sequence]
+        return each_of("frames", (mask.stem for mask in masks))
 
     def steps(self, job: Any) -> str:
         """Params: the training steps of that network."""

@@ -56,10 +56,74 @@ rule excerpt_sheet:
         """
 
 
+rule condense:
+    """Read a long recording once, and write only the frames that self-training and LRTL read."""
+    input:
+        teaching.recording,
+    output:
+        directory("results/datasets/{dataset}/@condensed{number}/{sequence}"),
+    log:
+        "logs/condense/{dataset}/{number}/{sequence}.log",
+    benchmark:
+        "benchmarks/condense/{dataset}/{number}/{sequence}.tsv"
+    wildcard_constraints:
+        sequence=WHOLE,
+        number="[1-9][0-9]*",
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1500),
+        runtime="12h",
+    params:
+        repeats=lambda wildcards: paths.repeats(wildcards, None),
+    shell:
+        r"""
+        lrtl condense \
+            --dataset {wildcards.dataset} \
+            --sequence={wildcards.sequence:q} \
+            --recording {input:q} \
+            --out {output:q} \
+            --clips {wildcards.number} \
+            {params.repeats} \
+            2>&1 | tee {log:q}
+        """
+
+
+rule corrected_frames:
+    """Write the frames of a long recording that have corrected masks."""
+    input:
+        teaching.recording,
+    output:
+        directory("results/datasets/{dataset}/@corrected/{sequence}"),
+    log:
+        "logs/corrected_frames/{dataset}/{sequence}.log",
+    wildcard_constraints:
+        sequence=WHOLE,
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1500),
+        runtime="12h",
+    params:
+        frames=teaching.corrected,
+    shell:
+        r"""
+        lrtl corrected-frames \
+            --dataset {wildcards.dataset} \
+            --sequence={wildcards.sequence:q} \
+            --recording {input:q} \
+            --out {output:q} \
+            {params.frames} \
+            2>&1 | tee {log:q}
+        """
+
+
 rule teaching_clips:
     """Copy short clips from all over one sequence, for the teachers of self-training."""
     input:
-        "results/datasets/{dataset}/{sequence}",
+        teaching.source,
     output:
         directory("results/datasets/{dataset}/@clips{number}/{sequence}"),
     log:

@@ -7,11 +7,13 @@ from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from lrtl.clips.clip_masks import COLLECTION
 from lrtl.clips.export.coco import write_coco, write_youtube_vis
 from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots, write_yolo
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import write_csv
 from lrtl.clips.export.videos import Video
+from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
 from lrtl.clips.timeline import BRIEF_HINT
 from lrtl.clips.waiting import refusals, unfinished
@@ -62,6 +64,8 @@ def report_missing(masks: Path, videos: list[Video]) -> None:
         again = "To finish interrupted clips, repeat the command that wrote them, and export again."
         lines = [f"The export is incomplete: {masks} has no finished masks of {', '.join(names)}."]
         logger.warning("\n".join([*lines, *dict.fromkeys(errors.get(n, again) for n in names)]))
+    for damage in read_json(masks / COLLECTION).get("damaged", {}).values():
+        logger.warning(f"The export is incomplete: {damage}")
     if places := ", ".join(map(str, places_in(masks))):
         print(f"Results of files that have changed since need an export of their own: {places}")
 

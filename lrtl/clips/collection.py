@@ -1,0 +1,75 @@
+"""Join the output folders of many videos, which separate jobs wrote, in one viewer and one table.
+
+A collection has `videos/NAME/` for each video. Beside the files of `lrtl predict`, such a folder
+has the video's rows of the table, and its entries in the viewer.
+"""
+
+import logging
+import shutil
+from pathlib import Path
+
+import numpy as np
+
+from lrtl.clips.clip_masks import COLLECTION, VIDEOS
+from lrtl.clips.export.request import Request
+from lrtl.clips.export.table import COLUMNS, write_csv
+from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
+from lrtl.clips.folder import OutputFolder
+from lrtl.clips.records import read_json, write_json
+from lrtl.clips.summary import VIEWER, Summary, summarise, write_page
+from lrtl.files.formats import FORMAT
+from lrtl.files.whole import whole_file
+
+TABLE, SUMMARY = "objects.csv", "summary.json"
+MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those of the frames
+
+logger = logging.getLogger(__name__)
+
+
+def describe_video(folder: Path, shots: list[str], damage: str | None) -> None:
+    """Write the `TABLE` and the `SUMMARY` of a video, given the names of its finished shots."""
+    out = OutputFolder(folder, predicts=True)
+    sources = out.sources()
+    entries = [_compact(summarise(out, name)) | {"source": sources[name][0]} for name in shots]
+    with whole_file(folder / TABLE, record=False) as path:
+        if shots:
+            write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
+        else:
+            path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
+    write_json(folder / SUMMARY, {"format": FORMAT, "shots": entries, "damage": damage})
+
+
+def _compact(summary: Summary) -> Summary:
+    """Replace numbered frames by their count, and regular times by their step."""
+    frames, times = summary["frames"], summary["times"]
+    if frames == [f"{number:05d}" for number in range(len(frames))]:
+        summary = summary | {"frames": len(frames)}
+    if times and len(times) > 1:
+        step = times[-1] / (len(times) - 1)
+        if np.abs(times - step * np.arange(len(times))).max() <= MAX_JITTER:
+            summary = summary | {"times": step}
+    return summary
+
+
+def collect(out: Path, names: list[str]) -> None:
+    """Write the viewer and the table of a collection.
+
+    Args:
+        out: its folder, `results/predicted/{dataset}`.
+        names: its videos, each of which has a finished folder in `videos/`.
+    """
+    shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
+    with whole_file(out / TABLE, record=False) as path, path.open("wb") as table:
+        table.write(f"{COLUMNS}\n".encode())
+        for name in names:
+            if not (about := read_json((folder := out / VIDEOS / name) / SUMMARY)):
+                raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run this again")
+            shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
+            finished += [name] * bool(about["shots"])
+            damaged |= {name: about["damage"]} if about["damage"] else {}
+            with (folder / TABLE).open("rb") as rows:
+                rows.readline()
+                shutil.copyfileobj(rows, table)
+    write_page(out / VIEWER, shots, [*damaged.values()])
+    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished, "damaged": damaged})
+    logger.info(f"{len(finished)} of {len(names)} videos have masks")

@@ -1,0 +1,64 @@
+"""Inputs of the jobs that apply the recommended network to a whole dataset."""
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from lrtl.settings.resolve import SELF_TRAINED, run_of, run_seeds
+from lrtl.workflow.params import PerJob
+from lrtl.workflow.partial_stores import Wildcards
+from lrtl.workflow.paths import Paths
+from lrtl.workflow.records import read_json
+
+FOLDER = "results/predicted/{dataset}"
+MAX_NAMED = 10  # damaged videos in a message
+
+
+@dataclass(frozen=True)
+class Closing:
+    """The last message of a call for a dataset's predictions. It is read when the call ends."""
+
+    dataset: str
+
+    def __str__(self) -> str:
+        folder = Path(FOLDER.format(dataset=self.dataset))
+        damaged = [*(read_json(folder / "videos.json") or {}).get("damaged", {}).values()]
+        lines = [f"Warning: {text}" for text in damaged[:MAX_NAMED]]
+        if more := len(damaged[MAX_NAMED:]):
+            lines.append(f"Warning: {more} more videos are damaged, and the viewer lists them.")
+        lines.append(f"To view the results, open {folder / 'index.html'}")
+        return "\n".join([*lines, f"{folder / 'objects.csv'} has a row for each object and frame."])
+
+
+class Predicting:
+    """What the rules `predict` and `predicted` read."""
+
+    def __init__(self, paths: Paths) -> None:
+        self.paths, self._networks = paths, dict[str, dict[str, Any]]()
+
+    def network(self, job: Any) -> dict[str, Any]:
+        """Inputs: the run of the first seed, which may be of another dataset."""
+        if job.dataset not in self._networks:
+            dataset, experiment = run_of(self.paths.config, job.dataset, SELF_TRAINED)
+            seed = str(run_seeds(self.paths.config, dataset)[0])
+            run = Wildcards(dataset=dataset, experiment=experiment, seed=seed)
+            self._networks[job.dataset] = self.paths.network(run) | {
+                "fixed_camera": self.paths.fixed_camera(run),
+                "backbone_weights": self.paths.weights("network")(run),
+            }
+        return self._networks[job.dataset]
+
+    def recording(self, job: Any) -> str:
+        """Input: a user's video or folder of frames, or else the prepared sequence."""
+        if self.paths.is_folder(job):
+            return self.paths.archive(job)[0]
+        return f"results/datasets/{job.dataset}/{job.sequence}"
+
+    def results(self, name: str) -> PerJob:
+        """Input: one output of each video."""
+
+        def of(job: Any) -> list[str]:
+            folder = FOLDER.format(dataset=job.dataset)
+            return [f"{folder}/videos/{one}/{name}" for one in self.paths.sequences(job.dataset)]
+
+        return of
