@@ -1,0 +1,83 @@
+"""The results of separate jobs as one viewer and one table. The network marks whatever is red."""
+
+import json
+
+import pandas as pd
+import pytest
+
+from lrtl.clips.collection import collect
+from lrtl.commands import collection
+from lrtl.commands.export import export
+from tests.commands.test_predict_clips import RedNetwork, cars
+from tests.recordings import write_h264
+
+pytestmark = pytest.mark.long
+# Two of the files have one name, and `pipeline` is also the name of an output folder's records.
+FILES = {"a_dog": "a/dog.mp4", "b_dog": "b/dog.mp4", "pipeline": "pipeline.mp4", "=cut": "=cut.mkv"}
+BROKEN = "<b>broken"
+
+
+def predict(root, name, file):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(collection, "Predictor", RedNetwork)
+        collection.predict_video(root, root / file, root / "out/videos" / name, threads=1)
+
+
+@pytest.fixture(scope="module")
+def root(tmp_path_factory):
+    root = tmp_path_factory.mktemp("collection")
+    for file in FILES.values():
+        (root / file).parent.mkdir(exist_ok=True)
+        write_h264(root / file, cars(20)[0])
+    (root / "=cut.mkv").write_bytes((root / "=cut.mkv").read_bytes()[:-1500])
+    (root / f"{BROKEN}.mp4").write_bytes((root / "a/dog.mp4").read_bytes()[:3000])
+    files = FILES | {BROKEN: f"{BROKEN}.mp4"}
+    for name, file in files.items():
+        predict(root, name, file)
+    collect(root / "out", [*files])
+    return root
+
+
+def test_the_table_is_the_export_of_all_videos(root, tmp_path, caplog):
+    table = pd.read_csv(root / "out/objects.csv")
+    assert [*table["clip"].unique()] == ["a_dog", "b_dog", "pipeline_mp4", "'=cut"]
+    assert len(dog := table[table["clip"] == "b_dog"]) == 40 and dog["time"].max() == 0.76
+    export(root / "out", to="csv", out=tmp_path / "rows.csv")
+    assert (tmp_path / "rows.csv").read_bytes() == (root / "out/objects.csv").read_bytes()
+    assert f"{BROKEN}.mp4" in caplog.text and "=cut.mkv" in caplog.text
+
+
+def test_a_summary_does_not_list_regular_frames(root):
+    (shot,) = json.loads((root / "out/videos/a_dog/summary.json").read_text())["shots"]
+    assert (shot["frames"], shot["times"]) == (20, pytest.approx(0.04))
+
+
+def test_a_second_attempt_keeps_the_masks_and_other_errors_fail_the_job(root, monkeypatch):
+    monkeypatch.setattr(RedNetwork, "calls", 0)
+    predict(root, "a_dog", "a/dog.mp4")
+    assert RedNetwork.calls == 0
+
+    def fail(*_):
+        raise ValueError("the network is broken")
+
+    monkeypatch.setattr(RedNetwork, "soft", fail)
+    with pytest.raises(ValueError, match="the network is broken"):
+        predict(root, "other", "a/dog.mp4")
+    assert not (root / "out/videos/other/summary.json").exists()
+
+
+def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
+    page, errors = browser.new_page(), []
+    page.on("pageerror", lambda error: errors.append(error))
+    page.goto((root / "out/index.html").as_uri())
+    assert page.locator(".card").count() == 4 and page.locator("#damage p").count() == 2
+    assert f"{BROKEN}.mp4" in page.inner_text("#damage")
+    page.click(".card:has-text('b_dog')")
+    page.wait_for_function("document.querySelector('#stage video').duration > 0")
+    page.fill("#frame", "10")
+    page.click("[data-view=objects]")
+    page.wait_for_function("document.querySelector('#stage img').naturalWidth === 320")
+    assert page.inner_text("#position") == "00010 at 0:00.40 (11 of 20)"
+    assert page.get_attribute("#stage img", "src") == "videos/b_dog/b_dog_objects/00010.png"
+    assert not errors
+    page.close()
