@@ -5,6 +5,7 @@ return to a kind that has moved there before, in the same colours. Otherwise it 
 So an animal in its enclosure is one kind however long it paces, and a visitor is another.
 """
 
+import math
 from array import array
 from collections.abc import Callable
 
@@ -15,13 +16,13 @@ NEAR = np.ones((5, 5), np.uint8)  # cells that join into one region
 LEVELS = 6  # of each channel, in a histogram of colours
 RECENT_STEPS = 3  # within which a region continues a kind
 MAX_GROWTH = 4.0  # of a kind's recent area, beyond which a region does not continue it
-# A colour may be so many times commoner in a region than in its kind, and so large a fraction of
-# the region's colours must fit.
+# (Tolerance, minimum overlap) of a region's colour histogram with a kind's; see `_overlap`.
 CONTINUING, RETURNING = (4.0, 0.5), (2.0, 0.8)
-MAX_KINDS = 256  # later regions join the likest one
+MAX_KINDS = 256  # later regions join the most similar kind
 WHOLE_VIEW = 0  # the kind of all motion while the camera moves
-MIN_MERIT, MAX_RANKED = 0.1, 32  # of a kind, relative to the best one's, and the kinds kept
-BRIEF_STEPS = 6  # a kind that lasts longer needs less merit, in proportion
+MIN_SCORE = 0.1  # of a kind, relative to the best one's; a lower limit admits more noise
+MAX_RANKED = 32  # kinds that are kept
+BRIEF_STEPS = 6  # a kind that lasts longer needs a lower score, in proportion
 MIN_NOVELTY = 0.1  # of a kind whose colours a better one has too
 
 
@@ -52,10 +53,7 @@ class Kinds:
         if not self.latest.size:
             self.latest = np.zeros((*areas.shape, MAX_KINDS), np.int32)
         count, regions = cv2.connectedComponents(cv2.dilate((areas > 0).view(np.uint8), NEAR))
-        cell, (rows, columns) = -(-len(frame) // len(areas)), np.nonzero(pixels)
-        bins = frame[rows, columns].astype(int) * LEVELS // 256 @ LEVELS ** np.arange(3)
-        bins += LEVELS**3 * regions[rows // cell, columns // cell]
-        colours = np.bincount(bins, minlength=count * LEVELS**3).reshape(count, -1)
+        colours = _histograms(frame, pixels, regions, count)
         totals = np.bincount(regions.ravel(), areas.ravel())
         taken: list[int] = []
         for region in sorted(np.flatnonzero(colours[1:].any(1)) + 1, key=lambda n: -totals[n]):
@@ -73,45 +71,60 @@ class Kinds:
         """
         steps, kinds, areas = np.frombuffer(self.found).reshape(-1, 3).T
 
-        def of(kind: int) -> np.ndarray:
+        def levels(kind: int) -> np.ndarray:
             own = kinds == kind
             return levels_of(np.bincount(steps[own].astype(int), areas[own], self.steps))
 
-        both = [(own.sum(), np.minimum(own, overall).max()) for own in map(of, range(self.count))]
-        merits = (both / np.max(both, 0).clip(1e-12)).max(1)
-        lengths = np.array([np.count_nonzero(of(kind)) for kind in range(self.count)])
-        merits[merits * np.maximum(lengths / BRIEF_STEPS, 1) < MIN_MERIT] = 0
+        totals, peaks, durations = np.zeros((3, self.count))
+        for kind, own in enumerate(map(levels, range(self.count))):
+            totals[kind], peaks[kind] = own.sum(), np.minimum(own, overall).max()
+            durations[kind] = np.count_nonzero(own)
+        scores = np.maximum(totals / max(totals.max(), 1e-12), peaks / max(peaks.max(), 1e-12))
+        scores[scores * np.maximum(durations / BRIEF_STEPS, 1) < MIN_SCORE] = 0
         novelty, ranked = np.ones(self.count), list[np.ndarray]()
-        while merits.any() and len(ranked) < MAX_RANKED:
-            ranked.append(of(best := int((merits * novelty).argmax())))
-            likeness = _likeness(self.colours[: self.count], self.colours[best], RETURNING[0])
-            merits[best], novelty = 0, np.minimum(novelty, 1 - likeness).clip(MIN_NOVELTY)
-            merits[(lengths < BRIEF_STEPS) & (merits * novelty < MIN_MERIT)] = 0  # its fragments
+        while scores.any() and len(ranked) < MAX_RANKED:
+            best = int((scores * novelty).argmax())
+            ranked.append(levels(best))
+            overlap = _overlap(self.colours[: self.count], self.colours[best], RETURNING[0])
+            novelty = np.minimum(novelty, 1 - overlap).clip(MIN_NOVELTY)
+            is_fragment = (durations < BRIEF_STEPS) & (scores * novelty < MIN_SCORE)
+            scores[best] = scores[is_fragment] = 0
         return ranked
 
     def _join(self, cells: np.ndarray, colours: np.ndarray, area: float, taken: list[int]) -> int:
-        latest, known = self.latest[cells, : self.count].max(0), self.colours[: self.count]
-        is_recent = (latest >= self.steps - RECENT_STEPS) & (
-            area < MAX_GROWTH * self.usual[: self.count]
-        )
-        is_recent[taken] = False  # a larger region has continued these
-        tolerance, least = np.where(is_recent[:, None], CONTINUING, RETURNING).T
-        likeness = _likeness(colours, known, tolerance[:, None]) * (latest > 0)
-        if (likeness >= least).any():
-            kind = int((_likeness(colours, known, 1) * (likeness >= least)).argmax())
+        """Assign a region to a kind. Larger regions of this step have joined the kinds `taken`."""
+        last_seen, known = self.latest[cells, : self.count].max(0), self.colours[: self.count]
+        is_continued = last_seen >= self.steps - RECENT_STEPS
+        is_continued &= area < MAX_GROWTH * self.usual[: self.count]
+        is_continued[taken] = False
+        tolerance, min_overlap = np.where(is_continued[:, None], CONTINUING, RETURNING).T
+        overlap = _overlap(colours, known, tolerance[:, None]) * (last_seen > 0)
+        fits = overlap >= min_overlap
+        if fits.any():
+            kind = int((_overlap(colours, known, 1) * fits).argmax())
         elif self.count < MAX_KINDS:
             kind, self.count = self.count, self.count + 1
         else:
-            kind = int(likeness.argmax())
-        self.usual[kind] = (
-            max(area, self.usual[kind] / 2) if kind not in taken else self.usual[kind]
-        )
+            kind = int(overlap.argmax())
+        if kind not in taken:
+            self.usual[kind] = max(area, self.usual[kind] / 2)
         self.colours[kind] += colours
         self.latest[cells, kind] = self.steps
         return kind
 
 
-def _likeness(colours: np.ndarray, known: np.ndarray, tolerance: np.ndarray | float) -> np.ndarray:
-    """Compute the fraction of some histograms (..., bins) that others contain."""
+def _histograms(
+    frame: np.ndarray, pixels: np.ndarray, regions: np.ndarray, count: int
+) -> np.ndarray:
+    """Count the colours (count, bins) of the moving pixels in each region of cells (h, w)."""
+    cell_size, (rows, columns) = math.ceil(len(frame) / len(regions)), np.nonzero(pixels)
+    red, green, blue = (frame[rows, columns].astype(int) * LEVELS // 256).T
+    region = regions[rows // cell_size, columns // cell_size]
+    bins = np.ravel_multi_index((region, blue, green, red), (count, LEVELS, LEVELS, LEVELS))
+    return np.bincount(bins, minlength=count * LEVELS**3).reshape(count, -1)
+
+
+def _overlap(colours: np.ndarray, known: np.ndarray, tolerance: np.ndarray | float) -> np.ndarray:
+    """Intersect normalised histograms (..., bins), with `known` scaled by the tolerance."""
     own, usual = (one / one.sum(-1, keepdims=True).clip(1) for one in (colours, known))
     return np.minimum(own, tolerance * usual).sum(-1)

@@ -41,19 +41,27 @@ def place_excerpts(activity: Activity, excerpts: Excerpts) -> list[int]:
     if not events:
         return []
     kinds = [_event_of(levels, activity.cuts, excerpts) for levels in activity.kinds]
-    is_peak = events[0].levels >= SHOWN_LEVEL * events[0].levels.max()
-    peak = Event(events[0].starts[is_peak], events[0].levels[is_peak])  # as of a visitor in a crowd
-    wanted, missed = [peak, *(one for one in kinds if len(one.starts))], list[int]()
-    shares = np.array([one.levels.sum() for one in wanted])
-    due = (excerpts.number * shares / shares.sum()).astype(int).clip(1)
-    due[0] = 1
+    required = [_peak_of(events[0]), *(one for one in kinds if len(one.starts))]
+    totals = np.array([one.levels.sum() for one in required])
+    quotas = (excerpts.number * totals / totals.sum()).astype(int).clip(1)
+    quotas[0] = 1
+    promoted: list[int] = []  # of the required events, those that get excerpts first
     while True:
-        starts = _share([*(wanted[n] for n in sorted(missed)), *events], excerpts)
-        shown = [_count_showing(starts, one) for one in wanted]
-        lacking = [n for n in range(len(wanted)) if n not in missed and shown[n] < due[n]]
-        if not lacking:
+        starts = _share([*(required[n] for n in sorted(promoted)), *events], excerpts)
+        below_quota = [
+            n
+            for n, event in enumerate(required)
+            if n not in promoted and _count_showing(starts, event) < quotas[n]
+        ]
+        if not below_quota:
             return sorted(_fill(starts, activity, excerpts))
-        missed.append(lacking[0])
+        promoted.append(below_quota[0])
+
+
+def _peak_of(event: Event) -> Event:
+    """Keep the clearest part of an event, such as a visitor's passage through a crowd."""
+    is_peak = event.levels >= SHOWN_LEVEL * event.levels.max()
+    return Event(event.starts[is_peak], event.levels[is_peak])
 
 
 def _share(events: list[Event], excerpts: Excerpts) -> list[int]:
