@@ -11,7 +11,7 @@ from lrtl.files.whole import sha256_of_folder
 
 FORMAT = 2  # written under the key "format"; docs/upgrading.md lists the versions
 OLDEST_REUSED = 1  # the workflow computes outputs of an earlier format version again
-RELEASE_KEYS = ("version", "format")  # they say what wrote a record, not what it holds
+RELEASE_KEYS = ("version", "format", "opencv_version")  # what wrote a record, not what it holds
 
 
 class LaterFormatError(ValueError):
@@ -37,7 +37,7 @@ def check_format(record: Mapping[str, Any], path: Path) -> int:
 
 
 def without_release(record: Any) -> Any:
-    """Drop the package and format versions from a record and from the records inside it."""
+    """Drop the versions of packages and format from a record and from the records inside it."""
     if isinstance(record, Mapping):
         return {k: without_release(v) for k, v in record.items() if k not in RELEASE_KEYS}
     return [*map(without_release, record)] if isinstance(record, list | tuple) else record

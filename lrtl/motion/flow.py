@@ -4,6 +4,7 @@ from itertools import chain
 from pathlib import Path
 from typing import Annotated, Any
 
+import cv2
 import numpy as np
 from cyclopts import Parameter
 from pydantic import PositiveInt
@@ -67,6 +68,7 @@ def estimate_flow(
             "gaps": gaps,
             "content": frames.content,
             "version": lrtl.__version__,
+            "opencv_version": cv2.__version__,
         }
         made_by |= describe(excerpts, starts, positions) | frames.skipped
         store = FlowStore.build(out, count, size, made_by)

@@ -7,6 +7,7 @@ are tracked `radius` = f frames either way, a window of T = 2f + 1 frames.
 from dataclasses import asdict
 from pathlib import Path
 
+import cv2
 from tqdm import tqdm
 
 import lrtl
@@ -73,6 +74,7 @@ def track_sequence(
         "width": size[1],
         **getattr(tracker, "made_by", {}),
         "version": lrtl.__version__,
+        "opencv_version": cv2.__version__,
     }
     starts = first_frames(Sequence.distinct(source), excerpts, positions) if excerpts else None
     attributes |= describe(excerpts, starts, positions) | skipped

@@ -1,11 +1,13 @@
 """The flow of a sequence: DIS against exact flow, gaps, and refusal of what is not finite."""
 
+import cv2
 import numpy as np
 import pytest
 import torch
 
 from lrtl.datasets import demo
 from lrtl.datasets.layout import write_sequence
+from lrtl.files.formats import same_store
 from lrtl.machine.threads import ONE_THREAD
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.estimators.raft import Raft
@@ -100,3 +102,12 @@ def test_no_estimator_replaces_another(comet, tmp_path):
     FlowConfig("dis", (48, 80), (1,), 12, "float32")
     with pytest.raises(ValueError, match=r"should be 'raft_large', .* or 'dis'"):
         FlowConfig("raft", (180, 320), (1,), 12, "float32")
+
+
+@pytest.mark.long
+def test_a_store_names_opencv_and_stays_the_same_under_another_version(motions):
+    for store in (motions[0].flow, motions[0].tracks):
+        earlier = {key: value for key, value in store.attributes.items() if key != "opencv_version"}
+        assert store.attributes["opencv_version"] == cv2.__version__
+        assert same_store(earlier, store.attributes)
+        assert same_store(earlier | {"opencv_version": "4.0.0"}, store.attributes)
