@@ -24,6 +24,7 @@ from cyclopts import App
 from scipy.optimize import linear_sum_assignment
 
 import lrtl
+from bench.shared import scenes
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.summary import summarise
 from lrtl.datasets import davis
@@ -33,7 +34,6 @@ from lrtl.figures.sheets import spaced
 from lrtl.files.images import read_ids
 from lrtl.masks.pixels import shrink
 from lrtl.media.decoding import decode
-from tests import scenes
 
 ROOT = Path(__file__).parents[1]
 POOR, GOOD = 50, 70  # J below which masks deserve a warning, and above which they do not

@@ -16,6 +16,7 @@ import pandas as pd
 import torch
 from cyclopts import App
 
+from bench.shared.small import first_frames
 from lrtl.datasets import davis, sprites
 from lrtl.datasets.layout import Sequence
 from lrtl.motion.flow import estimate_flow
@@ -25,7 +26,6 @@ from lrtl.motion.trackers.chained import ChainedFlow
 from lrtl.motion.trackers.joint import JointFlow
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
-from tests.conftest import first_frames
 
 TRACKERS = {"chained_flow": ChainedFlow, "joint_flow": JointFlow}
 VIDEOS, FRAME, REACH = 8, 15, 10

@@ -8,6 +8,7 @@ from tempfile import TemporaryDirectory
 import pandas as pd
 import torch
 
+from bench.shared.small import LOSSES, SAMPLES
 from lrtl.datasets import sprites
 from lrtl.evaluate.partitions import compare_partitions
 from lrtl.motion.flow import estimate_flow
@@ -19,7 +20,6 @@ from lrtl.motion.windows import reflected_window
 from lrtl.retired.multi_flow import MultiFlow
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
-from tests.small import LOSSES, SAMPLES
 
 VIDEOS, FRAME, RADIUS = 8, 15, 15
 FLOW = FlowConfig("dis_fast", SIZE, (-8, -4, -2, -1, 1, 2, 4, 8), 1, "float32")

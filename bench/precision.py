@@ -18,6 +18,7 @@ from pathlib import Path
 
 import torch
 
+from bench.shared.small import read_config, tracks_config, write_exact_flow
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence
 from lrtl.machine.precision import autocast
@@ -28,8 +29,6 @@ from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train import segmenter as module
 from lrtl.train.samples import Motion
-from tests.conftest import tracks_config, write_exact_flow
-from tests.small import read_config
 
 ROOT = Path(__file__).parents[1]
 CPU = torch.device("cpu")

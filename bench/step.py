@@ -15,10 +15,10 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from bench.shared.small import read_config
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import LossConfig
 from lrtl.train.objective import loss_terms
-from tests.small import read_config
 
 ROOT = Path(__file__).parents[1]
 ROUNDS = 3

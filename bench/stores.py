@@ -7,6 +7,7 @@ from pathlib import Path
 
 from torch.utils.data import DataLoader
 
+from bench.shared.small import read_config
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.datasets.registry import DATASETS
 from lrtl.motion.flow import estimate_flow
@@ -23,7 +24,6 @@ from lrtl.settings.stages import (
 from lrtl.train import samples
 from lrtl.train.loop import Steps
 from lrtl.train.motions import held
-from tests.small import read_config
 
 ROOT = Path(__file__).parents[1]
 RUNS = 7

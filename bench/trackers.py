@@ -11,6 +11,9 @@ from types import SimpleNamespace
 import numpy as np
 import torch
 
+from bench.shared.cotracker import released_queries, small_model
+from bench.shared.frames import SIZE, Frames, moving_texture
+from bench.shared.small import tracks_config
 from lrtl.datasets.registry import DATASETS
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.grids import AUXILIARY, query_grid
@@ -24,14 +27,6 @@ from lrtl.motion.trackers.cotracker import (
 )
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.stages import FlowConfig
-from tests.conftest import tracks_config
-from tests.motion.trackers.test_cotracker import (
-    SIZE,
-    Frames,
-    moving_texture,
-    real_model,
-    released_queries,
-)
 
 
 def tracker_point_frames():
@@ -144,7 +139,7 @@ def tracker_precision():
     if find_spec("cotracker") is None:
         print("tracker_bfloat16_error: left out, the package cotracker is not installed")
         return
-    video, model, tracks = Frames(moving_texture(25)), real_model("cotracker2"), []
+    video, model, tracks = Frames(moving_texture(25)), small_model("cotracker2"), []
     points = query_grid(SIZE, 24, 0)
     for precision in ("float32", "bfloat16"):
         about = {"tracker": "cotracker2", "size": SIZE, "weights": __file__, "precision": precision}

@@ -15,9 +15,10 @@ import pytest
 import torch
 from filelock import FileLock
 
+from bench.shared.small import first_frames, tracks_config, write_exact_flow
 from lrtl.commands.fetch import fetch
 from lrtl.datasets import demo
-from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.datasets.layout import Sequence
 from lrtl.models.components import ComponentStore
 from lrtl.models.pyramid import Pyramid
 from lrtl.motion.estimators.dis import DisFlow
@@ -25,8 +26,7 @@ from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.methods import NETWORKS
-from lrtl.settings.stages import FlowConfig, MergeConfig, TracksConfig
-from lrtl.synthetic.render import SIZE
+from lrtl.settings.stages import FlowConfig, MergeConfig
 from lrtl.train.motions import held
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.samples import Motion
@@ -216,15 +216,6 @@ def comet(tmp_path_factory) -> Sequence:
     return Sequence.open(folder)
 
 
-def first_frames(sequence: Sequence, count: int, out: Path) -> Sequence:
-    """A sequence of the first frames of another one."""
-    names = sequence.frames[:count]
-    frames = [(name, (sequence.folder / "frames" / f"{name}.jpg").read_bytes()) for name in names]
-    masks = [(name, sequence.mask(index)) for index, name in enumerate(names)]
-    write_sequence(out, sequence.dataset, sequence.name, frames, masks, {})
-    return Sequence.open(out)
-
-
 @pytest.fixture(scope="session")
 def short(comet, tmp_path_factory) -> Sequence:
     """The first six frames of `comet`."""
@@ -248,21 +239,6 @@ def exact_flow(tmp_path_factory) -> Path:
     return path
 
 
-def write_exact_flow(
-    sequence: str, path: Path, length: int | None = None, gaps: tuple[int, ...] = (-1, 1)
-) -> None:
-    """Write a store of the exact flow of a rendered sequence's first frames."""
-    scene = demo.scene(sequence)
-    length = length or scene.length
-    about = {"gaps": [*gaps], "estimator": "exact", "weights_sha256": None, "updates": 1}
-    store = FlowStore.build(path, length, SIZE, about)
-    for t in range(length):
-        for index, gap in enumerate(gaps):
-            if 0 <= t + gap < length:
-                store.write(index, t, scene.flow(t, gap))
-    store.finish()
-
-
 @pytest.fixture(scope="session")
 def motions(comet, tmp_path_factory) -> list[Motion]:
     """`comet` with its flow and tracks, as trainings of `tests.small` read it."""
@@ -279,20 +255,6 @@ def in_frame(store, positions) -> np.ndarray:
     """Positions (..., 2, N) of a store of tracks in px of 854 x 480, border on border."""
     about = store.attributes
     return (positions + 0.5) * [[854 / about["width"]], [480 / about["height"]]] - 0.5
-
-
-def tracks_config(radius: int, stride: int, **changes) -> TracksConfig:
-    """Settings of tracks, by chained flow unless changed."""
-    settings = {
-        "tracker": "chained_flow",
-        "size": SIZE,
-        "queries": "every_frame",
-        "coverage": 0.95,
-        "auxiliary": "none",
-        "points_per_call": 1000,
-        "precision": "float32",
-    }
-    return TracksConfig(radius=radius, stride=stride, **settings | changes)
 
 
 def merge_config(**changes) -> MergeConfig:

@@ -132,9 +132,9 @@ def network(call):
 
 def steps(call):
     """The loss after a few steps of AdamW, in float32 on both."""
+    from bench.shared.small import LOSSES, SAMPLES, TRAINING
     from lrtl.models.unet import UNet
     from lrtl.train.objective import loss_terms
-    from tests.small import LOSSES, SAMPLES, TRAINING
 
     histories = []
     for device in (CPU, call.device):

@@ -14,6 +14,7 @@ import torch
 import torch.nn.functional as F
 
 from bench.device.tracing import cuda_autocast
+from bench.shared.cotracker import SEEN, small_model
 from lrtl.datasets import davis
 from lrtl.files.archive import Archive
 from lrtl.losses import flow_loss
@@ -21,7 +22,6 @@ from lrtl.models.dino import load_dino
 from lrtl.models.inputs import network_input
 from lrtl.models.maskformer import MaskFormer
 from lrtl.motion.estimators.raft import load_raft
-from tests.motion.trackers.test_cotracker import SEEN, real_model
 
 
 class Backbone(torch.nn.Module):
@@ -45,7 +45,7 @@ def flow(frames, weights, precision):
 
 @torch.no_grad()
 def tracks(frames, precision):
-    model, video = real_model("cotracker2"), network_input(frames, SEEN, "area")[None].float()
+    model, video = small_model("cotracker2"), network_input(frames, SEEN, "area")[None].float()
     queries = torch.rand(1, 32, 3) * torch.tensor([0, SEEN[1] - 1, SEEN[0] - 1])
     with cuda_autocast(None, precision):
         return model(video=video, queries=queries, iters=6)[0] - queries[:, None, :, 1:]

@@ -127,9 +127,9 @@ def cotracker(call: Call) -> Iterator[Row]:
 
 def settings(section: str, **changes: Any) -> Any:
     """Read a section of the settings of the experiment `lrtl` at `preset=paper`."""
+    from bench.shared.small import read_config
     from lrtl.settings.resolve import resolve
     from lrtl.settings.stages import SECTIONS
-    from tests.small import read_config
 
     values = resolve(read_config(preset="paper"), "davis", "lrtl")[section]
     return SECTIONS[section](**values | changes)

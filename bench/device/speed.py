@@ -257,8 +257,8 @@ def _cotracker(call, size, points, frames=8):
     import numpy as np
     from cotracker.models.core.cotracker.cotracker import CoTracker2
 
+    from bench.shared.small import tracks_config
     from lrtl.motion.trackers.cotracker import CoTracker
-    from tests.conftest import tracks_config
 
     model = CoTracker2(window_len=8, model_resolution=(384, 512)).eval().to(call.device)
     images = np.random.default_rng(0).integers(0, 256, (frames, *size, 3), dtype=np.uint8)

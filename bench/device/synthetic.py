@@ -71,9 +71,9 @@ def best_row(call):
 
 def stages(call, experiment: str, preset: str) -> list:
     """Network, training and merging of an experiment; small ones for a short call."""
+    from bench.shared.small import read_config
     from lrtl.settings.resolve import resolve
     from lrtl.settings.stages import SECTIONS
-    from tests.small import read_config
 
     settings = resolve(read_config(preset=preset), "davis", experiment)
     if call.short:

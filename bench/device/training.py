@@ -91,6 +91,7 @@ def describe(settings: Settings) -> str:
 
 def choose(call, experiment: str = "lrtl") -> Settings:
     """The preset's settings at the papers' size, or those of the tests."""
+    from bench.shared.small import NETWORK, SAMPLES, TRAINING, read_config
     from lrtl.settings.resolve import resolve
     from lrtl.settings.stages import (
         FlowConfig,
@@ -101,7 +102,6 @@ def choose(call, experiment: str = "lrtl") -> Settings:
         TracksConfig,
         TrainConfig,
     )
-    from tests.small import NETWORK, SAMPLES, TRAINING, read_config
 
     sections = resolve(read_config(preset="cpu"), "davis", experiment)
     estimator = {"estimator": "raft_small", "weights": f"{mirror()}/raft-small.pth"}

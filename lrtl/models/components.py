@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 
 from lrtl.files.store import Store, quantise
+from lrtl.models.label_folder import LabelFolder
 
 SCALE = 1 / 32767
 FAINT_BITS = 6  # significant bits of a value that is too small to have as many as an integer
@@ -26,8 +27,6 @@ class ComponentStore(Store):
         """Open a finished store, or a folder of indexed PNGs of format version 1."""
         path = Path(path)
         if not (path / "zarr.json").exists() and any(path.glob("*.png")):
-            from lrtl.retired.components import LabelFolder
-
             return cast(Self, LabelFolder(path))
         return super().open(path)
 

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from bench.cuts import HALF, bumped, captioned, flashed
+from bench.shared import scenes
 from lrtl.activity.cuts import mark_cuts
-from tests import scenes
 
 
 def pan(seed):

@@ -11,13 +11,13 @@ import pytest
 import torch
 
 import lrtl
+from bench.shared import scenes
 from lrtl.clips.tracking import shots
 from lrtl.commands import track
 from lrtl.commands.track import track_clip
 from lrtl.files.images import resize_frame
 from lrtl.media.decoding import decode
 from lrtl.tracker import memo, sources, sweep
-from tests import scenes
 from tests.clips.fakes import contents
 from tests.recordings import write_h264
 

@@ -50,6 +50,7 @@ def test_a_linked_video_plays_beside_its_page_and_is_named_elsewhere(
 ):
     monkeypatch.setattr(pages, "MAX_EMBEDDED_BYTES", 0)
     video = tmp_path / "written" / f"{NAME}.mp4"
+    video.parent.mkdir()
     write_video([np.zeros((32, 48, 3), np.uint8)] * 3, video, 10)
     write_page(video)
     moved = video.parent.rename(tmp_path / "moved") / f"{NAME}.html"

@@ -5,13 +5,13 @@ from itertools import pairwise
 import numpy as np
 import pytest
 
+from bench.shared import scenes
 from lrtl.files.journal import decode, encode
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.points import NO_POINTS, track_back
 from lrtl.objects import linking
 from lrtl.objects.bundles import UNSEEN, Trajectories, _linkage
 from lrtl.objects.linking import ObjectLinker
-from tests import scenes
 from tests.objects.test_linking import CONFIG, found, points_of, square
 from tests.recordings import CAR, DARK, RED, id_on, record
 

@@ -3,9 +3,9 @@
 import numpy as np
 import pytest
 
+from bench.shared import scenes
 from lrtl.activity.camera import Stabiliser
 from lrtl.postprocess.fixed_camera.stretches import Reference, find_stretches
-from tests import scenes
 from tests.recordings import lit, yard
 
 

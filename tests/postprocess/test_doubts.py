@@ -4,11 +4,11 @@ import numpy as np
 import pytest
 
 import lrtl
+from bench.shared import scenes
 from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import Scene
 from lrtl.postprocess.window import Mask
-from tests import scenes
 
 
 @pytest.mark.parametrize(

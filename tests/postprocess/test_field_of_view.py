@@ -5,10 +5,10 @@ import numpy as np
 import pytest
 
 import lrtl
+from bench.shared import scenes
 from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.field_of_view import find_field
 from lrtl.postprocess.window import Window
-from tests import scenes
 from tests.recordings import lit
 
 

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 
 import lrtl
+from bench.shared import scenes
 from lrtl.activity.camera import match_exposure
 from lrtl.evaluate.metrics import jaccard
 from lrtl.masks.pixels import boxes_around
@@ -18,7 +19,6 @@ from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.settings.stages import ObjectsConfig
-from tests import scenes
 from tests.conftest import merge_config
 from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
 

@@ -10,13 +10,13 @@ import pytest
 import torch
 
 import lrtl
+from bench.shared import scenes
 from lrtl.evaluate.metrics import jaccard
 from lrtl.models import sam2
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.sam2 import candidates, crops, prompts, step
 from lrtl.postprocess.window import SERIAL, Window
-from tests import scenes
 from tests.conftest import fetch_or_skip, merge_config
 
 RED, BLUE = (220, 30, 30), (30, 30, 220)

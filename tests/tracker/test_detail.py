@@ -5,9 +5,9 @@ import numpy as np
 import pytest
 
 from bench.markers import KINDS, draw_marker
+from bench.shared import scenes
 from lrtl.settings.layers import ROOT
 from lrtl.tracker.detail import follow_in_detail
-from tests import scenes
 
 TIMES = np.arange(24)
 PATH = np.c_[30.3 + 13.4 * TIMES, 60 + 15 * np.sin(TIMES / 4)]

@@ -3,9 +3,9 @@
 import cv2
 import numpy as np
 
+from bench.shared import scenes
 from lrtl.tracker.appearance import Picture
 from lrtl.tracker.support import consensus, with_support
-from tests import scenes
 
 POINTS = np.float32([[60, 101.5, 200], [50, 90, 120.25]])
 

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 import torch
 
+from bench.shared.frames import POINTS, SIZE, counted
 from lrtl.motion.trackers import alltracker
 from lrtl.motion.trackers.alltracker import AllTracker, open_alltracker
 from lrtl.motion.trackers.learned import cuda_or_cpu
 from tests.conftest import tracks_config
-from tests.motion.frames import POINTS, SIZE, counted
 
 
 class StandIn(torch.nn.Module):

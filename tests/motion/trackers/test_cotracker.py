@@ -2,11 +2,12 @@
 
 import sys
 
-import cv2
 import numpy as np
 import pytest
 import torch
 
+from bench.shared.cotracker import SEEN, released_queries, small_model
+from bench.shared.frames import POINTS, SIZE, Frames, counted, moving_texture
 from lrtl.motion.grids import AUXILIARY
 from lrtl.motion.trackers.cotracker import (
     VARIANTS,
@@ -16,9 +17,6 @@ from lrtl.motion.trackers.cotracker import (
     wanted_windows,
 )
 from tests.conftest import tracks_config
-from tests.motion.frames import POINTS, SIZE, Frames, counted
-
-SEEN = (96, 128)
 
 
 class StandIn(torch.nn.Module):
@@ -87,17 +85,6 @@ class Attending(torch.nn.Module):
         mean = (coords * mask).sum(2, keepdim=True) / mask.sum(2, keepdim=True)
         coords = coords + 0.1 * (mean - coords) + 0.1 * fmaps[..., None, None]
         return [coords], (coords.sum(-1) % 2 > 1).float()
-
-
-def released_queries(points, frame, frames, grid):
-    """The queries (N, 3) of the released schedule: points, and a grid 7 frames before and after.
-
-    A grid is queried at the clip's first or last frame where that is nearer, none at the query
-    frame itself.
-    """
-    near = sorted({max(frame - 7, 0), min(frame + 7, frames - 1)} - {frame})
-    parts = [(frame, points)] + [(t, grid) for t in near]
-    return np.concatenate([np.vstack([np.full(p.shape[1], t), p]) for t, p in parts], axis=1).T
 
 
 def whole_clip(model, clip, queries):
@@ -280,37 +267,9 @@ def test_settings_out_of_range_are_named(config):
 
 
 def real_model(tracker):
-    """A small published model with random weights that move points by a px or more.
-
-    The columns that take in the sines of CoTracker2's displacements are damped: random weights on
-    frequencies up to 1000 per px let rounding errors grow a thousandfold at every update.
-    """
     reason = "cotracker is not installed: see docs/reproduce.md"
-    three = pytest.importorskip("cotracker.models.core.cotracker.cotracker3_online", reason=reason)
-    two = pytest.importorskip("cotracker.models.core.cotracker.cotracker", reason=reason)
-    torch.manual_seed(0)
-    small = {"model_resolution": SEEN, "num_virtual_tracks": 8}
-    with torch.no_grad():
-        if tracker == "cotracker2":
-            model = two.CoTracker2(window_len=8, **small)
-            model.updateformer.input_transform.weight[:, :128] *= 1e-3
-        elif tracker == "cotracker3_online":
-            model = three.CoTrackerThreeOnline(window_len=16, **small)
-            model.updateformer.flow_head.weight *= 3
-        else:
-            offline = "cotracker.models.core.cotracker.cotracker3_offline"
-            model = pytest.importorskip(offline).CoTrackerThreeOffline(window_len=60, **small)
-            model.updateformer.flow_head.weight *= 3
-    return model.eval()
-
-
-def moving_texture(frames):
-    generator = np.random.default_rng(0)
-    texture = generator.integers(0, 256, (40, 60, 3), dtype=np.uint8)
-    texture = cv2.resize(texture, (400, 300), interpolation=cv2.INTER_CUBIC)
-    height, width = SIZE
-    crops = [texture[t : t + height, 2 * t : 2 * t + width] for t in range(frames)]
-    return [np.ascontiguousarray(crop) for crop in crops]
+    pytest.importorskip("cotracker.models.core.cotracker.cotracker3_offline", reason=reason)
+    return small_model(tracker)
 
 
 def predict(model, images, queries, both_ways):

@@ -2,8 +2,8 @@
 
 import numpy as np
 
+from bench.shared.frames import SIZE, Frames
 from lrtl.motion.trackers.learned import read_frames
-from tests.motion.frames import SIZE, Frames
 
 
 def test_frames_are_seen_as_they_lie():

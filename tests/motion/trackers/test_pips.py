@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 import torch
 
+from bench.shared.frames import POINTS, SIZE, counted
 from lrtl.files.weights import load_weights
 from lrtl.motion.trackers import pips
 from lrtl.motion.trackers.learned import cuda_or_cpu
 from lrtl.motion.trackers.pips import Pips, open_pips
 from tests.conftest import tracks_config
-from tests.motion.frames import POINTS, SIZE, counted
 
 
 class StandIn(torch.nn.Module):

@@ -4,10 +4,10 @@ import numpy as np
 import pytest
 import torch
 
+from bench.shared.frames import POINTS, SIZE, counted
 from lrtl.motion.trackers import tapir
 from lrtl.motion.trackers.tapir import TAPIR_VARIANTS, Tapir, open_tapir
 from tests.conftest import tracks_config
-from tests.motion.frames import POINTS, SIZE, counted
 
 
 class StandIn(torch.nn.Module):

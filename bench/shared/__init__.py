@@ -1,0 +1,1 @@
+"""Scenes, settings and models that both the benchmarks and the tests use."""
