@@ -65,9 +65,11 @@ def write_shares(masks: list[Path], components: list[Path], out: Path) -> None:
         table = table.assign(**{k: np.asarray(v, float) for k, v in fitted._asdict().items()})
     table.insert(2, "weights", weights)
     write_csv(table.reset_index().round(6), out)
-    # No rule declares the copy: it would outdate the runs of earlier releases, which lack it.
-    for results in out.parents[3:4]:
-        copy_shares(out, results.joinpath("runs", *out.with_suffix("").parts[-3:]))
+    # Users copy a run's folder to predict elsewhere. This rule cannot declare the copy in it,
+    # because that would outdate the runs of earlier releases, which lack it.
+    if len(out.parents) > 3:
+        results, run = out.parents[3], out.with_suffix("").relative_to(out.parents[2])
+        copy_shares(out, results / "runs" / run)
 
 
 def _sample(store: ComponentStore, mask: Path) -> np.ndarray:

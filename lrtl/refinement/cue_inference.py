@@ -97,12 +97,7 @@ def select_exemplars(model: CueRefiner, clip: Appearance, masks: Tensor) -> Sele
 
 @torch.inference_mode()
 def correct_clip(
-    model: CueRefiner,
-    clip: Appearance,
-    masks: Tensor,
-    exemplars: Tensor,
-    rounds: int = 0,
-    labels: Tensor | None = None,
+    model: CueRefiner, clip: Appearance, masks: Tensor, exemplars: Tensor, rounds: int = 0
 ) -> Tensor:
     """Correct masks (T, K, H, W), and return components (T, 1 + K, H, W).
 
@@ -110,10 +105,9 @@ def correct_clip(
         model, clip, masks: as for `select_exemplars`.
         exemplars: (T, K) bool. An object without any is empty.
         rounds: of test-time adaptation. Each fits the cues again, to the corrected exemplars.
-        labels: the masks that the cues are first fitted to, if not `masks`.
     """
     found, logits = exemplars.any(0), torch.full_like(masks, ABSENT_LOGIT)
-    labels = masks if labels is None else labels
+    labels = masks
     for _ in range(1 + rounds if found.any() else 0):
         cues = exemplar_cues(clip, labels[:, found], exemplars[:, found])
         logits[:, found] = model.corrector(clip.colours, masks[:, found], cues)

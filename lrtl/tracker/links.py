@@ -60,10 +60,11 @@ class Links:
         return self.memo(self._cameras, *sorted((frame, other)))[other < frame]
 
     def _steps(self, frame: int, later: int) -> Pair:
-        one, other = (self.picture(t) for t in (frame, later))
+        first, second = self.picture(frame), self.picture(later)
         forward, backward = self.source.flows(frame)
-        there, back = self.match_step(one, other, forward), self.match_step(other, one, backward)
-        return step_field(there, back), step_field(back, there)
+        forward = self.match_step(first, second, forward)
+        backward = self.match_step(second, first, backward)
+        return step_field(forward, backward), step_field(backward, forward)
 
     def _cameras(self, frame: int, later: int) -> Pair:
         stride = max(max(self.size) // CAMERA_POINTS, 1)
@@ -83,13 +84,16 @@ class Links:
 
     def _links(self, key: int, later: int) -> Pair:
         """Chain shorter fields, guess where they are lost, and match the two frames from there."""
-        one, other = (self.picture(t) for t in (key, later))
-        own, others = (self.memo(self._surfaces, t) for t in (key, later))
-        ahead = fill_lost(self._chain(key, later), own, others)
-        behind = fill_lost(self._chain(later, key), others, own)
-        there = self.match_keys(one, other, ahead[..., :2])
-        back = self.match_keys(other, one, behind[..., :2])
-        return fuse(ahead, there, back, (one, other)), fuse(behind, back, there, (other, one))
+        first, second = self.picture(key), self.picture(later)
+        first_surfaces, second_surfaces = (self.memo(self._surfaces, t) for t in (key, later))
+        chained_forward = fill_lost(self._chain(key, later), first_surfaces, second_surfaces)
+        chained_backward = fill_lost(self._chain(later, key), second_surfaces, first_surfaces)
+        forward = self.match_keys(first, second, chained_forward[..., :2])
+        backward = self.match_keys(second, first, chained_backward[..., :2])
+        return (
+            fuse(chained_forward, forward, backward, (first, second)),
+            fuse(chained_backward, backward, forward, (second, first)),
+        )
 
     def _chain(self, key: int, other: int) -> np.ndarray:
         """Choose for each pixel the most certain way, through one of up to three key frames."""
