@@ -16,6 +16,7 @@ set-resources:
     # slurm_partition: gpu,
   }
   features: *gpu
+  predict: *gpu
   refinement_sheet: *gpu
   score_checkpoint: *gpu
   score_selection: *gpu
@@ -33,8 +34,8 @@ set-resources:
     # gpu_model: "'a100' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
     # slurm_partition: "'gpu' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
   }
-  # Time limits follow the amount of work and are at most a day. `runtime` sets one in minutes, for a
-  # partition with a shorter limit. A job that runs out of time keeps its work for the next attempt.
+  # The jobs below get at most a day, and keep their work for the next attempt if time runs out.
+  # `runtime` sets a limit in minutes, for a partition with a shorter one.
   # All trackers that read frames get a GPU, your own too, except long_dis and the rendered tracks.
   tracks: &tracks {
     # gpu_model: "'a100' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
@@ -52,45 +53,32 @@ set-resources:
   train_synthetic: *training
   adapt: *training
 
-# Small jobs share a submission. A group has the jobs of one experiment and one stage, so either all
-# of them use a GPU or none does. group-components says how many share it; their times add up.
-groups:
-  prepare: prepare
-  annotated_frames: prepare
-  excerpts: prepare
-  teaching_clips: prepare
-  teaching_frames: prepare
-  components: components_{experiment}
-  merge: merge_{experiment}
-  objects: pictures_{experiment}
-  pictures: pictures_{experiment}
-  motion_sheet: sheets
-  excerpt_sheet: sheets
-  score: tables
-  table: tables
-  landscape: tables
-  landscape_table: tables
-  foreground: tables
-  curves: tables
-group-components:
-  prepare: 10
-  components_{experiment}: 10
-  merge_{experiment}: 10
-  pictures_{experiment}: 10
-  sheets: 10
+# Each job has its own submission, so no failure reaches another job. If your site asks for fewer
+# short jobs, remove the # below. Then a failed job deletes the outputs of the nine others in its
+# group, and planning takes minutes for a network that was trained on hundreds of videos.
+# groups:
+#   components: components_{experiment}
+#   merge: merge_{experiment}
+# group-components:
+#   components_{experiment}: 10
+#   merge_{experiment}: 10
+
 resources: {gpu: 1}
 set-resource-scopes: {gpu: local}
 
 # Slurm starts a job again after a failed node or a preemption that requeues. After any other failure
-# Snakemake submits it again, with twice and then three times the memory. A job that needs more than
-# three time limits needs more retries, or the same command once more.
+# Snakemake submits it again, with twice and then three times the time and memory. A job that needs
+# more than that needs more retries, or the same command once more.
 slurm-requeue: true
 retries: 2
 rerun-incomplete: true
 keep-going: true
 
-# squeue works with and without accounting. sacct hangs without it.
+# squeue works everywhere, but forgets a finished job after MinJobAge. If your site has accounting,
+# use sacct, which hangs without it. A failed query is repeated for at least ten minutes.
 slurm-status-command: squeue
+slurm-status-attempts: 600
+max-status-checks-per-second: 1
 # A network file system may take this many seconds to show a file.
 latency-wait: 60
 slurm-logdir: logs/slurm

@@ -1,6 +1,7 @@
 """What jobs ask a cluster for, by dry runs with the Slurm profile."""
 
 import re
+import shutil
 import subprocess
 import venv
 
@@ -19,9 +20,16 @@ def resources(text):
     return [(rule, dict(re.findall(r"(\w+)=([^,]+)", line))) for rule, line in jobs]
 
 
+def with_groups(folder):
+    """Copy the profile, and switch on the groups that its comments offer."""
+    profile = shutil.copytree(ROOT / "slurm", folder / "site") / "config.yaml"
+    profile.write_text(re.sub(r"(?m)^# (?=group\S*:$|  \w)", "", profile.read_text()))
+    return profile.parent
+
+
 @pytest.mark.long
 def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
-    run = dry_run(tmp_path, *TABLE, "--profile", ROOT / "slurm")
+    run = dry_run(tmp_path, *TABLE, "--profile", with_groups(tmp_path))
     assert run.jobs["merge"] == (8 + 4) * 2 * 2  # four rows also have the paper's merging
     groups = re.findall(r"Group job (\w+).*\n((?:(?:    .*)?\n)*)", run.text)
     gpus = [{job.get("gpu", "0") for _, job in resources(jobs)} for _, jobs in groups]
@@ -34,7 +42,7 @@ def test_a_group_holds_a_gpu_only_if_all_of_its_jobs_use_one(tmp_path):
 @pytest.mark.long
 def test_training_on_masks_can_be_submitted_with_them(tmp_path):
     table = "results/tables/teaching.csv", "results/tables/refining.csv"
-    run = dry_run(tmp_path, *table, *TABLE[1:], "--profile", ROOT / "slurm")
+    run = dry_run(tmp_path, *table, *TABLE[1:], "--profile", with_groups(tmp_path))
     assert {"train", "merge", "paper_table"} <= run.jobs.keys()
 
 
