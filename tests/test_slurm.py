@@ -10,12 +10,14 @@ import subprocess
 import time
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from tests.conftest import command_line, edit, environment, snakemake
+from tests.recordings import write_h264
 from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
 from tests.test_miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
-from tests.workflow.projects import NAME, RUN, lay_out_project
+from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
 MARK = "# Of tests/test_slurm.py\n"
@@ -63,6 +65,37 @@ EVERY_SECOND = """
 from snakemake_interface_executor_plugins.executors.remote import RemoteExecutor
 RemoteExecutor.next_seconds_between_status_checks = property(lambda _: 1, lambda *_: None)
 """
+# A tracker and a loss that note their calls. From the sixth, they are slow while `slow` exists.
+SLOW_CODE = """
+import pathlib, time
+import numpy as np
+
+def note_call(seconds):
+    with open("calls", "a") as file:
+        file.write(".")
+    if pathlib.Path("slow").exists() and len(pathlib.Path("calls").read_text()) > 5:
+        time.sleep(seconds)
+
+def loss(masks, batch, config):
+    note_call(5)
+    return masks.square().mean()
+
+class Still:
+    def __init__(self, source, config):
+        self.frames, self.size = 8, tuple(config.size)
+
+    def track(self, points, frame, first, last):
+        note_call(600)
+        positions = np.float32([points] * (last + 1 - first))
+        return positions, np.isfinite(positions[:, 0])
+"""
+SLOW_EXPERIMENTS = """experiments:
+  slow_tracks: {tracks: 'own:Still'}
+  slow_loss:
+    losses: {trajectory_weight: 0, smoothness_weight: 0, custom_loss: 'own:loss', custom_weight: 1}
+    network: {input_size: [64, 96]}
+"""
+SUBMITTED = "has been submitted with SLURM jobid"
 
 
 @pytest.fixture
@@ -167,7 +200,89 @@ def test_a_job_that_is_killed_is_a_failed_one(checkout, slurm):
     """By itself, in a group, and of several that share a store."""
     rules = ("train", "prepare", "flow_part")
     lay_out_rest(checkout)
-    assert_failed(checkout, rules, run_targets(checkout, rules, *THROUGH_SLURM, "--retries=0"))
+    flags = (*THROUGH_SLURM, "--retries=0", "--groups=prepare=prepare")
+    assert_failed(checkout, rules, run_targets(checkout, rules, *flags))
+
+
+def test_a_damaged_video_blocks_no_sound_one(tmp_path, slurm):
+    project = ask_every_second(lay_out_project(tmp_path / "project"))
+    edit(project, "bob's $HOME", "videos")
+    (videos := project / "videos").mkdir()
+    frames = np.random.default_rng(0).integers(0, 256, (8, 64, 96, 3), np.uint8)
+    for name in ("a", "b", "torn"):
+        write_h264(videos / f"{name}.mp4", frames)
+    os.truncate(videos / "torn.mp4", 3000)
+    targets = [f"results/datasets/mine/{name}" for name in ("a", "b", "torn")]
+    run = snakemake(project, *THROUGH_SLURM, "--retries=1", *targets, config=["preset=short"])
+    assert run.returncode and "torn.mp4" in (project / "logs/prepare/mine/torn.log").read_text()
+    assert [(project / target).exists() for target in targets] == [True, True, False]
+    assert run.stderr.count(SUBMITTED) == 4  # only the damaged video is tried again
+
+
+def run_out_of_time(folder: Path, rule: str, target: str, seconds: int) -> tuple[str, list[int]]:
+    """Make a target, and leave its first job some seconds. Return its end, and both time limits."""
+    project, config = ask_every_second(lay_out_project(folder)), ["preset=short"]
+    (project / "own.py").write_text(SLOW_CODE)
+    edit(project, "experiments:\n", SLOW_EXPERIMENTS)
+    edit(project, "steps: 2, decay_steps: 9", "steps: 20, decay_steps: 20")
+    assert snakemake(project, target, f"--omit-from={rule}", config=config).returncode == 0
+    (project / "slow").touch()
+    # The node has no room for a tracker's retry. For training, the profile's resources must hold.
+    flags = ["--set-resources=tracks:mem_mb=2000"] * (rule == "tracks")
+    command = command_line(*THROUGH_SLURM, *flags, target, config=config)
+    with subprocess.Popen(command, cwd=project, env=environment()) as through_slurm:
+        try:
+            wait_for(lambda: len(read(project / "calls")) > 5)
+            limits = [minutes_of(first := job_id())]
+            output_of("scontrol", "update", f"jobid={first}", f"EndTime=now+{seconds}")
+            wait_for(lambda: job_id() not in (None, first) and first not in job_id().split())
+            (project / "slow").unlink()
+            limits.append(minutes_of(job_id()))
+            assert through_slurm.wait() == 0
+        finally:
+            through_slurm.kill()
+    return state_of(first), limits
+
+
+def test_a_store_that_reaches_its_time_limit_repeats_one_frame(tmp_path, slurm):
+    target = f"results/tracks/mine/{NAME}/own_still.zarr"
+    state, _ = run_out_of_time(tmp_path, "tracks", target, seconds=2)
+    assert state == "TIMEOUT" and len(read(tmp_path / "calls")) == 8 + 1
+
+
+def test_training_that_reaches_its_time_limit_gets_more_and_repeats_no_step(tmp_path, slurm):
+    target = f"{RUN.format('slow_loss')}/weights.safetensors"
+    state, (first, second) = run_out_of_time(tmp_path, "train", target, seconds=110)
+    assert state == "FAILED" and second == 2 * first and len(read(tmp_path / "calls")) == 20
+
+
+def test_after_a_killed_snakemake_finished_jobs_count_and_queued_ones_are_cancelled(
+    tmp_path, slurm
+):
+    project, config = ask_every_second(lay_out_project(tmp_path / "project")), ["preset=short"]
+    add_sequence(project, "other")
+    targets = [f"results/datasets/mine/@clips2/{name}" for name in (NAME, "other")]
+    assert snakemake(project, *targets, "--until=prepare", config=config).returncode == 0
+    output_of("scontrol", "update", f"nodename={NODE}", "state=drain", "reason=test")
+    command = command_line(*THROUGH_SLURM, *targets, config=config)
+    with subprocess.Popen(command, cwd=project, env=environment()) as killed:
+        try:
+            wait_for(lambda: len((job_id() or "").split()) == 2)
+            finishing, queued = job_id().split()
+            output_of("scontrol", "hold", queued)
+        finally:
+            killed.kill()
+            output_of("scontrol", "update", f"nodename={NODE}", "state=resume")
+    foreign = output_of("sbatch", "--parsable", "--hold", f"--chdir={project}", "--wrap=true")
+    try:
+        wait_for(lambda: state_of(finishing) == "COMPLETED")
+        assert snakemake(project, "--unlock", *targets, config=config).returncode == 0
+        run = snakemake(project, *THROUGH_SLURM, *targets, config=config)
+        assert run.returncode == 0 and run.stderr.count(SUBMITTED) == 1, run.stderr
+        assert (state_of(queued), state_of(foreign)) == ("CANCELLED", "PENDING")
+    finally:
+        output_of("scancel", queued, foreign)
+    assert "Nothing to be done" in snakemake(project, "-n", *targets, config=config).stdout
 
 
 @pytest.mark.skipif(not HAS_COTRACKER, reason="needs CoTracker's code; see docs/cluster.md")
@@ -196,7 +311,8 @@ def test_names_and_paths_stay_text(tmp_path, slurm):
     project = ask_every_second(lay_out_project(tmp_path / 'it\'s a "$(touch ran)" project'))
     (mirror := tmp_path / "bob's `touch ran` \\ mirror").mkdir()
     flow = f"results/flow/mine/{NAME}/dis_fast.zarr"
-    run = snakemake(project, *THROUGH_SLURM, "--retries=0", flow, config=[f"mirror={mirror}"])
+    flags = (*THROUGH_SLURM, "--retries=0", "--groups=prepare=prepare")
+    run = snakemake(project, *flags, flow, config=[f"mirror={mirror}"])
     assert run.returncode == 0, run.stdout + run.stderr
     assert run.stderr.count("has been submitted with SLURM jobid") == 2
     assert (project / flow).exists() and not [*tmp_path.rglob("ran")]
@@ -313,6 +429,15 @@ def read(log: Path) -> str:
 def job_id() -> str | None:
     """The only job of partition `main` that is queued or runs."""
     return output_of("squeue", "-h", "-p", "main", "-o", "%i") or None
+
+
+def minutes_of(job: str) -> int:
+    """The time limit of a job."""
+    limit = re.search(
+        r"TimeLimit=(?:(\d+)-)?(\d+):(\d+)", output_of("scontrol", "show", "job", job)
+    )
+    days, hours, minutes = map(int, limit.groups("0"))
+    return (24 * days + hours) * 60 + minutes
 
 
 def state_of(job: str) -> str:

@@ -7,7 +7,7 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 - `update_needrun` chooses the jobs to run, also after an interruption. Snakemake decides only on
   the rules of users.
 - `postprocess` is the first step under the folder's lock. Kept outputs are restored there.
-- `register_running` and `finish` come before and after each job.
+- `register_running` and `finish` come before and after each job, also on a cluster's nodes.
 - `clean` is `--delete-all-output`.
 - `check_output_mtime` fails a job that has an input dated in the future.
 
@@ -44,6 +44,7 @@ from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
 from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
 from lrtl.workflow.project import PROJECT_FILE, record_project
+from lrtl.workflow.queued import cancel_left_jobs, note_call
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted
 from lrtl.workflow.verdicts import Verdicts
@@ -152,7 +153,7 @@ class Adapter:
         self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.stated: dict[Keys, Any] = {}  # the user's own settings
         self.defaults: Defaults | None = None
-        self.has_judged = self.has_begun = self.is_draining = False
+        self.has_judged = self.has_begun = self.has_submitted = self.is_draining = False
 
     @property
     def dag(self) -> Any:
@@ -186,6 +187,9 @@ class Adapter:
         for name in WRAPPED:
             _wrap(dag, name, getattr(self, name))
         self.forced_by_user = set(dag.forcefiles)
+        if self.writes:
+            with as_workflow_error():
+                cancel_left_jobs()  # they would change the outputs that are judged next
         gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
             build()
@@ -259,6 +263,8 @@ class Adapter:
         """Keep the outputs that Snakemake is about to delete."""
         if not self.has_begun:
             raise _unsupported("has bypassed lrtl's choice of jobs")
+        if self.writes and not self.has_submitted:
+            self._note_slurm_call()
         for node in self._members(batch) if self.writes else ():
             self.running.add(node)
             if node in self.cached:
@@ -324,6 +330,38 @@ class Adapter:
             check_submitted(job for job in self.described.values() if job.outputs)
         if self.workflow.remote_exec and any(node.resources.get("gpu") for node in dag.targetjobs):
             os.environ[GPU_REQUIRED] = "1"
+        if self.writes and self.workflow.remote_exec and self.workflow.local_exec:
+            self._record_on_node()
+
+    def _record_on_node(self) -> None:
+        """Have a node record its jobs, so that they count even if Snakemake has been killed."""
+        jobs = {
+            node: job
+            for node, job in self.described.items()
+            if _is_cached(node, job) and job.command.verb != "fetch" and not self._is_part(node)
+        }
+        cache = Cache(Verdicts(jobs.values()))
+
+        def register_running(register: Callable[[Any], None], batch: Any) -> None:
+            for node in jobs.keys() & batch:
+                cache.hash_inputs(jobs[node])
+            register(batch)
+
+        async def finish(finish: Callable[..., Any], done: Any, **options: Any) -> bool:
+            if done in jobs:
+                cache.record_on_node(jobs[done])
+            return await finish(done, **options)
+
+        _wrap(self.dag, "register_running", register_running)
+        _wrap(self.dag, "finish", finish)
+
+    def _note_slurm_call(self) -> None:
+        """Let a later call find this one's jobs, unless they are meant to outlive it."""
+        workflow, self.has_submitted = self.workflow, True
+        submits_only = workflow.remote_execution_settings.immediate_submit
+        if workflow.executor_plugin.name == "slurm" and not submits_only:
+            _require(workflow, ["scheduler._executor.run_uuid", "scheduler.running"])
+            note_call(workflow.scheduler._executor.run_uuid, workflow.scheduler.running)
 
     def _describe(self, nodes: Iterable[Any]) -> None:
         """Turn the jobs of lrtl's rules into data."""
@@ -340,7 +378,7 @@ class Adapter:
         self._describe(node for level in self.dag.toposorted() for node in level)
         self.cached, nodes = {}, {}
         for node, job in self.described.items():
-            if job.outputs and not any(file.is_storage for file in (*node.output, *node.input)):
+            if _is_cached(node, job):
                 nodes[job.name] = node  # the job that finishes a store comes after its parts
         for node, job in self.described.items():
             if job.outputs and job.name in nodes:
@@ -486,6 +524,10 @@ def _hidden(dag: Any, nodes: set[Any]) -> Generator[None]:
             dag._dependencies[node].update(cut[node])
         for one, node, files in depending:
             dag.depending[one][node] = files
+
+
+def _is_cached(node: Any, job: Job) -> bool:
+    return bool(job.outputs) and not any(file.is_storage for file in (*node.output, *node.input))
 
 
 def _is_on_disk(node: Any) -> bool:

@@ -100,7 +100,7 @@ class Cache:
         if is_curve(job) and not self.is_kept(job):
             for path in filter(Path.exists, map(Path, job.outputs)):
                 keep_copy(path)
-        inputs = self._inputs(job)  # the record has these digests, whatever changes meanwhile
+        inputs = self.hash_inputs(job)  # the record has these digests, whatever changes meanwhile
         if edited_among(read_note(job.home)):  # of an interrupted job
             for suffix in ("partial", "checkpoint"):
                 remove(Path(f"{job.home}.{suffix}"))
@@ -133,6 +133,15 @@ class Cache:
             begun_path(job).unlink(missing_ok=True)
         return self.outdated_among(verdicts.forget_verdicts(job.outputs))
 
+    def hash_inputs(self, job: Job) -> Digests:
+        """Hash the data that a job reads. Later changes do not count until they are forgotten."""
+        paths = self.verdicts.inputs[job.name]
+        return {label: self.verdicts.read_by(job, path) or UNKNOWN for label, path in paths.items()}
+
+    def record_on_node(self, job: Job) -> None:
+        """Record a job where it has succeeded, in case its scheduler dies before `finish`."""
+        self._write(job, job.home, self._new_record(job))
+
     def outdated_among(self, jobs: Iterable[Job]) -> list[Job]:
         """Select the jobs that are neither current nor planned."""
         return [j for j in jobs if j.name not in self.planned and not self.verdicts.of(j).record]
@@ -158,12 +167,8 @@ class Cache:
             outputs |= read_settings(job.home).get(SNAPSHOT_SUMS, {})
         begun = read_json(begun_path(job)) or {}
         code = begun.get("code") or code_of_job(job)
-        record = Record(verdicts.settings[job.name], self._inputs(job), outputs, {}, code)
+        record = Record(verdicts.settings[job.name], self.hash_inputs(job), outputs, {}, code)
         return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
-
-    def _inputs(self, job: Job) -> Digests:
-        paths = self.verdicts.inputs[job.name]
-        return {label: self.verdicts.read_by(job, path) or UNKNOWN for label, path in paths.items()}
 
     def _keep(self, job: Job) -> Path | None:
         """Call `keep_copy`, unless a copy has the same data from the same settings."""
