@@ -35,7 +35,7 @@ def plan(targets: list[str], *, config: tuple[str, ...] = (), profile: str | Non
     ]
     jobs, notices = read_dry_run([*targets, *options], Path())
     print(as_text(tabulate(jobs, Path())), *describe_guesses(jobs, Path()), sep="\n")
-    if not any(notice.startswith(HEADING) for notice in notices):
+    if not any(HEADING in notice for notice in notices):
         notices.append("The preflight check found nothing missing.")
     print("", *notices, sep="\n")
 

@@ -4,8 +4,9 @@
 FLOPs and GPU memory are traced on meta tensors by `python -m bench.device.costs`. The method
 `start` is the time until a job begins its work, `update` is that of one of RAFT's updates, and
 `tracks` is that of the losses on tracks. `second_look` is added to that of components.
-`checkpoint` is the scoring of a single converted network. The cost of a frame is for 854 x 480
-pixels, and `pixels` is that of each further megapixel in the prepared frames.
+`fixed_camera` is the further network of self-training, and `checkpoint` is the scoring of a single
+converted network. The cost of a frame is for 854 x 480 pixels, and `pixels` is that of each further
+megapixel in the prepared frames.
 `calibration.py` adapts CPU times to a processor.
 """
 
@@ -36,6 +37,7 @@ METHOD_FLAGS = {
 }
 PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare", "excerpts")
 PER_FRAME += ("score", "score-objects", "score-selection", "score-snapshots", "foreground")
+PER_FRAME += ("condense", "corrected-frames", "teaching-frames", "predict-video")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
@@ -110,6 +112,10 @@ def estimate_job(
         speed = slowdown(None) if slowdown and not job.uses_gpu else 1
         seconds.append(max(speed * further * (by_size.seconds or 0), -SAVED * sum(seconds)))
         disk += max(further * (by_size.megabytes or 0) / 1000, -SAVED * disk)
+    if job.command.verb in ("condense", "teaching-frames"):  # as if their frames were prepared
+        written = {**job.wildcards, "sequence": "@" + job.command.value("out").partition("/@")[2]}
+        copy = job._replace(wildcards=written, resources={}, command=Command("prepare", {}))
+        disk = estimate_job(copy, folder, costs).disk_gb if job.outputs else 0.0
     on_gpu = [
         cost.gpu_gb + (cost.gpu_gb_per_load or 0) * load(job.command)
         for _, cost in parts
@@ -165,6 +171,8 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
             parts.append((work, cost))
     if "tracks" in command.flags and (losses := costs.get((command.verb, "tracks", device))):
         parts.append((command.number("steps"), losses))
+    if small := costs.get((command.verb, "fixed_camera", "CPU")):
+        parts.append((int(command.value("fixed_camera_steps", "0")), small))
     if start := costs.get((command.verb, "start", device)):
         parts.append((1, start))
     return parts
@@ -283,7 +291,7 @@ def time_limit(
             work = 60 * hours + read * READING_SECONDS_PER_MEGAPIXEL / 60
             limit = max(limit, START_MINUTES + 5 * math.ceil(TIME_MARGIN * work / 5))
         limit = attempt * (limit or MAX_MINUTES)
-        return min(limit, MAX_MINUTES) if verb in (*RESUMABLE, "fetch", "predict") else limit
+        return min(limit, MAX_MINUTES) if verb in (*RESUMABLE, "fetch", "predict-video") else limit
 
     return minutes
 

@@ -1,9 +1,10 @@
 """Sum the estimates of a call's jobs by rule and by device."""
 
+import json
 import re
+from collections import defaultdict
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import fmean
 from typing import Any
 
 import pandas as pd
@@ -13,6 +14,7 @@ from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.workflow.costs import amount, estimate_job, read_costs
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.lengths import footage_of, with_lengths
 
 SUMMED = ["jobs", "hours", "disk_gb"]
 LARGEST = ["memory_gb", "gpu_memory_gb"]
@@ -38,6 +40,7 @@ PER_JOB_FLAGS = (
         "videos",
     ),
 )
+MAX_TIMINGS = 5  # of earlier jobs that a job is compared with
 SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]+)")
 
 
@@ -58,11 +61,18 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
         jobs, key=lambda j: (places.get(j.command.family, -1), j.rule, *j.wildcards.values())
     )
     split = {job.rule.removesuffix("_part") for job in jobs if job.rule.endswith("_part")}
-    timings = timings_of_this_machine(folder)
+    timings: dict[str, list[Timing]] = defaultdict(list)  # by kind of job, the longest first
+    for timing in sorted(timings_of_this_machine(folder), key=lambda one: -one.seconds):
+        timings[_key(Command.from_words(timing.arguments), timing.device)].append(timing)
+
+    def alike(job: Job) -> list[Timing]:
+        device = "GPU" if job.uses_gpu else "CPU"
+        return timings[_key(job.command, device)][:MAX_TIMINGS] if timings else []
+
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
         | estimate_job(job, folder, slowdown=slowdown)._asdict()
-        | measured(job, timings, folder)
+        | measured(job, alike(job), folder)
         for job in jobs
         if job.rule not in split
     ]
@@ -76,29 +86,34 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
     """Take the fields of an `Estimate` from earlier jobs with the same settings and kind of device.
 
-    Their times are scaled to this job's estimate. Without such jobs the result is empty.
+    Their times are scaled to this job's estimate. Their memory counts only if their frames were as
+    large. Without such jobs the result is empty.
     """
-    device, kind = "GPU" if job.uses_gpu else "CPU", _kind(job.command)
-    alike, seconds = [], []
-    for timing in timings:
-        if timing.device == device and timing.arguments[0] == job.command.verb:
-            command = Command.from_words(timing.arguments)
-            if _kind(command) == kind:
-                path = SEQUENCE_PATH.search(command.value("sequence") or command.value("source"))
-                wildcards = {**job.wildcards} | ({"sequence": path[2]} if path else {})
-                earlier = job._replace(wildcards=wildcards, command=command, lengths={})
-                then, now = (_size(one, folder) for one in (earlier, job))
-                taken = timing.seconds if job.uses_gpu else timing.cpu_seconds or timing.seconds
-                seconds.append(taken * (now / then if then else 1))
-                alike.append(timing)
+    device = "GPU" if job.uses_gpu else "CPU"
+    key = _key(job.command, device) if timings else ""
+    alike = [t for t in timings if _key(Command.from_words(t.arguments), t.device) == key]
     if not alike:
         return {}
+    earlier = [_earlier(job, Command.from_words(timing.arguments)) for timing in alike]
+    taken = sum(t.seconds if job.uses_gpu else t.cpu_seconds or t.seconds for t in alike)
+    then = sum(_size(one, folder) for one in earlier)
+    now, *others = (max([0, *(f.pixels for f in footage_of(j, folder))]) for j in (job, *earlier))
     return {
-        "hours": fmean(seconds) / 3600,
-        "memory_gb": max(timing.memory_gb for timing in alike),
+        "hours": taken * (_size(job, folder) / then if then else 1 / len(alike)) / 3600,
         "gpu_memory_gb": max(timing.gpu_memory_gb or 0.0 for timing in alike),
         "known_from": f"measured here, {', '.join(sorted({timing.model for timing in alike}))}",
-    }
+    } | ({"memory_gb": max(timing.memory_gb for timing in alike)} if now <= max(others) else {})
+
+
+def _earlier(job: Job, command: Command) -> Job:
+    """Rebuild the job that ran a command of the same kind as that of another."""
+    read = command.value("sequence") or command.value("source")
+    name = (
+        path[2] if (path := SEQUENCE_PATH.search(read)) else read or Path(command.value("out")).name
+    )
+    wildcards = {**job.wildcards} | ({"sequence": name} if "sequence" in job.wildcards else {})
+    inputs = (read,) if path else job.inputs
+    return with_lengths([job._replace(wildcards=wildcards, command=command, inputs=inputs)])[0]
 
 
 def _size(job: Job, folder: Path) -> float:
@@ -106,15 +121,16 @@ def _size(job: Job, folder: Path) -> float:
     return estimate_job(job, folder).hours or amount(job, folder)
 
 
-def _kind(command: Command) -> dict[str, Any]:
-    """Describe a job by its dataset and its settings, without its sequence and its seed."""
+def _key(command: Command, device: str) -> str:
+    """Describe a job by its dataset, settings and device, without its sequence and its seed."""
     kind: dict[str, Any] = command.meaning()
     dataset = SEQUENCE_PATH.search(" ".join(word for words in kind.values() for word in words))
     own = {*PER_JOB_FLAGS} - ({"gaps"} if command.verb == "flow" else set())
     kind = {flag: flag in own or value for flag, value in kind.items() if flag != "part"}
     if "weights" in kind:  # a run of any seed
         kind["weights"] = re.sub(r"seed\d+", "", command.value("weights"))
-    return kind | {"dataset": dataset and dataset[1]}
+    own_dataset = dataset[1] if dataset else command.value("dataset")
+    return json.dumps([command.verb, device, own_dataset, kind], sort_keys=True)
 
 
 def timings_of_this_machine(folder: Path) -> list[Timing]:

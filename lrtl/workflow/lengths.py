@@ -2,7 +2,6 @@
 
 import json
 import re
-import sys
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -12,13 +11,15 @@ from typing import Any, NamedTuple
 
 from lrtl.datasets import clips, davis, folder_rules
 from lrtl.datasets.registry import DATASETS, extent_of
-from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, split_part
+from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, WINDOW, split_part
 from lrtl.files.digests import remembered
 from lrtl.settings.excerpts import FEW_VIDEOS, MIN_WITH_FEW
 from lrtl.workflow.jobs import Job
 
 MAX_NAMED = 3  # sequences in a message
 USUAL_PIXELS = 854 * 480  # of DAVIS, and of a frame whose size is unknown
+FRAMES_OF_CLIP = {"condensed": WINDOW, "clips": CLIP_FRAMES, "frames": FRAMES_PER_CLIP}
+HEADER_ONLY = {"probesize": "32", "skip_frame": "all"}  # FFmpeg then decodes no frame
 MAX_COUNTED_BYTES = 10**7  # a larger video's length is taken from its duration, if it states one
 
 
@@ -33,10 +34,11 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
     """Give jobs the `Footage` of the user's videos and folders that some of them will read."""
     sources: dict[tuple[str, str], Path] = {}
     for job in jobs:
-        dataset, source = job.command.value("dataset"), Path(job.command.value("archive"))
-        is_copy = dataset == davis.NAME and source.is_dir()
-        if job.command.verb == "prepare" and (is_copy or dataset not in DATASETS):
-            sources[dataset, job.command.value("sequence")] = source
+        command, dataset = job.command, job.wildcards.get("dataset", "")
+        source = command.value("archive" if command.verb == "prepare" else "recording")
+        is_copy = dataset == davis.NAME and command.verb == "prepare" and Path(source).is_dir()
+        if source and (is_copy or dataset not in DATASETS):
+            sources[dataset, job.wildcards["sequence"]] = Path(source)
     return [_with_footage(job, lambda *key: sources.get(key)) for job in jobs]
 
 
@@ -44,9 +46,9 @@ def with_own_footage(job: Job, datasets: Mapping[str, Any]) -> Job:
     """Give one job the `Footage` of those of its sequences that are in the user's `datasets`."""
 
     def source_of(dataset: str, name: str) -> Path | None:
-        if dataset in DATASETS or not (folder := datasets.get(dataset)):
-            return None
-        return folder.videos.get(name) if hasattr(folder, "videos") else folder.frames / name
+        with suppress(KeyError):  # the job's inputs report an unknown sequence
+            return None if dataset in DATASETS else datasets[dataset].recording(name)
+        return None
 
     return _with_footage(job, source_of)
 
@@ -62,8 +64,7 @@ def _with_footage(job: Job, source_of: Callable[[str, str], Path | None]) -> Job
 def footage_of(job: Job, folder: Path) -> list[Footage]:
     """Describe each of a job's sequences. An unknown length is its dataset's average."""
     average = Footage(DATASETS.get(job.wildcards.get("dataset", ""), folder_rules).LENGTH)
-    found = ((name, _footage(job, folder, name) or average) for name in _sequences(job))
-    return [Footage(min(frames, _most(name)), pixels) for name, (frames, pixels) in found]
+    return [_cut(_footage(job, folder, name) or average, name, job) for name in _sequences(job)]
 
 
 def count_frames(job: Job, folder: Path) -> int:
@@ -71,11 +72,16 @@ def count_frames(job: Job, folder: Path) -> int:
     return sum(one.frames for one in footage_of(job, folder))
 
 
-def _most(name: str) -> int:
-    """Bound the frames of a sequence by its subfolder, which may state a number of excerpts."""
-    found = re.match("@(clips|frames)([0-9]+)/", name)
-    each = CLIP_FRAMES if found and found[1] == "clips" else FRAMES_PER_CLIP
-    return each * int(found[2]) if found else sys.maxsize
+def _cut(whole: Footage, name: str, job: Job) -> Footage:
+    """Bound a sequence by its subfolder, which may state a number of clips."""
+    if not (found := re.match("@([a-z]+)([0-9]+)/", name)):
+        return whole
+    clips, pixels = int(found[2]), whole.pixels
+    if whole.frames > clips * WINDOW and job.wildcards.get("dataset") not in DATASETS:
+        from lrtl.activity.condensing import MAX_AREA  # a slow import
+
+        pixels = min(pixels, MAX_AREA)
+    return Footage(min(whole.frames, clips * FRAMES_OF_CLIP[found[1]]), pixels)
 
 
 def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
@@ -93,6 +99,8 @@ def describe_guesses(jobs: Sequence[Job], folder: Path) -> list[str]:
             f"The plan assumes {length} frames of 854 x 480 pixels for each sequence of "
             f"{dataset} whose length is not known yet: {', '.join(names[:MAX_NAMED])}{more}."
         )
+    if any(job.command.verb == "predict-video" for job in jobs):
+        lines.append("The time of `predict` is for moving cameras. Fixed ones take much less.")
     if any(map(_has_more_excerpts, jobs)):
         lines.append(
             f"With fewer than {FEW_VIDEOS} videos, training reads {MIN_WITH_FEW} excerpts of each. "
@@ -111,9 +119,9 @@ def _has_more_excerpts(job: Job) -> bool:
 
 def _sequences(job: Job) -> list[str]:
     """Name the sequences of a job. Unless it states some, they are those among its inputs."""
-    if names := job.command.value("names"):
-        return names.split(",")
-    if name := job.wildcards.get("sequence"):
+    if names := job.command.flags.get("names"):
+        return ",".join(names).split(",")
+    if (name := job.wildcards.get("sequence")) and job.command.verb != "teaching-frames":
         return [name]
     dataset = re.escape(job.wildcards.get("dataset", ""))
     for place in (f"datasets/{dataset}", f"masks/{dataset}/[^/]+/[^/]+"):
@@ -131,7 +139,8 @@ def _footage(job: Job, folder: Path, name: str) -> Footage | None:
     if dataset == clips.NAME and part != ANNOTATED and (folder / clips.archive_of(whole)).exists():
         shot = clips.Shot.open(folder / clips.archive_of(whole))
         return Footage(shot.length, shot.height * shot.width)
-    for stored in [name] if part in ("", ANNOTATED) else [name, whole]:
+    condensed = re.sub("^@(?:clips|frames)", "@condensed", name)
+    for stored in [name] if part in ("", ANNOTATED) else [name, condensed, whole]:
         about = folder / "results/datasets" / dataset / stored / "sequence.json"
         if footage := _read(about, _prepared):
             return footage
@@ -180,14 +189,16 @@ def _measure_frames(folder: Path) -> tuple[int, int]:
 
 
 def _measure_video(path: Path) -> tuple[int, int]:
-    from lrtl.media.streams import UNDECODABLE, open_video, shown_stream
+    from lrtl.media.streams import BOUNDED, UNDECODABLE, open_video, shown_stream
     from lrtl.media.videos import MAX_RATE, video_length
 
-    with suppress(*UNDECODABLE):
-        with open_video(path) as container:
+    pixels = stated = 0
+    for options in (BOUNDED | HEADER_ONLY, BOUNDED):
+        with suppress(*UNDECODABLE), open_video(path, options) as container:
             stream = shown_stream(container, path)
             pixels, rate = stream.height * stream.width, float(stream.average_rate or 0)
             stated = round((container.duration or 0) / 1e6 * rate) if rate <= MAX_RATE else 0
-        is_large = path.stat().st_size > MAX_COUNTED_BYTES  # counting would read all of it
-        return stated if stated and is_large else video_length(path), pixels
-    return 0, 0
+            if pixels and abs(stream.frames - stated) < stated / 10:
+                return stream.frames, pixels
+    is_large = path.stat().st_size > MAX_COUNTED_BYTES  # counting would read all of it
+    return stated if stated and is_large else video_length(path), pixels

@@ -17,6 +17,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
 from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
 from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.methods import TRACKERS
+from lrtl.workflow.cheaper import CONFIG, advise
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
 from lrtl.workflow.jobs import TRAINING, Command, Job
 
@@ -39,10 +40,11 @@ class Finding(NamedTuple):
     fix: str
     fatal: bool = True  # else the run goes on with a warning
     lacks_gpu: bool = False  # jobs that go on all the same use the CPU
+    is_advice: bool = False  # nothing is missing, but something else is cheaper
 
 
 def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False) -> list[Finding]:
-    """Check packages, GPU and disk. No job needs shared memory.
+    """Check packages, GPU and disk, and look for a cheaper target. No job needs shared memory.
 
     Args:
         jobs: those that will run.
@@ -52,16 +54,20 @@ def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False
     findings = [] if conda else [*_missing_packages(jobs)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
+    if advice := advise(jobs, CONFIG):
+        findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
     return [*findings, *_check_weights(jobs), *_check_disk(jobs)]
 
 
 def report(findings: Sequence[Finding]) -> str:
     """Put all findings into one message."""
-    lines = [HEADING]
-    for finding in sorted(findings, key=lambda one: not one.fatal):
+    advice = [f"{one.problem} For less:\n  {one.fix}" for one in findings if one.is_advice]
+    lacking = [one for one in findings if not one.is_advice]
+    lines = [HEADING] if lacking else []
+    for finding in sorted(lacking, key=lambda one: not one.fatal):
         lines += [f"- {'' if finding.fatal else 'Warning: '}{finding.problem}"]
         lines += [f"    {line}" for line in f"Fix: {finding.fix}".splitlines()]
-    return "\n".join(lines)
+    return "\n\n".join(filter(None, [*advice, "\n".join(lines)]))
 
 
 def _missing_packages(jobs: Sequence[Job]) -> Iterator[Finding]:

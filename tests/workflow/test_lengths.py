@@ -5,8 +5,10 @@ from types import SimpleNamespace
 import pytest
 
 from lrtl.commands.plan import dry_run
+from lrtl.machine.timings import Timing
 from lrtl.workflow import lengths
 from lrtl.workflow.costs import estimate_job, frame_memory, time_limit
+from lrtl.workflow.estimates import measured
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.lengths import count_frames, describe_guesses, footage_of, with_lengths
 from tests.conftest import ROOT
@@ -49,9 +51,9 @@ def mine(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     sizes = {"clip": (50, SD), "hour": (HOUR, SD), "hd": (HOUR, HD), "uhd": (50, 4 * HD)}
     sizes |= {"tiny": (HOUR, 64 * 64), "torn": (0, 0)}
-    folder = SimpleNamespace(videos={name: tmp_path / name for name in sizes}, probed=[])
-    for path in folder.videos.values():
-        path.touch()
+    folder = SimpleNamespace(recording=tmp_path.joinpath, probed=[])
+    for name in sizes:
+        folder.recording(name).touch()
 
     def measure(path):
         folder.probed.append(path.name)
@@ -72,7 +74,9 @@ def test_an_hour_of_full_hd_takes_its_measured_time_and_space(mine):
     assert 1.9 < estimate.hours < 2.6 and 50 < estimate.disk_gb < 62
 
 
-@pytest.mark.parametrize("verb", ["prepare", "objects", "pictures", "score", "foreground"])
+@pytest.mark.parametrize(
+    "verb", ["prepare", "condense", "objects", "pictures", "score", "foreground"]
+)
 def test_a_job_that_cannot_resume_has_time_for_its_frames_and_pixels(mine, verb):
     limit = time_limit(verb, datasets=mine)
     clip, hour, hd, tiny, torn = (limit(video(n)) for n in ("clip", "hour", "hd", "tiny", "torn"))
@@ -95,6 +99,28 @@ def test_limits_grow_with_each_attempt_and_stop_at_a_day_for_jobs_that_resume(mi
     limit = time_limit("features", lambda _: "--size 420 756", datasets=mine)
     assert limit(video("clip"), attempt=2) == 2 * limit(video("clip"))
     assert limit(video("hd"), attempt=2) == 24 * 60
+
+
+def test_a_condensed_video_takes_the_space_of_its_few_small_frames(mine):
+    """74 such frames took 13 MB."""
+    out = "results/datasets/mine/@condensed1/hd"
+    words = ["condense", "--recording=hd", f"--out={out}"]
+    (job,) = with_lengths([Job("condense", video("hd"), {}, Command.from_words(words), (), (out,))])
+    assert 0.007 < estimate_job(job).disk_gb < 0.02 and estimate_job(job).hours > 0.5
+
+
+def test_a_measured_job_is_scaled_from_its_own_video(mine):
+    def words(name):
+        return ["predict-video", f"--recording={name}", f"--out=results/predicted/{name}"]
+
+    clip, hour, hd = (
+        with_lengths([Job("predict", video(name), {}, Command.from_words(words(name)))])[0]
+        for name in ("clip", "hour", "hd")
+    )
+    timings = [Timing(words("clip"), "CPU", "Z80", 2 * 3600 * estimate_job(clip).hours, 0.1, None)]
+    for job in (hour, hd):
+        assert measured(job, timings)["hours"] == pytest.approx(2 * estimate_job(job).hours)
+    assert measured(hour, timings)["memory_gb"] == 0.1 and "memory_gb" not in measured(hd, timings)
 
 
 def test_memory_follows_large_and_long_videos(mine):

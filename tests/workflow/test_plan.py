@@ -262,6 +262,7 @@ def test_costs_are_of_what_there_is():
         "second_look",
         "checkpoint",
         "pixels",
+        "fixed_camera",
         "tracks",
     }
     assert {method for _, method, _ in costs} <= methods.union(*MERGING.values())

@@ -16,7 +16,7 @@ rule excerpts:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="1h",
+        runtime=time_limit("excerpts", least=60),
     shell:
         r"""
         lrtl excerpts \
@@ -48,7 +48,7 @@ rule excerpt_sheet:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime="10m",
+        runtime=time_limit("show"),
     shell:
         r"""
         lrtl show {input.positions:q} --sequence {input.sequence:q} --out {output:q} \
@@ -73,8 +73,8 @@ rule condense:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1500),
-        runtime="12h",
+        mem_mb=frame_memory(1500),
+        runtime=time_limit("condense"),
     params:
         repeats=lambda wildcards: paths.repeats(wildcards, None),
     shell:
@@ -104,8 +104,8 @@ rule corrected_frames:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1500),
-        runtime="12h",
+        mem_mb=frame_memory(1500),
+        runtime=time_limit("condense"),  # some formats cannot seek
     params:
         frames=teaching.corrected,
     shell:
@@ -136,7 +136,7 @@ rule teaching_clips:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime="1h",
+        runtime=time_limit("teaching-frames", least=60),
     params:
         thin="",
     shell:

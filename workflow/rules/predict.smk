@@ -24,8 +24,8 @@ rule predict:
     threads: cores_per_sequence
     resources:
         gpu=int(ON_GPU),
-        mem_mb=memory(4000),
-        runtime="1d",
+        mem_mb=frame_memory(4000),
+        runtime=time_limit("predict-video", gpu=ON_GPU),
     params:
         device=device_flag,
         read=given("backbone_weights"),
@@ -58,7 +58,7 @@ rule predicted:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime="1h",
+        runtime=time_limit("collect", least=60),
     params:
         names=lambda wildcards: paths.sequences(wildcards.dataset),
         out=lambda wildcards, output: folder_of(output),
