@@ -255,7 +255,7 @@ self_training:
   clips: 8
   # Above 0, a further small network for fixed cameras is trained for this many steps.
   fixed_camera_steps: 0
-  max_videos: 100
+  max_videos: 0
 
 # Merging groups the components into foreground and background, without ground truth. The paper uses
 # affinity dino_vitb8 (released: dino_vits8), grouping normalised_cut and decision frame.

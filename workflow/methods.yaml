@@ -51,8 +51,8 @@ experiments:
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0}
     presets:
       laptop: {network: {key_noise: 0.0, logit_range: 0.0}, losses: {smoothness_ramp: 600}, training: {weight_decay: 0.05}}
-  # `lrtl_rescaled` as it is at `laptop`. It teaches at `paper` and `gpu`, whose own LRTL would need
-  # CoTracker on every frame.
+  # `lrtl_rescaled` as it is at `laptop`. It is the teacher at the other presets, whose own LRTL
+  # would track every frame.
   lrtl_on_excerpts:
     flow: laptop
     tracks: laptop
@@ -72,8 +72,8 @@ experiments:
   # The recommended experiment. LRTL and `lrtl segment --refine` make different mistakes, so a decoder
   # on DINOv2 features is trained on the pixels where they agree. It starts from the bundled network.
   lrtl_self_trained: &self_trained
-    teachers: [segment_refined, lrtl_rescaled]
-    self_training: {fixed_camera_steps: 900}
+    teachers: [segment_refined, lrtl_on_excerpts]
+    self_training: {fixed_camera_steps: 900, max_videos: 100}
     flow: instant
     tracks: instant
     samples: {batches: frames, quads: 1}

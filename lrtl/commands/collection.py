@@ -44,7 +44,8 @@ def predict_video(
     else:
         skipped = [number for shot in shots for number in shot.skipped]
         found = [f"the damaged {name_frames(skipped)} got no masks"] if skipped else []
-        found += filter(None, [clip.is_file() and index_of(clip).lost_end])
+        if clip.is_file() and (lost_end := index_of(clip).lost_end):
+            found.append(lost_end)
         damage = f"{clip}: {', and '.join(found)}" if found else None
     if damage:
         logger.warning(damage)

@@ -144,6 +144,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
         **as_command,
         **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
         **{"shared_tracks": "shared", "released": "released", "lrtl_clips": "instant"},
+        "lrtl_on_excerpts": "laptop",
         **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
         **{name: "instant" for name in names if name.startswith(("lrtl_self", "self_trained_"))},
     }

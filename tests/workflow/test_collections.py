@@ -77,8 +77,8 @@ def test_earlier_projects_and_rows_of_the_table_train_on_whole_videos(tmp_path, 
 @pytest.mark.long
 def test_many_videos_are_sampled_evenly_and_get_more_steps(tmp_path):
     names = [f"v{number:03}" for number in range(180)]
-    own = {"self_training": {"max_videos": 60}}
-    project = lay_out(tmp_path / "p", dict.fromkeys(names, 4), own)
+    own = {"lrtl_self_trained": {"self_training": {"max_videos": 60}}}
+    project = lay_out(tmp_path / "p", dict.fromkeys(names, 4), experiments=own)
     write_mask(project / "videos/Corrections/v000/00001.png", np.zeros((180, 320), np.uint8))
     text = plan(project, "mine_network").text
     teacher, student = (

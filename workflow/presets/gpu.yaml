@@ -23,7 +23,3 @@ samples:
 training:
   ema_cap: 0.99
   precision: auto
-
-# This lies over the top-level key of the same name when this preset is chosen.
-experiments:
-  lrtl_self_trained: {teachers: [segment_refined, lrtl_on_excerpts]}

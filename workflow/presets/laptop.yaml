@@ -65,6 +65,10 @@ merge:
 # DINOv2's features are stored anyway, so the normalised cut needs no further weights.
 paper_merge: {affinity: dinov2_contrast}
 
+# This is `lrtl_on_excerpts` here, and the table shares its run.
+experiments:
+  lrtl_self_trained: {teachers: [segment_refined, lrtl_rescaled]}
+
 tables:
   davis: [
     proposals, probed, flow_only, with_proposals, with_proposals_probed, tracks_only, flow_and_tracks,
