@@ -6,6 +6,7 @@ cores: 4
 default-resources:
   - mem_mb=2000
   - runtime=60
+  - disk_mb=1000  # Slurm ignores it; without it, Snakemake measures the inputs of every job
   # - slurm_account=ACCOUNT
   # - slurm_partition=PARTITION
 
