@@ -80,7 +80,7 @@ for name in [n for n in (*paths.datasets, *RIGID) if not workflow.is_rule(n)]:
 
 # Targets for a part of a dataset: the pictures of its excerpts, and the recommended network.
 for part, outputs in {
-    "excerpts": tables.excerpts,
+    "excerpts": tables.any_excerpts,
     "self_trained": tables.self_trained,
 }.items():
     for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_{part}")]:

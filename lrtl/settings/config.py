@@ -117,7 +117,7 @@ class Experiment(Learnt):
     joint_with: list[str] = []
     """Further datasets that it is trained on, each at its own gaps."""
     unseen: bool = False
-    """Whether the scored sequences are held out of training."""
+    """Whether the scored sequences are held out of its training, and that of its teachers."""
     adapt: NonNegativeInt = 0
     """Steps of test-time adaptation on each sequence."""
     targets: str | Names | None = None

@@ -121,7 +121,8 @@ def on_success(workflow: Any) -> None:
 
 def _say_closing(dag: Any) -> None:
     """End the call with the param `closing` of each of its targets."""
-    POSTPONED.texts += sorted(filter(None, (node.params.get("closing") for node in dag.targetjobs)))
+    closings = filter(None, (node.params.get("closing") for node in dag.targetjobs))
+    POSTPONED.texts += sorted(map(str, closings))
 
 
 def count_local_jobs(workflow: Any) -> int:

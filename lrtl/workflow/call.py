@@ -118,7 +118,8 @@ def before_jobs(
     """
     cache.protect_converted()
     jobs = with_lengths(jobs)
-    findings = preflight(jobs, call.on_cluster, call.conda)
+    config = call.defaults.config if call.defaults else None
+    findings = preflight(jobs, call.on_cluster, call.conda, config)
     if any(finding.fatal for finding in findings) and call.preflight and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
         raise ValueError(f"{report(findings)}\n{ending}")

@@ -13,8 +13,6 @@ from lrtl.workflow.job_settings import JobSettings
 from lrtl.workflow.jobs import SELF_TRAIN, TRAINING, Command, Job
 from lrtl.workflow.lengths import with_own_footage
 
-CONFIG: dict[str, Any] = {}  # of the call; the rules fill it
-
 
 class Total(NamedTuple):
     """What some jobs take together."""
@@ -34,7 +32,7 @@ def advise(jobs: Sequence[Job], config: dict[str, Any]) -> tuple[str, list[str]]
     """Say which limits some jobs exceed, and how to stay lower. None if nothing is cheaper."""
     rough = [estimate_job(job) for job in jobs]
     is_quick = MAX_SLOWDOWN * sum(one.hours or 0 for one in rough) < LIMITS.hours
-    if not config or (is_quick and sum(one.disk_gb or 0 for one in rough) < LIMITS.disk_gb):
+    if is_quick and sum(one.disk_gb or 0 for one in rough) < LIMITS.disk_gb:
         return None
     total = _total(jobs)
     if not (exceeded := [n for n, limit in enumerate(LIMITS) if total[n] > limit]):

@@ -281,9 +281,9 @@ def time_limit(
         command = Command.from_words([verb, *part, *shlex.split(flags(wildcards) if flags else "")])
         resources = {"gpu": gpu if isinstance(gpu, int) else gpu(wildcards)}
         job = Job(verb, dict(wildcards.items()), resources, command, (*map(str, input),))
-        known = dict[str, Any](with_own_footage(job, datasets or {}).lengths)
+        own = with_own_footage(job, datasets or {}).lengths
         # Small frames make as many files as others, and a shared disk is slow to open them.
-        known |= {name: Footage(n, max(size, USUAL_PIXELS)) for name, (n, size) in known.items()}
+        known = {name: Footage(n, max(size, USUAL_PIXELS)) for name, (n, size) in own.items()}
         job = job._replace(lengths=known)
         limit = least if isinstance(least, int) else least(wildcards)
         if (hours := estimate_job(job).hours) is not None:

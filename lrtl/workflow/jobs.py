@@ -110,7 +110,7 @@ class Job(NamedTuple):
     command: Command
     inputs: tuple[str, ...] = ()
     outputs: tuple[str, ...] = ()
-    lengths: Mapping[str, int] = {}  # frames of its sequences that are not prepared yet
+    lengths: Mapping[str, tuple[int, int]] = {}  # frames and pixels of the user's videos in it
 
     @property
     def name(self) -> str:

@@ -132,7 +132,7 @@ def _sequences(job: Job) -> list[str]:
 
 
 def _footage(job: Job, folder: Path, name: str) -> Footage | None:
-    dataset, known = job.wildcards.get("dataset", ""), dict[str, Any](job.lengths)
+    dataset, known = job.wildcards.get("dataset", ""), job.lengths
     part, whole = split_part(name)
     if part != ANNOTATED and whole in known:
         return Footage(*known[whole])

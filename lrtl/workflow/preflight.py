@@ -17,7 +17,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
 from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
 from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.methods import TRACKERS
-from lrtl.workflow.cheaper import CONFIG, advise
+from lrtl.workflow.cheaper import advise
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
 from lrtl.workflow.jobs import TRAINING, Command, Job
 
@@ -43,18 +43,21 @@ class Finding(NamedTuple):
     is_advice: bool = False  # nothing is missing, but something else is cheaper
 
 
-def preflight(jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False) -> list[Finding]:
+def preflight(
+    jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False, config: dict | None = None
+) -> list[Finding]:
     """Check packages, GPU and disk, and look for a cheaper target. No job needs shared memory.
 
     Args:
         jobs: those that will run.
         on_cluster: the jobs run on other machines, whose GPUs cannot be checked here.
         conda: the jobs run in conda environments, which bring their own packages.
+        config: the call's, from which cheaper targets follow.
     """
     findings = [] if conda else [*_missing_packages(jobs)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
-    if advice := advise(jobs, CONFIG):
+    if advice := config and advise(jobs, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
     return [*findings, *_check_weights(jobs), *_check_disk(jobs)]
 

@@ -38,7 +38,7 @@ class Record(NamedTuple):
     code: Code | None = None
     # The digest of the store that earlier releases left here. Their outputs have read that one.
     first: str | None = None
-    imported: Digests | None = None  # of the user's files that no setting is pinned to, by path
+    imported: Digests | None = None  # of further user files that the job ran, by path
     runs: dict[str, str] | None = None  # the names of their stored lineages; see `lineages`
 
 

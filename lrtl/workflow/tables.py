@@ -26,6 +26,7 @@ from lrtl.settings.stages import SamplesConfig
 from lrtl.workflow.params import PerJob, each_of, folder_of
 from lrtl.workflow.paths import Paths
 from lrtl.workflow.protocol_rows import protocol_rows
+from lrtl.workflow.training_videos import sample_videos
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
 
@@ -234,7 +235,15 @@ class Tables:
         is_taught = has_teachers(self.config["experiments"][experiment])
         if not shape or is_taught or not self.paths.places_excerpts:
             return []
-        return [f"{folder}/{name}/{shape}.png" for name in self.paths.sequences(dataset)]
+        names = sample_videos(self.config, dataset, experiment, self.paths.sequences(dataset))
+        return [f"{folder}/{name}/{shape}.png" for name in names]
+
+    def any_excerpts(self, dataset: str, _job: Any = None) -> list[str]:
+        """List those of `lrtl`, or if it has none, those of the recommended network's teachers."""
+        teachers = self.config["experiments"][SELF_TRAINED].get("teachers", ())
+        trained = (one for one in teachers if run_of(self.config, dataset, one) == (dataset, one))
+        others = (path for one in trained for path in self.excerpts(dataset, experiment=one))
+        return self.excerpts(dataset) or [*others]
 
     def network(self, dataset: str, _job: Any = None) -> list[str]:
         """List the files by which `lrtl predict` applies the recommended experiment."""

@@ -62,6 +62,8 @@ def test_only_short_videos_are_prepared_whole(tmp_path, preset):
     assert planned.jobs["prepare"] == planned.jobs["condense"] == 1
     assert "mine/long" not in planned.text and "cotracker" not in planned.text
     assert planned.text.count("torn.mp4 cannot be read") == 1 and "mine/torn" not in planned.text
+    if preset == "gpu":  # where `lrtl` itself has no excerpts
+        assert "excerpts/@condensed1/long/3x0-1-5-6.png" in plan(project, "mine_excerpts").text
 
 
 @pytest.mark.long

@@ -5,6 +5,8 @@ from pathlib import Path
 import pytest
 
 from lrtl.datasets import davis
+from lrtl.settings.resolve import resolve, run_of
+from lrtl.settings.unseen import hold_out_teachers
 from lrtl.workflow.paths import Paths
 from lrtl.workflow.tables import Tables
 from tests.small import read_config
@@ -22,6 +24,19 @@ class Job(dict):
 @pytest.fixture
 def config():
     return read_config()
+
+
+def test_the_teachers_of_an_unseen_experiment_hold_the_scored_videos_out_too(config):
+    own = config["experiments"]
+    own["other"] = {"of": "lrtl_rescaled", "merge": {"steady": 3}}
+    own["lrtl_self_trained"] |= {"unseen": True, "teachers": ["segment_refined", "other"]}
+    hold_out_teachers(own)
+    assert own["lrtl_self_trained"]["teachers"] == ["segment_refined", "other_unseen"]
+    run = run_of(config, "davis", "other_unseen")[1]
+    for name, count in (("lrtl_self_trained", 30), (run, 30), ("lrtl_rescaled", 50)):
+        names = Paths(config).learnt(Job(dataset="davis", experiment=name))["davis"]
+        assert len(names) == count and {*names} >= {*davis.SEQUENCES} - {*davis.SCORED}
+    assert resolve(config, "davis", "other_unseen") == resolve(config, "davis", "other")
 
 
 def test_what_is_scored_is_not_trained_on_where_it_is_to_be_unseen(config):

@@ -14,7 +14,7 @@ from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.workflow import adapter, local_jobs
-from lrtl.workflow.costs import time_limit
+from lrtl.workflow.costs import frame_memory, time_limit
 from lrtl.workflow.learning import LearningCurves
 from lrtl.workflow.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.params import device_flag, each_of, folder_of, given, memory
@@ -48,6 +48,11 @@ learning = LearningCurves(tables)
 teaching = Teaching(paths)
 quiet_call = QuietCall(workflow, paths.datasets)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
+
+# The resources of all rules follow the user's videos. A node has its resources, and reads no video.
+if workflow.is_main_process:
+    time_limit = partial(time_limit, datasets=paths.datasets)
+    frame_memory = partial(frame_memory, datasets=paths.datasets)
 
 
 def cores_per_sequence(job):

@@ -1,12 +1,4 @@
 # Published files -> frames and masks in one common layout.
-from lrtl.workflow import cheaper
-from lrtl.workflow.costs import frame_memory
-
-# The resources of all rules follow the user's videos. A node has its resources, and reads no video.
-if workflow.is_main_process:
-    time_limit = partial(time_limit, datasets=paths.datasets)
-    frame_memory = partial(frame_memory, datasets=paths.datasets)
-    cheaper.CONFIG.update(config)
 
 
 rule fetch:
