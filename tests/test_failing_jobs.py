@@ -8,8 +8,10 @@ import time
 import venv
 from pathlib import Path
 
+import numpy as np
 import pytest
 
+from lrtl.files.images import write_mask
 from tests.conftest import command_line
 
 pytestmark = pytest.mark.long
@@ -17,7 +19,8 @@ pytestmark = pytest.mark.long
 KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place of `lrtl`
 ALONE = "paper_tables={gwm_table3: {rows: {GWM: gwm}}}"  # trained on DAVIS, not on others, too
 SEQUENCES = "dog,bear,birdfall,bear01,bear02,cars1,cars2,cars3,cars4,cats01,cats03,comet,005a527edd"
-CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES}", ALONE]
+MINE = "datasets={mine: {folder: mine}}"
+CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES},walk", ALONE, MINE]
 # A product of every rule that runs a command; none is made from another one.
 TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",
@@ -25,6 +28,10 @@ TARGETS = {
     "annotated_frames": "results/datasets/fbms59/@annotated/cars1",
     "excerpts": "results/excerpts/fbms59/cars1/3x0-1-5-6.json",
     "excerpt_sheet": "results/pictures/fbms59/excerpts/cars2/3x0-1-5-6.png",
+    "condense": "results/datasets/mine/@condensed8/walk",
+    "corrected_frames": "results/datasets/mine/@corrected/walk",
+    "predict": "results/predicted/davis/videos/dog/objects.csv",
+    "predicted": "results/predicted/segtrackv2/objects.csv",
     "teaching_clips": "results/datasets/fbms59/@clips8/cars3",
     "teaching_frames": "results/datasets/fbms59/@frames8/cars4",
     "flow_part": "results/flow/fbms59/bear02/raft_refined.part1",
@@ -94,6 +101,8 @@ def run_targets(folder: Path, rules, *flags: str) -> subprocess.CompletedProcess
 
 def lay_out_rest(folder: Path) -> None:
     """Have all products but the targets, empty ones, and an environment whose `lrtl` is killed."""
+    for name in ("JPEGImages/walk/0.png", "JPEGImages/walk/1.png", "Corrections/walk/1.png"):
+        write_mask(folder / "mine" / name, np.zeros((8, 8), np.uint8))
     venv.create(folder / "killed", symlinks=True)
     paths = sysconfig.get_paths(vars={"base": str(folder / "killed")})
     packages = f"import site; site.addsitedir({sysconfig.get_path('purelib')!r})\n"

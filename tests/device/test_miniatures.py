@@ -122,6 +122,10 @@ def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, c
     small = {"network": {"input_size": [32, 48]}, "training": {"steps": STEPS}}
     small["self_training"] = {"fixed_camera_steps": STEPS}
     config["experiments"]["lrtl_self_trained"] = {"presets": {"paper": small}}
+    teacher = {"network": {"input_size": [32, 48]}, "training": {"steps": STEPS}}
+    config["experiments"]["lrtl_on_excerpts"] = teacher | {"samples": {"track_count": 100}}
+    flow = {"estimator": "raft_large", "size": [128, 224], "updates": 2}  # the mirror has that
+    config["stores"] = {"flow": {"laptop": flow}, "tracks": {"laptop": {"size": [128, 224]}}}
     (project / "config.yaml").write_text(yaml.safe_dump(config))
     (frames := project / "data/JPEGImages/comet").mkdir(parents=True)
     for name in comet.frames[:5]:
@@ -138,3 +142,7 @@ def test_self_training_segments_a_folder_at_the_preset_gpu(project, simulated, c
     assert f"Device: {FREEST_CARD}" in log_of_student.read_text()
     assert "4 corrections" in log_of_student.read_text()
     assert len([*project.glob("results/masks/mine/lrtl_self_trained/seed0/walk/*.png")]) == 4
+    status, said = run_workflow(project, simulated, "mine_predicted", "gpu")
+    assert status == 0, said
+    assert f"Device: {FREEST_CARD}" in (project / "logs/predict/mine/walk.log").read_text()
+    assert len([*project.glob("results/predicted/mine/videos/*/*_objects/*.png")]) == 9
