@@ -24,7 +24,8 @@ TOLD = "snakemake.txt"  # in a folder of the workflow: what Snakemake and its jo
 SHOWN = 5  # last lines of a log
 ACTIVITIES = {  # of rules, for users who did not call Snakemake themselves
     "fetch": "downloading",
-    **dict.fromkeys(("prepare", "teaching_clips", "teaching_frames"), "reading frames"),
+    **dict.fromkeys(("prepare", "condense", "corrected_frames"), "reading frames"),
+    **dict.fromkeys(("teaching_clips", "teaching_frames"), "reading frames"),
     "excerpts": "choosing excerpts",
     "flow": "estimating motion",
     "tracks": "tracking points",

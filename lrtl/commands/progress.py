@@ -12,6 +12,7 @@ from lrtl.commands.jobs import activity_of
 BEGUN = re.compile(r"^(?:local)?rule (\w+):\n(?:    .*\n)*?    jobid: (\d+)$", re.MULTILINE)
 ENDED = re.compile(r"^Finished jobid: (\d+) ", re.MULTILINE)
 STEPS = re.compile(r"\btrain: +(\d+)%")  # a training job logs its progress twice a minute
+FIXED_CAMERA_STEPS = re.compile(r"\bfixed camera: +(\d+)%")  # the second half of self-training
 MOST = 0.95  # the largest fraction of a job that counts as done while it is running
 
 
@@ -30,12 +31,18 @@ class Progress(tqdm):
     def follow(self, told: str) -> None:
         """Update the bar from Snakemake's log so far, `told`."""
         now, ended = monotonic(), set(ENDED.findall(told))
-        rules = {job: rule for rule, job in BEGUN.findall(told)}
+        begun = {found[2]: found for found in BEGUN.finditer(told)}
+        rules = {job: found[1] for job, found in begun.items()}
         done, trained = 0.0, STEPS.findall(told)
         for job, rule in rules.items():
             whole, spent = self.seconds.get(rule, 0.0), now - self.since.setdefault(job, now)
             if rule == "train":  # its log tells, where a guess by time would have to be taken back
                 spent = whole * max(map(int, trained), default=0) / 100
+            elif rule == "self_train":
+                halves = (
+                    one.findall(told, begun[job].end()) for one in (STEPS, FIXED_CAMERA_STEPS)
+                )
+                spent = whole * sum(max(map(int, half), default=0) for half in halves) / 200
             done += whole if job in ended else min(MOST * whole, spent)
         self.n = min(max(done, self.n), self.whole)
         at_work = dict.fromkeys(

@@ -171,6 +171,14 @@ def test_a_bar_goes_on_by_the_time_of_jobs():
         assert progress.total == pytest.approx(360)
 
 
+def test_a_bar_follows_both_networks_of_self_training_and_not_its_teacher():
+    told = "train: 100%|\nrule self_train:\n    jobid: 1\n"
+    with Progress(pd.DataFrame({"rule": ["self_train"], "jobs": [1], "hours": [1]})) as progress:
+        for more, fraction in {"": 0, "train: 100%|": 0.5, "\rfixed camera:  40%|": 0.7}.items():
+            progress.follow(told := told + more)
+            assert progress.n == pytest.approx(3600 * fraction)
+
+
 def test_a_bar_never_runs_backwards(monkeypatch):
     plan = pd.DataFrame({"rule": ["train"], "jobs": [1], "hours": [0.01]})
     told, clock, shown = "rule train:\n    jobid: 1\n", count(0, 20), []
