@@ -49,6 +49,7 @@ nav:
       - reference/experiments.md
       - reference/formats.md
       - reference/other-methods.md
+      - reference/earlier-releases.md
       - inputs.md
       - downloads.md
       - reference/glossary.md

@@ -23,7 +23,7 @@ TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "
 TEXT += (ROOT / "docs/cluster.md").read_text().partition("## One machine")[0]
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
 LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
-LINES += re.findall(r"\| `((?:lrtl|snakemake) [^`]+)` \|", TEXT.partition("\n## ")[0])
+LINES += re.findall(r"\| `((?:lrtl|snakemake) [^`]+)` \|", (ROOT / "README.md").read_text())
 HEADER = "table,row,column,value,seeds,hardware,commit,command\n"
 
 
@@ -79,8 +79,9 @@ def test_the_readme_has_only_generated_scores():
 
 def test_each_method_of_the_readme_has_its_current_cost():
     figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
-    with_cost = {figure["row"] for figure in figures if figure["column"] == results.COST}
-    assert with_cost == {figure["row"] for figure in figures if figure["table"] == "choice"}
+    for column in (results.TRAINING, results.PER_FRAME):
+        with_cost = {figure["row"] for figure in figures if figure["column"] == column}
+        assert with_cost == {figure["row"] for figure in figures if figure["table"] == "choice"}
     readme = (ROOT / "README.md").read_text()
     assert results.fill(readme, figures) == readme
 

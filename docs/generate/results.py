@@ -14,52 +14,57 @@ PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
 CITATION = re.compile(r"\{.*?\}")
 NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
 FOOTNOTE = "† No command of this project repeats this figure."
-AS_PAPER, LABEL_FREE, COST = "J, paper's protocol", "J, label-free", "Cost"
-RUN = "Run"
+AS_PAPER, IN_PAPER, LABEL_FREE = "J, paper's protocol", "J in the paper", "J, label-free"
+RUN, TRAINING, PER_FRAME = "Run", "Training", "A new frame"
+REFINE, NETWORK = "J of `--refine`", "J of the network"
 PROCESSOR = re.compile(r"(?:Intel|AMD|Apple|NVIDIA) \w+")
 NOT_MEASURED = ("the authors'", "Not measured", "none")  # start the `hardware` of other figures
 MIXED, MARKS = "The rows come from different processors:", "ᵃᵇᶜᵈᵉᶠᵍʰ"
 TRAINED = {
-    "`lrtl`": "`lrtl`: LRTL at `preset=laptop`",
+    "`lrtl`": "`lrtl`: the paper's method",
     "`flow_only`": "`flow_only`: flow alone",
     "`tracks_only`": "`tracks_only`: tracks alone",
     "`lrtl_self_trained`": "`lrtl_self_trained`: our self-training",
 }
-QUICK = "`lrtl segment`", "`lrtl segment --refine`"
-# The README's tables, whose cells name a figure as {table|row|column}.
+# The README's tables in their order, whose cells name a figure as {table|row|column}.
 README = {
+    "headline": {
+        label: {name: f"{{main|{row}|{name}}}" for name in (AS_PAPER, IN_PAPER, LABEL_FREE)}
+        for row, label in TRAINED.items()
+    },
     "choice": {
         "Masks now": {
             RUN: "`lrtl segment clip.mp4 -o out/`",
             LABEL_FREE: "{segment|`lrtl segment`|J}",
-            COST: "{own_cost|`lrtl segment`, 100 frames|CPU seconds} CPU seconds for 100 frames",
+            TRAINING: "None",
+            PER_FRAME: "{frame_cost|`lrtl segment`|CPU ms a frame} ms",
         },
         "Better masks": {
             RUN: "`lrtl segment clip.mp4 -o out/ --refine`",
             LABEL_FREE: "{segment|`lrtl segment --refine`|J}",
-            COST: "{own_cost|The same with `--refine`|CPU seconds} CPU seconds for 100 frames",
+            TRAINING: "None",
+            PER_FRAME: "{frame_cost|`lrtl segment --refine`|CPU ms a frame} ms",
         },
-        "A network for more footage of the same scenes": {
+        "A network for your scenes": {
             RUN: "`lrtl init project`, then `snakemake --cores 2 mine_network`",
             LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free} on its own training videos",
-            COST: "{network_cost|Training on 150 frames|CPU seconds} CPU seconds for a video",
-        },
-        "The paper's experiment": {
-            RUN: "`snakemake --cores 8 results/davis_table.csv`",
-            LABEL_FREE: "{main|`lrtl`|J, label-free} at `preset=laptop`",
-            COST: "Days on a GPU, or CPU hours at `laptop`",
+            TRAINING: "{frame_cost|`lrtl predict`|Training, CPU seconds} s for a video",
+            PER_FRAME: "{frame_cost|`lrtl predict`|CPU ms a frame} ms",
         },
     },
-    "headline": {
-        "LRTL, as reported": {AS_PAPER: "{main|`lrtl`|J in the paper}"},
-        **{
-            label: {column: f"{{main|{row}|{column}}}" for column in (AS_PAPER, LABEL_FREE)}
-            for row, label in TRAINED.items()
+    "unseen": {
+        "Six later clips of fixed cameras": {
+            NETWORK: "{fixed|Six later clips|The network}",
+            REFINE: "{fixed|Six later clips|`--refine`}",
         },
-        **{row: {LABEL_FREE: f"{{segment|{row}|J}}"} for row in QUICK},
+        "Eight later clips of moving cameras": {
+            NETWORK: "{moving|`lrtl predict`|J}",
+            REFINE: "{moving|`lrtl segment --refine`|J}",
+        },
     },
 }
-del README["headline"][TRAINED["`lrtl_self_trained`"]][AS_PAPER]  # it chooses its own foreground
+for column in (AS_PAPER, IN_PAPER):  # self-training is ours, and chooses its own foreground
+    del README["headline"][TRAINED["`lrtl_self_trained`"]][column]
 
 
 def read_figures(path: Path) -> list[Figure]:

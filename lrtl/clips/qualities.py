@@ -60,7 +60,7 @@ QUALITIES = {
     ),
 }
 REPEATS = "repeated_frames"  # a key of the config
-RECOMMENDED = ("instant", "lrtl", "sam2")  # the help lists these, and the reference all
+RECOMMENDED = ("instant", "sam2")  # the help lists these, and the reference all
 RUN = "run"  # the key of a trained network in the settings of an output
 # A network's masks need only their boundaries drawn.
 OF_NETWORK = {"merge": {"steady": 0, "field_of_view": "whole", "fixed_camera": "ignore"}}

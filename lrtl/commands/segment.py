@@ -44,9 +44,10 @@ OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
     show_default=False,
-    help="the method. The default, instant, suits most clips; then try --refine, lrtl or sam2.\n\n"
+    help="the method. The default, instant, suits most clips; then try --refine or sam2.\n\n"
     + "\n".join(f"- {name}: {QUALITIES[name].description}" for name in RECOMMENDED)
-    + "\n\nThe times are for two cores. docs/reference/cli.md describes the other choices.",
+    + "\n\nThe times are for two cores. docs/reference/cli.md describes the other choices. "
+    "To train a network, run lrtl init.",
 )
 
 logger = logging.getLogger(__name__)

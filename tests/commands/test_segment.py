@@ -437,6 +437,6 @@ def test_the_help_leads_with_common_choices_and_prices_every_quality(capsys):
     app.help_print(["segment"])
     text = capsys.readouterr().out
     assert text.index("--refine") < text.index("--quality") < text.index("--components")
-    assert [name for name in QUALITIES if f" {name}: " in text] == ["instant", "lrtl", "sam2"]
+    assert [name for name in QUALITIES if f" {name}: " in text] == ["instant", "sam2"]
     assert all("download" in quality.description for quality in QUALITIES.values())
     assert "slower" in QUALITIES["fast"].description.lower()
