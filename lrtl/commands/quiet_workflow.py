@@ -22,6 +22,7 @@ from tqdm import tqdm
 
 from lrtl.commands.jobs import activity_of, end_of_log
 from lrtl.commands.messages import RELAY_FILE
+from lrtl.workflow.adapter import planned_jobs
 from lrtl.workflow.lengths import with_lengths
 
 if TYPE_CHECKING:
@@ -125,10 +126,7 @@ class QuietCall(logging.Filter):
         from lrtl.commands.progress import Progress  # slow imports
         from lrtl.workflow.estimates import describe_total, tabulate
 
-        described = self.workflow.lrtl_adapter.described
-        nodes = [node for node in self.workflow.dag.needrun_jobs() if node in described]
-        jobs = [described[node]._replace(resources=dict(node.resources.items())) for node in nodes]
-        if not jobs:
+        if not (jobs := planned_jobs(self.workflow)):
             return None
         try:
             plan = tabulate(with_lengths(jobs), Path())

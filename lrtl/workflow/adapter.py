@@ -134,6 +134,13 @@ def count_local_jobs(workflow: Any) -> int:
     return sum(map(workflow.dag.needrun, adapter.described))
 
 
+def planned_jobs(workflow: Any) -> list[Job]:
+    """List lrtl's jobs that a call has yet to run, with their resources."""
+    described = workflow.lrtl_adapter.described
+    nodes = (node for node in workflow.dag.needrun_jobs() if node in described)
+    return [described[node]._replace(resources=dict(node.resources.items())) for node in nodes]
+
+
 def jobs_of(workflow: Any) -> list[Job]:
     """List the jobs that a call's targets depend on, whether or not they had to run."""
     return [*workflow.lrtl_adapter.cache.verdicts.jobs.values()]
