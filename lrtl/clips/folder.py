@@ -95,7 +95,7 @@ class OutputFolder:
         path: of the folder.
         no_cuts: whether this call takes each clip for one shot.
         predicts: whether this call is `lrtl predict`, which may write beside other files.
-        name: of the outputs of this call's clip, if it has only one.
+        name: of the outputs of a workflow's job, which replaces them without a warning.
 
     Raises:
         ValueError: it holds other files, or a later release wrote it.
@@ -259,7 +259,7 @@ class OutputFolder:
                         f"({unread}); correct or remove that file, or use another -o folder"
                     )
                 pending[shot] = record
-                if files[0].exists() and shot.name not in changed:
+                if files[0].exists() and shot.name not in changed and not self.name:
                     logger.warning(
                         f"Replacing {files[0]} and its pictures, because {reason}. "
                         "To keep them, stop now and use another -o folder."
