@@ -61,6 +61,10 @@ README = {
             NETWORK: "{moving|`lrtl predict`|J}",
             REFINE: "{moving|`lrtl segment --refine`|J}",
         },
+        "Other scenes: DAVIS's 20 validation videos, after training on the 30 others": {
+            NETWORK: "{other_scenes|`lrtl predict` on 20 unseen videos|J}",
+            REFINE: "{segment|`lrtl segment --refine`|J}",
+        },
     },
 }
 for column in (AS_PAPER, IN_PAPER):  # self-training is ours, and chooses its own foreground
