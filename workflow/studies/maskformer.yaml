@@ -6,7 +6,7 @@ experiments:
     network: {network: maskformer_dinov2}
     # The flow loss is quadratic in the motion. The authors' gaps of 1 and 2 make it 2.5 times as
     # large as a gap of 1, which is all that laptop has. The weight makes up for that.
-    samples: {quad_gaps: [1], excerpts: 0}
+    samples: {quad_gaps: [1]}
     losses: &published
       flow_weight: 0.075
       flow_loss: released
@@ -43,4 +43,10 @@ paper_tables:
       L_f: maskformer_dinov2_flow_only
       L_t: maskformer_dinov2_tracks_only
       L_f + L_t: maskformer_dinov2_flow_and_tracks
+      L_f + L_t + L_tau: maskformer_dinov2
+  # The paper's central claim: do tracks add to flow?
+  maskformer_tracks:
+    datasets: [davis]
+    rows:
+      L_f: maskformer_dinov2_flow_only
       L_f + L_t + L_tau: maskformer_dinov2
