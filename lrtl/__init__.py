@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING
 
 from lrtl.compat import modules as _moved_modules
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
 __all__ = [
     "Segmented",
     "Tracks",
