@@ -82,4 +82,4 @@ python-version:
 		{ echo "lrtl needs Python 3.11 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 1; }
 
 clean:  ## remove the environment and every product, not what was downloaded
-	rm -rf .venv results lrtl-defaults.yaml logs benchmarks report.html .snakemake
+	rm -rf .venv results logs benchmarks report.html .snakemake

@@ -64,7 +64,6 @@ include: "workflow/rules/papers.smk"
 include: "workflow/rules/pictures.smk"
 include: "workflow/rules/figures.smk"
 include: "workflow/rules/exact.smk"
-include: "workflow/rules/compat.smk"
 
 
 # A target for everything of a dataset. A folder that is named like a rule has none.

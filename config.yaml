@@ -4,9 +4,6 @@
 # The scale of a run: paper (as published), gpu (one GPU for a day) or laptop (needs no GPU).
 preset: paper
 
-# A project keeps the defaults of the release that it began with. To move it, name another release:
-# defaults: 0.10.0
-
 # A folder or URL that holds archives and weights under their published names. It is searched first.
 mirror: null
 

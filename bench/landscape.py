@@ -16,8 +16,8 @@ from lrtl.motion.grids import query_grid
 from lrtl.motion.reading import read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.trackers.chained import ChainedFlow
+from lrtl.motion.trackers.multi_flow import MultiFlow
 from lrtl.motion.windows import reflected_window
-from lrtl.retired.multi_flow import MultiFlow
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
 

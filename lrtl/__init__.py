@@ -3,8 +3,6 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from lrtl.compat import modules as _moved_modules
-
 __version__ = "0.11.0"
 __all__ = [
     "Segmented",
@@ -16,8 +14,6 @@ __all__ = [
     "track",
     "training_batches",
 ]
-
-_moved_modules.install()
 
 if TYPE_CHECKING:
     from lrtl.clips.tracking.shots import Tracks

@@ -11,8 +11,8 @@ import pytest
 import torch
 from cyclopts import CycloptsError
 
-from lrtl.__main__ import RULES, THREADS, USER_COMMANDS, _as_path, app, parse
 from lrtl.commands import command_line
+from lrtl.commands.command_line import RULES, THREADS, USER_COMMANDS, _as_path, app, parse
 
 FLOW = ["--estimator", "dis", "--size", "180", "320", "--gaps", "-1", "1"]
 FLOW += ["--updates", "1", "--precision", "float32"]

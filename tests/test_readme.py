@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from docs.generate import WITH_FIGURES, pages, results
-from lrtl.__main__ import parse
+from lrtl.commands.command_line import parse
 from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run

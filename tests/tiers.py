@@ -44,7 +44,7 @@ GROUPS = {
             docs/tables/footage_clips.csv""",
         tests="""inference/ masks/ models/ objects/ postprocess/ proposer/ test_accuracy.py
             test_footage.py commands/test_instant.py commands/test_recordings.py
-            commands/test_resuming.py compat/test_networks.py""",
+            commands/test_resuming.py""",
     ),
     "clips": _group(
         sources="""lrtl/activity/ lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/
@@ -56,7 +56,7 @@ GROUPS = {
             lrtl/commands/job_server.py lrtl/commands/jobs.py lrtl/commands/plan.py
             lrtl/commands/messages.py lrtl/commands/progress.py lrtl/commands/quiet_workflow.py
             lrtl/files/code.py lrtl/files/digests.py lrtl/files/formats.py Snakefile profiles/
-            slurm/ workflow/report/ workflow/rules/ workflow/releases/""",
+            slurm/ workflow/report/ workflow/rules/""",
         tests="""compat/ machine/ settings/ workflow/ test_failing_jobs.py test_line.py
             test_own_code.py test_refinement_line.py test_report.py test_slurm.py""",
     ),

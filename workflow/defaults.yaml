@@ -1,14 +1,15 @@
 # The default value of every setting. Put your changes in config.yaml, not here.
 #
 # A job's settings are the sections below, overlaid in this order by the preset, the dataset and the
-# experiment. Each layer states only what differs. `lrtl SUBCOMMAND --help` gives types and ranges.
+# experiment. Each layer states only what differs. A setting in your config.yaml wins over the preset.
+# `lrtl SUBCOMMAND --help` gives types and ranges.
 # The value "released" selects the behaviour of the authors' code where it differs from their paper.
 
 # The scale of a run. It is the name of a file in presets/.
 preset: paper
-# The release whose defaults apply, such as 0.7.0. null uses the one in results/defaults.yaml, with
-# which the project began. A change of a default in these files needs a line in releases/.
-defaults: null
+# After an upgrade, a call stops if a changed default would replace flow, tracks, features or a
+# network. With true, it goes on.
+upgrade: false
 # A folder or URL that holds archives and weights under their published names. It is searched first.
 mirror: null
 # The number of jobs that share the flow, and the tracks, of one sequence.

@@ -13,23 +13,22 @@ import numpy as np
 from lrtl.activity.camera import ALIGN_AREA
 from lrtl.activity.measure import Activity, stream_activity
 from lrtl.activity.placing import place_excerpts
-from lrtl.clips.networks import SETTINGS
+from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
 from lrtl.masks.pixels import reduce
 from lrtl.media.repeats import mark_repeats
 from lrtl.motion.even_excerpts import THUMBNAIL, active_frames, busiest
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.excerpts import Excerpts
-from lrtl.settings.layers import ROOT, layered, read_yaml
-from lrtl.settings.releases import KEY, version_order
-from lrtl.settings.user import Config
-from lrtl.workflow.project import find_project
+from lrtl.settings.layers import CONFIG, read_yaml
+from lrtl.settings.pretrained import FINE_TUNED
+from lrtl.settings.user import Config, shipped_config
 
 EXCERPT_FRAMES = 50  # somewhat more than a window of the trajectory loss
 FINE_TUNING_FRAMES = 20  # for a network that starts from the bundled one
 FRAMES_PER_EXCERPT = 100  # a shot gets one excerpt per this many frames
 MAX_PER_SHOT, MAX_EXCERPTS = 8, 40
-FIRST_BY_KINDS = "0.9.0"  # the release whose measure of motion this one has
+FIRST_BY_KINDS = [0, 9]  # the release whose measure of motion this one has
 
 
 class Choice(NamedTuple):
@@ -41,18 +40,19 @@ class Choice(NamedTuple):
 
     @classmethod
     def of(cls, work: Path, user_config: Config) -> Self:
-        """Follow the user's config, and below it the defaults that a work folder has recorded."""
-        recorded = project.release if (project := find_project(work)) else None
-        config = layered(ROOT, release=user_config.get(KEY) or recorded) | user_config
-        is_older = recorded and version_order(recorded) < version_order(FIRST_BY_KINDS)
-        is_kept = is_older and not {KEY, "excerpt_choice"} & {*user_config}
+        """Follow the user's config, but keep the excerpts of a network from before 0.9.0."""
+        config = shipped_config() | user_config
+        is_kept = not {"upgrade", "excerpt_choice"} & {*user_config}
         is_even, repeats = config["excerpt_choice"] == "even", config["repeated_frames"]
         return cls(is_even, repeats == "keep", _described(work) if is_kept else ())
 
 
 def _described(work: Path) -> list[Shot]:
-    """Read the excerpts of a work folder's last call."""
-    with suppress(OSError, ValueError):
+    """Read the excerpts of a work folder's last call, if an earlier measure has chosen them."""
+    with suppress(OSError, ValueError, KeyError):
+        version = read_yaml(run_in(work, FINE_TUNED) / CONFIG)["version"]
+        if [*map(int, version.split("."))] >= FIRST_BY_KINDS:
+            return []
         names = read_yaml(work / SETTINGS).get("clips", ())
         return [Shot.open(work / archive_of(name)) for name in names if EXCERPT_MARK in name]
     return []

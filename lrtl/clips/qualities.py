@@ -9,7 +9,7 @@ from typing import Any, NamedTuple, Protocol
 
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
-from lrtl.settings.layers import ROOT, layered, overlay
+from lrtl.settings.layers import overlay
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, describe_overridden, read_stated
 from lrtl.settings.pretrained import FINE_TUNING, KEY, fine_tunes, is_allowed
@@ -103,7 +103,6 @@ class Options:
     unread_config: str | None = None  # why a config.yaml was ignored, if it may be meant for lrtl
     timing: Timing = NO_TIMING  # --times and --fps
     from_scratch: bool = False  # whether the clips are too unfamiliar for fine-tuning
-    release: str | None = None  # whose defaults the work folder keeps, if it has been used before
     network: Applied | None = None  # which gives the foreground, for `lrtl predict`
 
     @property
@@ -124,8 +123,7 @@ class Options:
     @cached_property
     def settings(self) -> dict[str, Config]:
         """The sections of the config that decide the masks."""
-        defaults = layered(ROOT, release=self.release) if self.release else shipped_config()
-        return self._with_own(overlay(defaults, self.fine_tuning))
+        return self._with_own(overlay(shipped_config(), self.fine_tuning))
 
     @cached_property
     def fine_tuning(self) -> Config:

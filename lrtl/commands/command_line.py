@@ -24,7 +24,6 @@ from pydantic import ValidationError
 import lrtl
 from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
-from lrtl.compat.commands import HIDDEN_SUBCOMMANDS, upgrade_command
 from lrtl.files.imported import note_for, passes_user_code
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
 from lrtl.machine.orphans import end_with_scheduler
@@ -61,8 +60,6 @@ for place, (name, (function, text)) in enumerate(USER_COMMANDS.items()):
     app.command(function, name=name, help=text, group=USERS, sort_key=place)
 for place, (name, function) in enumerate(RULES.items()):
     app.command(function, name=name, help=WORKFLOW_STEPS.get(name), group=STEPS, sort_key=place)
-for name, function in HIDDEN_SUBCOMMANDS.items():
-    app.command(function, name=name, show=False)
 
 
 def run() -> int:
@@ -117,10 +114,7 @@ def _run(
         os.environ[CHOSEN_DEVICE] = device
     if device == "cpu":  # so that no library opens a GPU either
         os.environ["CUDA_VISIBLE_DEVICES"] = ""
-    for call in upgrade_command(words):
-        if status := _call(call, threads):
-            return status
-    return 0
+    return _call(words, threads)
 
 
 def _call(words: Sequence[str], threads: int | None) -> int:

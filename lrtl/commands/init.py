@@ -1,11 +1,9 @@
 """`lrtl init`: a project folder whose Snakefile includes the rules of the installed lrtl."""
 
-import re
 import shlex
 import shutil
 from pathlib import Path
 
-import lrtl
 from lrtl.files.whole import whole_folder
 from lrtl.settings.layers import CONFIG, ROOT
 
@@ -39,9 +37,7 @@ def init(folder: Path) -> None:
     with whole_folder(folder, record=False) as project:
         (project / "Snakefile").write_text(SNAKEFILE)
         (project / ".gitignore").write_text(GITIGNORE)
-        # Each copy of the project then has the same defaults, whichever lrtl it runs with.
-        config, release = (ROOT / CONFIG).read_text("utf-8"), f"defaults: {lrtl.__version__}"
-        (project / CONFIG).write_text(re.sub("(?m)^# defaults: .*", release, config), "utf-8")
+        shutil.copyfile(ROOT / CONFIG, project / CONFIG)
         for name in PROFILES:
             shutil.copytree(ROOT / name, project / name)
     print(f"Created {folder}. Its settings are in {folder / CONFIG}, over the defaults in")

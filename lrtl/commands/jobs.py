@@ -53,15 +53,7 @@ class Failed(Stopped):
 
 
 def own_paths() -> dict[str, str]:
-    """By which variables a command finds the `lrtl` of this Python, and a checkout.
-
-    The rules that `lrtl init` 0.1 copied into a project call this but not `configure`, so it also
-    attaches the checks to a workflow that calls it.
-    """
-    if workflow := sys._getframe(1).f_globals.get("workflow"):
-        from lrtl.workflow.setup import attach  # it imports Snakemake
-
-        attach(workflow)
+    """By which variables a command finds the `lrtl` of this Python, and a checkout."""
     paths = {"PATH": f"{Path(sys.executable).parent}:{os.environ.get('PATH') or os.defpath}"}
     paths["PYTHONSAFEPATH"] = "1"  # the folder of a call may hold modules of any name
     if FROM_CHECKOUT:

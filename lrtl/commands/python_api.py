@@ -3,14 +3,15 @@
 import logging
 import shlex
 import shutil
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import wraps
 from itertools import islice
 from numbers import Integral
 from os import PathLike
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory, mkdtemp
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import torch
@@ -28,7 +29,6 @@ from lrtl.clips.timing import NO_TIMING, Timing, parse_frames
 from lrtl.clips.training_free import Pictures
 from lrtl.commands.jobs import Stopped
 from lrtl.commands.shot_loop import Source, segment_shots, work_groups
-from lrtl.compat.segmented import MaskArray, frames_as_span
 from lrtl.datasets.clips import Shot
 from lrtl.files.logins import without_login
 from lrtl.files.packed import Packed
@@ -54,7 +54,12 @@ Frames = np.ndarray | Sequence[np.ndarray]
 logger = logging.getLogger(__name__)
 
 
-class _Fields(NamedTuple):
+class Segmented(NamedTuple):
+    """The moving objects in the F frames of a clip.
+
+    Masks are compressed in memory. `masks[t]` unpacks one frame, and `np.asarray(masks)` all.
+    """
+
     masks: Packed
     """(F, H, W) bool, the foreground."""
     objects: Packed
@@ -67,16 +72,22 @@ class _Fields(NamedTuple):
     """CPU seconds of each stage. For a quality that trains, flow and tracks are not timed."""
 
 
-class Segmented(MaskArray, _Fields):
-    """The moving objects in the F frames of a clip.
+def _frames_as_span(segment: Callable[..., Segmented]) -> Callable[..., Segmented]:
+    """Let `frames=` name a range, as in the command, if the clip is passed by position.
 
-    Masks are compressed in memory. `masks[t]` unpacks one frame, and `np.asarray(masks)` all.
+    The first parameter of `lrtl.segment` has that name, and programs may pass the clip by it.
     """
 
-    __slots__ = ()
+    @wraps(segment)
+    def call(*arguments: Any, **named: Any) -> Segmented:
+        if arguments and "frames" in named and "span" not in named:
+            named["span"] = named.pop("frames")
+        return segment(*arguments, **named)
+
+    return call
 
 
-@frames_as_span
+@_frames_as_span
 def segment(
     frames: str | Path | Frames,
     quality: str = DEFAULT_QUALITY,

@@ -6,7 +6,6 @@ import os
 import shutil
 from collections.abc import Callable, Collection, Generator
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import IO, NamedTuple
@@ -42,7 +41,6 @@ from lrtl.settings.layers import CONFIG, overlay
 from lrtl.settings.pretrained import KEY
 from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.preflight import HEADING
-from lrtl.workflow.project import find_project
 from lrtl.workflow.replacing import RESULTS
 
 SIZES = (("flow", "size"), ("tracks", "size"), ("samples", "flow_size"), ("network", "input_size"))
@@ -94,8 +92,6 @@ def plan_training(shots: list[Shot], work: Path, options: Options, gpus: int) ->
             raise Failed("\n".join(["training cannot start:", *lines]))
         logger.warning("\n".join(lines))
     machine = ["--cores", str(options.cores), "--resources", f"gpu={gpus}"]
-    if (project := find_project(work)) and "defaults" not in options.user_config:
-        options = replace(options, release=project.release)
     settings = options.flat_settings | {"fine-tuned": bool(options.fine_tuning)}
     return Training([*arguments, *machine], tabulate(jobs, work), settings)
 

@@ -1,1 +1,1 @@
-"""Names, config keys and stored data of earlier releases; see docs/upgrading.md."""
+"""Configs and stored data of earlier releases; see docs/upgrading.md."""

@@ -34,11 +34,12 @@ MERGES = {
     "released": "lrtl_released_merge",
     "frame": "lrtl_frame",
 }
+CORRECTED = (("tracks", "windows"), ("training", "ema_cap"))  # by the preset paper
 RELEASED_KEYS = {"flow", "tracks", "network", "losses", "training", "presets", "datasets", "tables"}
 
 
 def is_complete(config: Layer) -> bool:
-    """Tell whether a config states every section, as the config.yaml of both releases did."""
+    """Tell whether a config states every section, as those of the first two releases did."""
     return all(isinstance(config.get(key), dict) for key in RELEASED_KEYS)
 
 
@@ -46,7 +47,8 @@ def defaults_under(defaults: Layer, config: Layer) -> Layer:
     """Select the defaults that lie under a config.
 
     A complete config defines its presets, datasets and tables in full. A key that a later release
-    adds to a preset of the same name would otherwise change what that config computes.
+    adds to a preset of the same name would otherwise change what that config computes. Only the
+    corrections of known faults still lie under it.
     """
     if not is_complete(config):
         return defaults
@@ -54,13 +56,18 @@ def defaults_under(defaults: Layer, config: Layer) -> Layer:
         group: {name: layer for name, layer in defaults[group].items() if name not in config[group]}
         for group in ("presets", "datasets")
     }
+    if "paper" in config["presets"]:
+        paper = defaults["presets"]["paper"]
+        kept["presets"]["paper"] = {name: {key: paper[name][key]} for name, key in CORRECTED}
     return defaults | kept | {"tables": {}}
 
 
-def self_trains_folders(config: Layer) -> bool:
-    """Tell whether the table of a user's folder has the row that `laptop` gained in 0.9.0."""
-    release = config.get("defaults") or "0.9.0"
-    return config["preset"] == "laptop" and [*map(int, release.split("."))] >= [0, 9]
+def without_effect(config: Layer) -> Iterator[str]:
+    """Describe the keys of earlier releases that still load, but change nothing."""
+    if config.get("defaults") is not None:
+        yield "`defaults` has no effect, because every project has today's defaults; delete it"
+    if config.get("evaluation") == {"crf": "gwm"}:
+        yield "`evaluation` has no effect; for a CRF, give an experiment `merge: {outlines: crf}`"
 
 
 def name_teachers(config: Layer) -> None:
@@ -68,7 +75,6 @@ def name_teachers(config: Layer) -> None:
 
     A list in `targets` named the teachers, and `samples.excerpts` counted their clips.
     """
-    config.setdefault("self_training", {})  # the rules of 0.1.0 load no defaults
     for stated in config["experiments"].values():
         counts_excerpts = False
         if isinstance(stated.get("targets"), list):
@@ -81,17 +87,8 @@ def name_teachers(config: Layer) -> None:
                 layer["self_training"] = {"clips": 0} | layer.get("self_training", {})
 
 
-def has_label_free_table(config: Layer, dataset: str) -> bool:
-    """Tell whether a project has defaults from before 0.8.0, when only DAVIS had both protocols.
-
-    The other protocol could need features or components that its user has deleted.
-    """
-    release = config.get("defaults") or "0.8.0"
-    return dataset != "davis" and [*map(int, release.split("."))] < [0, 8]
-
-
 def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
-    """Rewrite a config of format version 1 in today's keys, and leave any other as it is.
+    """Rewrite a config of format version 1 in today's keys, and a complete one without its faults.
 
     Args:
         config: the content of one file, complete or not.
@@ -115,7 +112,20 @@ def migrate(config: Layer, preset: object = None) -> tuple[Layer, list[str]]:
                 old_keys.append(f"experiments.*.{kind}.{key}")
     if is_version_1:
         _keep_version_1_behaviour(config, str(preset or config.get("preset")))
+    if is_complete(config) and "windows" not in config["tracks"]:
+        _drop_faults(config)
     return config, list(dict.fromkeys(old_keys))
+
+
+def _drop_faults(config: Layer) -> None:
+    """Drop the wrong values that an early release wrote into its complete config."""
+    for section, key in (("network", "decoder"), ("samples", "boundary")):
+        if _section([config], section).get(key) == "paper":
+            del config[section][key]
+    cut = config.get("paper_merge")
+    cut = _section([config], "merges").get(cut) if isinstance(cut, str) else cut
+    if isinstance(cut, dict) and cut.get("affinity") == "dino_vitb8":
+        del config["paper_merge"]
 
 
 def expand_merges(config: Layer) -> Layer:

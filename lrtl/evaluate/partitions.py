@@ -9,11 +9,11 @@ from torch import Tensor
 
 from lrtl.datasets.layout import Sequence, any_object
 from lrtl.files.tables import write_csv
+from lrtl.losses.robust_tracks import relative_distance
 from lrtl.losses.sampling import sample_segments
 from lrtl.losses.trajectory import excess_rank
 from lrtl.motion.reading import Tracks, normalise_points, read_tracks
 from lrtl.motion.store import TrackStore
-from lrtl.retired.robust_tracks import relative_distance
 from lrtl.settings.stages import LossConfig, SamplesConfig
 
 PARTITIONS = ("true", "halves", "shifted", "random")

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated
 
 import numpy as np
 import pandas as pd
@@ -12,7 +12,6 @@ from PIL import Image
 from lrtl.datasets import folder_rules
 from lrtl.datasets.layout import VOID, Sequence, any_object, checked_masks
 from lrtl.datasets.registry import DATASETS, scored_sequences, warn_if_altered
-from lrtl.evaluate.crf import scores_after_crf
 from lrtl.evaluate.metrics import boundary_measure, jaccard, oracle_jaccard, soft_oracle_jaccard
 from lrtl.evaluate.tables import summary
 from lrtl.files.images import read_mask
@@ -31,7 +30,6 @@ def score_masks(
     experiment: str | None = None,
     seed: int = 0,
     network: str | None = None,
-    crf: Annotated[Literal["none", "gwm"], Parameter(show=False)] = "none",
     corrected: Annotated[list[str] | None, Parameter(show=False)] = None,
 ) -> None:
     """Score a folder of masks in DAVIS's layout: J and F, their recall and decay.
@@ -47,7 +45,6 @@ def score_masks(
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
         network: the network's name, which is recorded in the CSV file.
-        crf: gwm adds the column J_crf, the score after a dense CRF.
         corrected: SEQUENCE/FRAME of the frames that the run was trained on. They get no scores.
     """
     data = data or Path("results/datasets") / dataset
@@ -67,8 +64,6 @@ def score_masks(
         [masks / name for name in chosen],
         [components / f"{name}{suffixes[components]}" for name in chosen] if components else None,
     )
-    if crf != "none":
-        rows["J_crf"] = scores_after_crf(rows, data, masks)
     if corrected:
         seen = {name: corrected_frames(Sequence.open(data / name), corrected) for name in chosen}
         rows["corrected"] = [one.frame in seen[one.sequence] for _, one in rows.iterrows()]

@@ -19,8 +19,6 @@ UNWATCHED = tuple(
 )
 # It lists all datasets, of which a job uses one. Only its functions count, and no import.
 REGISTRY = "lrtl/datasets/registry.py"
-# An import of it inside a function is not followed, because only an old option reaches that line.
-RETIRED = "lrtl.retired."
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
 
 Code = Mapping[str, Any]  # "version" of lrtl, and "files" with the digest of each
@@ -71,8 +69,6 @@ def _read(path: Path) -> tuple[str, list[str]]:
         elif isinstance(node, ast.Import):
             imported += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module:
-            if node.module.startswith(RETIRED) and node not in tree.body:
-                continue
             imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
     imported = [] if path == ROOT / REGISTRY else imported
     return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith("lrtl.")]

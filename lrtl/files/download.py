@@ -7,13 +7,15 @@ import socket
 import sys
 import time
 import zlib
-from email.utils import mktime_tz, parsedate_tz
+from contextlib import suppress
 from ipaddress import ip_address
 from pathlib import Path
 from urllib.parse import urljoin, urlsplit
 
 import requests
 from tqdm import tqdm
+from urllib3 import Retry
+from urllib3.exceptions import InvalidHeader
 
 from lrtl.files.archive import LARGEST_TOTAL
 from lrtl.files.logins import Login, split_login, without_login
@@ -70,16 +72,10 @@ def download(url: str, part: Path, missing_is_none: bool = False) -> bool:
 
 def _retry_after(response: requests.Response | None) -> float:
     """Read the seconds that a server asks to wait, as a number or a date; 0 if it does not ask."""
-    if response is None:
-        return 0
-    stated = response.headers.get("Retry-After", "").strip()
-    if stated.isdecimal():
-        return float(stated)
-    until, now = parsedate_tz(stated), parsedate_tz(response.headers.get("Date", ""))
-    try:
-        return mktime_tz(until) - (mktime_tz(now) if now else time.time()) if until else 0
-    except (ValueError, OverflowError):
-        return 0
+    if response is not None:
+        with suppress(InvalidHeader):
+            return Retry().parse_retry_after(response.headers.get("Retry-After", ""))
+    return 0
 
 
 def _download_once(

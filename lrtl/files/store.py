@@ -25,6 +25,7 @@ from typing import Any, Self, cast
 
 import numpy as np
 import zarr
+from filelock import lock_descriptor
 from zarr.codecs import BloscCodec, Crc32cCodec
 from zarr.storage import LocalStore
 
@@ -281,10 +282,8 @@ def _alone_with(store: Path) -> Generator[bool]:
     """Wait for other processes that hold a store, where its file system has locks; is it there?"""
     metadata = store / "zarr.json"
     with ExitStack() as stack:
-        with suppress(OSError, ImportError):  # it is gone, or there are no locks
-            import fcntl
-
-            fcntl.flock(stack.enter_context(open(metadata, "r+b")), fcntl.LOCK_EX)
+        with suppress(OSError):  # it is gone, or there are no locks
+            lock_descriptor(stack.enter_context(open(metadata, "r+b")).fileno())
         yield metadata.exists()
 
 

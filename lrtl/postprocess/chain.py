@@ -35,12 +35,7 @@ def build_steps(config: MergeConfig, propose: Proposer, *stages: Stage) -> dict[
     for name, method in enabled_steps(config).items():
         if STEPS[name].stage in stages:
             parts = {"config": config, "propose": propose, "inside": _of(steps, "inside"), **steps}
-            step = method(*(parts[part] for part in STEPS[name].takes))
-            if not isinstance(step, Step):
-                from lrtl.retired.steps import EarlierStep
-
-                step = EarlierStep(step, name == "boundaries")
-            steps[name] = step
+            steps[name] = method(*(parts[part] for part in STEPS[name].takes))
     return steps
 
 

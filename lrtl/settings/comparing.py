@@ -1,6 +1,6 @@
 """Compare stored settings with wanted ones by their values, whatever their order or spelling."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import MISSING, fields
 from typing import Any
 
@@ -35,12 +35,26 @@ def canonical(value: Any) -> tuple[str, ...]:
 def changed_settings(
     section: str, stored: Record, wanted: Record, ignored: Collection[str] = ()
 ) -> list[str]:
-    """Describe the settings of a section that differ, as in "flow.updates was 20, is now 12".
+    """Describe the settings of a section that differ, as in "flow.updates was 20, is now 12"."""
+    changes = _changes(section, stored, wanted, ignored)
+    return [f"{section}.{name} was {was}, is now {now}" for name, _, was, now in changes]
+
+
+def differing(
+    section: str, stored: Record, wanted: Record, ignored: Collection[str] = ()
+) -> dict[str, Any]:
+    """Give the stored values of the settings of a section that differ."""
+    return {name: value for name, value, *_ in _changes(section, stored, wanted, ignored)}
+
+
+def _changes(
+    section: str, stored: Record, wanted: Record, ignored: Collection[str]
+) -> Iterator[tuple[str, Any, str, str]]:
+    """Yield the name, the stored value and both spellings of each setting that differs.
 
     A setting that either side leaves out has its default. Without a default it is not compared.
     Files, and settings that do not affect a result, are not compared either.
     """
-    changes = []
     for field in fields(SECTIONS[section]):
         name = field.name
         values = [record.get(name, field.default) for record in (stored, wanted)]
@@ -50,8 +64,7 @@ def changed_settings(
             values = [spell_options(one[0] if isinstance(one, list) else one) for one in values]
         was, now = ([*map(upgraded, canonical(one))] for one in values)
         if (sorted(was) != sorted(now)) if name in UNORDERED else (was != now):
-            changes.append(f"{section}.{name} was {_shown(was)}, is now {_shown(now)}")
-    return changes
+            yield name, values[0], _shown(was), _shown(now)
 
 
 def unread_settings(run: Record) -> tuple[str, ...]:

@@ -22,7 +22,7 @@ from pydantic import (
     ValidationError,
 )
 
-from lrtl.compat.config import expand_merges, name_teachers, self_trains_folders, without_merges
+from lrtl.compat.config import expand_merges, name_teachers, without_merges
 from lrtl.datasets.registry import DATASETS, folders_of
 from lrtl.datasets.stills import BENCHMARKS
 from lrtl.settings.custom import KEYS, is_custom, store_name
@@ -170,8 +170,8 @@ class Config(Sections):
 
     preset: str
     """The scale of a run, a key of `presets`."""
-    defaults: str | None = None
-    """The release whose defaults apply, such as 0.7.0; null for that of the project's record."""
+    upgrade: bool = False
+    """Whether a call may replace outputs of an earlier release because a default has changed."""
     mirror: str | None
     """Folder or http(s) URL that holds archives and weights under their published names."""
     split: PositiveInt
@@ -221,7 +221,9 @@ class Config(Sections):
     merges: dict[Name, Overlay] = {}
     """Named ways of merging, of format version 1: `lrtl.NAME` is `lrtl` merged in that way."""
     evaluation: dict[Literal["crf"], Literal["none", "gwm"]] = {}
-    """Of format version 1: `crf: gwm` adds the column J_crf, the score after a dense CRF."""
+    """Of format version 1; it has no effect."""
+    defaults: Any = None
+    """Of versions 0.8.0 to 0.10.0; it has no effect."""
 
 
 def read_config(root: Path) -> dict:
@@ -259,7 +261,7 @@ def check(config: dict) -> None:
         follows = ["flow"] if where.startswith("stores.tracks.") else []
         stated = {key: value for key, value in overlay.items() if key not in follows}
         _check_overlay(f"config.{where}", SECTIONS[section], config[section] | stated, stated)
-        overlay |= {key: _converted(section, key, value) for key, value in stated.items()}
+        overlay |= {key: converted(section, key, value) for key, value in stated.items()}
     for name, stated in config["experiments"].items():
         said, where = {*stated, *chain(*stated.get("presets", {}).values())}, f"experiments.{name}"
         useless, where = [key for key in UNTRAINED if key in said], f"config.{where}"
@@ -311,7 +313,7 @@ def _check_datasets(config: dict) -> None:
         for index, other in enumerate(stated.get("joint_with", [])):
             where = f"config.experiments.{name}.joint_with.{index}"
             require(other in known, where, other, f"one of {', '.join(known)}")
-    rows = [*FOLDER_ROWS, *([SELF_TRAINED] if self_trains_folders(config) else [])]
+    rows = [*FOLDER_ROWS, *([SELF_TRAINED] if config["preset"] == "laptop" else [])]
     for name in folders:
         config["tables"].setdefault(name, [*rows])
 
@@ -336,7 +338,7 @@ def _add_custom_stores(config: dict) -> None:
             raise ValueError(f"config: {name} would share the store {store_name(name)}; rename it")
 
 
-def _converted(section: str, key: str, value: Any) -> Any:
+def converted(section: str, key: str, value: Any) -> Any:
     """Convert a setting that has passed its check to its declared type, with lists for tuples."""
     adapter = _adapter(section, key)
     return adapter.dump_python(adapter.validate_python(value), mode="json")

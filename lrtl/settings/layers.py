@@ -1,16 +1,16 @@
 """Read config files and lay them over the shipped defaults."""
 
-import codecs
 import logging
 import re
 from collections.abc import Hashable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+import charset_normalizer
 import yaml
 
-from lrtl.compat.config import defaults_under, migrate
-from lrtl.settings.releases import KEY, check_release, layer_files, undo
+from lrtl.compat.config import defaults_under, migrate, without_effect
+from lrtl.settings.precedence import over_presets
 
 PACKAGE = Path(__file__).resolve().parents[1]
 FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
@@ -20,6 +20,7 @@ SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  
 # In a preset's file, these are top-level keys of the config. They apply if that preset is chosen.
 WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
 MAIN_PRESETS = ("paper", "gpu", "cpu", "laptop", "fast", "short")  # lists name them first
+ENCODINGS = ["utf_8", "utf_16", "cp1252"]
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
 logger = logging.getLogger(__name__)
@@ -76,12 +77,10 @@ def is_template(path: Path) -> bool:
 
 def decode_text(data: bytes) -> str:
     """Decode UTF-8, UTF-16 or Windows-1252."""
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        return data.decode("utf-16", errors="replace")
-    try:
-        return data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        return data.decode("cp1252", errors="replace")
+    found = charset_normalizer.from_bytes(data, cp_isolation=ENCODINGS, threshold=1).best()
+    if found is None:
+        raise ValueError("it is not text; save it as UTF-8")
+    return str(found)
 
 
 def _parse(text: str) -> Any:
@@ -114,7 +113,6 @@ def layered(
     root: Path,
     files: Iterable[Path] = (),
     overrides: Mapping[str, Any] | None = None,
-    release: str | None = None,
 ) -> dict[str, Any]:
     """Put a config together, without checking it.
 
@@ -124,7 +122,6 @@ def layered(
         root: the folder whose `workflow/` has the defaults.
         files: config files, each of which lies over those before it.
         overrides: settings of the command line, which lie over all files.
-        release: the one whose defaults apply, unless those settings name one. None is today's.
     """
     config: dict[str, Any] = {}
     for pattern in SHIPPED:
@@ -140,13 +137,6 @@ def layered(
         config = overlay(config, {"presets": {path.stem: own}})
         config = overlay(config, top_level) if path.stem == preset else config
     for source, stated in layers:
-        if (named := stated.pop(KEY, None)) is not None:
-            release = check_release(named, source)
-    if release:
-        for path in layer_files(root, release):
-            config = undo(config, read_yaml(path), str(preset or config["preset"]))
-        config[KEY] = release
-    for source, stated in layers:
         layer, old_keys = migrate(stated, preset)
         if old_keys:
             count = f" and {len(old_keys) - 1} more" if len(old_keys) > 1 else ""
@@ -154,8 +144,10 @@ def layered(
                 f"{source} has keys of an earlier release ({old_keys[0]}{count}), which were "
                 "migrated; see docs/upgrading.md"
             )
+        for text in without_effect(layer):
+            logger.warning(f"{source}: {text}")
         # A heading with nothing under it, as left by commenting out its keys, changes nothing.
         empty = {k for k, v in layer.items() if v is None and isinstance(config.get(k), dict)}
         layer = {key: value for key, value in layer.items() if key not in empty - {"paper_merge"}}
-        config = overlay(defaults_under(config, layer), layer)
+        config = overlay(over_presets(defaults_under(config, layer), layer), layer)
     return config

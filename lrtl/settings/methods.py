@@ -87,7 +87,7 @@ _COTRACKER, _TAPIR = (
 # gives a `Tracker` of lrtl/motion/windows.py.
 TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
-    "multi_flow": Method("lrtl.retired.multi_flow:MultiFlow.open"),
+    "multi_flow": Method("lrtl.motion.trackers.multi_flow:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "long_dis": Method("lrtl.tracker.long_dis:LongDis", "dinov2_small.safetensors"),
@@ -133,7 +133,7 @@ _refiner = partial(
 # (B, 3, H, W) in 0..255 to logits of the components (B, K, H, W), which may be smaller in training.
 NETWORKS: dict[str, Network | Method] = {
     "unet": Method("lrtl.models.unet:build_unet"),
-    "unet_dino": Network("lrtl.retired.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
+    "unet_dino": Network("lrtl.models.unet_dino:build_unet_dino", _DINOV2_SMALL, multiple=64),
     "dino_decoder": _on_features("lrtl.models.dino_decoder:DinoDecoder"),
     "flow_unet": _proposer(
         "lrtl.proposer.flow_unet:build_flow_unet",
@@ -180,18 +180,11 @@ NETWORKS: dict[str, Network | Method] = {
     "kmeans_colour": Method(_CLUSTERS),
     "spectral_colour": Method(_CLUSTERS),
 }
-# In version 0.3.0, a plain `Method` that takes flow or masks was listed here. That still works.
-SEE_FLOW = ("flow_unet", "gaps_net", "layered", "layered_released")
-REFINE = tuple(name for name in NETWORKS if name.startswith("refiner"))
 
 
 def network_entry(name: str | None) -> Network:
     """Look up a network. Components that another program wrote count as predicted from frames."""
-    entry = NETWORKS.get(name or "", Method(""))
-    if isinstance(entry, Method) and name in (*SEE_FLOW, *REFINE):
-        kind = _proposer if name in SEE_FLOW else _refiner
-        return kind(*entry, predict="lrtl.retired.networks:predict")
-    return Network(*entry)
+    return Network(*NETWORKS.get(name or "", Method("")))
 
 
 def network_in(settings: Mapping[str, Any]) -> Network:

@@ -24,14 +24,16 @@ class Use(NamedTuple):
     unread: tuple[str, ...] = ()  # the keys that the job has no use for
 
 
-def read_stated(files: Iterable[Path], overrides: Mapping[str, Any]) -> dict[Keys, Any]:
+def read_written(files: Iterable[Path], overrides: Mapping[str, Any]) -> dict[Keys, Any]:
     """Read the values that a user has written, including those that repeat a default."""
-    stated: dict[Keys, Any] = {}
-    for layer in (*map(read_yaml, files), overlay({}, overrides)):
-        if is_complete(layer):  # a copy of the defaults stands for the presets' files too
-            stated |= {keys: value for keys, value in _shipped().items() if keys[0] == "presets"}
-        stated |= _leaves(migrate(layer, layer.get("preset"))[0])
-    return stated
+    layers = (*map(read_yaml, files), overlay({}, overrides))
+    return dict(leaf for one in layers for leaf in _leaves(migrate(one, one.get("preset"))[0]))
+
+
+def read_stated(files: Sequence[Path], overrides: Mapping[str, Any]) -> dict[Keys, Any]:
+    """Read those values, with the presets' if a file is a complete copy of the defaults."""
+    shipped = _shipped() if any(map(is_complete, map(read_yaml, files))) else {}
+    return {k: v for k, v in shipped.items() if k[0] == "presets"} | read_written(files, overrides)
 
 
 def describe_overridden(stated: Mapping[Keys, Any], uses: Iterable[Use]) -> list[str]:
@@ -77,11 +79,16 @@ def _describe(keys: Keys, value: Any) -> str:
     return f"{'.'.join(keys)}: {value}"
 
 
+def keys_of(place: Keys, section: str) -> Keys:
+    """Find where the config states a section of the layer at a place."""
+    if place and place[-1].endswith(AS_PAPER):
+        return ("paper_merge",)
+    return place if place[:1] == ("stores",) else (*place, section)
+
+
 def _values(use: Use) -> Iterator[tuple[Keys, Any]]:
     for place, layer in use.layers:
-        section = place if place[:1] == ("stores",) else (*place, use.section)
-        if place and place[-1].endswith(AS_PAPER):
-            section = ("paper_merge",)
+        section = keys_of(place, use.section)
         yield from (((*section, k), value) for k, value in (layer.get(use.section) or {}).items())
 
 

@@ -32,15 +32,12 @@ AS_PAPER = "_as_paper"
 SELF_TRAINED = "lrtl_self_trained"  # the recommended experiment
 # The keys of an experiment that give it components of its own.
 OWN_COMPONENTS = ("trained_on", "refines", "adapt", "flow", "mirrored", "second_look")
-# The workflow adds this key to a config; see `Project` in lrtl/workflow/project.py.
-KEPT_WINDOWS = "kept_windows"
 
 # Why `combine` may replace the value of a setting that the layers give.
 WHY_REPLACED = {
     "excerpts": "the pseudo-labels of a single experiment, trackers that follow stored flow, and "
     "networks without stored features need all frames",
     "affinity": "this dataset has no stored features",
-    **dict.fromkeys(("tracker", "windows"), "the project keeps its tracks from before 0.7.0"),
 }
 
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
@@ -80,8 +77,6 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
             settings[section], KEYS[section], key, [x.get(section) for _, x in layers]
         )
     tracks, samples, network = settings["tracks"], settings["samples"], settings["network"]
-    if kept := config.get(KEPT_WINDOWS, {}).get(dataset):
-        _keep_tracks(tracks, kept, layers)
     # Where `auto` changes nothing, a run keeps the value that its record has.
     shifts = tracks.get("windows") == "shifted" and weighs_tracks(settings["losses"])
     if samples["boundary"] == "auto" and not shifts:
@@ -115,16 +110,6 @@ def has_teachers(experiment: Mapping[str, Any]) -> bool:
     return bool(experiment.get("teachers"))
 
 
-def _keep_tracks(tracks: dict, kept: list[str], layers: list[Layer]) -> None:
-    """Give kept stores their earlier settings, unless a layer above the preset states others."""
-    stated = {key for _, layer in layers[2:] for key in layer.get("tracks") or ()}
-    if "long_flow" in kept and tracks["tracker"] == "long_dis" and "tracker" not in stated:
-        tracks["tracker"] = "long_flow"
-    named = [place[2] for place, _ in layers if place[:2] == ("stores", "tracks")]
-    if [tracks["tracker"], *named][-1] in kept and "windows" not in stated:
-        tracks["windows"] = "reflected"
-
-
 def _lacks_features(config: dict, dataset: str) -> bool:
     return config["preset"] in ("laptop", "lrtl") and dataset in WITHOUT_FEATURES
 
@@ -143,6 +128,16 @@ def named_layers(config: dict, dataset: str, experiment: str | None = None) -> l
         for key, own in stated.get("presets", {}).items():
             if own is at_preset(config, stated):
                 layers.append((("experiments", name, "presets", key), own))
+    return layers
+
+
+def job_layers(
+    config: dict, dataset: str, experiment: str | None, section: str, store: str | None
+) -> list[Layer]:
+    """List the layers of a section for a job, with that of its store if that is not the usual."""
+    layers = named_layers(config, dataset, experiment)
+    if store and split_name(store)[0] != resolve(config, dataset)[section][METHODS[section][0]]:
+        layers.append(store_layer(config, section, store))
     return layers
 
 

@@ -1,7 +1,5 @@
 """The subcommands of `lrtl` and their functions, for the command line and the workflow's cache."""
 
-from lrtl.compat.commands import HIDDEN_SUBCOMMANDS
-
 # The subcommands for users. Their summaries stand here, so that listing them imports none.
 USER_COMMANDS = {
     "segment": (
@@ -18,7 +16,6 @@ USER_COMMANDS = {
     "score": ("lrtl.evaluate.score:score_masks", "Score masks against ground truth (J and F)."),
     "verify": ("lrtl.files.verify:verify_products", "Check output files against their checksums."),
 }
-PEOPLE = USER_COMMANDS  # its name up to version 0.4.0
 # The steps that only Snakemake calls.
 RULES = {
     "fetch": "lrtl.commands.fetch:fetch",
@@ -62,6 +59,4 @@ RULES = {
     "exact-table": "lrtl.exact.table:write_exact_table",
     "feasibility": "lrtl.exact.feasibility:write_feasibility",
 }
-FUNCTIONS = (
-    {name: function for name, (function, _) in USER_COMMANDS.items()} | RULES | HIDDEN_SUBCOMMANDS
-)
+FUNCTIONS = {name: function for name, (function, _) in USER_COMMANDS.items()} | RULES

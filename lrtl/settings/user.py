@@ -2,7 +2,6 @@
 
 import logging
 import os
-import re
 from contextlib import suppress
 from functools import cache, cached_property
 from pathlib import Path
@@ -11,7 +10,7 @@ from typing import Any
 from lrtl.datasets.registry import folders_of
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.config import Config as Schema
-from lrtl.settings.layers import CONFIG, ROOT, decode_text, is_template, layered, overlay, read_yaml
+from lrtl.settings.layers import CONFIG, ROOT, is_template, layered, overlay, read_yaml
 from lrtl.settings.loading import load_config, user_config
 from lrtl.settings.methods import PHOTO_NETWORK
 from lrtl.settings.pretrained import FINE_TUNING, KEY, is_allowed
@@ -45,17 +44,23 @@ class _ConfigFile:
 
     def has(self, key: str) -> bool:
         """Tell whether the file states a key. It is parsed only if its text has that word."""
-        return key in decode_text(self.data) and key in self.stated
+        return self._names(key) and key in self.stated
+
+    def _names(self, text: str) -> bool:
+        return text.encode() in self.data.replace(b"\0", b"")  # also in UTF-16
 
     def is_for_lrtl(self) -> bool:
-        """Tell whether the file lies in a project of lrtl, or has mostly lrtl's settings."""
+        """Tell whether the file lies in a project of lrtl, or has mostly lrtl's settings.
+
+        A file that cannot be parsed counts if it names a key of lrtl.
+        """
         try:
             snakefile = self.path.with_name("Snakefile")
             if snakefile.is_file() and b"lrtl" in snakefile.read_bytes():
                 return True
             stated = self.stated
         except ValueError:
-            stated = _keys_in(self.data)
+            return any(self._names(f"{key}:") for key in KNOWN_KEYS)
         except OSError:
             return False
         shipped = shipped_config()
@@ -140,32 +145,6 @@ def read_user_config(folder: Path) -> tuple[Config, str | None]:
     for name, dataset in folders_of(config).items():  # training runs in another folder
         config["datasets"][name]["folder"] = str((folder / dataset).absolute())
     return overlay(_changes(config, load_config()), _within(file.stated, FINE_TUNING)), None
-
-
-def _keys_in(data: bytes) -> dict[str, Config]:
-    """Find the sections of a config file with a syntax error, and the keys at their first level.
-
-    PyYAML's scanner cannot do this, because it stops at a tab or a missing colon.
-    """
-    text = re.sub(r"[^\n!-~]", " ", data.replace(b"\0", b"").decode("utf-8-sig", "replace"))
-    lines = re.findall(r"^( *)(\w+) *(?:[:=](.*)|$)", text, re.MULTILINE)
-    sections, keys, depth = {}, {}, None
-    for indent, key, rest in lines:
-        if (is_top := len(indent) <= len(lines[0][0])) and (
-            key not in _setting_names() or not sections
-        ):
-            keys = sections.setdefault(key, {})
-            keys |= dict.fromkeys(re.findall(r"(\w+) *:", rest)[:1])
-            depth = None
-        elif is_top or len(indent) <= (depth := depth or len(indent)):  # an indent may be lost
-            keys[key] = None
-    return sections
-
-
-def _setting_names() -> set[str]:
-    """List the keys inside the sections of `lrtl segment` that name no section themselves."""
-    shipped = shipped_config()
-    return {key for name in STREAMING_SECTIONS for key in shipped.get(name, ())} - shipped.keys()
 
 
 def _within(stated: Config, layer: Config) -> Config:

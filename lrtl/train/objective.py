@@ -15,6 +15,8 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.flow import equalise_flow
+from lrtl.losses.robust_flow import robust_flow_term
+from lrtl.losses.robust_tracks import robust_track_loss
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
 from lrtl.settings.stages import LossConfig
 from lrtl.train.own_code import custom_term
@@ -109,15 +111,7 @@ def _track_flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> 
     return _of_tracks(track_flow_loss, masks, batch, losses.flow_model, losses.track_use)
 
 
-def _robust_flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    from lrtl.retired.robust_flow import robust_flow_term
-
-    return robust_flow_term(masks, batch, losses)
-
-
 def _robust_track(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    from lrtl.retired.robust_tracks import robust_track_loss
-
     return _of_tracks(robust_track_loss, masks, batch, losses.track_use, reads=(*TRACKS, "valid"))
 
 
@@ -128,7 +122,7 @@ def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tens
 # Each has the weight NAME_weight. They are summed in this order, which decides the rounding.
 TERMS: dict[str, Callable[[Tensor, dict[str, Tensor], LossConfig], Tensor]] = {
     "flow": _flow,
-    "robust_flow": _robust_flow,
+    "robust_flow": robust_flow_term,
     "trajectory": partial(_low_rank, trajectory_loss),
     "smoothness": _smoothness,
     "reconstruction": partial(_low_rank, reconstruction_loss),

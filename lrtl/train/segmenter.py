@@ -14,7 +14,6 @@ from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
-from lrtl.compat.commands import self_trains_without_flow
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
 from lrtl.files.runs import TEACHERS
@@ -38,7 +37,6 @@ from lrtl.train.survey import survey
 from lrtl.train.views import Views
 
 
-@self_trains_without_flow
 def train_segmenter(
     sequences: list[Path],
     flow: list[Path],

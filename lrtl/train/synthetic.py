@@ -51,22 +51,6 @@ def train_synthetic(out: Path, seed: int, network: NetworkConfig, training: Trai
 
 def task_of(network: str) -> Task:
     """Return a network's task on synthetic videos, or raise ValueError if it has none."""
-    return TASKS[network]
-
-
-class _Tasks(dict[str, Task]):
-    """The tasks that were added by a network's name, and otherwise those of `Network.task`."""
-
-    def __missing__(self, network: str) -> Task:
-        task = network_entry(network).task
-        require(task is not None, "network", network, "one that is pretrained on synthetic videos")
-        return resolve_name(str(task))
-
-
-TASKS = _Tasks()
-
-
-def __getattr__(name: str) -> object:
-    from lrtl.retired.networks import task_part
-
-    return task_part(name)
+    task = network_entry(network).task
+    require(task is not None, "network", network, "one that is pretrained on synthetic videos")
+    return resolve_name(str(task))

@@ -27,10 +27,9 @@ from pathlib import Path
 from typing import Any
 
 import snakemake
-from snakemake.exceptions import InputFunctionException, WorkflowError
+from snakemake.exceptions import ApiError, InputFunctionException, WorkflowError
 from snakemake.logging import logger as snakemake_logger
 
-from lrtl.compat.commands import upgrade_rule_names
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
@@ -40,10 +39,8 @@ from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
-from lrtl.workflow.defaults_notices import Defaults
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
 from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
-from lrtl.workflow.project import PROJECT_FILE, record_project
 from lrtl.workflow.queued import cancel_left_jobs, note_call
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted
@@ -75,7 +72,7 @@ DAG_INTERNALS = (
 logger = logging.getLogger(__name__)
 
 
-def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
+def attach(workflow: Any, config: dict[str, Any]) -> None:
     """Put an adapter between a workflow and its DAG, unless there is one.
 
     Args:
@@ -152,7 +149,7 @@ class Adapter:
     A `node` is one of Snakemake's jobs, and a `job` is one of lrtl's.
     """
 
-    def __init__(self, workflow: Any, config: dict[str, Any] | None = None) -> None:
+    def __init__(self, workflow: Any, config: dict[str, Any]) -> None:
         self.workflow, self.submission = workflow, Submission(workflow, config)
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
@@ -160,7 +157,7 @@ class Adapter:
         self.running: set[Any] = set()
         self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.stated: dict[Keys, Any] = {}  # the user's own settings
-        self.defaults: Defaults | None = None
+        self.written: dict[Keys, Any] = {}  # those, without any presets that they stand for
         self.has_judged = self.has_begun = self.has_submitted = self.is_draining = False
 
     @property
@@ -175,12 +172,9 @@ class Adapter:
         return workflow.executor_plugin is not None and not (workflow.dryrun or workflow.touch)
 
     def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
-        """Resume interrupted jobs, translate earlier rule names, and decode a job's wildcards."""
-        settings, rules = self.workflow.dag_settings, {rule.name for rule in self.workflow.rules}
+        """Resume interrupted jobs, and decode a job's wildcards."""
+        settings = self.workflow.dag_settings
         settings.force_incomplete = True  # as by --rerun-incomplete; see `_unforce_interrupted`
-        for option in ("forcerun", "until", "omit_from", "allowed_rules"):
-            if names := getattr(settings, option):
-                setattr(settings, option, upgrade_rule_names(names, rules))
         if not self.workflow.is_main_process:
             settings.target_jobs = quoting.decode_targets(settings.target_jobs)
         prepare(*arguments, **options)
@@ -249,7 +243,7 @@ class Adapter:
             nodes = [n for n in self.described if dag.needrun(n) and not dag.finished(n)]
             jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
-            with as_workflow_error():
+            with as_workflow_error(ApiError):  # which is printed without a traceback
                 uses = settings_used(workflow.config, self.described.values(), jobs)
                 is_due = self.stated and not self.has_begun
                 overridden = describe_overridden(self.stated, uses) if is_due else []
@@ -257,9 +251,6 @@ class Adapter:
                 if self.writes and workflow.non_local_exec:
                     quoting.check_executor(workflow)
                     self.submission.share(self.described[node] for node in self.cached)
-        if self.writes and self.defaults and not self.has_begun:
-            record_project(self.defaults.project)
-            workflow.configfiles += filter(Path.exists, [PROJECT_FILE])  # remote jobs receive it
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -494,8 +485,8 @@ class Adapter:
             dry_run=workflow.dryrun,
             on_cluster=has_nodes if workflow.dryrun else workflow.non_local_exec,
             conda="conda" in {getattr(method, "name", method).lower() for method in methods},
-            preflight=workflow.config.get("preflight", True),
-            defaults=self.defaults,
+            config=workflow.config,
+            written=self.written,
         )
 
 
@@ -507,12 +498,12 @@ class _Reasons(tuple[str, ...]):
 
 
 @contextmanager
-def as_workflow_error() -> Generator[None]:
+def as_workflow_error(kind: type[Exception] = WorkflowError) -> Generator[None]:
     """Have Snakemake print a `ValueError` as a message, without a traceback."""
     try:
         yield
     except ValueError as error:
-        raise WorkflowError(str(error)) from None
+        raise kind(str(error)) from None
 
 
 @contextmanager

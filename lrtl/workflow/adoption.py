@@ -107,7 +107,7 @@ def changed_description(job: Job, planned: Planned) -> list[str]:
 def refuse_later_format(job: Job, home: Path) -> None:
     """Raise `LaterFormatError` if a later release wrote an output."""
     try:
-        check_format(_description(job.command.verb, home), home)
+        check_format(description(job.command.verb, home), home)
     except LaterFormatError:
         raise
     except UNREADABLE:
@@ -117,7 +117,7 @@ def refuse_later_format(job: Job, home: Path) -> None:
 def states_its_data(job: Job, home: Path) -> bool:
     """Tell whether an output is a run that states the digest of the data that it read."""
     with suppress(*UNREADABLE):
-        return job.command.verb in TRAINING and bool(_description("train", home).get("data"))
+        return job.command.verb in TRAINING and bool(description("train", home).get("data"))
     return False
 
 
@@ -129,7 +129,7 @@ def changes(command: Command, planned: Planned) -> list[str]:
         OSError, KeyError, ValueError: its description is missing or damaged.
     """
     out = Path(command.value("out"))
-    record = _description(command.verb, out)
+    record = description(command.verb, out)
     version = check_format(record, out)
     if version < OLDEST_REUSED:
         return [f"format version {version} is no longer reused"]
@@ -147,7 +147,8 @@ def is_newer(path: str, other: str) -> bool:
     return stamps[0].exists() and stamps[0].stat().st_mtime > stamps[1].stat().st_mtime
 
 
-def _description(verb: str, out: Path) -> Record:
+def description(verb: str, out: Path) -> Record:
+    """Read what a sequence, store or run states of itself."""
     if verb in TRAINING:
         return dict(yaml.safe_load((out / "config.yaml").read_bytes()))
     if verb == "prepare":

@@ -3,24 +3,24 @@
 import json
 import logging
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from snakemake.logging import logger as snakemake_logger
 
 from lrtl.machine.cores import GPU_FOUND
-from lrtl.settings.excerpts import split_name
-from lrtl.settings.overridden import Use
-from lrtl.settings.resolve import METHODS, combine, named_layers, resolve, store_layer
+from lrtl.settings.overridden import Keys, Use
+from lrtl.settings.resolve import combine, job_layers
 from lrtl.workflow.cache import Cache
-from lrtl.workflow.defaults_notices import Defaults
+from lrtl.workflow.changed_defaults import ChangedDefaults
 from lrtl.workflow.imports import warn_of_imports
 from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, SELF_TRAIN, Job
 from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
 from lrtl.workflow.preflight import preflight, report
 from lrtl.workflow.teaching import advise_corrections
+from lrtl.workflow.upgrading import KEY, describe_stop
 
 logger = logging.getLogger(__name__)
 
@@ -31,8 +31,8 @@ class Call(NamedTuple):
     dry_run: bool
     on_cluster: bool
     conda: bool
-    preflight: bool  # whether a fatal finding stops the call
-    defaults: Defaults | None = None  # a project with the rules of 0.1.0 has none
+    config: dict[str, Any]  # the checked one
+    written: Collection[Keys]  # the settings that the user has written
 
 
 class Warnings(logging.Handler):
@@ -90,12 +90,7 @@ def settings_used(
     kinds = dict.fromkeys(map(kind, jobs), False) | dict.fromkeys(map(kind, planned), True)
     for (subcommand, dataset, experiment, store), is_planned in sorted(kinds.items()):
         for section in SECTIONS_READ.get(subcommand, ()):
-            layers = named_layers(config, dataset, experiment)
-            if (
-                store
-                and split_name(store)[0] != resolve(config, dataset)[section][METHODS[section][0]]
-            ):
-                layers.append(store_layer(config, section, store))
+            layers = job_layers(config, dataset, experiment, section, store)
             unread = ("excerpts",) if subcommand == SELF_TRAIN else ()  # they are its teacher's
             resolved = combine(config, dataset, layers)[section]
             yield Use(section, layers, resolved, is_planned, unread)
@@ -114,13 +109,16 @@ def before_jobs(
         overridden: warnings about the user's settings. A call that runs jobs repeats them last.
 
     Raises:
-        ValueError: the jobs cannot run here.
+        ValueError: the jobs cannot run here, or a changed default would cost finished outputs.
     """
     cache.protect_converted()
     jobs = with_lengths(jobs)
-    config = call.defaults.config if call.defaults else None
-    findings = preflight(jobs, call.on_cluster, call.conda, config)
-    if any(finding.fatal for finding in findings) and call.preflight and not call.dry_run:
+    if not call.config[KEY] and (
+        changes := [*ChangedDefaults(call.config, call.written, cache.verdicts, planned)]
+    ):
+        raise ValueError(describe_stop(changes, jobs, _cost(jobs)))
+    findings = preflight(jobs, call.on_cluster, call.conda, call.config)
+    if any(finding.fatal for finding in findings) and call.config["preflight"] and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
         raise ValueError(f"{report(findings)}\n{ending}")
     is_local = not (call.dry_run or call.on_cluster)
@@ -128,12 +126,11 @@ def before_jobs(
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
     texts = notices(cache, planned, call.dry_run)
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
-    if call.defaults:
-        texts += call.defaults.describe(cache.verdicts.jobs.values())
-        texts += advise_corrections(call.defaults.config, jobs)
+    texts += advise_corrections(call.config, jobs)
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
-        POSTPONED.texts = [*texts, _describe_cost(jobs, call.defaults)]
+        cost = f"This call needs about {_cost(jobs)}. `lrtl plan` estimates each rule."
+        POSTPONED.texts = [*texts, cost]
         snakemake_logger.addHandler(POSTPONED)
     elif jobs and not call.dry_run:
         POSTPONED.texts += overridden
@@ -145,10 +142,7 @@ def before_jobs(
         Path(path).write_text(json.dumps(plan, default=str))
 
 
-def _describe_cost(jobs: Sequence[Job], defaults: Defaults | None) -> str:
+def _cost(jobs: Sequence[Job]) -> str:
     from lrtl.workflow.estimates import describe_total, tabulate  # a slow import
 
-    move = defaults and defaults.describe_move()
-    subject = f"With {move}, this call" if move else "This call"
-    total = describe_total(tabulate([*jobs], Path()))
-    return f"{subject} needs about {total}. `lrtl plan` estimates each rule."
+    return describe_total(tabulate([*jobs], Path()))

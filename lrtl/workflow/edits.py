@@ -26,8 +26,6 @@ def modules_of(job: Job) -> tuple[str, ...]:
     if command.verb == "merge":
         flags = {key.name: _unless_zero(command.value(key.name)) for key in fields(MergeConfig)}
         functions += [step.code for step in enabled_steps(SimpleNamespace(**flags)).values()]
-    if any(_unless_zero(command.value(f"robust_{kind}_weight")) for kind in ("flow", "track")):
-        functions.append("lrtl.retired.robust_flow")
     if command.verb == "train-synthetic":
         functions.append(network_entry(command.value("network")).task or "")
     if command.verb in ("components", "speed"):  # only the run that they load names its network

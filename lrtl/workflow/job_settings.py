@@ -211,9 +211,3 @@ class JobSettings:
     def merges_by_network(self, wildcards: Any) -> bool:
         """Whether any part of a job's merging runs a published network."""
         return any(self.method(part, wildcards).weights for part in MERGING)
-
-    def merging_time(self, wildcards: Any) -> str:
-        """Resource: for merging, of which features and CRFs take seconds a frame."""
-        outlines = self.settings(wildcards)["merge"]["outlines"]
-        slow = outlines not in ("components", "appearance")
-        return "3h" if slow or self.merges_by_network(wildcards) else "20m"

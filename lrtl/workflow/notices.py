@@ -41,7 +41,7 @@ def _restored(cache: Cache, dry_run: bool) -> Iterator[str]:
     if jobs := cache.restorable():
         verb = "would restore" if dry_run else "restores"
         yield f"This call {verb} these outputs from {REPLACED}, as their records match:"
-        yield from _listed(job.home for job in jobs)
+        yield from listed(job.home for job in jobs)
         if swapped := [job.home for job in jobs if cache.is_kept(job)]:
             yield f"  The {len(swapped)} that they take the place of are kept in that folder."
 
@@ -56,7 +56,7 @@ def _replaced(cache: Cache, planned: Collection[Job], dry_run: bool) -> Iterator
     yield f"This call {'would replace' if dry_run else 'replaces'} finished outputs:"
     for reasons, paths in groups.items():
         yield f"- Because {'; '.join(reasons)}:"
-        yield from _listed(paths)
+        yield from listed(paths)
     yield "  An output stays if its inputs come out as they were. To keep them all, restore the"
     yield "  earlier settings. `snakemake --rerun-triggers mtime` uses them as they are. If you go"
     yield "  on, the old ones are kept in this folder, and come back with their settings:"
@@ -85,7 +85,7 @@ def _explain(verdicts: Verdicts, job: Job, known: dict[str, tuple[str, ...]]) ->
 def _converted(cache: Cache) -> Iterator[str]:
     if names := sorted(cache.verdicts.converted):
         yield "These runs are converted checkpoints. They are used, whatever the settings say:"
-        yield from _listed(cache.verdicts.jobs[name].home for name in names)
+        yield from listed(cache.verdicts.jobs[name].home for name in names)
 
 
 def _lost_snapshots(planned: Collection[Job]) -> Iterator[str]:
@@ -114,7 +114,7 @@ def _left_over(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
     found = sorted(path for folder in folders for path in folder.glob("[!.@]*") if path.is_dir())
     if paths := [path for path in found if str(path) not in verdicts.producers]:
         yield "These masks stay as an earlier network made them, and this call does not read them:"
-        yield from _listed(paths)
+        yield from listed(paths)
         yield "  Delete them if you have removed their sequences."
 
 
@@ -123,7 +123,7 @@ def _damaged(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
     unplanned = [job for name, job in verdicts.jobs.items() if name not in names]
     if paths := [j.home for j in unplanned if (v := verdicts.of(j)).altered and not v.record]:
         yield "These outputs were changed or damaged after they were written:"
-        yield from _listed(paths)
+        yield from listed(paths)
         yield "  No result follows that change. They are computed again when a job needs them."
 
 
@@ -140,10 +140,11 @@ def _edited(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
         yield "The code has changed since these results were computed. They are used as they are."
     for (rule, files), paths in edited.items():
         yield f"- After your edit of {files}, `--forcerun {rule}` computes these again:"
-        yield from _listed(paths)
+        yield from listed(paths)
 
 
-def _listed(paths: Iterable[Path]) -> Iterator[str]:
+def listed(paths: Iterable[Path]) -> Iterator[str]:
+    """Write a line for each run, and for the first few other outputs."""
     runs, others = [], []
     for path in paths:
         (runs if "runs" in path.parts[1:2] else others).append(path)

@@ -75,7 +75,7 @@ class PartialStores(JobFlags):
             is_per_frame: whether the job has the paper's merging, whatever the experiment's is.
         """
         is_sparse = getattr(self.datasets[job.dataset], "SPARSE", False)
-        if self._is_complete or not is_sparse:
+        if self.config["complete_stores"] or not is_sparse:
             return ""
         is_per_frame = is_per_frame or is_paper_merging(self.settings(job)["merge"])
         reads_image = {*self.entry(job).reads} <= {"frames", "features"}
@@ -89,10 +89,6 @@ class PartialStores(JobFlags):
             may_read_flow(self.settings(own)["merge"], has_prior=False)
             or self._adapts(dataset, experiment)
         )
-
-    @property
-    def _is_complete(self) -> bool:
-        return self.config.get("complete_stores", True)  # the rules of 0.1.0 load no defaults
 
     def _adapts(self, dataset: str, experiment: str) -> bool:
         stated = self.config["experiments"][components_of(self.config, dataset, experiment)]
@@ -111,7 +107,7 @@ class PartialStores(JobFlags):
             or (trains_on_all and not usual["samples"]["excerpts"])
         )
         is_imported = flow["flow"]["estimator"] == IMPORTED["flow"]
-        if self._is_complete or is_needed or is_imported or not read < stored:
+        if self.config["complete_stores"] or is_needed or is_imported or not read < stored:
             return name
         return with_gaps(name, gaps)
 

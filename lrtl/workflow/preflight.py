@@ -94,7 +94,7 @@ def _packages(command: Command) -> Iterator[tuple[str, Package]]:
         yield f"The network {command.value('network')}", TRANSFORMERS
     if command.value("outlines").startswith("sam") or command.value("tracking") == "sam2":
         yield "Segment Anything", TRANSFORMERS
-    if "crf" in (command.value("outlines"), command.value("touching")) or "crf" in command.flags:
+    if "crf" in (command.value("outlines"), command.value("touching")):
         yield "The dense CRF", DENSE_CRF
 
 

@@ -32,6 +32,9 @@ def _frames(job: Job) -> str | None:
     archives = [*map(Path, command.flags.get("archive", []))]
     with tempfile.TemporaryDirectory() as folder:
         out = Path(folder, "sequence")
-        prepare(command.value("dataset"), command.value("sequence"), out, archives)
+        skips = "skip_repeats" in command.flags
+        prepare(
+            command.value("dataset"), command.value("sequence"), out, archives, skip_repeats=skips
+        )
         digest = digest_of(out)
     return digest.frames if digest else None

@@ -2,7 +2,6 @@
 
 from typing import Any
 
-from lrtl.compat.config import has_label_free_table
 from lrtl.settings.methods import AFFINITIES, DINOV2_AFFINITIES, PAPER_AFFINITIES, network_in
 from lrtl.settings.resolve import as_paper, resolve, run_of, segmenter_rows
 
@@ -12,8 +11,6 @@ def protocol_rows(config: dict[str, Any], dataset: str) -> list[str]:
 
     One of them must have the backbone that the normalised cut needs. The others then share it.
     """
-    if has_label_free_table(config, dataset):
-        return []
     rows = [name for name in segmenter_rows(config, dataset) if as_paper(config, name) != name]
     return rows if any(_has_features(config, dataset, name) for name in rows) else []
 

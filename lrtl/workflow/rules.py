@@ -14,10 +14,7 @@ SNAPSHOT_FOLDER = re.compile(rf"results/runs/.+/seed\d+/{SNAPSHOTS}$")
 
 
 def own_rules(commands: Mapping[str, str | None]) -> set[str]:
-    """Select lrtl's rules by name, unless a user has added to their shell commands.
-
-    A project of `lrtl init` 0.1 has copies of the rules, so their files do not tell.
-    """
+    """Select lrtl's rules by name, unless a user has added to their shell commands."""
     texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
     shipped = RULE_NAME.findall("\n".join(texts))
     return {name for name in shipped if SOLE_CALL.fullmatch(commands.get(name) or "")}

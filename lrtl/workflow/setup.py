@@ -3,11 +3,9 @@
 import os
 import re
 import sys
-from functools import partial
 from pathlib import Path
 from typing import Any
 
-import lrtl
 from lrtl.datasets.registry import DATASETS
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.machine.orphans import SCHEDULER
@@ -17,24 +15,20 @@ from lrtl.settings.config import check, custom_settings
 from lrtl.settings.custom import TRUSTED, pinned
 from lrtl.settings.layers import layered
 from lrtl.settings.loading import user_config
-from lrtl.settings.overridden import Keys, read_stated
-from lrtl.settings.releases import KEY
-from lrtl.settings.resolve import KEPT_WINDOWS, merged_as_papers
+from lrtl.settings.overridden import read_stated, read_written
+from lrtl.settings.resolve import merged_as_papers
 from lrtl.settings.unseen import hold_out_teachers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
-from lrtl.workflow.defaults_notices import Defaults
-from lrtl.workflow.project import RECORD_FILES, Project, find_project, stated_release
 from lrtl.workflow.submission import SUBMISSION, submitted_config
 
 
 def configure(workflow: Any, config: dict[str, Any]) -> None:
     """Fill Snakemake's config in place, and attach the cache to the workflow.
 
-    The layers are the defaults beside the calling Snakefile, those of the project's release, the
-    user's `config.yaml`, the files of `--configfile` and the settings of `--config`. The user's
-    file is that of the working folder, or else the one beside the main Snakefile. A cluster's job
-    takes the config of its submission.
+    The layers are the defaults beside the calling Snakefile, the user's `config.yaml`, the files of
+    `--configfile` and the settings of `--config`. The user's file is that of the working folder, or
+    else the one beside the main Snakefile. A cluster's job takes the config of its submission.
 
     Raises:
         WorkflowError: a file or a setting is not valid.
@@ -43,21 +37,22 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
     with adapter.as_workflow_error():
         require_unix("The workflow")
         submitted = None if workflow.is_main_process else submitted_config()
-        defaults = None if submitted else _read_config(workflow)
-    stated = defaults.config if defaults else submitted or {}
+        stated = submitted or _read_config(workflow)
     _hide_password(workflow, stated)
     config |= stated
     networks = {section[key] for section, key in custom_settings(stated) if key == "network"}
     os.environ[TRUSTED] = ",".join(sorted(networks))
-    attach(workflow, stated)
+    os.environ[TIMINGS] = str(FOLDER)
+    os.environ["LRTL_PYTHON"] = sys.executable  # for envs/*.post-deploy.sh
     if workflow.is_main_process:
-        workflow.lrtl_adapter.stated = _own_settings(workflow)
-        workflow.lrtl_adapter.defaults = defaults
-
-
-def _own_settings(workflow: Any) -> dict[Keys, Any]:
-    given = workflow.config_settings
-    return read_stated([*_own_file(workflow), *given.configfiles], given.config)
+        os.environ.pop(SUBMISSION, None)  # that of a job which has started this call
+        os.environ.pop(SCHEDULER, None)
+    adapter.attach(workflow, stated)
+    if workflow.is_main_process:
+        given = workflow.config_settings
+        own = [*_own_file(workflow), *given.configfiles], given.config
+        workflow.lrtl_adapter.stated = read_stated(*own)
+        workflow.lrtl_adapter.written = read_written(*own)
 
 
 def _own_file(workflow: Any) -> list[Path]:
@@ -65,25 +60,11 @@ def _own_file(workflow: Any) -> list[Path]:
     return [own] if own else []
 
 
-def _read_config(workflow: Any) -> Defaults:
+def _read_config(workflow: Any) -> dict[str, Any]:
     given, own = workflow.config_settings, _own_file(workflow)
     root = Path(workflow.current_basedir.get_path_or_uri(secret_free=True))
-    load = partial(_load, root, [*own, *given.configfiles])
-    project = find_project()
-    config = load(given.config, project.release if project else lrtl.__version__)
-    is_inferred = bool(project) and not any(map(Path.exists, RECORD_FILES))
-    # A release that only the command line names is for this call, and is not recorded.
-    project = project or Project(stated_release(own) or lrtl.__version__, {})
-    config[KEPT_WINDOWS] = project.kept_windows if config[KEY] == project.release else {}
     workflow.configfiles.extend(own)  # reports show it, and remote jobs receive it
-    newest = partial(load, {**given.config, KEY: lrtl.__version__})
-    return Defaults(project, config, newest, is_inferred)
-
-
-def _load(
-    root: Path, files: list[Path], overrides: dict[str, Any], release: str | None = None
-) -> dict[str, Any]:
-    config = layered(root, files, overrides, release)
+    config = layered(root, [*own, *given.configfiles], given.config)
     check(config)
     for section, key in custom_settings(config):
         section[key] = pinned(section[key])
@@ -102,18 +83,6 @@ def _refuse_names_that_differ_in_case(datasets: list[str]) -> None:
                 f"config.datasets.{other} would share its results with {name}, because macOS "
                 "ignores case in file names; give it another name"
             )
-
-
-def attach(workflow: Any, config: dict[str, Any] | None = None) -> None:
-    """Make a workflow reuse outputs by their content, and check the machine before any job."""
-    collect_warnings()
-    os.environ[TIMINGS] = str(FOLDER)
-    os.environ["LRTL_PYTHON"] = sys.executable  # for envs/*.post-deploy.sh
-    if workflow.is_main_process:
-        os.environ.pop(SUBMISSION, None)  # that of a job which has started this call
-        os.environ.pop(SCHEDULER, None)
-    _hide_password(workflow, workflow.config)
-    adapter.attach(workflow, config)
 
 
 def _hide_password(workflow: Any, config: dict[str, Any]) -> None:

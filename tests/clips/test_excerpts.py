@@ -107,20 +107,24 @@ def test_the_network_finds_the_object_in_its_clip_and_in_a_photo(mirror, tmp_pat
 
 
 @pytest.mark.long
-def test_a_folder_keeps_the_excerpts_of_its_recorded_release(tmp_path):
+def test_a_folder_keeps_the_excerpts_of_an_earlier_network(tmp_path):
     frames = passing(160, 100, 150)[0]
     frames[:, :12, :12] = 255 * (np.arange(160) % 2)[:, None, None, None]  # a blinking light
     write_video(tmp_path / "a.mp4", [*frames[:, ::2, ::2]])
-    shots, record = find_shots(tmp_path / "a.mp4"), tmp_path / "results/defaults.yaml"
+    shots, record = (
+        find_shots(tmp_path / "a.mp4"),
+        tmp_path / "results/runs/clips/lrtl_excerpts/seed0/config.yaml",
+    )
 
     def firsts(release, **config):
-        record.parent.mkdir(exist_ok=True)
-        record.write_text(f"defaults: {release}\n")
+        record.parent.mkdir(parents=True, exist_ok=True)
+        record.write_text(f"version: {release}\n")
         return [one.first for one in choose_excerpts(shots, 20, Choice.of(tmp_path, config))]
 
-    assert firsts("0.7.0") == [30, 110] != (today := firsts(lrtl.__version__)) and today[-1] > 90
+    today = firsts(lrtl.__version__)
+    assert firsts("0.7.0", excerpt_choice="even") == [30, 110] != today and today[-1] > 90
     stored = replace(shots[0], name="a@7", first=7, last=26)
     stored.save(tmp_path / "resources/clips")
     (tmp_path / "clips.yaml").write_text("clips: [a, a@7]")
     assert firsts("0.8.0") == [7]
-    assert firsts(lrtl.__version__) == firsts("0.8.0", defaults=lrtl.__version__) == today
+    assert firsts(lrtl.__version__) == firsts("0.8.0", upgrade=True) == today

@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.__main__ import parse
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.summary import describe, summarise, write_viewer
 from lrtl.clips.writer import write_shot
+from lrtl.commands.command_line import parse
 from lrtl.datasets.clips import Shot
 from lrtl.figures.videos import write_video
 from lrtl.files.images import write_mask

@@ -9,10 +9,10 @@ import pytest
 from PIL import Image
 
 import lrtl
-from lrtl.__main__ import parse
 from lrtl.clips.prediction import has_seen_close_ups
 from lrtl.clips.qualities import Options
 from lrtl.commands import predict, python_api
+from lrtl.commands.command_line import parse
 from lrtl.datasets import davis
 from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_mask

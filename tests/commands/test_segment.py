@@ -14,11 +14,11 @@ import yaml
 from PIL import Image
 
 import lrtl
-from lrtl.__main__ import app, parse
 from lrtl.clips.qualities import DEFAULT_QUALITY, QUALITIES, Options, choose_quality
 from lrtl.clips.shots import find_shots
 from lrtl.clips.timing import Timing
 from lrtl.commands import workflow_run
+from lrtl.commands.command_line import app, parse
 from lrtl.commands.jobs import LOCK, Failed, Stopped
 from lrtl.commands.plan import dry_run
 from lrtl.commands.predict import find_run

@@ -1,4 +1,4 @@
-"""Print the default settings of the lrtl that Python imports, which may be any from 0.1.0 on.
+"""Print the default settings of the lrtl that Python imports.
 
 The result is JSON. It maps each preset to its tables, its seeds, and the settings of its runs.
 """
@@ -6,26 +6,16 @@ The result is JSON. It maps each preset to its tables, its seeds, and the settin
 import json
 from pathlib import Path
 
-import yaml
-
 import lrtl
 from lrtl.settings.config import check
+from lrtl.settings.layers import layered
 from lrtl.settings.resolve import merged_as_papers, resolve, run_of, run_seeds, stores_of
 
 ROOT = Path(lrtl.__file__).parents[1]
 
 
 def shipped(preset):
-    if lrtl.__version__ != "0.1.0":
-        from lrtl.settings.layers import layered
-
-        return layered(ROOT, overrides={"preset": preset})
-    from snakemake.utils import update_config
-
-    config = {}
-    for path in (*sorted(ROOT.glob("workflow/papers/*.yaml")), ROOT / "config.yaml"):
-        update_config(config, yaml.safe_load(path.read_text()))
-    return config | {"preset": preset}
+    return layered(ROOT, overrides={"preset": preset})
 
 
 def describe_run(config, dataset, experiment):

@@ -1,22 +1,26 @@
 """What the releases wrote; see record.py. A release is named by its commit."""
 
 import json
+import lzma
+import re
 import tarfile
 from pathlib import Path
 
 import yaml
 
 from lrtl.settings.layers import overlay
+from tests.dry_runs import dry_run
 
 HERE = Path(__file__).parent
 RELEASES = HERE / "releases"
-COMMITS = sorted(path.name for path in RELEASES.iterdir())
 FIRST = "199347e"
-VERSIONS = {  # as the key `defaults` names them
-    **{FIRST: "0.0.0", "4562a2a": "0.1.0", "abf4160": "0.2.0", "ba45d60": "0.3.0"},
+VERSIONS = {
+    **{FIRST: "pre-release", "4562a2a": "0.1.0", "abf4160": "0.2.0", "ba45d60": "0.3.0"},
     **{"9e50369": "0.4.0", "51f02d0": "0.5.0", "3de4ff5": "0.6.0", "9614b3d": "0.7.0"},
-    **{"7ab4b7b": "0.8.0", "0fcc195": "0.9.0"},
+    **{"7ab4b7b": "0.8.0", "0fcc195": "0.9.0", "9b3e7d0": "0.10.0"},
 }
+COMMITS = [*VERSIONS]
+PROMISED = "9b3e7d0"  # the programs of its docs keep working
 DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
 SEQUENCE = "results/datasets/demo/comet"
@@ -27,6 +31,11 @@ TARGETS = (
 )
 FOLDER_TARGET = "results/components/mine/flow_only/seed0/square.zarr"
 PROJECT_TARGET = "mine_self_trained"
+
+
+def recorded(name, release=PROMISED):
+    """Read a compressed JSON file of a release, such as `cells`."""
+    return json.loads(lzma.decompress((RELEASES / release / f"{name}.json.xz").read_bytes()))
 
 
 def releases_with(name):
@@ -49,12 +58,6 @@ def lay_out_programs(folder):
     return unpack("7ab4b7b", folder)
 
 
-def command_of(folder, rule, out=None):
-    """The arguments of `lrtl` with which the release ran a rule."""
-    words = json.loads((folder / "extra/commands.json").read_text())[rule]
-    return with_out(words, out) if out else words
-
-
 def with_out(words, out):
     """The same arguments with another --out."""
     place = words.index("--out") + 1
@@ -64,3 +67,19 @@ def with_out(words, out):
 def change_config(folder, changes):
     config = overlay(yaml.safe_load((folder / "config.yaml").read_text()), changes)
     (folder / "config.yaml").write_text(yaml.safe_dump(config, sort_keys=False))
+
+
+def lines_in(text):
+    """Parse the config lines that a stopped call offers."""
+    found = re.search(r"(?s)into config\.yaml:\n(.*)\nTo go on", text)
+    return yaml.safe_load(found[1]) if found else {}
+
+
+def dry_run_keeping(folder, *arguments, **options):
+    """Plan targets. If the call stops for changed defaults, take its lines, and plan again."""
+    run = dry_run(folder, *arguments, **options)
+    if lines := lines_in(run.text):
+        assert run.status
+        change_config(folder, lines)
+        run = dry_run(folder, *arguments, **options)
+    return run

@@ -9,11 +9,12 @@ It writes those of these files that `releases/COMMIT/` lacks, all from synthetic
 - `demo.tar.xz`: a working folder after a tiny run on the demo. `extra/` holds an unfinished flow
   store, a checkpoint, and the command of every job.
 - `folder.tar.xz`: the same for a user's folder at `preset=laptop`, with a replaced network.
-- `project.tar.xz`: a project of `lrtl init` after `mine_self_trained`, and what it predicts.
-- `segment.tar.xz`: a clip, and the output folder of `lrtl segment`.
+- `project.tar.xz`: a project of `lrtl init` with a correction, after `mine_self_trained` and
+  `mine_predicted`. `extra/predicted` has the masks of `lrtl predict`.
+- `segment.tar.xz`: a clip, and the output folder of `lrtl segment`, with ids.
 
-The first two releases have their demos in `format1.tar.xz` and `format2.tar.xz`, and their output
-folders in `data/`. The first one needs the package scenedetect.
+Releases before 0.10.0 keep only their stored data. The first two have their demos in
+`format1.tar.xz` and `format2.tar.xz`, and their output folders in `data/`.
 """
 
 import json
@@ -32,16 +33,12 @@ import yaml
 from PIL import Image
 
 from lrtl.settings.layers import overlay
-from lrtl.settings.releases import version_order
 from tests.compat.fixtures import (
-    DEMOS,
-    FIRST,
     FOLDER_TARGET,
     HERE,
     PROJECT_TARGET,
     RELEASES,
     TARGETS,
-    VERSIONS,
     lay_out_programs,
     with_out,
 )
@@ -131,14 +128,18 @@ class Release:
         (self.work / "extra/commands.json").write_text(text)
         return commands
 
+    def hide_paths(self):
+        """Replace the working folder in the records, which may name their sources in full."""
+        for path in self.work.rglob("*.json"):
+            path.write_bytes(path.read_bytes().replace(os.fsencode(self.work), b"/elsewhere"))
+
     def pack(self, out, *names, limit=MAX_BYTES):
         """Archive files of the working folder, which must not name this machine's paths."""
 
         def anonymous(member):
             return member.replace(uid=0, gid=0, uname="", gname="", deep=False)
 
-        for path in self.work.rglob("*.json"):  # records name their sources in full
-            path.write_bytes(path.read_bytes().replace(os.fsencode(self.work), b"/elsewhere"))
+        self.hide_paths()
         packed = self.work.parent / out.name
         with tarfile.open(packed, "w:xz") as archive:
             for name in names:
@@ -198,11 +199,17 @@ def write_project(release, out):
     release.run("-m", "lrtl", "init", release.work, folder=release.code)
     write_frames(release.work / "videos/JPEGImages/square", "jpg")
     release.configure({"preset": "laptop", "datasets": {"mine": PROJECT}})
-    release.run("-m", "snakemake", PROJECT_TARGET, "--cores=1")
+    (corrections := release.work / "videos/Corrections/square").mkdir(parents=True)
+    corrected = np.zeros((96, 160), np.uint8)
+    corrected[30:62, 32:64] = 255
+    Image.fromarray(corrected).save(corrections / "00003.png")
+    release.run("-m", "snakemake", PROJECT_TARGET, "mine_predicted", "--cores=1")
+    release.hide_paths()  # that edits the summary of a video, so the collection is gathered again
+    release.run("-m", "snakemake", "mine_predicted", "--cores=1")
     release.run("-m", "lrtl", "predict", ".", "videos/JPEGImages/square", "-o", "../predicted")
     shutil.copytree(release.work.parent / "predicted/square", release.work / "extra/predicted")
     names = "Snakefile", "config.yaml", "videos", "results", "extra"
-    release.pack(out, *names, limit=2 * MAX_BYTES)  # it has three stores of features
+    release.pack(out, *names, limit=3 * MAX_BYTES)  # it has features and three networks
 
 
 def write_segment(release, out):
@@ -224,16 +231,16 @@ def write_frames(folder, suffix):
 
 def record(commit):
     """Write what a release has not recorded yet."""
-    writers = {"surface.txt": write_surface}
-    if commit != FIRST:
-        writers |= {"defaults.json.xz": write_defaults, "cells.json.xz": write_cells}
-        writers |= {"programs.json.xz": write_programs}
-    if commit not in DEMOS:
-        writers |= {"demo.tar.xz": write_demo, "segment.tar.xz": write_segment}
-    if commit not in (*DEMOS, "abf4160"):  # they had no folder datasets
-        writers |= {"folder.tar.xz": write_folder}
-    if version_order(VERSIONS[commit]) >= (0, 9):  # it introduced self-training
-        writers |= {"project.tar.xz": write_project}
+    writers = {
+        "surface.txt": write_surface,
+        "defaults.json.xz": write_defaults,
+        "cells.json.xz": write_cells,
+        "programs.json.xz": write_programs,
+        "demo.tar.xz": write_demo,
+        "segment.tar.xz": write_segment,
+        "folder.tar.xz": write_folder,
+        "project.tar.xz": write_project,
+    }
     (RELEASES / commit).mkdir(exist_ok=True)
     for name, write in writers.items():
         if not (out := RELEASES / commit / name).exists():

@@ -1,53 +1,34 @@
-"""The layers of `workflow/releases/` give the settings that each release's own code gave."""
+"""Every project has today's defaults, and an upgrade spends no compute by surprise."""
 
 import json
-import lzma
+import re
+import shutil
 
 import pytest
 import yaml
 
-import lrtl
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
-from lrtl.settings.layers import ROOT, layered, read_yaml
-from lrtl.settings.releases import PRE_RELEASE, layer_files
-from lrtl.settings.resolve import AS_PAPER, merged_as_papers, resolve, run_seeds
+from lrtl.settings.layers import ROOT, layered
+from lrtl.settings.resolve import merged_as_papers, resolve
 from tests.compat.defaults import describe_run
-from tests.compat.fixtures import FIRST, RELEASES, VERSIONS, unpack
+from tests.compat.fixtures import (
+    FOLDER_TARGET,
+    PROJECT_TARGET,
+    PROMISED,
+    change_config,
+    dry_run_keeping,
+    lines_in,
+    recorded,
+    unpack,
+)
+from tests.dry_runs import dry_run
 
-RECORDED = [commit for commit in VERSIONS if commit != FIRST]
-GONE = "no such setting"
-# Two releases wrongly left these steps of a preset in the paper's merging. No layer restores them.
-NO_POST_PROCESSING = {
-    "merge.field_of_view": "whole",
-    "merge.fixed_camera": "ignore",
-    "merge.tracking": "none",
-}
-# What the upgrade notes of 0.5.0 to 0.7.0 told users to write, and the release that it kept.
-PASTED_LINES = {
-    "0.6.0": """
-network: {decoder: paper}
-presets:
-  paper: {tracks: {windows: reflected}}
-  gpu: {tracks: {windows: reflected}}
-  laptop: {tracks: {tracker: long_flow, windows: reflected}}
-""",
-    "0.5.0": """
-network: {decoder: paper}
-presets:
-  paper: {tracks: {windows: reflected}, training: {ema_cap: 0.9999}}
-  gpu: {tracks: {windows: reflected}, training: {ema_cap: 0.9999}}
-  laptop:
-    tracks: {tracker: long_flow, windows: reflected}
-    network: {key_noise: 0.0, logit_range: 0.0}
-    losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
-    training: {weight_decay: 0.05}
-""",
-}
+STUDIES = ROOT / "examples/studies.yaml"
 
 
-def load(release, preset, **stated):
-    config = layered(ROOT, overrides={"preset": preset} | stated, release=release)
+def load(*files, **stated):
+    config = layered(ROOT, files, stated)
     check(config)
     config["experiments"] |= merged_as_papers(config)
     return config
@@ -57,78 +38,127 @@ def differences(now, was):
     """Compare two runs. A setting that a release lacked has the default of its declaration."""
     now = json.loads(json.dumps(now))
     was = {key: DEFAULTS.get(key.partition(".")[2], value) for key, value in now.items()} | was
-    now = dict.fromkeys(was, GONE) | now
-    return {key: (value, now[key]) for key, value in was.items() if now[key] != value}
+    return {key: (value, now.get(key)) for key, value in was.items() if now.get(key) != value}
 
 
-def test_a_setting_that_disappears_is_a_difference():
-    assert differences({}, {"losses.rank": 5}) == {"losses.rank": (5, GONE)}
+def write_store(project, name, **attributes):
+    """Lay down the description of a store that 0.6.0 made."""
+    (store := project / "results" / name).mkdir(parents=True)
+    attributes |= {"format": 2, "version": "0.6.0"}
+    (store / "zarr.json").write_text(json.dumps({"attributes": attributes}))
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("commit", RECORDED)
-def test_every_run_of_a_release_keeps_its_settings(commit):
-    """After a change of a default, add its earlier value to workflow/releases/."""
-    recorded = json.loads(lzma.decompress((RELEASES / commit / "defaults.json.xz").read_bytes()))
-    changed = {}
-    for preset, was in recorded.items():
-        config = load(VERSIONS[commit], preset)
+def test_only_the_listed_defaults_have_changed_since_the_last_release():
+    """For a new one, check that a call stops, and give its line in the changelog."""
+    changed = set()
+    for preset, was in recorded("defaults").items():
+        config = load(preset=preset)
         assert {dataset: config["tables"][dataset] for dataset in was["tables"]} == was["tables"]
-        assert {dataset: run_seeds(config, dataset) for dataset in was["seeds"]} == was["seeds"]
         for run, settings in was["runs"].items():
-            if VERSIONS[commit] in ("0.2.0", "0.3.0") and run.endswith(AS_PAPER):
-                settings |= NO_POST_PROCESSING
-            for key, values in differences(describe_run(config, *run.split()), settings).items():
-                changed.setdefault(f"{key}: {values}", f"{run} at {preset}")
-    assert not changed
+            keys = differences(describe_run(config, *run.split()), settings)
+            changed |= {(re.sub("(?<=dinov2)_.*", "", run), key) for key in keys}
+    assert changed == {("davis maskformer_dinov2", "samples.excerpts")}
+
+
+def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():
+    commands = re.findall(
+        rf"/davis/(\S+)/seed.*{STUDIES.name}", (ROOT / "docs/results.csv").read_text()
+    )
+    names = {one for text in commands for one in re.findall(r"\w+", text.removesuffix("_as_paper"))}
+    config, was = load(STUDIES), recorded("defaults", "3de4ff5")["laptop"]["runs"]
+    assert len(names) > 15
+    for run in (f"{name}{suffix}" for name in names for suffix in ("", "_as_paper")):
+        assert not differences(describe_run(config, "davis", run), was[f"davis {run}"]), run
+
+
+@pytest.mark.parametrize("release", ["0.5.0", 0.7, "99.0.0"])
+def test_a_stated_release_loads_and_changes_nothing(release, caplog):
+    assert resolve(load(defaults=release), "davis", "lrtl") == resolve(load(), "davis", "lrtl")
+    assert "`defaults` has no effect" in caplog.text
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_complete_config_loses_its_known_faults(version, tmp_path):
+    config, today = load(unpack(version, tmp_path) / "config.yaml", preset="paper"), load()
+    for run, section, key in (
+        *(("lrtl", "network", "decoder"), ("lrtl", "training", "ema_cap")),
+        *(("lrtl", "tracks", "windows"), ("lrtl", "samples", "boundary")),
+        ("lrtl_as_paper", "merge", "affinity"),
+    ):
+        own, right = (resolve(one, "davis", run)[section][key] for one in (config, today))
+        assert own == right, key
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("preset", ["paper", "cpu", "fast"])
-def test_the_pre_release_keeps_the_settings_of_its_own_config(preset, tmp_path):
-    own = layered(ROOT, [unpack(FIRST, tmp_path) / "config.yaml"], {"preset": preset}, "0.1.0")
-    check(own)
-    config = load(PRE_RELEASE, preset)
-    for dataset in ("davis", "segtrackv2", "fbms59"):
-        assert config["tables"][dataset] == own["tables"][dataset]
-        for experiment in (*own["tables"][dataset], "context_30"):
-            assert resolve(config, dataset, experiment) == resolve(own, dataset, experiment)
+def test_an_old_demo_gives_a_first_davis_run_no_fault(tmp_path):
+    work = unpack("51f02d0", tmp_path)
+    (work / "results/defaults.yaml").write_text("defaults: 0.5.0\n")
+    target = "results/runs/davis/lrtl/seed0/weights.safetensors"
+    text = dry_run(work, target, "-p", "--config", "preset=paper", "sequences=dog").text
+    assert all(flag in text for flag in ("--decoder=released", "--ema-cap=0.99 ", "=shifted"))
 
 
-@pytest.mark.parametrize("release", PASTED_LINES)
-def test_the_lines_of_earlier_upgrade_notes_keep_their_effect(release):
-    lines = yaml.safe_load(PASTED_LINES[release])
-    for preset in ("paper", "laptop"):
-        expected = describe_run(load(release, preset), "davis", "lrtl")
-        for recorded in (release, "0.7.0"):
-            config = load(recorded, preset, **lines)
-            assert not differences(describe_run(config, "davis", "lrtl"), expected)
+@pytest.mark.long
+def test_a_changed_default_stops_a_call_until_the_user_chooses(tmp_path):
+    work = unpack("51f02d0", tmp_path, "folder")
+    weights = work / "results/runs/mine/flow_only/seed0/weights.safetensors"
+    before, stopped = weights.read_bytes(), dry_run(work, FOLDER_TARGET, really=True)
+    assert stopped.status and weights.read_bytes() == before and 'File "' not in stopped.text
+    assert re.search(r"needs about \d+ CPU minutes", stopped.text)
+    network = {"key_noise": 0.0, "logit_range": 0.0}
+    assert lines_in(stopped.text) == {"experiments": {"flow_only": {"network": network}}}
+    for choice in (("--config", "upgrade=true"), ("--forcerun", "train")):
+        assert "train" in dry_run(work, FOLDER_TARGET, *choice).expensive
+    change_config(work, {"datasets": {"mine": {"network": {"key_noise": 0.5, "logit_range": 0}}}})
+    assert "train" in dry_run(work, FOLDER_TARGET).expensive  # the user's own change
 
 
-def test_settings_for_a_preset_cost_an_experiment_none_of_its_aliases():
-    config = load(None, "laptop")
-    assert config["experiments"]["tracks_only"]["presets"]
-    aliased, own = (resolve(config, "davis", name) for name in ("tracks_only.frame", "tracks_only"))
-    assert aliased["merge"]["decision"] == "frame" and aliased["samples"] == own["samples"]
+@pytest.mark.long
+def test_a_setting_that_a_preset_used_to_override_stops_a_call(tmp_path):
+    work = unpack(PROMISED, tmp_path, "project")
+    change_config(work, {"training": {"gradient_clip": 1.0}})
+    assert "gradient_clip: 5.0" in dry_run(work, PROJECT_TARGET).text
+    assert not dry_run_keeping(work, PROJECT_TARGET).jobs
 
 
-def test_a_fault_names_a_setting_that_exists():
-    settings = resolve(layered(ROOT), "davis")
-    for path in layer_files(ROOT):
-        layer = read_yaml(path)
-        assert layer.keys() <= {"settings", "at_preset", "faults"}
-        for fault in layer.get("faults", ()):
-            if "flag" in fault:  # a top-level key
-                assert layer["settings"][fault["setting"]] == fault["value"]
-                assert layered(ROOT)[fault["setting"]] != fault["value"]
-                assert fault.keys() == {"setting", "value", "text", "flag"}
-                continue
-            section, key = fault["setting"].split(".")
-            assert key in settings[section] and fault.keys() == {"setting", "value", "text"}
+@pytest.mark.long
+def test_a_finished_project_of_the_last_release_plans_nothing(tmp_path):
+    work = unpack(PROMISED, tmp_path, "project")
+    assert not dry_run(work, PROJECT_TARGET, "mine_predicted", snakefile=work / "Snakefile").jobs
 
 
-@pytest.mark.parametrize("release", [0.7, "0.7", "latest", True, "99.0.0"])
-def test_a_wrong_release_is_refused_with_the_file_and_the_remedy(release, tmp_path):
-    (path := tmp_path / "config.yaml").write_text(yaml.safe_dump({"defaults": release}))
-    with pytest.raises(ValueError, match=f"{path}: defaults is .*{lrtl.__version__}"):
-        layered(ROOT, [path])
+@pytest.mark.long
+@pytest.mark.parametrize("others", ["", ",goat"])
+def test_a_superseded_store_stops_a_call_and_its_fault_reaches_no_new_work(others, tmp_path):
+    write_store(tmp_path, "flow/davis/dog/raft_small.zarr")
+    write_store(tmp_path, "features/davis/dog/dinov2-280x504.zarr")
+    write_store(tmp_path, "tracks/davis/dog/long_flow.zarr", tracker="long_flow")
+    sequences = f"dog{others}".split(",")
+    targets = [f"results/tracks/davis/{name}/long_dis.zarr" for name in sequences]
+    run = dry_run(tmp_path, *targets, "--config", "preset=laptop")
+    kept = {"datasets": {"davis": {"tracks": {"tracker": "long_flow", "windows": "reflected"}}}}
+    assert run.status and "known fault" in run.text and "long_flow.zarr" in run.text
+    assert lines_in(run.text) == ({} if others else kept)
+
+
+@pytest.mark.long
+def test_even_excerpts_are_not_offered_for_a_new_video(tmp_path):
+    work = unpack("9614b3d", tmp_path, "folder")
+    assert lines_in(dry_run(work, FOLDER_TARGET).text) == {"excerpt_choice": "even"}
+    shutil.copytree(work / "videos/JPEGImages/square", work / "videos/JPEGImages/new")
+    run = dry_run(work, FOLDER_TARGET)
+    assert run.status and "known fault" in run.text and not lines_in(run.text)
+
+
+@pytest.mark.long
+def test_new_rows_of_a_table_stop_a_call(tmp_path):
+    work = unpack("7ab4b7b", tmp_path)
+    config = yaml.safe_load((work / "config.yaml").read_text())
+    (work / "config.yaml").write_text(yaml.safe_dump(config | {"tables": {}}))
+    table = work / "results/demo_table.csv"  # as if that release had had only the other row
+    table.write_text(table.read_text().replace("\nlrtl,", "\nproposals,"))
+    for kind in ("runs", "components", "masks", "scores"):
+        shutil.rmtree(work / "results" / kind)
+    stopped = dry_run(work, "results/demo_table.csv")
+    assert lines_in(stopped.text) == {"tables": {"demo": ["proposals"]}}

@@ -1,11 +1,10 @@
-"""Output folders of every release are adopted, and the first release's result type is imitated.
+"""Output folders of every release are adopted.
 
 The first two releases wrote `data/outputs.tar.xz` from a synthetic clip. Its pictures are emptied,
 and its work folders hold only the files that describe the run. See record.py for the later ones.
 """
 
 import json
-import pickle
 import shutil
 import tarfile
 from dataclasses import replace
@@ -15,13 +14,11 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.__main__ import app
 from lrtl.clips.networks import run_in
 from lrtl.clips.qualities import Options
 from lrtl.commands import workflow_run
-from lrtl.commands.python_api import Segmented
+from lrtl.commands.command_line import app
 from lrtl.commands.segment import segment_clips, segment_paths
-from lrtl.files.packed import Packed
 from lrtl.files.verify import verify
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.compat.fixtures import releases_with, unpack
@@ -130,20 +127,3 @@ def test_a_clip_keeps_the_name_that_an_earlier_release_gave_it():
     before = contents(out / old)
     segment_clips([Path(shutil.copy("ball.mp4", "बिल्ली.mp4"))], out=out)
     assert contents(out / old) == before and not (out / "बिल्ली").exists()
-
-
-def test_the_result_works_as_an_array_where_a_tuple_does_not():
-    masks = np.random.default_rng(0).integers(0, 2, (3, 4, 6), np.uint8)
-    packed = Packed(masks).through(np.bool_)
-    result, masks = Segmented(packed, packed, None, 0.5, {}), masks > 0
-    for use in (
-        *(np.asarray, np.sum, np.count_nonzero, np.invert),
-        *(lambda m: m.shape, lambda m: m.dtype, lambda m: m.mean((1, 2)), lambda m: m.astype(int)),
-        *(lambda m: ~m, lambda m: m & masks, lambda m: m | m, lambda m: m > 0, lambda m: m == 0),
-        *(lambda m: m[1, :2], lambda m: m[..., None], lambda m: np.where(m, 2, 3)),
-    ):
-        np.testing.assert_equal(use(result), use(masks))
-    first, *_, timings = result
-    assert (len(result), first, result[3], result[:1], timings) == (5, packed, 0.5, (packed,), {})
-    assert result == tuple(result) and result._replace(stability=1).stability == 1
-    assert pickle.loads(pickle.dumps(result)).stability == 0.5 and not hasattr(result, "mask")

@@ -1,33 +1,20 @@
-"""A researcher's programs give the values and gradients that they gave with each release."""
-
-import json
-import lzma
+"""A researcher's programs give the values and gradients that they gave with 0.10.0."""
 
 import numpy as np
 import pytest
 
-from tests.compat.fixtures import COMMITS, FIRST, RELEASES, VERSIONS, lay_out_programs
+from tests.compat.fixtures import lay_out_programs, recorded
 from tests.compat.programs import own_code, public_losses, python_api
 
-RECORDED = {
-    VERSIONS[commit]: json.loads(
-        lzma.decompress((RELEASES / commit / "programs.json.xz").read_bytes())
-    )
-    for commit in COMMITS
-    if commit != FIRST  # its losses sampled the masks at other points; see docs/upgrading.md
-}
+RECORDED = recorded("programs")
 
 
 def compare(name, results, tolerance):
-    """Compare results with those of every release that could run their case."""
-    releases = {version: cases[name] for version, cases in RECORDED.items() if name in cases}
-    assert releases, "add a case together with the first release that has recorded it"
-    for version, recorded in releases.items():
-        assert recorded.keys() - results.keys() == set(), f"{version} gave these right"
-        for key, value in recorded.items():
-            was, now = np.asarray(value, float), np.asarray(results[key], float)
-            slack, said = tolerance * np.abs(was).max(), f"{key} of {version}"
-            np.testing.assert_allclose(now, was, 0, slack, err_msg=said, strict=True)
+    assert RECORDED[name].keys() - results.keys() == set()
+    for key, value in RECORDED[name].items():
+        was, now = np.asarray(value, float), np.asarray(results[key], float)
+        slack = tolerance * np.abs(was).max()
+        np.testing.assert_allclose(now, was, 0, slack, err_msg=key, strict=True)
 
 
 @pytest.mark.parametrize("name", public_losses.CASES)
@@ -43,5 +30,4 @@ def test_a_program_keeps_its_results(name, tmp_path, monkeypatch):
 
 
 def test_no_recorded_case_is_gone():
-    recorded = {name for cases in RECORDED.values() for name in cases}
-    assert recorded == {*public_losses.CASES, *own_code.CASES, *python_api.CASES}
+    assert RECORDED.keys() == {*public_losses.CASES, *own_code.CASES, *python_api.CASES}

@@ -1,10 +1,10 @@
-"""What every release stored opens, and the commands that they ran still do."""
+"""What every release stored opens, and its unfinished work continues."""
 
 import json
 import os
 import re
+import shlex
 import shutil
-from importlib import import_module
 from pathlib import Path
 from unittest import mock
 
@@ -15,9 +15,7 @@ import yaml
 from safetensors.torch import load_file
 
 from lrtl import load_network
-from lrtl.__main__ import app, parse
-from lrtl.compat.commands import upgrade_command
-from lrtl.compat.modules import RENAMED
+from lrtl.commands.command_line import app
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
@@ -34,9 +32,10 @@ from tests.compat.fixtures import (
     SEQUENCE,
     TARGETS,
     change_config,
-    command_of,
+    dry_run_keeping,
     releases_with,
     unpack,
+    with_out,
 )
 from tests.dry_runs import dry_run
 
@@ -62,6 +61,13 @@ first_only = pytest.mark.parametrize("release", [FIRST])
 def lrtl(*words):
     with mock.patch.dict(os.environ):  # --device would hold for later tests
         assert app.meta([*map(str, words)], result_action="return_value") == 0
+
+
+def command_of(work, rule, out):
+    """The arguments of `lrtl` with which today's workflow would run a rule on a stored demo."""
+    text = dry_run(work, *TARGETS, "--forceall", "--printshellcmds").text
+    words = shlex.split(re.search(rf"lrtl {rule} [^|]*(?=2>&1)", text)[0].replace("\\\n", ""))
+    return with_out(words[1:], out)
 
 
 def store(work, kind):
@@ -146,16 +152,13 @@ def test_a_checkpoint_of_other_settings_does_not(work, capsys):
 
 
 @pytest.mark.long
-def test_every_command_of_the_release_runs_again(work):
-    """In the order of the workflow, from the stored run to the same masks, scores and table."""
+def test_a_stored_run_gives_the_same_masks_scores_and_table(work):
     masks, scores = masks_of(MASKS), pd.read_csv(SCORES)
     table = pd.read_csv("results/demo_table.csv")
-    commands = json.loads((work / "extra/commands.json").read_text())
-    order = ("tracks", "components", "merge", "segment", "objects", "landscape", "score", "table")
     columns = {path: {*pd.read_csv(path)} for path in Path("results").rglob("*.csv")}
     shutil.rmtree(MASKS)
-    for rule in (rule for rule in order if rule in commands):
-        lrtl(*commands[rule])
+    again = "components", "objects", "landscape", "score", "table"
+    assert not dry_run(work, *TARGETS, "--forcerun", *again, really=True).expensive
     assert masks.any() and (masks_of(MASKS) != masks).mean() < 0.002
     assert pd.read_csv(SCORES)["J"].tolist() == pytest.approx(scores["J"].tolist(), abs=0.01)
     assert pd.read_csv("results/demo_table.csv")["J"][0] == pytest.approx(table["J"][0], abs=0.5)
@@ -168,11 +171,12 @@ def test_a_folder_dataset_stays_current_and_its_features_are_read(
     release, dinov2_weights, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(work := unpack(release, tmp_path, "folder"))
-    run = dry_run(work, FOLDER_TARGET)
+    run = dry_run_keeping(work, FOLDER_TARGET)
     assert not run.jobs
     (work / "resources/weights").mkdir(parents=True, exist_ok=True)
     shutil.copy(dinov2_weights, work / "resources/weights")
-    lrtl(*command_of(work, "components", "again.zarr"))
+    words = json.loads(Path("extra/commands.json").read_text())["components"]
+    lrtl(*with_out(words, "again.zarr"))
     stored, again = (ComponentStore.open(work / name) for name in (FOLDER_TARGET, "again.zarr"))
     for name in Sequence.open(work / "results/datasets/mine/square").frames:
         shares = stored.enlarged(name, (16, 24))
@@ -188,7 +192,7 @@ def test_a_folder_dataset_stays_current_and_its_features_are_read(
 def test_a_self_trained_project_plans_nothing(release, tmp_path, monkeypatch):
     monkeypatch.setattr("lrtl.__version__", "9.0")
     work = unpack(release, tmp_path, "project")
-    run = dry_run(work, PROJECT_TARGET, snakefile=work / "Snakefile")
+    run = dry_run_keeping(work, PROJECT_TARGET, snakefile=work / "Snakefile")
     assert not run.jobs and "--forcerun" not in run.text
     change_config(work, {"datasets": {"mine": {"training": {"steps": 5}}}})
     assert "train" in dry_run(work, PROJECT_TARGET, snakefile=work / "Snakefile").expensive
@@ -211,82 +215,14 @@ def test_a_self_trained_project_opens_and_predicts(release, dinov2_weights, tmp_
 @first_only
 def test_old_components_and_scores_are_read(work):
     old = pd.read_csv(SCORES)
-    lrtl(*command_of(work, "table"))
-    row = pd.read_csv("results/demo_table.csv").iloc[0]
+    tables = [f"--{name}={name}.csv" for name in ("table", "sequences", "differences")]
+    lrtl("table", "--dataset=demo", "--scores", SCORES, *tables)
+    row = pd.read_csv("table.csv").iloc[0]
     assert (row["experiment"], row["network"], row["seeds"]) == ("lrtl", "unet", 1)
-    lrtl(*command_of(work, "score"))
-    assert pd.read_csv(SCORES)["J_oracle"].tolist() == old["J_oracle"].tolist()
     components = MASKS.replace("masks", "components")
+    folders = Path(MASKS).parent, "--components", Path(components).parent
+    lrtl("score", *folders, "--dataset=demo", "--names=comet", "-o", SCORES)
+    assert pd.read_csv(SCORES)["J_oracle"].tolist() == old["J_oracle"].tolist()
     lrtl("foreground", "--masks", MASKS, "--components", components, "--out", "shares.csv")
     assert pd.read_csv("shares.csv")["share"].max() > 0.9
     lrtl("show", components, "-o", "shown.png")
-
-
-@first_only
-def test_the_crf_column_is_scored_and_tabled(work, monkeypatch):
-    monkeypatch.setattr("lrtl.evaluate.crf.dense_crf", lambda _, shares: shares.argmin(0))
-    lrtl(*[word.replace("none", "gwm") for word in command_of(work, "score")])
-    rows = pd.read_csv(SCORES)
-    assert rows[["J", "J_crf"]].max(axis=1).tolist() == rows["J_gt_choice"].tolist()
-    lrtl(*command_of(work, "table"))
-    table = pd.read_csv("results/demo_table.csv")
-    assert table["J_crf"][0] == pytest.approx(100 * rows["J_crf"][1:-1].mean(), abs=0.01)
-
-
-@pytest.mark.long
-@first_only
-def test_old_targets_and_rule_names_are_planned(work):
-    run = dry_run(
-        work,
-        "results/masks/demo/lrtl.frame/seed0/comet",
-        "results/components/demo/lrtl.frame/seed0/comet",
-        "results/figures/demo/lrtl/seed0_curves.png",
-        "results/figures/movi_mini_landscape.png",
-        "results/tracks/demo/comet/chained_flow-31.zarr",
-        f"{RUN}/foreground.csv",
-        "--printshellcmds",
-    )
-    assert {"old_components", "old_figure", "old_foreground", "feasibility"} <= run.jobs.keys()
-    assert "--decision=frame" in run.text and "--radius=31" in run.text
-    assert run.expensive == {"tracks"}
-    assert dry_run(work, f"{RUN}/config.yaml", "--forcerun", "fetch_weights", "segment").status == 0
-
-
-def test_the_old_movi_subcommands_take_their_old_flags():
-    flags = "--every 4 --components 25 --width 8 --steps 9 --batch 1 --tracks 64 --rank 5 "
-    flags += "--learning-rate 0.1 --weight-decay 0 --clusters 2 3 --stride 4 --ssc-alpha 50 "
-    flags += "--ssc-subspaces linear --lrr-penalty 0.2 --lrr-growth 1.1 --lrr-iterations 9"
-    (call,) = upgrade_command(f"movi-segment --video v --method ssc --out o {flags}".split())
-    function, given = parse(call)
-    assert function.__name__ == "segment_video" and given.arguments["config"].ssc_alpha == 50
-    for old in (
-        "movi-video --dataset movi_mini --index 0 --out o",
-        "movi-table --videos v --labels l --scores s --table t",
-        "speed --weights runs/demo/lrtl/seed0/weights.safetensors --sequence s --out o",
-        "paper-table --name n --rows r --experiments e --as-paper e --scores s --runs a b --out o",
-    ):
-        parse(*upgrade_command(old.split()))
-
-
-@pytest.mark.parametrize(
-    ("old", "new"),
-    [
-        ("lrtl.config:NetworkConfig", "lrtl.settings.stages:NetworkConfig"),
-        ("lrtl.config:TracksConfig", "lrtl.settings.stages:TracksConfig"),
-        ("lrtl.methods:NETWORKS", "lrtl.settings.methods:NETWORKS"),
-        ("lrtl.datasets:DATASETS", "lrtl.datasets.registry:DATASETS"),
-        ("lrtl.datasets.archive:Archive", "lrtl.files.archive:Archive"),
-        ("lrtl.datasets.fetch:recorded", "lrtl.files.sources:recorded"),
-        ("lrtl.datasets.fetch:Published", "lrtl.files.sources:Source"),
-        ("lrtl.motion.flow:resize_frame", "lrtl.files.images:resize_frame"),
-        ("lrtl.motion.learned:both_ways", "lrtl.motion.trackers.learned:both_ways"),
-    ],
-)
-def test_the_imports_of_the_first_tutorials(old, new):
-    was, now = (getattr(import_module(n.split(":")[0]), n.split(":")[1]) for n in (old, new))
-    assert was is now
-
-
-@pytest.mark.parametrize(("old", "new"), RENAMED.items())
-def test_a_moved_module_keeps_its_earlier_name(old, new):
-    assert import_module(f"lrtl.{old}") is import_module(f"lrtl.{new}")

@@ -11,7 +11,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 import lrtl.__main__
-from lrtl.__main__ import RULES
+from lrtl.commands.command_line import RULES
 from tests.faults.stages import Stage
 
 FORKS = multiprocessing.get_context("forkserver")

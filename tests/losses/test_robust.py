@@ -8,7 +8,7 @@ from sklearn.linear_model import Ridge
 from sklearn.preprocessing import PolynomialFeatures
 
 from lrtl.losses import robust_track_loss, trajectory_loss
-from lrtl.retired.robust_tracks import relative_distance
+from lrtl.losses.robust_tracks import relative_distance
 
 STEPS, COUNT = 20, 800
 

@@ -7,7 +7,7 @@ from sklearn.linear_model import LinearRegression
 from sklearn.preprocessing import PolynomialFeatures
 
 from lrtl.losses import robust_flow_loss
-from lrtl.retired.robust_flow import near_boundaries
+from lrtl.losses.robust_flow import near_boundaries
 
 SIZE = (40, 60)
 

@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from lrtl.retired.unet_dino import DinoUNet, build_unet_dino
+from lrtl.models.unet_dino import DinoUNet, build_unet_dino
 from lrtl.settings.stages import NetworkConfig
 
 pytestmark = pytest.mark.long

@@ -7,7 +7,7 @@ from lrtl.datasets import demo
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore
 from lrtl.motion.trackers.chained import ChainedFlow
-from lrtl.retired.multi_flow import MultiFlow
+from lrtl.motion.trackers.multi_flow import MultiFlow
 from lrtl.synthetic.render import SIZE
 from tests.conftest import write_exact_flow
 

@@ -13,11 +13,11 @@ from lrtl.workflow.jobs import Command
 
 LISTED = read_yaml(ROOT / "workflow/defaults.yaml")
 IN_OTHER_FILES = {"stores", "paper_tables", "paper_merge"}
-OF_FORMAT_1 = {"merges", "evaluation"}
+OF_EARLIER_RELEASES = {"merges", "evaluation", "defaults"}
 
 
 def test_every_top_level_key_is_listed():
-    assert LISTED.keys() == Config.model_fields.keys() - IN_OTHER_FILES - OF_FORMAT_1
+    assert LISTED.keys() == Config.model_fields.keys() - IN_OTHER_FILES - OF_EARLIER_RELEASES
 
 
 def test_each_preset_is_one_file_without_anchors():

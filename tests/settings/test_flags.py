@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from lrtl.__main__ import parse
+from lrtl.commands.command_line import parse
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import SECTIONS

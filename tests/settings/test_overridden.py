@@ -20,8 +20,9 @@ DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
 @pytest.mark.parametrize(
     ("text", "quality", "winner"),
     [
-        ("merge: {fixed_camera: ignore}", "instant", "presets.instant.merge.fixed_camera: detect"),
-        ("training: {steps: 9}", "lrtl", "presets.lrtl.training.steps"),
+        ("merge: {fixed_camera: ignore}", "instant", None),
+        ("training: {steps: 9}", "lrtl", None),
+        ("merge: {still: 0.1}", "instant", "datasets.clips.merge.still: 0.3"),
         ("presets: {fast: {merge: {still: 0.1}}}", "fast", "datasets.clips.merge.still"),
         ("datasets: {clips: {merge: {still: 0.3}}}", "lrtl", "experiments.lrtl_clips.merge.still"),
         ("datasets: {clips: {merge: {fixed_camera: ignore}}}", "instant", None),
@@ -29,7 +30,7 @@ DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
         ("merge: {steady: 1}\ndatasets: {clips: {merge: {steady: 2}}}", "instant", None),
         ("training: {steps: 9}\nobjects: {gap: 4}", "instant", None),
         (DEFAULTS, "instant", None),
-        (DEFAULTS.replace("  steady: 0", "  steady: 1"), "instant", "presets.instant.merge.steady"),
+        (DEFAULTS.replace("  steady: 0", "  steady: 1"), "instant", None),
     ],
     ids=lambda value: str(value)[:40],
 )
@@ -42,21 +43,20 @@ def test_a_quality_names_the_layer_that_wins(tmp_path, caplog, text, quality, wi
 
 @pytest.mark.usefixtures("segmented")
 def test_the_command_warns_and_names_a_flag_too(caplog):
-    Path("config.yaml").write_text("merge: {refinement: none, steady: 1}")
+    Path("config.yaml").write_text("merge: {refinement: none, still: 0.1}")
     segment_clips([clip_at(Path("a.mp4"))], out=Path("out"), refine=True)
-    assert "by a flag" in caplog.text and "by presets.instant.merge.steady" in caplog.text
+    assert "by a flag" in caplog.text and "by datasets.clips.merge.still" in caplog.text
 
 
 @pytest.mark.long
 def test_the_workflow_warns_of_files_and_of_the_command_line(tmp_path):
     text = "training: {steps: 9}\nlosses: {flow_weight: 0.05, rank: 4}\n"
     (tmp_path / "config.yaml").write_text(f"preset: laptop\nsequences: [dog]\n{text}")
-    run = dry_run(tmp_path, "results/davis_table.csv", "--config", "tracks={stride: 2}")
-    losses, tracks, steps = (line for line in run.text.splitlines() if "is overridden" in line)
+    run = dry_run(tmp_path, "results/davis_table.csv", "-p", "--config", "tracks={stride: 2}")
+    (losses,) = (line for line in run.text.splitlines() if "is overridden" in line)
     assert "for some outputs by experiments.lrtl_self_trained.losses.flow_weight" in losses
     assert "and by experiments.tracks_only.losses.flow_weight" in losses
-    assert "overridden by presets.laptop.tracks.stride: 8" in tracks
-    assert "overridden by presets.laptop.training.steps" in steps
+    assert {*re.findall(r"--steps=(\d+)", run.text)} == {"9"} and "--stride=2" in run.text
 
 
 @pytest.mark.long

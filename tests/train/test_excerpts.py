@@ -19,7 +19,6 @@ from lrtl.motion.flow import estimate_flow
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.excerpts import Excerpts, training_excerpts
-from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
 from lrtl.workflow.paths import Paths
@@ -83,11 +82,9 @@ def test_the_workflow_asks_for_the_stores_that_training_reads(experiment, sequen
     assert paths.every("{flow} {tracks}", learnt=True, excerpts=True)(run) == [names]
 
 
-@pytest.mark.parametrize(("release", "number", "files"), [("0.7.0", 8, 0), ("0.8.0", 3, 2)])
-def test_only_an_earlier_project_keeps_the_earlier_excerpts(release, number, files):
-    paths = Paths(
-        layered(ROOT, overrides={"preset": "laptop", "sequences": "bear,dog", "defaults": release})
-    )
+@pytest.mark.parametrize(("choice", "number", "files"), [("even", 8, 0), ("events", 3, 2)])
+def test_the_even_choice_keeps_the_earlier_excerpts(choice, number, files):
+    paths = Paths(read_config(preset="laptop", sequences="bear,dog", excerpt_choice=choice))
     run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
     assert paths.excerpts(run, "davis").number == number and len(paths.positions(run)) == files
 

@@ -14,7 +14,7 @@ from lrtl.losses import (
     track_flow_loss,
     trajectory_loss,
 )
-from lrtl.retired.robust_flow import near_boundaries, robust_flow_loss
+from lrtl.losses.robust_flow import near_boundaries, robust_flow_loss
 from lrtl.settings.resolve import resolve
 from lrtl.train.objective import loss_terms, smoothness_ramp
 from tests.small import LOSSES, read_config

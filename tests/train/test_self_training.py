@@ -8,7 +8,6 @@ import pytest
 import torch
 
 from lrtl.commands.command_line import parse
-from lrtl.compat.commands import upgrade_command
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.runs import FIXED_CAMERA, WEIGHTS, read_settings
@@ -20,7 +19,6 @@ from lrtl.settings.flags import to_flags
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import SELF_TRAINED, has_teachers, resolve
 from lrtl.settings.stages import SECTIONS
-from lrtl.train.segmenter import train_segmenter
 from lrtl.train.self_training import self_train
 
 STAGES = ("samples", "network", "losses", "training")
@@ -56,26 +54,18 @@ def two_squares(folder, count=6):
 
 
 @pytest.mark.long
-def test_the_calls_of_0_9_0_train_the_same_weights(tmp_path):
+def test_the_function_and_the_subcommand_train_the_same_weights(tmp_path):
     video, teacher, *_ = two_squares(tmp_path)
     stages = small_stages()
     self_train([video.folder], tmp_path / "new", 0, **stages, targets=[teacher])
-    unread = {"tracks": [tmp_path], "proposals": None}
-    train_segmenter([video.folder], out=tmp_path / "a", seed=0, **stages, targets=[teacher])
-    train_segmenter([video.folder], None, tmp_path / "b", 0, **stages, targets=[teacher], **unread)
     stated = {k: v for one in stages.values() for k, v in asdict(one).items() if v is not None}
-    files = {"sequences": video.folder, "targets": teacher, "gaps": 1, "out": tmp_path / "c"}
-    (words,) = upgrade_command(["train", "--seed=0", *shlex.split(to_flags(stated | files))])
+    files = {"sequences": video.folder, "targets": teacher, "out": tmp_path / "c"}
+    words = ["self-train", "--seed=0", *shlex.split(to_flags(stated | files))]
     function, given = parse(words)
     function(*given.args, **given.kwargs)
-    assert len({(tmp_path / run / WEIGHTS).read_bytes() for run in ("new", *"abc")}) == 1
+    assert len({(tmp_path / run / WEIGHTS).read_bytes() for run in ("new", "c")}) == 1
     assert "self_training" not in read_settings(tmp_path / "new")
     assert (tmp_path / "new" / FIXED_CAMERA).exists()
-
-
-def test_with_flow_lrtl_train_is_the_papers_training():
-    words = ["train", "--flow", "a", "--batches=frames"]
-    assert upgrade_command([*words, "--proposals", "b"]) == [words]
 
 
 def test_a_network_for_fixed_cameras_needs_its_footage(tmp_path):

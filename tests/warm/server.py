@@ -23,7 +23,7 @@ LATE_IMPORTS = (
 @cache
 def import_all():
     gc.disable()
-    from lrtl.__main__ import RULES, THREADS, USER_COMMANDS
+    from lrtl.commands.command_line import RULES, THREADS, USER_COMMANDS
 
     os.environ.update(dict.fromkeys(THREADS, "1"))
     commands = [command[0] for command in USER_COMMANDS.values()]

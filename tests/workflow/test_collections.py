@@ -67,8 +67,11 @@ def test_only_short_videos_are_prepared_whole(tmp_path, preset):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("config", [{"defaults": "0.9.0"}, {"tables": {"mine": ["lrtl_rescaled"]}}])
-def test_earlier_projects_and_rows_of_the_table_train_on_whole_videos(tmp_path, config):
+@pytest.mark.parametrize(
+    ("own", "config"), [({"max_videos": 0}, {}), ({}, {"tables": {"mine": ["lrtl_rescaled"]}})]
+)
+def test_unbounded_students_and_rows_of_the_table_train_on_whole_videos(tmp_path, own, config):
+    config = config | {"experiments": {"lrtl_self_trained": {"self_training": own}}}
     project = lay_out(tmp_path / "p", {"long": 80}, {"self_training": {"clips": 1}}, **config)
     assert re.search(
         r"lrtl train\s+\\\s+--sequences results/datasets/mine/long ",

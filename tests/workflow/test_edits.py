@@ -88,10 +88,6 @@ def test_other_edits_are_not(source, line, name, text):
     assert reported(source, line, [name], text) == []
 
 
-def test_retired_code_that_a_job_always_runs_is_watched():
-    assert "lrtl/retired/robust_tracks.py" in code_of_job(job_of("landscape"))["files"]
-
-
 def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
     now = code_of_job(job_of("flow --estimator=dis"))
     fewer = {name: one for name, one in now["files"].items() if name.startswith("lrtl/motion/")}
@@ -106,7 +102,6 @@ def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
     [
         ("merge --fixed-camera=", "ignore", "detect", "postprocess/fixed_camera/model.py"),
         ("merge --parallax=", "kept", "background", "postprocess/parallax.py"),
-        ("train --robust-track-weight=", "0.0", "10.0", "retired/robust_tracks.py"),
     ],
 )
 def test_only_an_enabled_method_is_watched(line, off, on, name):
@@ -124,6 +119,6 @@ def test_the_davis_table_neither_watches_nor_imports_the_tool_for_clips():
     script = f"import sys, lrtl.workflow.setup, lrtl.commands.components, {modules}"
     imported = subprocess.check_output([sys.executable, "-c", f"{script}; print(*sys.modules)"])
     watched = [name for job in [*jobs, job_of("components")] for name in code_of_job(job)["files"]]
-    unused = r"lrtl.(?:objects|clips|retired|media.videos|postprocess.fixed_camera|datasets.annot)"
+    unused = r"lrtl.(?:objects|clips|media.videos|postprocess.fixed_camera|datasets.annot)"
     assert not re.findall(unused, " ".join(watched))
     assert not re.findall(unused + "|lrtl.synthetic", imported.decode())

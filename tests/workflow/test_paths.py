@@ -104,12 +104,6 @@ def test_a_checkout_that_was_moved_has_the_same_inputs(config, monkeypatch):
     assert weights == "lrtl/models/shipped/proposals/seed0/weights.safetensors"
 
 
-def test_merging_that_takes_seconds_a_frame_has_the_time(config):
-    paths = Paths(config | {"preset": "cpu"})
-    for experiment, time in (("flow_only", "20m"), ("lrtl_published", "3h"), ("ar_crf", "3h")):
-        assert paths.merging_time(Job(dataset="davis", experiment=experiment)) == time
-
-
 def test_what_others_learn_from_does_not_depend_on_the_seeds_of_a_call(config):
     config |= {"preset": "cpu", "sequences": ["dog"], "seeds": "1,2"}
     job = Job(dataset="davis", experiment="flow_only", seed="1")

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from lrtl.__main__ import RULES, USER_COMMANDS
+from lrtl.commands.command_line import RULES, USER_COMMANDS
 from lrtl.commands.plan import as_text, dry_run, estimate, tabulate
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.machine import timings

@@ -77,11 +77,8 @@ def test_only_the_row_with_fewer_tracks_has_a_note():
 
     main, of_paper = notes(preset="laptop")
     assert main == of_paper and main.startswith("--notes=tracks_only=") and "1,024" in main
-    assert notes(preset="paper") == notes(preset="laptop", defaults="0.8.0") == []
-
-
-def test_an_upgrade_alone_adds_no_protocol():
-    assert rows("fbms59", defaults="0.7.0") == [] and "lrtl" in rows("davis", defaults="0.7.0")
+    all_tracks = {"tracks_only": {"samples": {"track_count": 1024}}}
+    assert notes(preset="paper") == notes(preset="laptop", experiments=all_tracks) == []
 
 
 def test_a_table_checks_the_videos_that_its_rows_read():

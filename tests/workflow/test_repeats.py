@@ -84,11 +84,10 @@ def test_the_workflow_measures_motion_between_pictures_and_masks_every_frame(tmp
     [
         ("mine/thrice", {}, True),
         ("mine/thrice", {"repeated_frames": "keep"}, False),
-        ("mine/thrice", {"defaults": "0.8.0"}, False),
         ("davis/dog", {}, False),
     ],
 )
-def test_benchmarks_and_earlier_projects_keep_their_frame_pairs(tmp_path, dataset, config, skips):
+def test_benchmarks_keep_their_frame_pairs(tmp_path, dataset, config, skips):
     plan = dry_run(project_with_repeats(tmp_path, **config), f"results/datasets/{dataset}", "-p")
     assert plan.jobs["prepare"] == 1 and ("--skip-repeats" in plan.text) == skips
 

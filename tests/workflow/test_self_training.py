@@ -132,12 +132,11 @@ def test_the_pictures_of_the_excerpts_need_no_weights_or_training(tmp_path):
     assert "resources/weights" not in text and "results/runs" not in text
 
 
-@pytest.mark.parametrize(("release", "has_row"), [(lrtl.__version__, True), ("0.8.0", False)])
-def test_only_new_projects_have_the_row_by_themselves(tmp_path, release, has_row):
-    lay_out(project := tmp_path / "project", defaults=release, sequences="walk,dog")
+def test_the_tables_of_laptop_have_the_row(tmp_path):
+    lay_out(project := tmp_path / "project", sequences="walk,dog")
     for dataset in ("mine", "davis"):
         text = plan(project, f"results/{dataset}_table.csv").text
-        assert ("lrtl_self_trained=our addition" in text) == ("@frames8" in text) == has_row
+        assert "lrtl_self_trained=our addition" in text and "@frames8" in text
 
 
 def command_of(project, rule="self_train", target=f"{RUN}/weights.safetensors"):

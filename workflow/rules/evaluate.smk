@@ -27,7 +27,6 @@ rule score:
     params:
         network=paths.architecture,
         corrected=paths.corrected,
-        crf="--crf=gwm" if config.get("evaluation", {}).get("crf") == "gwm" else "",
         data=lambda wildcards, input: folder_of(input.sequences),
         masks=lambda wildcards, input: folder_of(input.masks),
         components=lambda wildcards, input: folder_of(input.components),
@@ -43,7 +42,6 @@ rule score:
             --names {params.names:q} \
             --components {params.components:q} \
             --out {output:q} \
-            {params.crf} \
             {params.corrected} \
             2>&1 | tee {log:q}
         """

@@ -1,7 +1,7 @@
 """A flow loss for flow that is wrong in places. It is our addition.
 
 The published loss squares residuals, so that the fastest videos and the estimator's worst errors
-make most of its gradient. This one is `lrtl.retired.robust_tracks` for a single dense step.
+make most of its gradient. This one is `lrtl.losses.robust_tracks` for a single dense step.
 """
 
 import torch
@@ -10,7 +10,7 @@ from torch import Tensor
 
 from lrtl.losses.flow import quadratic_basis, squared_residuals
 from lrtl.losses.inputs import check_inputs
-from lrtl.retired.robust_tracks import NOISE
+from lrtl.losses.robust_tracks import NOISE
 from lrtl.settings.stages import LossConfig
 
 STEEPEST = 0.05  # fraction of a flow's pixels that count as motion boundaries

@@ -1,1 +1,0 @@
-"""Methods and interfaces that only earlier releases recommended. Tables reach them by name."""

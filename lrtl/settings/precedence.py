@@ -1,0 +1,52 @@
+"""Let a user's setting win over a preset, although presets lie over the top-level sections."""
+
+from typing import Any
+
+from lrtl.compat.config import is_complete
+from lrtl.settings.stages import SECTIONS
+
+Layer = dict[str, Any]
+
+
+def over_presets(below: Layer, layer: Layer) -> Layer:
+    """Write the settings of a user's layer into the presets below it that state them too.
+
+    The settings of an experiment likewise replace its values for single presets. Of a copy of the
+    defaults, only the edited values count. Neither argument is changed.
+    """
+    if is_complete(layer):  # it has presets of its own
+        return below
+    own, usual = _settings(layer), _settings(below)
+    edited = {keys: value for keys, value in own.items() if value != usual.get(keys)}
+    own = edited if len(own) - len(edited) > len(usual) / 2 else own
+    experiments, stated = dict(below["experiments"]), layer.get("experiments")
+    for name, experiment in stated.items() if isinstance(stated, dict) else ():
+        if name in experiments:
+            experiments[name] = _with_settings(experiments[name], _settings(experiment))
+    return _with_settings(below, own) | {"experiments": experiments}
+
+
+def _settings(layer: Any) -> dict[tuple[str, str], Any]:
+    """Flatten the sections of a layer that has not been checked yet."""
+    sections = {name: layer.get(name) for name in SECTIONS} if isinstance(layer, dict) else {}
+    return {
+        (name, key): value
+        for name, section in sections.items()
+        for key, value in (section.items() if isinstance(section, dict) else ())
+    }
+
+
+def _with_settings(owner: Any, settings: dict[tuple[str, str], Any]) -> Any:
+    """Replace values in the presets of a config or of an experiment."""
+    if not isinstance(owner, dict) or not isinstance(owner.get("presets"), dict):
+        return owner
+    presets = dict(owner["presets"])
+    for name in presets:
+        usual = _settings(presets[name])
+        new = {keys: value for keys, value in settings.items() if keys in usual}
+        steps, decay = settings.get(("training", "steps")), ("training", "decay_steps")
+        if isinstance(steps, int) and isinstance(usual.get(decay), int):
+            new.setdefault(decay, max(steps, usual[decay]))  # the learning rate lasts to the end
+        for (section, key), value in new.items():
+            presets[name] = presets[name] | {section: presets[name][section] | {key: value}}
+    return owner | {"presets": presets}
