@@ -105,6 +105,7 @@ def test_every_table_of_a_paper_resolves(checkout):
     own = {"merging", "conventions", "features", "transfer"}
     own |= {"proposers", "teaching", "refining", "refining_dinov2", "robust", "robust_flow"}
     own |= {"segment", "segment_supervised", "control", "plain", "no_motion", "maskformer_table4"}
+    own.add("maskformer_tracks")
     own |= {"self_training"}
     numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": {*range(1, 20)} - {16}}
     of_papers = {f"{paper}_table{n}" for paper, each in numbers.items() for n in each}

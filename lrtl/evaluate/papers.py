@@ -4,6 +4,7 @@ The names of its rows and their figures are in `lrtl/published/papers.csv`; the 
 experiment repeats a row.
 """
 
+from collections.abc import Sequence
 from importlib.resources import files
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import numpy as np
 import pandas as pd
 
 from lrtl.evaluate.coverage import Coverage, coverage_of
+from lrtl.evaluate.gains import describe_gain, gain_of
 from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.evaluate.protocols import BEST_UNION, is_pooled
 from lrtl.evaluate.summary import without_empty_columns
@@ -74,7 +76,8 @@ def write_paper_table(
         out: the CSV file to write, `results/tables/{name}.csv`.
         protocol_only: leave out the label-free scores, so that only `as_paper` needs `scores`. The
             deviation and the interval are then those of `J_as_paper`, and `J_paper` is empty unless
-            all of the paper's sequences were scored.
+            all of the paper's sequences were scored. A table of two rows also gets the gain of the
+            second; see `lrtl.evaluate.gains`.
         prepared: the folders of all sequences that the runs used. The column `note` says if they
             are a subset or an altered copy of a benchmark.
         notes: EXPERIMENT=TEXT for that column, which says how a row differs from the others.
@@ -90,7 +93,7 @@ def write_paper_table(
     if protocol_only:
         named = pd.DataFrame({"row": rows, "experiment": as_paper})
         table, text = _beside_published(named.merge(_under_protocol(runs)), published, coverages)
-        _write(table, text, coverages, own_notes, out)
+        _write(table, text, coverages, own_notes, out, _add_gain(table, runs))
         return
     measured = _measured(runs)
     if name.startswith(OF_ALL):
@@ -110,12 +113,24 @@ def write_paper_table(
     _write(table, as_text(table.round(6)), coverages, own_notes, out)
 
 
+def _add_gain(table: pd.DataFrame, runs: pd.DataFrame) -> list[str]:
+    """Give a pair of rows on one dataset the columns of their difference, and describe it."""
+    if len(table) != 2 or table["dataset"].nunique() != 1:
+        return []
+    lower, higher = (runs[runs["experiment"] == name] for name in table["experiment"])
+    figures = gain_of(higher, lower)
+    for column, value in figures.items():
+        table[column] = [np.nan, value]
+    return describe_gain(figures, *table["row"][::-1])
+
+
 def _write(
     table: pd.DataFrame,
     text: pd.DataFrame,
     coverages: dict[str, Coverage],
     own_notes: dict[str, str],
     out: Path,
+    findings: Sequence[str] = (),
 ) -> None:
     """Write a table and its text, with the notes of its rows and datasets."""
     notes = {dataset: " ".join(one.notes) for dataset, one in coverages.items() if one.notes}
@@ -128,7 +143,7 @@ def _write(
             note=pd.Series(of_rows, table.index).where(table["experiment"].notna())
         )
     write_csv(whole_numbers(table), out)
-    write_text(text, out, [*own_notes.values(), *notes.values()])
+    write_text(text, out, [*findings, *own_notes.values(), *notes.values()])
     write_page(out)
 
 
@@ -177,7 +192,7 @@ def _beside_published(
     """Give a table and its text, with the reported result of rows that cover their benchmark."""
     whole = [dataset for dataset, coverage in coverages.items() if coverage.is_comparable]
     published = published[published["dataset"].isin(whole)]
-    table = measured.merge(published, "left", ["row", "dataset"])[PROTOCOL_COLUMNS]
+    table = measured.merge(published, "left", ["row", "dataset"])[PROTOCOL_COLUMNS].copy()
     shown = table.round(6).rename(columns=lambda column: column.replace("_as_paper", ""))
     text = {
         "Row": shown["row"],

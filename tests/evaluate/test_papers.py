@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+from scipy.stats import ttest_rel
 
 from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate.papers import COLUMNS, write_paper_table
@@ -127,6 +128,7 @@ def test_published_figures():
         **{"lrtl_table10": 3, "gwm_table1": 45, "gwm_table2": 6, "gwm_table4": 12},
         **{"gwm_table5": 18, "gwm_table6": 12, "gwm_table7": 3, "gwm_table8": 3, "ar_table2": 15},
         "maskformer_table4": 4,
+        "maskformer_tracks": 2,
     }
     of_lrtl = PUBLISHED["table"].str.startswith("lrtl") & (PUBLISHED["dataset"] == "davis")
     published = PUBLISHED[of_lrtl].set_index(["table", "row"])["J"]
@@ -165,3 +167,20 @@ def test_all_sequences_are_printed_beside_the_reported_result(tmp_path, monkeypa
     monkeypatch.chdir(tmp_path)
     print_new_tables(0)
     assert capsys.readouterr().out.count("82.2") == 1
+
+
+def test_a_pair_of_rows_gets_its_gain_with_the_interval_of_a_paired_t_test(tmp_path):
+    cats = {"flow_only": (0.6, 0.7, 0.65), "lrtl": (0.7, 0.74, 0.81)}
+    scores = []
+    for name, own in cats.items():
+        for seed, score in enumerate(own):
+            scores.append(tmp_path / f"{name}{seed}.csv")
+            write_scores(scores[-1], {"cat": [score] * 6, "dog": [0.9] * 6}, "demo", name, seed)
+    out = tmp_path / "pair.csv"
+    write_paper_table("pair", ["a", "b"], [*cats], [*cats], scores, out, protocol_only=True)
+    row = pd.read_csv(out).iloc[1]
+    expected = 50 * pd.Series(ttest_rel(cats["lrtl"], cats["flow_only"]).confidence_interval())
+    assert row["J_as_paper_gain"] == 5 and row["J_as_paper_gain_low"] <= 0
+    seeds = row["J_as_paper_gain_seeds_low"], row["J_as_paper_gain_seeds_high"]
+    assert seeds == pytest.approx([*expected], abs=0.01)
+    assert "b minus a is +5.0" in out.with_suffix(".md").read_text().replace("\\", "")
