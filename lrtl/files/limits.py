@@ -9,6 +9,9 @@ MAX_MEMBER_BYTES = 2**30  # of one file in an archive, or one TFRecord; it is he
 MAX_MEMBERS = 1_000_000  # files in an archive
 MAX_FLOW_BYTES = 12 + 8 * MAX_PIXELS  # of an imported .flo file
 MAX_TRACKS = 2**21  # in an imported file; one per pixel of 1080p fits
+MAX_YAML_BYTES = 2**22
+MAX_YAML_DEPTH = 50
+MAX_YAML_VALUES = 200_000  # with every alias counted as the values that it stands for
 
 
 class TooLarge(ValueError):

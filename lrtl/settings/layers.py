@@ -10,6 +10,7 @@ import charset_normalizer
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate, without_effect
+from lrtl.files.limits import MAX_YAML_BYTES, MAX_YAML_DEPTH, MAX_YAML_VALUES, check_bytes
 from lrtl.settings.precedence import over_presets
 
 PACKAGE = Path(__file__).resolve().parents[1]
@@ -20,6 +21,7 @@ SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  
 # In a preset's file, these are top-level keys of the config. They apply if that preset is chosen.
 WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
 MAIN_PRESETS = ("paper", "gpu", "cpu", "laptop", "fast", "short")  # lists name them first
+LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 ENCODINGS = ["utf_8", "utf_16", "cp1252"]
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
@@ -41,9 +43,9 @@ def read_yaml(path: Path) -> dict[str, Any]:
     """Read a config file as people save it: UTF-8, UTF-16 or Windows-1252, and possibly empty.
 
     Raises:
-        ValueError: the file is no YAML mapping, or has a key twice. The message names the line.
+        ValueError: the file is no YAML mapping, has a key twice, or is past a limit.
     """
-    text = decode_text(path.read_bytes())
+    text = _read_text(path)
     for number, line in enumerate(text.splitlines(), 1):
         if ODD_SPACE.match(line):
             raise ValueError(f"{path}, line {number}: replace the special space by a plain one")
@@ -69,10 +71,18 @@ def read_yaml(path: Path) -> dict[str, Any]:
 def is_template(path: Path) -> bool:
     """Tell whether `read_yaml` would run code of a file, as Snakemake does for a YTE template."""
     try:
-        content = _parse(decode_text(path.read_bytes()))
+        content = _parse(_read_text(path))
     except (ValueError, OSError, yaml.YAMLError):
         return False
     return isinstance(content, dict) and "__use_yte__" in content
+
+
+def _read_text(path: Path) -> str:
+    check_bytes(path.stat().st_size, path, "state only the settings that differ", MAX_YAML_BYTES)
+    try:
+        return decode_text(path.read_bytes())
+    except ValueError as error:
+        raise ValueError(f"{path}: {error}") from None
 
 
 def decode_text(data: bytes) -> str:
@@ -83,9 +93,35 @@ def decode_text(data: bytes) -> str:
     return str(found)
 
 
+def _check_size(text: str) -> None:
+    """Refuse a document that is too deep or too large with its aliases, before it is built."""
+    anchors: dict[str | None, tuple[int, int]] = {}  # the number of values and the depth of each
+    opened: list[tuple[str | None, int, int]] = []  # an anchor, the count before it, its depth
+    count = 0
+    for event in yaml.parse(text, LOADER):
+        values, depth = int(isinstance(event, yaml.NodeEvent)), 0
+        if isinstance(event, yaml.CollectionStartEvent):
+            opened.append((event.anchor, count, 1))
+            anchors[event.anchor] = MAX_YAML_VALUES, 0  # an alias inside it has no end
+        elif isinstance(event, yaml.CollectionEndEvent):
+            anchor, before, depth = opened.pop()
+            anchors[anchor] = count - before, depth
+        elif isinstance(event, yaml.AliasEvent):
+            values, depth = anchors.get(event.anchor, (1, 0))
+        count += values
+        if opened:
+            opened[-1] = *opened[-1][:2], max(opened[-1][2], depth + 1)
+        if count > MAX_YAML_VALUES or len(opened) + depth > MAX_YAML_DEPTH:
+            raise ValueError(
+                f"with its aliases, it is past the limit of {MAX_YAML_VALUES:,} values or "
+                f"{MAX_YAML_DEPTH} levels; state only the settings that differ, without aliases"
+            )
+
+
 def _parse(text: str) -> Any:
     """Parse YAML safely, and refuse a mapping that has a key twice."""
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)(text)
+    _check_size(text)
+    loader = LOADER(text)
     document = loader.get_single_node()
     pending, seen = [document], set()
     while pending:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from lrtl.datasets.registry import folders_of
+from lrtl.files.limits import MAX_YAML_BYTES
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.config import Config as Schema
 from lrtl.settings.layers import CONFIG, ROOT, is_template, layered, overlay, read_yaml
@@ -34,8 +35,8 @@ class _ConfigFile:
 
     def __init__(self, folder: Path) -> None:
         self.path, self.data = folder / CONFIG, b""
-        with suppress(OSError):
-            self.data = self.path.read_bytes()
+        with suppress(OSError), open(self.path, "rb") as file:
+            self.data = file.read(MAX_YAML_BYTES)
 
     @cached_property
     def stated(self) -> Config:

@@ -84,3 +84,24 @@ def test_later_layers_win_and_a_second_check_changes_nothing(tmp_path):
     once = repr(config)
     check(config)
     assert repr(config) == once
+
+
+def nested_aliases(levels, width):
+    rows = (", ".join([f"*a{level}"] * width) for level in range(levels))
+    return "a0: &a0 [x]\n" + "".join(f"a{n}: &a{n} [{row}]\n" for n, row in enumerate(rows, 1))
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        nested_aliases(9, 9),
+        nested_aliases(60, 1),
+        "objects: &a {gap: *a}",
+        "objects: " + "[" * 500,
+        "#" * 2**22 + "\npreset: cpu",
+    ],
+    ids=["wide aliases", "deep aliases", "cycle", "brackets", "bytes"],
+)
+def test_a_file_past_a_limit_is_refused(tmp_path, text):
+    with pytest.raises(ValueError, match=r"config\.yaml.*limit of"):
+        load(tmp_path, text)
