@@ -141,7 +141,7 @@ def test_a_verb_computes_on_the_cores_that_it_is_given(flag):
 
 
 def test_versions_and_lists_of_verbs_import_nothing_heavy():
-    script = "import sys, lrtl.__main__; lrtl.__main__.app; print(*sys.modules)"
+    script = "import sys, lrtl.commands.command_line; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", script], text=True).split()
     assert not {"torch", "cv2", "pandas", "matplotlib", "zarr"} & set(modules)
 

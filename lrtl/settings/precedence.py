@@ -14,7 +14,7 @@ def over_presets(below: Layer, layer: Layer) -> Layer:
     The settings of an experiment likewise replace its values for single presets. Of a copy of the
     defaults, only the edited values count. Neither argument is changed.
     """
-    if is_complete(layer):  # it has presets of its own
+    if is_complete(layer) and layer["presets"]:  # they replace those below
         return below
     own, usual = _settings(layer), _settings(below)
     edited = {keys: value for keys, value in own.items() if value != usual.get(keys)}

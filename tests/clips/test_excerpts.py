@@ -111,10 +111,8 @@ def test_a_folder_keeps_the_excerpts_of_an_earlier_network(tmp_path):
     frames = passing(160, 100, 150)[0]
     frames[:, :12, :12] = 255 * (np.arange(160) % 2)[:, None, None, None]  # a blinking light
     write_video(tmp_path / "a.mp4", [*frames[:, ::2, ::2]])
-    shots, record = (
-        find_shots(tmp_path / "a.mp4"),
-        tmp_path / "results/runs/clips/lrtl_excerpts/seed0/config.yaml",
-    )
+    shots = find_shots(tmp_path / "a.mp4")
+    record = tmp_path / "results/runs/clips/lrtl_excerpts/seed0/config.yaml"
 
     def firsts(release, **config):
         record.parent.mkdir(parents=True, exist_ok=True)

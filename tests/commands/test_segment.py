@@ -318,7 +318,7 @@ def test_arrays_of_other_shapes_are_named(tmp_path, monkeypatch):
 
 def test_a_failed_training_on_an_array_can_be_continued(trainings, monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    assert lrtl.segment(pan(0, 2), components=6).all() and not [*tmp_path.iterdir()]
+    assert np.all(lrtl.segment(pan(0, 2), components=6).masks) and not [*tmp_path.iterdir()]
     monkeypatch.setattr(workflow_run, "run", fail)
     with pytest.raises(Stopped, match=r"^rule train failed\n") as stopped:
         lrtl.segment(

@@ -8,7 +8,7 @@ import sys
 import pytest
 from PIL import Image
 
-from lrtl import __main__ as command_line
+from lrtl.commands import command_line
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.workflow.projects import CONFIG, NAME, add_sequence

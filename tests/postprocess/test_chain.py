@@ -1,4 +1,6 @@
-"""The chain takes steps with today's signature and with the earlier ones."""
+"""The chain runs its steps in order, and keeps their state."""
+
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -8,20 +10,18 @@ from lrtl.postprocess.doubts import find_doubts
 from lrtl.postprocess.scene import Scene
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Window
-from lrtl.settings.methods import OUTLINES, REFINEMENTS, Method
+from lrtl.settings.methods import REFINEMENTS, Method
 from lrtl.settings.steps import STEPS, Entry
 from tests.conftest import merge_config
 
 
-class Invert:
-    """A refinement as version 0.3.0 took it."""
-
+class Invert(Step):
     def __init__(self, config):
         self.calls = 0
 
     def __call__(self, window, runner):
         self.calls += 1
-        return 1 - window.foreground
+        return replace(window, foreground=1 - window.foreground)
 
     def state(self):
         return {"calls": self.calls}
@@ -30,25 +30,10 @@ class Invert:
         self.calls = state["calls"]
 
 
-def repeat_pixels(config):
-    """A boundary step as version 0.3.0 took it."""
-    return lambda window, runner: (soft.repeat(2, 0).repeat(2, 1) for soft in window.foreground)
-
-
 @pytest.fixture
 def config(monkeypatch):
     monkeypatch.setitem(REFINEMENTS, "probe", Method(f"{__name__}:Invert"))
-    monkeypatch.setitem(OUTLINES, "crf", Method(f"{__name__}:repeat_pixels"))
-    return merge_config(refinement="probe", outlines="crf", steady=0)
-
-
-def test_steps_of_an_earlier_release_run_and_keep_their_state(config):
-    soft = np.random.default_rng(0).random((3, 4, 6), np.float32)
-    chain, resumed = Chain(config, None), Chain(config, None)
-    masks = chain.postprocess(Window(np.zeros((3, 8, 12, 3), np.uint8), soft, [], []))
-    np.testing.assert_array_equal([mask.soft[::2, ::2] for mask in masks.frames], 1 - soft)
-    resumed.restore(chain.state())
-    assert resumed.state() == [{}, {"calls": 1}]
+    return merge_config(refinement="probe", outlines="components", steady=0)
 
 
 def test_a_mask_that_the_refinement_has_replaced_is_not_doubtful_for_that_reason(config):

@@ -67,7 +67,7 @@ def write_weights(value=0):
     Path(WEIGHTS).write_text(str(value))
 
 
-def prepare(_dataset, sequence, out, archives):
+def prepare(_dataset, sequence, out, archives, **_):
     frames, annotations = json.loads(archives[0].read_text())[NAMES.index(sequence)]
     with whole_folder(out) as folder:
         (folder / "frames").mkdir()
