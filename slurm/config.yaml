@@ -75,11 +75,9 @@ retries: 2
 rerun-incomplete: true
 keep-going: true
 
-# squeue works everywhere, but forgets a finished job after MinJobAge. If your site has accounting,
-# use sacct, which hangs without it. A failed query is repeated for at least ten minutes.
+# Jobs are checked every 40 seconds with squeue, and with sacct once squeue has forgotten them.
 slurm-status-command: squeue
-slurm-status-attempts: 600
-max-status-checks-per-second: 1
+slurm-init-seconds-before-status-checks: 40
 # A network file system may take this many seconds to show a file.
 latency-wait: 60
 slurm-logdir: logs/slurm

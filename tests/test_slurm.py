@@ -8,11 +8,13 @@ import signal
 import socket
 import subprocess
 import time
+from contextlib import contextmanager
 from pathlib import Path
 
 import numpy as np
 import pytest
 
+from lrtl.files.images import write_mask
 from tests.conftest import command_line, edit, environment, snakemake
 from tests.recordings import write_h264
 from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
@@ -20,6 +22,7 @@ from tests.test_miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_o
 from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
+OWN_TABLE = "results/mine_table.csv"
 MARK = "# Of tests/test_slurm.py\n"
 # Jobs of `main` give way to those of `urgent`, thirty seconds after SIGTERM at the latest.
 SLURM_CONF = """
@@ -60,11 +63,6 @@ NODE = socket.gethostname().split(".")[0]
 THROUGH_SLURM = "--profile=slurm", "--latency-wait=2"
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 
-# Whether jobs have ended is asked ever less often otherwise, which made half of these tests' time.
-EVERY_SECOND = """
-from snakemake_interface_executor_plugins.executors.remote import RemoteExecutor
-RemoteExecutor.next_seconds_between_status_checks = property(lambda _: 1, lambda *_: None)
-"""
 # A tracker and a loss that note their calls. From the sixth, they are slow while `slow` exists.
 SLOW_CODE = """
 import pathlib, time
@@ -113,8 +111,8 @@ def untrained_run(demo_run, tmp_path) -> Path:
 
 
 def ask_every_second(checkout: Path) -> Path:
-    with open(checkout / "Snakefile", "a") as file:
-        file.write(EVERY_SECOND)
+    profile = checkout / "slurm/config.yaml"
+    profile.write_text(profile.read_text().replace("status-checks: 40", "status-checks: 1"))
     return checkout
 
 
@@ -141,7 +139,10 @@ def start(folder: Path) -> None:
     for name in ("state", "spool"):
         (folder / name).mkdir()
     ETC.mkdir(exist_ok=True)
-    (ETC / "slurm.conf").write_text(MARK + SLURM_CONF.format(host=NODE, folder=folder))
+    conf = MARK + SLURM_CONF.format(host=NODE, folder=folder)
+    if socket.gethostbyname(socket.gethostname()) == "127.0.0.1":  # listen only there
+        conf += "CommunicationParameters=NoInAddrAny,NoCtldInAddrAny\n"
+    (ETC / "slurm.conf").write_text(conf)
     (ETC / "gres.conf").write_text(GRES_CONF)
     Path("/run/munge").mkdir(exist_ok=True)
     shutil.chown("/run/munge", "munge", "munge")
@@ -283,6 +284,73 @@ def test_after_a_killed_snakemake_finished_jobs_count_and_queued_ones_are_cancel
     finally:
         output_of("scancel", queued, foreign)
     assert "Nothing to be done" in snakemake(project, "-n", *targets, config=config).stdout
+
+
+@pytest.fixture(scope="module")
+def scored(tmp_path_factory) -> Path:
+    """A project with the table of a local call."""
+    project = ask_every_second(lay_out_project(tmp_path_factory.mktemp("scored")))
+    edit(project, "experiments:", "tables: {mine: [proposals]}\nexperiments:")
+    for t in range(8):
+        mask = np.tri(64, 96, t, np.uint8)
+        write_mask(project / f"bob's $HOME/Annotations/{NAME}/{t:05}.png", mask)
+    assert snakemake(project, OWN_TABLE, config=["preset=instant"]).returncode == 0
+    return project
+
+
+@contextmanager
+def queued_call(scored: Path, project: Path, *flags: str):
+    """Give the first of two jobs while it waits. The call must end with the same table."""
+    shutil.copytree(scored, project, symlinks=True)
+    shutil.rmtree(project / "results/scores")
+    (project / OWN_TABLE).unlink()
+    output_of("scontrol", "update", f"nodename={NODE}", "state=drain", "reason=test")
+    command = command_line(*THROUGH_SLURM, *flags, OWN_TABLE, config=["preset=instant"])
+    with (
+        open(project / "said", "w") as said,
+        subprocess.Popen(command, cwd=project, env=environment(), stderr=said) as call,
+    ):
+        try:
+            wait_for(lambda: SUBMITTED in read(project / "said"))
+            yield job_id()
+            output_of("scontrol", "update", f"nodename={NODE}", "state=resume")
+            assert call.wait(300) == 0, read(project / "said")
+        finally:
+            call.kill()
+            output_of("scontrol", "update", f"nodename={NODE}", "state=resume")
+    assert digest(project / OWN_TABLE) == digest(scored / OWN_TABLE)
+
+
+def test_a_call_outlasts_a_restart_of_the_controller(slurm, scored, tmp_path):
+    said = tmp_path / "project/said"
+    with queued_call(scored, said.parent, "--retries=0"):
+        pid_file = re.search("SlurmctldPidFile=(.*)", (ETC / "slurm.conf").read_text())[1]
+        os.kill(int(Path(pid_file).read_text()), signal.SIGTERM)
+        try:
+            wait_for(lambda: "Unable to contact slurm controller" in read(said))
+        finally:
+            subprocess.run(["slurmctld"], check=True)
+        wait_for(job_id)
+
+
+@pytest.mark.parametrize("command", ["squeue", "sacct"])
+def test_a_cancelled_job_is_submitted_again(slurm, scored, tmp_path, command):
+    with queued_call(scored, tmp_path / "project", f"--slurm-status-command={command}") as first:
+        output_of("scancel", first)
+        wait_for(lambda: job_id() not in (None, first))
+
+
+def test_a_job_that_slurm_has_forgotten_counts_if_it_has_finished(
+    slurm, scored, tmp_path, monkeypatch
+):
+    """This `squeue` lists no job that has ended, as after `MinJobAge`."""
+    real = shutil.which("squeue")
+    (tmp_path / "squeue").write_text(f'#!/bin/sh\nexec {real} "$@" --states=PD,R,CG\n')
+    (tmp_path / "squeue").chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    with queued_call(scored, tmp_path / "project", "--retries=1") as first:
+        output_of("scancel", first)
+    assert read(tmp_path / "project/said").count("'no longer listed'") == 1
 
 
 @pytest.mark.skipif(not HAS_COTRACKER, reason="needs CoTracker's code; see docs/cluster.md")

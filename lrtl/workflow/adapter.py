@@ -40,10 +40,11 @@ from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
 from lrtl.workflow.imports import warn_before_training, warn_of_imports
+from lrtl.workflow.job_states import Watch
 from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
 from lrtl.workflow.queued import cancel_left_jobs, note_call
 from lrtl.workflow.rules import describe, own_rules
-from lrtl.workflow.submission import Submission, check_submitted
+from lrtl.workflow.submission import Submission, check_submitted, mark_finished
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
@@ -263,7 +264,7 @@ class Adapter:
         if not self.has_begun:
             raise _unsupported("has bypassed lrtl's choice of jobs")
         if self.writes and not self.has_submitted:
-            self._note_slurm_call()
+            self._follow_slurm_call()
         for node in self._members(batch) if self.writes else ():
             self.running.add(node)
             if node in self.cached:
@@ -349,18 +350,24 @@ class Adapter:
         async def finish(finish: Callable[..., Any], done: Any, **options: Any) -> bool:
             if done in jobs:
                 cache.record_on_node(jobs[done])
+            for node in self._members([done]):
+                mark_finished(node)
             return await finish(done, **options)
 
         _wrap(self.dag, "register_running", register_running)
         _wrap(self.dag, "finish", finish)
 
-    def _note_slurm_call(self) -> None:
-        """Let a later call find this one's jobs, unless they are meant to outlive it."""
+    def _follow_slurm_call(self) -> None:
+        """Watch this call's jobs and let a later call find them, unless they are to outlive it."""
         workflow, self.has_submitted = self.workflow, True
         submits_only = workflow.remote_execution_settings.immediate_submit
         if workflow.executor_plugin.name == "slurm" and not submits_only:
             _require(workflow, ["scheduler._executor.run_uuid", "scheduler.running"])
-            note_call(workflow.scheduler._executor.run_uuid, workflow.scheduler.running)
+            executor = workflow.scheduler._executor
+            note_call(executor.run_uuid, workflow.scheduler.running)
+            watch = Watch(executor)
+            executor.check_active_jobs = watch.check_active_jobs
+            _wrap(executor, "run_jobs", watch.run_jobs)
 
     def _describe(self, nodes: Iterable[Any]) -> None:
         """Turn the jobs of lrtl's rules into data."""

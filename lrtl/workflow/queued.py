@@ -8,27 +8,24 @@ import atexit
 import logging
 import os
 import socket
-import subprocess
 import threading
 import time
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import psutil
 
 from lrtl.files.digests import hash_values
+from lrtl.workflow.job_states import ENDED, REVOKED, SlurmError, queue_states, slurm
 from lrtl.workflow.records import read_json, write_json
 
 NOTES = Path(".snakemake/slurm_calls")
-HEARTBEAT_SECONDS = 5  # a call touches its note this often, for calls on other login nodes
+HEARTBEAT_SECONDS = 5  # a call touches its note this often, for calls that cannot see its process
 MAX_SILENT_SECONDS = 60  # a network file system may hide a heartbeat for a while
 MAX_ENDING_SECONDS = 300  # for cancelled jobs to save their checkpoints and leave the queue
-ENDED = {
-    *("BOOT_FAIL", "CANCELLED", "COMPLETED", "DEADLINE", "FAILED", "NODE_FAIL"),
-    *("OUT_OF_MEMORY", "PREEMPTED", "TIMEOUT"),
-}
+MAX_FAILED_CANCELS = 5
 
 logger = logging.getLogger(__name__)
 
@@ -60,10 +57,9 @@ def cancel_left_jobs() -> None:
                 "An earlier call may have left jobs on Slurm, whose commands are missing here. "
                 f"Run `scancel --name={name}` on the cluster, and delete {note}."
             )
-        except (subprocess.SubprocessError, TimeoutError) as error:
-            problem = (getattr(error, "stderr", None) or str(error)).strip()
+        except SlurmError as error:
             raise ValueError(
-                f"Cannot end the Slurm jobs of an earlier call: {problem}\nNothing was started. "
+                f"Cannot end the Slurm jobs of an earlier call: {error}\nNothing was started. "
                 f"Call again later, or delete {note} if `squeue --name={name}` lists no job."
             ) from None
         else:
@@ -77,37 +73,41 @@ def _cancel(name: str) -> None:
         f"Cancelling the Slurm jobs that an earlier call has left: {', '.join(ids)}. "
         "Finished outputs, unfinished stores and checkpoints are kept."
     )
-    with suppress(subprocess.CalledProcessError):  # a job may just have ended; the queue tells
-        _slurm("scancel", f"--name={name}", *ids)
-    deadline = time.monotonic() + MAX_ENDING_SECONDS
-    while ids := _queued(name):
-        if time.monotonic() > deadline:
-            raise TimeoutError(f"{', '.join(ids)} did not leave the queue.")
-        time.sleep(2)
+    deadline, failures = time.monotonic() + MAX_ENDING_SECONDS, 0
+    while ids:
+        try:
+            slurm("scancel", f"--name={name}")
+        except SlurmError as error:
+            if (failures := failures + 1) == MAX_FAILED_CANCELS:
+                raise
+            logger.warning(f"scancel has failed, and is repeated: {error}")
+        if ids := _queued(name):
+            if time.monotonic() > deadline:
+                raise SlurmError(f"{', '.join(ids)} did not leave the queue.")
+            time.sleep(2)
 
 
 def _queued(name: str) -> list[str]:
     """List the ids of the jobs with a name that wait, run or are still ending."""
-    text = _slurm(
-        "squeue", f"--name={name}", "--all", "--states=all", "--noheader", "--format=%i|%T"
-    )
-    jobs = (line.partition("|") for line in text.split())
-    return [number for number, _, state in jobs if state and state not in ENDED]
-
-
-def _slurm(*command: str) -> str:
-    """Run a command of Slurm without the user's default filters."""
-    env = {k: v for k, v in os.environ.items() if not k.startswith(("SQUEUE_", "SCANCEL_"))}
-    return subprocess.run(command, env=env, capture_output=True, text=True, check=True).stdout
+    states = queue_states(name)
+    return [number for number in states if states[number] not in (*ENDED, REVOKED)]
 
 
 def _is_alive(note: Path, owner: dict[str, Any]) -> bool:
-    """Tell whether a call still runs: by its process, or on another host by its heartbeat."""
-    if owner.get("host") == socket.gethostname():
-        return _command(owner["pid"]) == owner["command"]
-    logger.info(f"Checking whether the call on {owner.get('host')} still runs.")
+    """Tell whether a call still runs, by its process, its lock or its heartbeat.
+
+    A container hides the process, a suspended call has no heartbeat, and a lock may not reach
+    other hosts. So any one of them counts.
+    """
+    is_here = owner.get("host") == socket.gethostname()
+    if is_here and _command(owner["pid"]) == owner["command"]:
+        return True
+    with suppress(OSError, ImportError), note.open("r+") as file:
+        if not _try_lock(file):
+            return True
+    logger.warning(f"Checking whether an earlier call on {owner.get('host')} still runs.")
     before = _last_beat(note)
-    for _ in range(MAX_SILENT_SECONDS):
+    for _ in range(3 * HEARTBEAT_SECONDS if is_here else MAX_SILENT_SECONDS):
         time.sleep(1)
         if _last_beat(note) != before:
             return True
@@ -122,10 +122,24 @@ def _command(pid: int) -> str | None:
 
 
 def _beat(note: Path) -> None:
-    while True:
-        time.sleep(HEARTBEAT_SECONDS)
-        with suppress(OSError):
-            os.utime(note)
+    """Hold the lock of a note and touch it, until the process ends."""
+    with note.open("r+") as file:
+        _try_lock(file)
+        while True:
+            time.sleep(HEARTBEAT_SECONDS)
+            with suppress(OSError):
+                os.utime(note)
+
+
+def _try_lock(file: IO) -> bool:
+    """Lock an open file. The result is false only if another process has locked it."""
+    import fcntl  # Slurm runs only on Linux
+
+    try:
+        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:  # some file systems have no locks
+        return not isinstance(error, BlockingIOError)
+    return True
 
 
 def _last_beat(note: Path) -> int | None:

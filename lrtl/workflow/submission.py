@@ -10,6 +10,7 @@ import os
 import shutil
 import tempfile
 from collections.abc import Iterable
+from contextlib import suppress
 from copy import deepcopy
 from functools import cached_property
 from pathlib import Path
@@ -79,6 +80,28 @@ def check_submitted(jobs: Iterable[Job]) -> None:
                 f"The rule, settings or sequences of {job.home} have changed since its job was "
                 "submitted, so the job was not run. Call snakemake again."
             )
+
+
+def mark_finished(node: Any) -> None:
+    """Tell the call that one of Snakemake's jobs has succeeded, in case Slurm forgets the job."""
+    with suppress(KeyError, OSError):  # the call may share no folder, or may have ended
+        _mark(node).touch()
+
+
+def take_finished(batch: Any) -> bool:
+    """Remove the marks of a job or of a group's jobs, and tell whether all were there."""
+    if SUBMISSION not in os.environ:
+        return False
+    marks = [*map(_mark, batch.jobs if batch.is_group() else [batch])]
+    is_finished = all(map(Path.exists, marks))
+    for mark in marks:
+        mark.unlink(missing_ok=True)
+    return is_finished
+
+
+def _mark(node: Any) -> Path:
+    name = hash_values([node.rule.name, node.wildcards_dict])
+    return Path(os.environ[SUBMISSION]).with_name(f"{name}.finished")
 
 
 def _submitted() -> dict[str, Any]:

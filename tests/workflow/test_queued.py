@@ -15,7 +15,8 @@ NOTE = queued.NOTES / "ours.json"
 QUEUE = "ours 1|PENDING\nours 2|RUNNING\nours 3|COMPLETED\ntheirs 4|PENDING\n"
 SLURM = {
     "squeue": 'test -z "$SQUEUE_PARTITION" && sed -n "s/^${1#--name=} //p" "$QUEUE"',
-    "scancel": 'shift; for id; do sed -i "s/ $id|.*/ $id|CANCELLED/" "$QUEUE"; done',
+    "scancel": """if rm "$QUEUE.lost" 2>/dev/null; then echo Socket timed out >&2; exit 1; fi
+        test $# = 1 && sed -Ei "/^${1#--name=} /s/PENDING|RUNNING/CANCELLED/" "$QUEUE" """,
 }
 
 
@@ -57,13 +58,35 @@ def test_only_the_unfinished_jobs_of_a_dead_call_are_cancelled(queue, owner):
     assert not NOTE.exists()
 
 
-@pytest.mark.parametrize("is_elsewhere", [False, True])
-def test_a_living_call_keeps_its_jobs(queue, monkeypatch, is_elsewhere):
-    if is_elsewhere:
-        change_note(host="login2", pid=ended_process())
+@pytest.mark.parametrize("place", ["here", "on another host", "in a container"])
+def test_a_living_call_keeps_its_jobs(queue, monkeypatch, place):
+    if place != "here":
+        change_note(pid=ended_process(), **({"host": "login2"} if "host" in place else {}))
         monkeypatch.setattr(queued.time, "sleep", lambda _seconds: os.utime(NOTE, (0, 0)))
     queued.cancel_left_jobs()
     assert queue.read_text() == QUEUE and NOTE.exists()
+
+
+def test_a_suspended_call_with_a_hidden_process_keeps_its_jobs(queue):
+    change_note(pid=ended_process())
+    with NOTE.open("r+") as file:
+        assert queued._try_lock(file)
+        queued.cancel_left_jobs()
+    assert queue.read_text() == QUEUE
+
+
+def test_a_failed_scancel_is_shown_and_repeated(queue, caplog):
+    change_note(pid=ended_process())
+    queue.with_suffix(".lost").touch()
+    queued.cancel_left_jobs()
+    assert "Socket timed out" in caplog.text and queue.read_text().count("CANCELLED") == 2
+
+
+def test_a_refused_scancel_stops_the_call_with_its_message(queue):
+    change_note(pid=ended_process())
+    queue.with_name("scancel").write_text("#!/bin/sh\necho Access denied >&2; exit 1\n")
+    with pytest.raises(ValueError, match="Access denied"):
+        queued.cancel_left_jobs()
 
 
 def test_a_copy_of_a_project_leaves_the_jobs_of_the_original(queue, monkeypatch):
