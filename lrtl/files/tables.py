@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Sequence
+from io import StringIO
 from pathlib import Path
 from typing import Any
 
@@ -9,8 +10,21 @@ import pandas as pd
 
 from lrtl.files.whole import checked, whole_file
 
-# A spreadsheet evaluates a cell that begins so, unless an apostrophe precedes it.
-FORMULA = re.compile(r"(?![+-][\d.]*(?:[eE][+-]?\d+)?\Z)'*[=+\-@\t\r]")
+MONTH = (
+    "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
+    "|nov(ember)?|dec(ember)?"
+)
+VALUES = (  # whole cells that a spreadsheet, pandas or R does not read as text
+    r"[\d\s.,:/%+-]+(e[+-]?\d+)?|inf(inity)?|true|false",
+    rf"\d{{1,2}}[ /-]?({MONTH})([ /-]?\d{{2,4}})?|({MONTH})[ /-]?\d{{1,4}}(,? \d{{4}})?",
+    r"\d{1,2}(:\d\d){0,2} [ap]m?",
+    r"(?-i:NA|N/A|n/a|NaN|nan|NULL|null|None|<NA>|#NA|#N/A( N/A)?|1\.#IND|1\.#QNAN)",  # missing
+)
+NOT_TEXT = re.compile(rf"'*(\s*[=+\-@]|[\t\r\n]|({'|'.join(VALUES)})\Z)", re.I)
+NAME_COLUMNS = ("dataset", "sequence", "image", "experiment", "compared_with")
+NUMBER = re.compile(r"[+-]?[\d.]*(?:[eE][+-]?\d+)?")  # outside those columns, it is no name
+CELL = re.compile(r'"(?:[^"]|"")*"|[^,"\r\n]+')
+FORMULA = re.compile(r"'+[=+\-@\t\r]")  # earlier releases guarded only these, and without quotes
 MARKDOWN = re.compile(r"[\\`*|]|(?<![^\W_])_|_(?![^\W_])|(?<=\])[(\[]")  # escaped by a backslash
 ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", "~": "&#126;", "$": "&#36;"})
 LATEX = str.maketrans(
@@ -28,9 +42,14 @@ LATEX = str.maketrans(
 
 
 def write_csv(table: pd.DataFrame, path: Path) -> None:
-    """Write a table as CSV. Text that looks like a formula gets an apostrophe in front."""
+    """Write a table as CSV. A name that looks like a formula, number or date gets an apostrophe."""
+    guarded = _map_text(table, lambda text: text if NUMBER.fullmatch(text) else _guard(text))
+    for index, (name, column) in enumerate(table.items()):
+        if name in (*NAME_COLUMNS, "frame"):
+            change = _guard_frame if name == "frame" else _guard
+            guarded.isetitem(index, _map_text(column.to_frame(), change).iloc[:, 0])
     with whole_file(path) as temporary:
-        _map_text(table, _guard).to_csv(temporary, index=False)
+        temporary.write_text(CELL.sub(_quote, guarded.to_csv(index=False)), "utf-8", newline="")
 
 
 def read_csv(path: Path, **options: Any) -> pd.DataFrame:
@@ -39,7 +58,8 @@ def read_csv(path: Path, **options: Any) -> pd.DataFrame:
     Only an empty cell is missing; a name such as "NA" stays text.
     """
     defaults: dict[str, Any] = {"keep_default_na": False, "na_values": [""]}
-    return _map_text(pd.read_csv(checked(path), **defaults | options), _unguard)
+    text = CELL.sub(_keep_apostrophe, checked(path).read_bytes().decode())
+    return _map_text(pd.read_csv(StringIO(text), **defaults | options), _unguard)
 
 
 def write_text(text: pd.DataFrame, csv: Path, notes: Sequence[str] = ()) -> None:
@@ -75,11 +95,25 @@ def _map_text(table: pd.DataFrame, change: Callable[[str], str]) -> pd.DataFrame
 
 
 def _guard(text: str) -> str:
-    return f"'{text}" if FORMULA.match(text) else text
+    return f"'{text}" if NOT_TEXT.match(text) else text
+
+
+def _guard_frame(name: str) -> str:
+    return name if name.isdecimal() else _guard(name)
 
 
 def _unguard(text: str) -> str:
-    return text[1:] if text.startswith("'") and FORMULA.match(text[1:]) else text
+    return text[1:] if text.startswith("'") and NOT_TEXT.match(text[1:]) else text
+
+
+def _quote(cell: re.Match[str]) -> str:
+    """Quote a cell that is guarded, or that a spreadsheet might split into a formula."""
+    return f'"{cell[0]}"' if re.match(r"""'|[^"]*[;\t=]""", cell[0]) else cell[0]
+
+
+def _keep_apostrophe(cell: re.Match[str]) -> str:
+    """Guard an unquoted name such as `'007`, in which an earlier release meant the apostrophe."""
+    return _guard(cell[0]) if cell[0][0] == "'" and not FORMULA.match(cell[0]) else cell[0]
 
 
 def _as_markdown(text: str) -> str:
