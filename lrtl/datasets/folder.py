@@ -18,7 +18,14 @@ from typing import Any
 import numpy as np
 
 from lrtl.datasets.annotations import Annotations
-from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, READER, LayoutError
+from lrtl.datasets.folder_rules import (
+    ANNOTATIONS,
+    CORRECTIONS,
+    FRAMES,
+    READER,
+    SNAKEMAKE_PATTERN,
+    LayoutError,
+)
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import (
     MASK_WORD,
@@ -41,7 +48,7 @@ USUAL_LEVEL = "480p"
 LEVEL = re.compile(r"\d+[pk]|full.?res(olution)?", re.IGNORECASE)
 JPEG_START = b"\xff\xd8"
 # Commas separate names in flags, braces are Snakemake's wildcards, and a hyphen starts a flag.
-UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $")
+UNUSABLE_NAME = re.compile(r"[,{}\\\x00-\x1f]|^[- ]| $|" + SNAKEMAKE_PATTERN.pattern)
 logger = logging.getLogger(__name__)
 
 
@@ -184,8 +191,9 @@ class Folder:
     def _find_misnamed(self, names: list[str]) -> Iterator[str]:
         for name in filter(UNUSABLE_NAME.search, names):
             yield (
-                f"{self.frames / name}: a sequence's name cannot hold commas, braces or "
-                "backslashes, start with a hyphen, or start or end with a space; rename the folder"
+                f"{self.frames / name}: a sequence's name cannot hold commas, braces, backslashes "
+                "or a word in angle brackets, start with a hyphen, or start or end with a space; "
+                "rename the folder"
             )
         alike = {folded(name): name for name in names}
         for path in subfolders(self.annotations):

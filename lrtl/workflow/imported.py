@@ -6,7 +6,7 @@ from os.path import expanduser
 from pathlib import Path
 from typing import Any
 
-from lrtl.datasets.folder_rules import LayoutError
+from lrtl.datasets.folder_rules import LayoutError, as_inputs
 from lrtl.datasets.own_motion import flow_folder, motion_folders, track_files
 from lrtl.files.limits import MAX_FLOW_BYTES, MAX_MEMBER_BYTES, TooLarge, check_bytes
 from lrtl.settings.flags import flag
@@ -39,10 +39,10 @@ class Imported:
         if self.kind == "flow":
             folders = [flow_folder(root, job.sequence, gap) for gap in settings["gaps"]]
             _refuse_large((path for one in folders for path in one.glob("*.flo")), MAX_FLOW_BYTES)
-            return [*map(str, folders)]
+            return as_inputs(folders)
         files = track_files(root, job.sequence, self.paths.datasets[job.dataset].SEQUENCES)
         _refuse_large(files, MAX_MEMBER_BYTES)
-        return [*map(str, files)]
+        return as_inputs(files)
 
     def folder(self, job: Any) -> str:
         """Params: the flag of the dataset's folder, if the job imports from it."""

@@ -10,7 +10,7 @@ from typing import Any
 
 from snakemake.io import expand, local
 
-from lrtl.datasets.folder_rules import LayoutError
+from lrtl.datasets.folder_rules import LayoutError, as_inputs
 from lrtl.datasets.registry import copy_of
 from lrtl.datasets.sparse import with_neighbours
 from lrtl.files.runs import FIXED_CAMERA
@@ -262,12 +262,13 @@ class Paths(PartialStores):
         if copy := copy_of(self.config, wildcards.dataset):
             from lrtl.datasets.davis_copy import sequence_folders
 
-            return sequence_folders(copy, sequence)
+            return as_inputs(sequence_folders(copy, sequence))
         if self.is_folder(wildcards):
             if sequence not in dataset.SEQUENCES:  # the name is that of another dataset's sequence
                 dataset.check(whole=False)
                 raise LayoutError(f"{dataset.frames} has no sequence {sequence}")
             dataset.check_case(sequence, Path("results/datasets", wildcards.dataset))
+            return as_inputs(dataset.archive_of(sequence))
         return dataset.archive_of(sequence) or []
 
     def weights(self, section: str) -> PerJob:

@@ -1,8 +1,9 @@
-"""Keep names and paths intact in the commands by which Snakemake starts itself for a job.
+"""Keep names and paths intact in Snakemake's report, and in the commands that start its jobs.
 
 Such a command passes through up to three shells: that of `sbatch --wrap="..."` on the login node,
 the batch script, and that of `srun`. Snakemake quotes with `repr`, which lets a shell expand `$`
 and backticks. It has no option for that, so this module replaces the functions that do it.
+The report puts names into scripts and addresses without escaping them.
 """
 
 import base64
@@ -15,9 +16,10 @@ from functools import cache, partial, partialmethod
 from importlib import import_module
 from pathlib import Path
 from typing import Any
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 
 INTERFACE, SLURM = "snakemake_interface_executor_plugins", "snakemake_executor_plugin_slurm"
+REPORT = "snakemake.report.html_reporter.data"
 LOST_IN_WILDCARD = re.compile(r"""[%,'"]""")  # `--target-jobs` splits at commas and strips quotes
 ACTIVE_IN_WRAP = re.compile(r'[$`"\\]')  # a shell reads these between double quotes
 LOG_PATTERN = re.compile(r"[%\\]")  # Slurm reads these in the path of a log
@@ -27,13 +29,16 @@ LOG_PATTERN = re.compile(r"[%\\]")  # Slurm reads these in the path of a log
 def install() -> list[str]:
     """Replace the functions once per process, and list those that were not found."""
     real = import_module(f"{INTERFACE}.executors.real")
-    wrappers = [
+    wrappers: list[tuple[Any, str, Callable[..., Any]]] = [
         (import_module(f"{INTERFACE}.utils"), "format_cli_value", _format_value),
         (real, "encode_target_jobs_cli_args", _encode_targets),
         (real.RealExecutor, "format_job_exec", _format_command),
     ]
     if SLURM in sys.modules:  # Snakemake has imported every installed executor
         wrappers.append((sys.modules[SLURM], "get_job_wildcards", _name_log_folder))
+    if report := sys.modules.get(REPORT):
+        wrappers += [(report, f"render_{part}", _as_script) for part in ("results", "categories")]
+        wrappers.append((report.results, "get_result_uri", _quote_address))
     missing = [name for owner, name, _ in wrappers if not hasattr(owner, name)]
     for owner, name, wrapper in wrappers:
         if name not in missing:
@@ -102,3 +107,12 @@ def _format_command(executor: Any, original: Callable[..., str], job: Any) -> st
 
 def _name_log_folder(original: Callable[..., str], job: Any) -> str:
     return LOG_PATTERN.sub("_", original(job))
+
+
+def _as_script(original: Callable[..., str], *arguments: Any) -> str:
+    """Escape JSON for a script element, in which `<!--` would hide the element's end."""
+    return original(*arguments).replace("<", r"\u003c")
+
+
+def _quote_address(original: Callable[..., str], result: Any, is_embedded: bool) -> str:
+    return original(result, is_embedded).replace(result.filename, quote(result.filename), 1)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Any
 
-from lrtl.datasets.folder_rules import CORRECTIONS
+from lrtl.datasets.folder_rules import CORRECTIONS, as_inputs
 from lrtl.datasets.registry import datasets_of, folders_of
 from lrtl.datasets.sparse import CORRECTED, with_neighbours
 from lrtl.settings.flags import flag
@@ -64,7 +64,7 @@ class Teaching:
                 SEQUENCE.format(dataset=dataset, sequence=CORRECTED * (not is_whole) + name)
             )
         return {
-            "corrections": [str(path) for own in found.values() for path in own],
+            "corrections": as_inputs(path for own in found.values() for path in own),
             "videos": videos,
         }
 
