@@ -1,13 +1,15 @@
 """Import flow or tracks, and compare the finished store with a few pairs of its frames.
 
-Doubts are warnings, because the comparison can be wrong. They are kept in the store's folder, from
-which the workflow repeats them.
+Motion that the frames refute is refused. A good estimator also fails on some pairs, so a lesser
+misfit is a warning. It is kept in the store's folder, from which the workflow repeats it.
 """
 
 import logging
+import shutil
 from bisect import bisect
 from collections.abc import Callable, Iterable
 from pathlib import Path
+from typing import NamedTuple, NoReturn
 
 import numpy as np
 
@@ -28,15 +30,23 @@ Points = tuple[np.ndarray, np.ndarray]  # (2, N) in a frame, and in the frame a 
 MOVING_PAIRS, SPACED_PAIRS = 4, 6  # of each gap
 TRACK_GAPS = (1, -1, 4, -4)  # slow motion shows only over several frames
 REMEDY = "compute it on these very frames, as x and y in pixels of the size that each file states"
+MIN_REFUTED_RATIO = 2  # of refuted to confirmed points in all pairs, for a refusal
 INVERTED = "`vis` must be true where a point is visible, so invert it if it holds occlusion"
 
 logger = logging.getLogger(__name__)
 
 
+class Misfit(NamedTuple):
+    """Evidence against the motion of one gap."""
+
+    frame: int  # the first of a pair that speaks against it
+    is_refuted: bool
+
+
 def import_checked_flow(
     video: Sequence, root: Path | None, out: Path, config: FlowConfig, part: Part
 ) -> None:
-    """Call `import_flow`, and warn if the flow of some gap does not explain the frames."""
+    """Call `import_flow`, and raise `ValueError` if the frames refute the flow of some gap."""
     warnings = import_flow(video, root, out, config, part)
     if not (root and part.is_all):
         return
@@ -47,14 +57,14 @@ def import_checked_flow(
 
     if misfits := _misfits(video, config.gaps, points, config.size, "flow"):
         folders = ", ".join(str(flow_folder(root, video.name, gap)) for gap in misfits)
-        warnings.insert(0, _describe(folders, video, misfits))
+        warnings.insert(0, _judge(out, folders, video, misfits))
     _report(out, warnings)
 
 
 def import_checked_tracks(
     video: Sequence, root: Path | None, out: Path, config: TracksConfig, part: Part
 ) -> None:
-    """Call `import_tracks`, and warn if the visible points do not explain the frames."""
+    """Call `import_tracks`, and raise `ValueError` if the frames refute the visible points."""
     warnings = import_tracks(video, root, out, config, part)
     if not (root and part.is_all):
         return
@@ -68,11 +78,11 @@ def import_checked_tracks(
 
     size = store.attributes["height"], store.attributes["width"]
     files = f"{tracks_folder(root) / video.name}-*.pt"
-    if misfits := _misfits(video, TRACK_GAPS, points, size, "tracks"):
-        warnings.insert(0, _describe(files, video, misfits))
     read = map(store.read, _spread(range(len(video.frames)), SPACED_PAIRS))
     if np.concatenate([visibility[own] for _, visibility, _, own in read]).mean() < 0.5:
-        warnings.insert(0, f"Most points in {files} are not visible in their own frame; {INVERTED}")
+        _refuse(out, f"Most points in {files} are not visible in their own frame; {INVERTED}")
+    if misfits := _misfits(video, TRACK_GAPS, points, size, "tracks"):
+        warnings.insert(0, _judge(out, files, video, misfits))
     _report(out, warnings)
 
 
@@ -82,8 +92,8 @@ def _misfits(
     points: Callable[[int, int], Points],
     size: tuple[int, int],
     kind: str,
-) -> dict[int, list[int]]:
-    """Find the gaps whose pairs of frames refute the motion, with the first frames of those pairs.
+) -> dict[int, Misfit]:
+    """Find the gaps whose pairs of frames speak against the motion.
 
     Some pairs lie where something moves. The others are evenly spaced, for the camera.
     """
@@ -102,7 +112,9 @@ def _misfits(
         lead = sum(pairs[t].refuted - pairs[t].confirmed for t in against)
         confirming = sum(one.confirmed > one.refuted for one in pairs.values())
         if lead > MARGIN_POINTS and 2 * len(against) > confirming:
-            misfits[gap] = against
+            confirmed, refuted = map(sum, zip(*pairs.values(), strict=True))
+            is_clear = refuted > MIN_REFUTED_RATIO * confirmed + MARGIN_POINTS
+            misfits[gap] = Misfit(against[0], is_clear and len(against) > confirming)
     if not has_evidence:
         reason = "because too little moves at its points"
         logger.warning(f"The imported {kind} of {video.name} could not be checked, {reason}")
@@ -114,10 +126,20 @@ def _spread(frames: range, count: int) -> list[int]:
     return [frames[round(place)] for place in places]
 
 
-def _describe(files: str, video: Sequence, misfits: dict[int, list[int]]) -> str:
-    gap, (frame, *_) = next(iter(misfits.items()))
-    example = f"for example from {video.frames[frame]} to {video.frames[frame + gap]}"
-    return f"The motion in {files} does not explain the frames of {video.name}, {example}; {REMEDY}"
+def _judge(store: Path, files: str, video: Sequence, misfits: dict[int, Misfit]) -> str:
+    """Refuse a store whose motion is refuted, or else return a warning."""
+    gap = max(misfits, key=lambda gap: misfits[gap].is_refuted)
+    frame, is_refuted = misfits[gap]
+    pair = f"for example from {video.frames[frame]} to {video.frames[frame + gap]}"
+    if is_refuted:
+        problem = f"does not explain the frames of {video.name}, {pair}"
+        _refuse(store, f"The motion in {files} {problem}; {REMEDY}")
+    return f"The motion in {files} fits some frames of {video.name} poorly, {pair}"
+
+
+def _refuse(store: Path, text: str) -> NoReturn:
+    shutil.rmtree(store)
+    raise ValueError(text)
 
 
 def _report(store: Path, warnings: list[str]) -> None:

@@ -39,7 +39,7 @@ from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
-from lrtl.workflow.imports import warn_before_training, warn_of_imports
+from lrtl.workflow.imports import refuse_refuted, warn_before_training, warn_of_imports
 from lrtl.workflow.job_states import Watch
 from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
 from lrtl.workflow.queued import cancel_left_jobs, note_call
@@ -255,6 +255,9 @@ class Adapter:
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
+            with as_workflow_error():
+                verdicts = self.cache.verdicts
+                refuse_refuted(job for job in verdicts.jobs.values() if verdicts.of(job).record)
             if not self.has_begun and not any(map(dag.needrun, dag.jobs)):  # no `onsuccess` follows
                 _say_closing(dag)
         self.has_begun = True

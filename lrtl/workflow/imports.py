@@ -5,6 +5,7 @@ import logging
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from pathlib import Path
 
 from lrtl.files.whole import WARNINGS
 from lrtl.workflow.jobs import TRAINING, Job
@@ -12,6 +13,7 @@ from lrtl.workflow.jobs import TRAINING, Job
 MOTION_PATH = re.compile(
     r"(?P<root>.*/|)(?:(?P<gap>Flows_gap-?\d+)(?:/[^/]+){1,2}|Tracks/(?:[^/]+/)?(?P<file>[^/]+\.pt))"
 )
+REFUTED = re.compile("does not explain the frames|not visible in their own frame")
 MAX_SHOWN = 5  # stores whose warnings are repeated in full
 
 logger = logging.getLogger(__name__)
@@ -38,13 +40,25 @@ def earlier_labels(inputs: Mapping[str, str], lineage: dict[str, str]) -> Iterat
         yield {label: root + m.string[m.end("root") :] for label, m in matches.items()}
 
 
-def warn_of_imports(jobs: Iterable[Job]) -> None:
-    """Repeat the warnings that some finished jobs gave when they imported their stores."""
+def _warnings_of(jobs: Iterable[Job]) -> dict[Path, list[str]]:
     found = {}
     for store in sorted(job.home for job in jobs if "folder" in job.command.flags):
         with suppress(OSError):
             found[store] = (store / WARNINGS).read_text("utf-8", "replace").splitlines()
-    if not found:
+    return found
+
+
+def refuse_refuted(jobs: Iterable[Job]) -> None:
+    """Raise `ValueError` for a store that an earlier release kept though the frames refute it."""
+    texts = (text for own in _warnings_of(jobs).values() for text in own)
+    if refuted := [*filter(REFUTED.search, texts)]:
+        again = "To check the same files again, call once with `--forcerun flow tracks`."
+        raise ValueError("\n".join([*refuted[:MAX_SHOWN], again]))
+
+
+def warn_of_imports(jobs: Iterable[Job]) -> None:
+    """Repeat the warnings that some finished jobs gave when they imported their stores."""
+    if not (found := _warnings_of(jobs)):
         return
     lines = [f"- {text}" for store in [*found][:MAX_SHOWN] for text in found[store]]
     lines += [f"- See also {store / WARNINGS}" for store in [*found][MAX_SHOWN:]]

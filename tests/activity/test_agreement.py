@@ -1,4 +1,6 @@
-"""Wrong motion is reported, and the right motion of difficult video is not."""
+"""Wrong motion is refused, and the right motion of difficult video is not."""
+
+from contextlib import nullcontext
 
 import cv2
 import numpy as np
@@ -55,14 +57,25 @@ def test_a_static_background_does_not_outvote_a_small_object(factor):
 
 @pytest.mark.long
 @pytest.mark.parametrize(("kind", "named"), [("flow", "Flows_gap-2"), ("tracks", "dog-*.pt")])
-def test_a_store_keeps_its_warning_until_the_files_are_right(tmp_path, kind, named, caplog):
+def test_refuted_motion_leaves_no_store_until_the_files_are_right(tmp_path, kind, named):
     video = write_video(tmp_path)
     write_motion(tmp_path, step=(0, 3))
-    store = run_import(kind, video, tmp_path)
-    assert named in caplog.text and named in (store / WARNINGS).read_text()
-    assert {*verify(store)} == {None}
+    with pytest.raises(ValueError, match="does not explain") as error:
+        run_import(kind, video, tmp_path)
+    assert named in str(error.value) and not [*tmp_path.glob("*.zarr*")]
     write_motion(tmp_path)
     assert not (run_import(kind, video, tmp_path) / WARNINGS).exists()
+
+
+@pytest.mark.long
+def test_flow_that_fails_on_one_pair_is_kept_with_a_warning(tmp_path, caplog):
+    video = write_video(tmp_path)
+    write_motion(tmp_path)
+    failed = tmp_path / "Flows_gap2/1080p/dog/00000.flo"
+    cv2.writeOpticalFlow(str(failed), np.zeros((*SIZE, 2), np.float32))
+    store = run_import("flow", video, tmp_path)
+    assert "Flows_gap2" in caplog.text and "Flows_gap2" in (store / WARNINGS).read_text()
+    assert {*verify(store)} == {None}
 
 
 @pytest.mark.long
@@ -89,16 +102,18 @@ def test_the_flow_of_a_brief_visit_is_checked(tmp_path, caplog, side, factor):
             cv2.writeOpticalFlow(str(folder / f"{t:05d}.flo"), gap * flow)
     write_sequence(tmp_path / "dog", "mine", "dog", frames, [], {})
     config = FlowConfig("imported_flow", (180, 320), (-1, 1), 1, "float32")
-    estimate_flow(tmp_path / "dog", tmp_path / "flow.zarr", config, folder=tmp_path)
-    assert ("does not explain" in caplog.text) == (side > 0 and factor != 1)
+    is_wrong = side > 0 and factor != 1
+    with pytest.raises(ValueError, match="does not explain") if is_wrong else nullcontext():
+        estimate_flow(tmp_path / "dog", tmp_path / "flow.zarr", config, folder=tmp_path)
+    assert "poorly" not in caplog.text
     assert ("could not be checked" in caplog.text) == (side == 0)
 
 
 @pytest.mark.long
-def test_inverted_visibility_is_reported(tmp_path):
+def test_inverted_visibility_is_refused(tmp_path):
     write_motion(tmp_path)
     for path in tmp_path.glob("Tracks/*.pt"):
         stored = torch.load(path)
         torch.save(stored | {"vis": ~stored["vis"]}, path)
-    store = run_import("tracks", write_video(tmp_path), tmp_path)
-    assert "not visible in their own frame" in (store / WARNINGS).read_text()
+    with pytest.raises(ValueError, match="not visible in their own frame"):
+        run_import("tracks", write_video(tmp_path), tmp_path)

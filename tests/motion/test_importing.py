@@ -155,7 +155,12 @@ def test_the_workflow_mentions_imports_and_follows_the_files(checkout, comet, ro
     assert "Not used" not in said and not (checkout / "resources/weights").exists()
     before, _, after = said.partition("rule train:")
     assert all(f"- {surplus}" in text for text in (before, after, call("-n")))
-    assert "does not explain" not in said
+    assert "poorly" not in said
+    earlier = next(checkout.glob("results/flow/**/.warnings.txt"))
+    earlier.write_text("The motion in Flows_gap1 does not explain the frames of comet\n")
+    refused = snakemake(checkout, metrics, config=["preset=fast"])
+    assert refused.returncode and "--forcerun flow" in refused.stderr
+    call("--forcerun=flow")
     mine["folder"] = str(root := root.rename(root.with_name("moved")))
     assert read_csv(checkout / metrics)[["flow", "trajectory"]].gt(0).all(axis=None)
     assert "Nothing to be done" in call("-n")
