@@ -142,10 +142,10 @@ def _lay_out(
 
         return prepare_copy(sequence, out, archive)
     if dataset not in DATASETS and archive:
-        from lrtl.datasets import folder, listing, video_folder
+        from lrtl.datasets import folder, listing, recording
 
         if archive[0].is_dir() or listing.is_video(archive[0]):
-            lay_out = folder.prepare_folder if archive[0].is_dir() else video_folder.prepare_video
+            lay_out = folder.prepare_folder if archive[0].is_dir() else recording.prepare_video
             return lay_out(dataset, sequence, out, *archive, skip_repeats=skip_repeats)
     if dataset not in DATASETS:
         raise ValueError(f"unknown dataset {dataset!r}; one of {', '.join(DATASETS)}")

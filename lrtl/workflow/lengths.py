@@ -20,7 +20,8 @@ MAX_NAMED = 3  # sequences in a message
 USUAL_PIXELS = 854 * 480  # of DAVIS, and of a frame whose size is unknown
 FRAMES_OF_CLIP = {"condensed": WINDOW, "clips": CLIP_FRAMES, "frames": FRAMES_PER_CLIP}
 HEADER_ONLY = {"probesize": "32", "skip_frame": "all"}  # FFmpeg then decodes no frame
-MAX_COUNTED_BYTES = 10**7  # a larger video's length is taken from its duration, if it states one
+MAX_COUNTED_BYTES = 10**6  # a larger video's length is taken from its duration, or from its start
+MIN_COUNTED_FRAMES = 250  # the usual distance between key frames, which are large
 
 
 class Footage(NamedTuple):
@@ -200,5 +201,21 @@ def _measure_video(path: Path) -> tuple[int, int]:
             stated = round((container.duration or 0) / 1e6 * rate) if rate <= MAX_RATE else 0
             if pixels and abs(stream.frames - stated) < stated / 10:
                 return stream.frames, pixels
-    is_large = path.stat().st_size > MAX_COUNTED_BYTES  # counting would read all of it
-    return stated if stated and is_large else video_length(path), pixels
+    size = path.stat().st_size
+    if size <= MAX_COUNTED_BYTES:  # counting reads all of it
+        return video_length(path), pixels
+    return stated or _extrapolate_length(path, size), pixels
+
+
+def _extrapolate_length(path: Path, size: int) -> int:
+    """Estimate the frames of a video without a duration, from those in its first bytes."""
+    from lrtl.media.streams import UNDECODABLE, open_video, shown_stream
+
+    count = read = 0
+    with suppress(IndexError, *UNDECODABLE), open_video(path) as container:
+        stream = shown_stream(container, path)
+        for packet in container.demux():
+            count += packet.size and packet.stream_index == stream.index
+            if (read := read + packet.size) > MAX_COUNTED_BYTES and count > MIN_COUNTED_FRAMES:
+                return round(count * size / read)
+    return count

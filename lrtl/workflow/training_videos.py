@@ -43,11 +43,15 @@ def sample_videos(
     folder, own = datasets_of(config)[dataset], _own(config, dataset, student)
     count = min(own["max_videos"], len(names))
     even = [names[(2 * n + 1) * len(names) // (2 * count)] for n in range(count)]
-    chosen = {name for name in even if is_readable(folder.recording(name))} or {*even}
-    for name in sorted({*even} - chosen):
+    wanted = {
+        *even,
+        *(name for name in names if student == experiment and name in folder.corrections),
+    }
+    chosen = {name for name in wanted if is_readable(folder.recording(name))} or wanted
+    for name in sorted(wanted - chosen):
         _warn(f"Not trained on: {folder.recording(name)} cannot be read; replace it, or remove it")
     if student == experiment:
-        return [name for name in names if name in chosen or name in folder.corrections]
+        return [name for name in names if name in chosen]
     return [source_of(config, dataset, name, own["clips"]) for name in even if name in chosen]
 
 

@@ -58,6 +58,7 @@ def test_only_short_videos_are_prepared_whole(tmp_path, preset):
     own = {"self_training": {"clips": 1}}
     project = lay_out(tmp_path / "p", {"short": 74, "long": 75}, own, preset=preset)
     (project / "videos/torn.mp4").write_bytes(b"no video")
+    write_mask(project / "videos/Corrections/torn/00001.png", np.zeros((180, 320), np.uint8))
     planned = plan(project, "mine_network")
     assert planned.jobs["prepare"] == planned.jobs["condense"] == 1
     assert "mine/long" not in planned.text and "cotracker" not in planned.text
