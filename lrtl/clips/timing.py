@@ -13,7 +13,8 @@ from typing import NamedTuple, Self
 
 from lrtl.clips.survey import Selection, Surveys, parse_range
 from lrtl.datasets.clips import Shot
-from lrtl.media.decoding import Frame, time_source, times_of
+from lrtl.media.decoding import Frame, frame_names, time_source, times_of
+from lrtl.media.paths import gaps
 from lrtl.media.pictures import is_picture
 
 Times = str | tuple[float | None, float | None]
@@ -79,9 +80,16 @@ class Timing(NamedTuple):
         return shots
 
     def select_in(self, clip: Path, selection: Selection) -> Selection:
-        """Narrow a selection to the frames of a file or folder that lie in the range."""
+        """Narrow a selection to the frames of a file or folder that lie in the range.
+
+        Raises:
+            ValueError: as for `select`, or `fps` would give wrong times to the frames of a folder.
+        """
         has_times = self.selects and not self.rate_of(clip)
-        return self.select(selection, clip, times_of(clip) if has_times else None)
+        selection = self.select(selection, clip, times_of(clip) if has_times else None)
+        if self.fps and clip.is_dir():
+            _check_no_gap(clip, selection.end)
+        return selection
 
     def select(
         self, selection: Selection, clip: object, times: Iterable[float] | None
@@ -142,6 +150,19 @@ def parse_frames(frames: Frames, timing: Timing, name: str = "--frames") -> tupl
 def at_rate(frames: Iterable[Frame], fps: float) -> Iterator[Frame]:
     """Give frames the times of a constant rate."""
     return (replace(frame, time=round(frame.number / fps, 6)) for frame in frames)
+
+
+def _check_no_gap(folder: Path, end: int | None) -> None:
+    """Raise ValueError if the numbers of a folder's frames have a gap before the position `end`."""
+    names = [*frame_names(folder)]
+    for after in (names.index(name) + 1 for name in gaps(names)[:1]):
+        if end is None or after < end:
+            raise ValueError(
+                f"{folder}: the numbers of its frames have a gap or an uneven step between "
+                f"{names[after - 1]} and {names[after]}, so --fps would give wrong times. Restore "
+                "the missing frames, put each unbroken run in its own folder, or leave out --fps. "
+                "If no frame is missing, number the files consecutively."
+            )
 
 
 def _seconds(text: str | None) -> float | None:

@@ -5,11 +5,10 @@ import re
 import unicodedata
 from collections import Counter
 from collections.abc import Iterable
-from itertools import groupby
+from itertools import groupby, pairwise
 from pathlib import Path, PurePath
+from statistics import median_low
 from typing import NamedTuple, TypeVar
-
-import numpy as np
 
 from lrtl.files.images import natural
 from lrtl.files.whole import LONGEST_NAME
@@ -19,6 +18,7 @@ from lrtl.media.contents import check_there
 AnyPath = TypeVar("AnyPath", bound=PurePath)
 
 SAME = {".jpeg": ".jpg", ".jpe": ".jpg", ".jfif": ".jpg", ".tiff": ".tif"}  # two names of a format
+MAX_JITTER = 1.5  # ratio of two steps between frame numbers that rounding or a clock may cause
 
 
 class Held(NamedTuple):
@@ -118,19 +118,26 @@ def common_folder(paths: Iterable[AnyPath]) -> AnyPath | None:
 
 
 def gaps(names: list[str]) -> list[str]:
-    """The names of frames behind which numbers lack, where one number counts them all.
+    """List the names of frames after which their numbers do not go on by the usual step.
 
-    Numbers may go by any step: what is twice the usual step or more is a gap.
+    The first number that varies counts the frames, by any step. It may also be a time as HHMMSS.
     """
-    parts = [re.split(r"(\d+)", name) for name in names]
-    columns = [set(column) for column in zip(*parts, strict=False)]
-    varying = [index for index, column in enumerate(columns) if len(column) > 1]
-    if len({len(part) for part in parts}) > 1 or len(varying) != 1 or varying[0] % 2 == 0:
+    columns = zip(*(re.split(r"(\d+)", name) for name in names), strict=False)
+    varying = [column for column in columns if len({*column}) > 1]
+    if not varying or not varying[0][0].isdecimal() or len({*varying[0]}) < len(names):
         return []
-    steps = np.diff([float(part[varying[0]]) for part in parts])
-    return [
-        name for name, step in zip(names[:-1], steps, strict=True) if step >= 2 * np.median(steps)
-    ]
+    numbers = [*map(int, varying[0])]
+    uneven = _uneven_steps(numbers)
+    if all(n >= 10_000 and n % 100 < 60 and n % 10_000 < 6000 for n in numbers):
+        seconds = [n // 10_000 * 3600 + n // 100 % 100 * 60 + n % 100 for n in numbers]
+        uneven = min(uneven, _uneven_steps(seconds), key=len)
+    is_counter = len(varying) == 1 or 2 * len(uneven) < len(names) - 1
+    return [names[index] for index in uneven] if is_counter else []
+
+
+def _uneven_steps(numbers: list[int]) -> list[int]:
+    usual = median_low(steps := [after - before for before, after in pairwise(numbers)])
+    return [n for n, step in enumerate(steps) if max(step, usual) > MAX_JITTER * min(step, usual)]
 
 
 def _check_name(path: Path) -> None:

@@ -78,6 +78,29 @@ def test_a_rate_applies_to_a_folder_but_not_to_timestamps(segmented, caplog):
     assert [one["times"][1] for one in stored] == [0.1, 0.25]
 
 
+def test_a_rate_is_refused_from_a_gap_in_the_frame_numbers_on(segmented):
+    clip = frames(Path("a"), [f"{n:05d}.png" for n in (0, 1, 2, 7, 8, 9)])
+    for flags in ({}, {"frames": "3:"}, {"frames": "0:4"}, {"times": "0.3-0.5"}):
+        with pytest.raises(ValueError, match=r"gap .*00002 and 00007.*--fps"):
+            segment(clip, fps=10, **flags)
+    segment(clip, fps=10, frames="0:3")
+    assert times() == {0: 0, 1: 0.1, 2: 0.2}
+    segment(clip)
+    assert times() == dict.fromkeys(range(6))
+
+
+def test_evenly_spaced_numbers_are_consecutive_frames(segmented):
+    segment(frames(Path("a"), [f"{n}.png" for n in (20, 25, 30)]), fps=10)
+    assert times() == {0: 0, 1: 0.1, 2: 0.2}
+
+
+def test_times_that_an_earlier_release_counted_across_a_gap_are_not_exported(segmented):
+    segment(frames(Path("a"), [f"{n}.png" for n in (0, 1, 2, 7)]))
+    timeline = json.loads((path := OUT / TIMELINES / "a.json").read_bytes())
+    path.write_text(json.dumps(timeline | {"times": [0, 0.1, 0.2, 0.3]}))
+    assert times() == {0: 0, 1: 0.1, 2: 0.2, 3: None}
+
+
 def test_the_export_names_times_that_an_earlier_release_assumed(segmented, capsys):
     segment(record("a.mjpeg"))
     timeline = json.loads((path := OUT / TIMELINES / "a.json").read_bytes())

@@ -187,6 +187,10 @@ def test_gaps_are_seen_at_any_step():
     assert behind([0, 5, 10, 20, 25]) == ["a010b"]
     assert behind([18, 19, 20, 24, 25]) == ["a020b"]
     assert gaps(["a", "c", "k"]) == gaps(["1_2", "2_4", "7_5"]) == gaps([]) == []
+    assert behind([0, 1, 30]) == ["a001b"] and behind([0, 33, 67, 133, 167]) == ["a067b"]
+    assert behind([0, 2, 5, 7, 10]) == behind([120058, 120059, 120100, 120101]) == []
+    assert behind([120058, 120059, 120100, 120105]) == ["a120100b"]
+    assert gaps(["1_0.04", "2_0.08", "3_0.12", "9_0.36"]) == ["3_0.12"]
 
 
 def test_names_sort_by_number_and_odd_digits_are_text():

@@ -1,5 +1,6 @@
 """Group shots into the videos that an export describes, and name their frames."""
 
+import os
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -17,7 +18,7 @@ from lrtl.clips.folder import RECORDS, TIMELINES
 from lrtl.clips.records import read_json
 from lrtl.files.images import natural
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source
-from lrtl.media.paths import common_folder, folded, frames_of
+from lrtl.media.paths import folded, frames_of, gaps
 
 CLASS = "object"  # lrtl does not classify
 DEFAULT_SUFFIX = ".jpg"
@@ -70,6 +71,10 @@ class Video:
         root = shot.masks.objects.path.absolute().parent
         timeline = read_json(root / TIMELINES / f"{shot.masks.name}.json")
         stored = dict(zip(timeline.get("frames", ()), timeline.get("times") or (), strict=False))
+        if stored and self._first_gap is not None:  # earlier releases counted it as one step
+            stored = {
+                f.name: stored.get(f.name) for f in shot.frames if f.position <= self._first_gap
+            }
         if all(frame.name in stored for frame in shot.frames):
             return [stored[frame.name] for frame in shot.frames]
         known = self._source_times
@@ -88,6 +93,12 @@ class Video:
         with suppress(ValueError, OSError):  # it is no longer a clip
             return "fps" not in settings and time_source(self.source.path) == "none"
         return False
+
+    @cached_property
+    def _first_gap(self) -> int | None:
+        """The position of the first image file after which numbers are missing."""
+        names = [] if self.problem else [image.stem for image in _images_of(self.source)]
+        return next(map(names.index, gaps(names)), None)
 
     @cached_property
     def _source_times(self) -> list[float]:
@@ -216,9 +227,7 @@ def _make_distinct(videos: list[Video]) -> None:
     for video in videos:
         video.name = video.name if names[folded(video.name)] == 1 else video.shots[0].masks.name
     alike = [video for video in videos if folders[folded(video.folder)] > 1]
-    paths = {v.name: v.source.path.absolute() for v in alike if v.source and v.source.is_folder}
-    root = common_folder(paths.values()) if paths else None
-    real = {name: path.relative_to(root).as_posix() for name, path in paths.items()} if root else {}
+    real = _endings({v.name: v.source.path for v in alike if v.source and v.source.is_folder})
     taken = {folder for folder, count in folders.items() if count == 1}
     for video in sorted(alike, key=lambda video: video.name not in real):
         folder = real.get(video.name, video.name)
@@ -226,3 +235,13 @@ def _make_distinct(videos: list[Video]) -> None:
         while folded(video.folder) in taken:
             video.folder += "_"
         taken.add(folded(video.folder))
+
+
+def _endings(paths: dict[str, Path]) -> dict[str, str]:
+    """Shorten paths to the fewest last parts that tell them apart; the others may be private."""
+    parts = {name: Path(os.path.abspath(path)).parts[1:] for name, path in paths.items()}
+    for depth in range(1, max(map(len, parts.values()), default=0) + 1):
+        endings = {name: "/".join(own[-depth:]) for name, own in parts.items()}
+        if len({*map(folded, endings.values())}) == len({*parts.values()}):
+            return endings
+    return {}
