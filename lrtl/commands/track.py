@@ -152,8 +152,8 @@ def track(
         The selected frames' tracks, as tensors if `video` is a tensor, and otherwise as arrays.
 
     Raises:
-        ValueError: the video cannot be read, a query lies outside it, or points times frames
-            exceed 20 million.
+        ValueError: the video cannot be read, a query lies outside it, the queries are fractions
+            instead of pixels, or points times frames exceed 20 million.
     """
     for name, value in {"every": every, "spacing": 1 if spacing is None else spacing}.items():
         require(isinstance(value, Integral) and value > 0, name, value, "a whole number above 0")
@@ -217,11 +217,6 @@ def _queries_in(shots: list[Shot], given: Queries | None, spacing: int | None) -
     if cuts := [shot.first for shot in shots[1:]]:
         remedy = "Tracks end at a cut, unless you pass --no-cuts."
         logger.warning(f"{clip} has a cut before {name_frames(cuts)}. {remedy}")
-    if given and np.abs(given.points).max() <= 1:
-        logger.warning(
-            "All coordinates lie between 0 and 1, and are read as pixels. If they are fractions, "
-            f"multiply x by {shots[0].width} and y by {shots[0].height}."
-        )
     return np.column_stack([queries.indices(numbers), queries.points])
 
 

@@ -141,10 +141,39 @@ def test_cuts_can_be_turned_off(flows):
     assert np.isfinite(lrtl.track(joined, [(0, 50, 40)], no_cuts=True).tracks).all()
 
 
-def test_fractions_and_lost_points_are_reported(clip, caplog):
-    Path("p.csv").write_text("name,x,y\ncorner,0.5,0.5\n")
+@pytest.mark.parametrize(
+    "table",
+    [
+        "x,y\n0.19,0.5\n1.02,0.3\n",
+        "0,1\n",
+        "frame;x;y\n6;0,2;0,5\n",
+        " ,X,Y,Slice\n1,0.2,0.5,3\n",
+        "index,axis-0,axis-1,axis-2\n0,3,0.5,0.2\n",
+        "scorer,a,a,a\nbodyparts,nose,nose,nose\ncoords,x,y,likelihood\n0,0.2,0.5,0.9\n",
+        "track,frame_idx,instance.score,nose.x,nose.y,nose.score\na,3,0.9,0.2,0.5,0.9\n",
+    ],
+)
+def test_fractions_are_refused_in_every_kind_of_table(clip, table):
+    Path("p.csv").write_text(table)
+    with pytest.raises(ValueError, match=r"p\.csv.*fraction.*x by 160 and y by 96"):
+        track_clip(clip, out=OUT, points=Path("p.csv"))
+    assert not OUT.exists()
+
+
+def test_the_function_refuses_fractions_and_a_rate_across_missing_frames(clip):
+    for video in (clip, pan(2)):
+        with pytest.raises(ValueError, match="fraction"):
+            lrtl.track(video, [(1, 0.2, 0.5)])
+    Path("frames").mkdir()
+    for number, frame in zip((0, 1, 5), pan(3), strict=True):
+        cv2.imwrite(f"frames/{number}.png", frame)
+    with pytest.raises(ValueError, match="gap"):
+        lrtl.track("frames", fps=10)
+
+
+def test_lost_points_are_reported(clip, caplog):
+    Path("p.csv").write_text("name,x,y\ncorner,0.5,0.5\nmiddle,80,50\n")
     track_clip(clip, out=OUT, points=Path("p.csv"), frames="2:5")
-    assert "between 0 and 1" in caplog.text
     assert "'corner' is not visible after frame 2 (0.08 s)" in caplog.text
 
 
@@ -203,6 +232,17 @@ def test_finished_and_edited_files_and_those_of_another_clip_are_kept(clip, flow
     (OUT / "a_tracks.csv").write_text("mine")
     with pytest.raises(ValueError, match=r"a_tracks\.csv .*kept"):
         track_clip(clip, out=OUT)
+
+
+def test_replaced_tracks_move_aside_and_no_file_has_an_absolute_path(clip, tmp_path):
+    written = []
+    for x in (30, 40, 50):
+        Path("p.csv").write_text(f"x,y\n{x},50\n")
+        track_clip(clip.absolute(), out=OUT.absolute(), points=tmp_path / "p.csv", frames="0:2")
+        written.append({path.name: path.read_bytes() for path in OUT.glob("a_tracks.*")})
+    for place, files in zip(sorted(OUT.glob("earlier.results/*")), written[:2], strict=True):
+        assert {path.name: path.read_bytes() for path in place.iterdir()} == files
+    assert len(files) == 4 and not any(tmp_path.name.encode() in one for one in files.values())
 
 
 def test_too_many_points_are_refused_before_the_clip_is_read(clip, monkeypatch):

@@ -1,6 +1,5 @@
 """The files of `lrtl track`: a table, arrays, an overlay, and a record of what made them."""
 
-import logging
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import ExitStack
 from itertools import count
@@ -13,6 +12,7 @@ import numpy as np
 
 from lrtl.clips.export.table import as_text
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.clips.tracking.shots import Tracks
 from lrtl.figures.videos import OPAQUE, write_video
 from lrtl.files.formats import FORMAT
@@ -24,8 +24,6 @@ from lrtl.tracker.fields import is_inside
 TRAIL_FRAMES, COLOURS = 8, 32
 FRACTION_BITS = 4  # of the places that OpenCV draws at
 
-logger = logging.getLogger(__name__)
-
 
 class TrackFiles:
     """The outputs of one clip in a folder."""
@@ -36,7 +34,7 @@ class TrackFiles:
         self.record, self.work = out / f"{name}.json", out / f".{name}.unfinished"
 
     def are_current(self, about: dict[str, Any]) -> bool:
-        """Tell whether the files are those of a call, and warn if it is going to replace them.
+        """Tell whether the files are those of a call.
 
         Raises:
             ValueError: it would replace a file of the user, or the tracks of another clip.
@@ -45,11 +43,6 @@ class TrackFiles:
         if stored.get("about") == about and all(path.exists() for path in self.paths):
             return True
         self._check_replaceable(about["content"])
-        if self.paths[0].exists() and stored.get("about") != about:
-            logger.warning(
-                f"Replacing {self.paths[0]} and its arrays and overlay, because the points or "
-                "frames differ. To keep them, stop now and use another -o folder."
-            )
         return False
 
     def write(
@@ -61,7 +54,7 @@ class TrackFiles:
         timing: tuple[float | None, float],
         about: dict[str, Any],
     ) -> None:
-        """Write all files, or none.
+        """Write all files, or none. Those of an earlier call move aside.
 
         Args:
             tracks: of the points.
@@ -88,10 +81,15 @@ class TrackFiles:
                 more = {"frames": np.array(numbers), "times": np.array(times, float)}
                 np.savez(file, **tracks._asdict(), queries=queries[None].astype(np.float32), **more)
             self._check_replaceable(about["content"])
-            for path in self.paths:  # so that a kill leaves no old file beside a new record
-                path.unlink(missing_ok=True)
+            self._set_aside()
             sums = [*map(sha256_of, new)]
             write_json(self.record, {"format": FORMAT, "about": about, "sha256": sums})
+
+    def _set_aside(self) -> None:
+        """Move earlier files with their record, which goes last because it vouches for them."""
+        if earlier := [*filter(Path.exists, self.paths)]:
+            place = free_place(self.record.parent, [path.name for path in (*earlier, self.record)])
+            move_outputs(self.record, earlier, place, "its tracks are replaced by new ones")
 
     def _check_replaceable(self, content: str) -> None:
         stored, remedy = read_json(self.record), "move it, or use another -o folder"

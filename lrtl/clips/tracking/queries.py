@@ -9,6 +9,7 @@ from lrtl.datasets.clips import Shot
 
 MAX_POINTS = 100_000
 MAX_POSITIONS = 20_000_000  # points times frames; the CSV file then has about 700 MB
+MAX_FRACTION = 1.5  # of a frame's side; pose estimators also place points a little outside it
 GRID_COLUMNS = 24  # of the default grid, along the longer side
 
 
@@ -30,7 +31,13 @@ class Queries(NamedTuple):
             raise ValueError(f"{origin}: the point x={x:g}, y={y:g}{frame} {problem}{more}")
 
     def check_inside(self, size: tuple[int, ...]) -> None:
-        """Refuse points outside frames of `size` = (H, W)."""
+        """Refuse points outside frames of `size` = (H, W), and fractions of that size."""
+        if 0 < np.abs(self.points).max() < MAX_FRACTION:
+            self.refuse(
+                np.ones(len(self.points), bool),
+                "looks like a fraction of the frame, since all coordinates lie about between 0 and "
+                f"1; give pixels: multiply x by {size[1]} and y by {size[0]}",
+            )
         is_inside = (self.points >= -0.5) & (self.points <= size[::-1])
         remedy = "give pixels, counted from the top left corner"
         self.refuse(
