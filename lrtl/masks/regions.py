@@ -9,6 +9,7 @@ NEARBY_FRAMES = 20  # motion within this many frames supports a region
 NEARBY_WIDTH = 1 / 8  # and within this fraction of the frame's width, since the camera may turn
 SPECK_FRACTION = 0.02  # of the largest region's area; `keep_supported` drops smaller regions
 SIGNIFICANT_FRACTION = 0.1  # of the largest region's area; `find_regions` keeps larger regions
+PHOTO_SMALLEST = 0.001  # fraction of a photo from which a region is always an object
 
 
 def nearby_motion(soft: np.ndarray) -> np.ndarray:
@@ -60,6 +61,21 @@ def find_regions(foreground: np.ndarray, smallest: float) -> tuple[np.ndarray, n
     regions = np.zeros(foreground.shape, np.int32)
     regions[box] = look_up(np.cumsum(kept, dtype=np.int32) * kept, labels)
     return regions, areas[kept]
+
+
+def label_objects(foreground: np.ndarray) -> np.ndarray:
+    """Number the objects of one mask (H, W) bool from 1. A speck joins the nearest object."""
+    from scipy.spatial import KDTree  # a slow import, needed only for photos
+
+    objects, _ = find_regions(foreground, PHOTO_SMALLEST)
+    if (is_speck := foreground & (objects == 0)).any():
+        inner = cv2.erode((objects > 0).view(np.uint8), np.ones((3, 3), np.uint8))
+        outlines = np.argwhere((objects > 0) & (inner == 0))
+        distances, nearest = KDTree(outlines).query(np.argwhere(is_speck))
+        specks, order = label(is_speck)[1][is_speck] - 1, np.argsort(distances, kind="stable")
+        closest = order[np.unique(specks[order], return_index=True)[1]]  # a pixel of each speck
+        objects[is_speck] = objects[tuple(outlines[nearest[closest]].T)][specks]
+    return objects
 
 
 def min_area(smallest: float, areas: np.ndarray, frame_area: int) -> float:

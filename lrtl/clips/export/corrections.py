@@ -10,31 +10,18 @@ from functools import cached_property
 from pathlib import Path
 
 import numpy as np
-from PIL import Image
 from scipy import ndimage
 
 from lrtl.clips.clip_masks import OBJECTS, Clip
+from lrtl.clips.export.edited_masks import WHITE, read_edited
+from lrtl.clips.records import read_json
 from lrtl.clips.timeline import lacks_ids
 from lrtl.figures.overlays import object_areas
-from lrtl.files.images import (
-    PALETTE,
-    has_wide_ids,
-    natural,
-    open_image,
-    read_ids,
-    read_mask,
-    read_pixels,
-)
+from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
 from lrtl.files.whole import SUMS, check_record
-from lrtl.masks.pixels import label
-from lrtl.media.pictures import deep_colours
+from lrtl.masks.regions import label_objects, region_means
 from lrtl.objects.labels import OBJECTS_FILE
 
-COLOURS = np.reshape(PALETTE, (-1, 3))
-ID_OF_COLOUR = {tuple(colour): number for number, colour in enumerate(COLOURS.tolist())}
-GREY_OF_ID = dict(enumerate(Image.fromarray(COLOURS[None].astype(np.uint8)).convert("L").tobytes()))
-DARK = 64  # a colour whose channels are all below it is background, as at a soft brush's edge
-WHITE_16 = 2**16 - 1  # paint in a 16-bit mask, which is no id
 NAMED = 5  # files that a message lists
 
 
@@ -103,10 +90,10 @@ class ShotMasks:
     def read(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         """Yield the object ids (H, W) and the foreground (H, W) bool of each frame.
 
-        In unchanged frames the foreground also holds regions too small or brief to be objects.
+        The foreground also holds regions too small or brief to be objects.
 
         Raises:
-            ValueError: a mask cannot be read, or the two masks of a frame differ in size.
+            ValueError: a mask cannot be read or has lost ids, or a frame's masks differ in size.
         """
         overruled, unchecked, before = set(), set(), None
         self.unlabelled = 0
@@ -118,8 +105,10 @@ class ShotMasks:
                 ids_edited = name in self.objects.edited
                 if name in self.foreground.edited or name not in self.objects.names:
                     overruled |= {name} if ids_edited and (mask != covered).any() else set()
-                    covered = foreground = mask
-                elif not ids_edited:
+                    foreground, covered = mask, mask & ~self._unlabelled(index, mask, covered)
+                elif ids_edited:
+                    foreground = covered | self._unlabelled(index, mask, covered)
+                else:
                     foreground = mask
                     if (covered & ~mask).any():  # changed, although no checksum shows it
                         overruled.add(name)
@@ -127,8 +116,8 @@ class ShotMasks:
                     elif not self.foreground.has_checksums and (mask != covered).any():
                         unchecked.add(name)
             ids = ids * covered
-            if self.is_photo and ids.max() <= 1:
-                ids = label(covered)[1]
+            if self.is_photo:
+                ids = _photo_ids(ids, covered)
             if (covered & (ids == 0)).any():
                 after = [self._read(self.objects, n)[0] for n in self.frames[index + 1 : index + 2]]
                 ids = self._label(ids, covered, after if before is None else [before, *after])
@@ -139,6 +128,21 @@ class ShotMasks:
         unknown = f"no {SUMS} shows what was changed, so foreground outside {other} is no object in"
         _say(folder, unknown, _files(unchecked))
 
+    def _unlabelled(self, index: int, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:
+        """Find the regions of an edited frame's foreground (H, W) that had no id before the edit.
+
+        They touch nothing that its mask of ids covers (H, W), and mostly lie on foreground that
+        has no id in an unchanged frame before or after it.
+        """
+        seen = np.zeros_like(mask)
+        for name in self.frames[max(index - 1, 0) : index + 2]:
+            if all(one.is_recorded(name) and name not in one.edited for one in self.folders):
+                foreground, objects = (self._read(one, name)[1] for one in self.folders)
+                seen |= foreground & ~objects if foreground.shape == mask.shape else False
+        if not seen.any():
+            return seen
+        return (region_means(mask, seen) > 0.5) & (region_means(mask, covered) == 0)
+
     def _read(
         self, folder: MaskFolder, name: str, size: tuple[int, ...] | None = None
     ) -> tuple[np.ndarray, np.ndarray]:
@@ -147,27 +151,18 @@ class ShotMasks:
         if name not in folder.names:
             ids = np.zeros(self.size(name), np.uint8)
             return ids, ids > 0
-        if folder is self.objects and (ids := self._wide_ids(path, is_edited)) is not None:
-            covered = ids > 0
-            if is_edited and ids.dtype == np.uint16:
-                ids[ids == WHITE_16] = 0
+        has_ids = folder is self.objects and not self.is_photo
+        if has_ids and not is_edited and self._id_bits > 8 and has_wide_ids(path):
+            covered = (ids := read_ids(path)) > 0
         elif is_edited or (len(self.folders) > 1 and not _holds_ids(path)):
-            ids, covered = read_edited(path, lambda: self._original_ids)
+            original = (lambda: self._original_ids, self._id_bits) if has_ids else ()
+            ids, covered = read_edited(path, *original)
         else:
             covered = (ids := read_mask(path)) > 0
         if size not in (None, ids.shape):
             other = self.objects.file(name)
             raise ValueError(f"{path} and {other} differ in size; save both at the frame's size")
         return ids, covered
-
-    def _wide_ids(self, path: Path, is_edited: bool) -> np.ndarray | None:
-        """Read ids of more than 8 bits, also if an editor has saved them as RGB or with alpha."""
-        if not self._has_wide_ids:
-            return None
-        if is_edited and (deep := deep_colours(path)) is not None:
-            alpha = read_pixels(path, "RGBA", None, str(path), "save it again")[..., 3]
-            return np.where(np.ptp(deep, axis=2), np.uint16(WHITE_16), deep[..., 0]) * (alpha > 127)
-        return read_ids(path) if has_wide_ids(path) else None
 
     def _label(
         self, ids: np.ndarray, covered: np.ndarray, neighbours: list[np.ndarray]
@@ -197,58 +192,41 @@ class ShotMasks:
 
     @cached_property
     def _original_ids(self) -> set[int]:
-        """The ids in the masks that are known to be unchanged."""
+        """The ids that are listed, or are in the masks that are known to be unchanged."""
         unchanged = self.objects.names - self.objects.edited - self.objects.unrecorded
         masks = (read_ids(self.objects.file(name)) for name in unchanged)
-        return {number for mask in masks for number in object_areas(mask)}
+        return self._listed_ids | {number for mask in masks for number in object_areas(mask)}
 
     @cached_property
-    def _has_wide_ids(self) -> bool:
-        """Whether the ids were written with more than 8 bits, rather than saved so by an editor."""
-        names = self.objects.names - self.objects.edited or self.objects.names
-        return has_wide_ids(self.objects.file(min(names)))
+    def _listed_ids(self) -> set[int]:
+        return {*map(int, read_json(self.objects.path / OBJECTS_FILE).get("found", ()))}
+
+    @cached_property
+    def _id_bits(self) -> int:
+        """The bits with which an id was written, rather than saved by an editor."""
+        highest = max(self._listed_ids, default=0)
+        needed = next(bits for bits in (8, 16, 24) if highest < 2**bits)
+        names = self.objects.names - self.objects.edited or (() if highest else self.objects.names)
+        if not names or not has_wide_ids(path := self.objects.file(min(names))):
+            return needed
+        return max(needed, 16 if read_ids(path).dtype == np.uint16 else 24)
 
     @cached_property
     def _highest_id(self) -> int:
         return max(int(self._read(self.objects, name)[0].max()) for name in self.frames)
 
 
-def read_edited(path: Path, known: Callable[[], set[int]]) -> tuple[np.ndarray, np.ndarray]:
-    """Read a mask that an image editor may have saved in another mode or with another palette.
-
-    Args:
-        path: a PNG file. Black and transparent pixels are background.
-        known: returns the shot's ids, by which a mask that was converted to grey is recognised.
-
-    Returns:
-        The ids (H, W), which are 0 for a colour that no id has, and the covered pixels (H, W) bool.
-    """
-    pixels = read_pixels(path, "RGBA", None, str(path), "save it again as a PNG file")
-    packed, where = np.unique(pixels.view(np.uint32)[..., 0], return_inverse=True)
-    rgba = packed.view(np.uint8).reshape(-1, 4)
-    colours = (rgba[:, :3] * (rgba[:, 3:] > 127)).tolist()
-    with open_image(path) as image:
-        if image.mode == "P" and len(colours) == 1 and np.ptp(indices := np.array(image)):
-            return indices, indices > 0  # the palette is all black
-    if all(red == green == blue for red, green, blue in colours):
-        covered = [grey > 0 for grey, _, _ in colours]
-        ids = [_id_of_grey(grey, known) for grey, _, _ in colours]
-    else:
-        ids = [ID_OF_COLOUR.get(tuple(colour), 0) for colour in colours]
-        covered = [max(colour) >= DARK for colour in colours]
-    return np.take(ids, where), np.take(covered, where)
+def _photo_ids(ids: np.ndarray, covered: np.ndarray) -> np.ndarray:
+    """Number the objects in a photo's mask (H, W). Those that a user recoloured keep their ids."""
+    is_recoloured = (ids > 1) & (ids != WHITE)
+    objects, taken = label_objects(covered & ~is_recoloured), np.unique(ids[is_recoloured])
+    free = np.setdiff1d(np.arange(objects.max() + len(taken) + 1), taken)
+    return np.where(is_recoloured, ids, free[objects])
 
 
 def _holds_ids(path: Path) -> bool:
     with open_image(path) as image:
         return image.mode in ("P", "L", "1")
-
-
-def _id_of_grey(grey: int, known: Callable[[], set[int]]) -> int:
-    """Interpret a grey level: an id itself, the brightness of an id's colour, or white."""
-    if grey in (0, 255) or grey in known():
-        return grey % 255
-    return next((number for number in sorted(known()) if GREY_OF_ID.get(number) == grey), grey)
 
 
 def _files(names: set[str]) -> list[str]:
