@@ -25,7 +25,8 @@ def test_a_network_says_the_same_of_any_frames(untrained, tmp_path):
     table.to_csv(run / SHARES, index=False)
     export(run, to="onnx", out=tmp_path / "net.onnx")
     session = onnxruntime.InferenceSession(tmp_path / "net.onnx")
-    assert b"site-packages" not in (tmp_path / "net.onnx").read_bytes()
+    for private in ("site-packages", tmp_path.name, str(SHIPPED.parents[1])):
+        assert private.encode() not in (tmp_path / "net.onnx").read_bytes()
     size = session.get_modelmeta().custom_metadata_map["input_size"]
     assert size == "{} x {}".format(*network.input_size)
     for count, height, width in ((1, 64, 96), (3, 96, 64)):

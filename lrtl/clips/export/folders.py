@@ -1,34 +1,29 @@
-"""Write MOTS, YOLO, CVAT, COLMAP and alpha videos. Each writer returns how to load its output."""
+"""Write MOTS, CVAT, COLMAP and alpha videos. Each writer returns how to load its output."""
 
 import shlex
 import shutil
 import xml.etree.ElementTree as ET
-from collections import Counter
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from itertools import chain, islice
 from pathlib import Path
 
 import numpy as np
 from PIL import Image
 
-from lrtl.clips.export.cut_outs import cut_out
+from lrtl.clips.export.cut_outs import cut_out, cut_out_frame
 from lrtl.clips.export.frames import read_frames, write_frames
-from lrtl.clips.export.polygons import yolo_polygon
 from lrtl.clips.export.regions import run_lengths
 from lrtl.clips.export.request import Request
+from lrtl.clips.export.spools import write_lines
+from lrtl.clips.export.table import NOT_TEXT, as_text
 from lrtl.clips.export.videos import CLASS, Shot, TrackIds, Video
 from lrtl.figures.videos import FRAME_RATE, write_video
 from lrtl.media.decoding import aspect_of, frame_rate, time_source
+from lrtl.media.paths import folded
 from lrtl.media.pictures import is_plain
 
 PEDESTRIAN = 2  # the only class of MOTSChallenge that evaluators count
-DATA_YAML = f"""\
-# Both splits list all frames. Move whole clips to another folder to get a validation set.
-train: images
-val: images
-names:
-  0: {CLASS}
-"""
 
 
 def write_mots(request: Request, folder: Path) -> str:
@@ -36,8 +31,9 @@ def write_mots(request: Request, folder: Path) -> str:
 
     Frames are numbered from 1: as in the source, or consecutively if they are written too.
     """
-    for video in request.videos:
-        _write_lines(text := folder / f"{video.name}.txt", _mots_lines(video, request.with_frames))
+    videos = _named_as_text(request.videos) if request.with_frames else request.videos
+    for video in videos:
+        write_lines(text := folder / f"{video.name}.txt", _mots_lines(video, request.with_frames))
         if request.with_frames:
             (folder / video.name / "gt").mkdir(parents=True)
             shutil.copyfile(text, folder / video.name / "gt/gt.txt")
@@ -47,11 +43,25 @@ def write_mots(request: Request, folder: Path) -> str:
             "TrackEval loads it as results from TRACKERS_FOLDER/lrtl/data/; "
             "--with-frames writes ground truth with frames."
         )
-    _write_lines(folder / "seqmap.csv", ["name", *(_csv(video.name) for video in request.videos)])
+    write_lines(folder / "seqmap.csv", ["name", *(as_text(video.name) for video in videos)])
     return (
         f"Load it with TrackEval's MOTSChallenge: GT_FOLDER={request.python()}, "
         f"SEQMAP_FILE={request.python('seqmap.csv')}, SKIP_SPLIT_FOL=True"
     )
+
+
+def _named_as_text(videos: list[Video]) -> list[Video]:
+    """Put `_` before names that a spreadsheet would misread. TrackEval would keep an apostrophe."""
+    taken, named = {folded(video.name) for video in videos}, []
+    for video in videos:
+        name = video.name
+        if NOT_TEXT.match(name):
+            while folded(name) in taken:
+                name = f"_{name}"
+            taken.add(folded(name))
+            print(f"{video.name} is called {name}, so that it stays text in seqmap.csv")
+        named.append(replace(video, name=name))
+    return named
 
 
 def _mots_lines(video: Video, consecutive: bool) -> Iterator[str]:
@@ -73,34 +83,7 @@ def _write_sequence(video: Video, folder: Path) -> None:
     rate = round(_rate(video, video.shots[0]) or FRAME_RATE) or 1
     sizes = {"frameRate": rate, "seqLength": count, "imWidth": width, "imHeight": height}
     lines = [f"{key}={value}" for key, value in (about | sizes).items()]
-    _write_lines(folder / "seqinfo.ini", ["[Sequence]", *lines])
-
-
-def _csv(text: str) -> str:
-    return '"{}"'.format(text.replace('"', '""')) if {",", '"'} & set(text) else text
-
-
-def write_yolo(request: Request, folder: Path) -> str:
-    """Write a YOLO segmentation dataset: `images/`, `labels/` and `data.yaml`."""
-    claims = Counter(f for v in request.videos for f in {shot.former_folder for shot in v.shots})
-    for video in request.videos:
-        # Ultralytics finds a label by replacing the last /images/, and skips hidden folders.
-        misread = any(part == "images" or part[0] == "." for part in Path(video.folder).parts)
-        name = f"_{video.name}" if misread else video.folder
-        for shot in video.shots:
-            for frame, size, regions in shot.objects():
-                polygons = ((yolo_polygon(r.patch) + r.corner) / size[::-1] for r in regions)
-                lines = [" ".join(["0", *map("{:.6f}".format, points.flat)]) for points in polygons]
-                _write_lines(folder / "labels" / name / f"{Path(frame.file).stem}.txt", lines)
-                if claims[shot.former_folder] == 1:  # where earlier releases put the labels
-                    _write_lines(folder / shot.former_folder / f"{frame.name}.txt", lines)
-        if not video.problem:
-            write_frames(video, folder / "images" / name)
-    (folder / "data.yaml").write_text(DATA_YAML, "utf-8")
-    if missing := [video.name for video in request.videos if video.problem]:
-        return f"It has only labels, no images, for {', '.join(missing)}; export again with --clip."
-    data = shlex.quote(f"data={request.out / 'data.yaml'}")
-    return f"Train on it with Ultralytics: yolo segment train {data} model=yolo11n-seg.pt"
+    write_lines(folder / "seqinfo.ini", ["[Sequence]", *lines])
 
 
 def write_cvat(request: Request, folder: Path) -> str:
@@ -193,7 +176,7 @@ def _usable_images(video: Video) -> Path | None:
 
 
 def write_alpha(request: Request, folder: Path) -> str:
-    """Write a video per shot in which everything but the objects is transparent.
+    """Write a video per shot in which everything but the objects is transparent and black.
 
     A single image also gets a PNG.
     """
@@ -203,7 +186,7 @@ def write_alpha(request: Request, folder: Path) -> str:
         aspect = aspect_of(video.source.path) if video.source else 1.0
         for shot in video.shots:
             pairs = zip(shot.masks.read(), islice(frames, len(shot.frames)), strict=True)
-            pictures = (np.dstack([rgb, np.uint8(255) * (ids > 0)]) for (ids, _), rgb in pairs)
+            pictures = (cut_out_frame(rgb, ids > 0) for (ids, _), rgb in pairs)
             path, times = folder / f"{shot.masks.name}.webm", video.times(shot)
             if len(shot.frames) == 1:
                 [((ids, _), rgb)], clip = pairs, video.source.path if video.source else None
@@ -227,9 +210,3 @@ def _rate(video: Video, shot: Shot) -> float | None:
     rate = frame_rate(video.source.path) if video.source else None
     span = shot.frames[-1].position - shot.frames[0].position
     return rate * (len(shot.frames) - 1) / span if rate and span else rate
-
-
-def _write_lines(path: Path, lines: Iterable[str]) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with open(path, "w", encoding="utf-8", errors="surrogateescape") as file:
-        file.writelines(f"{line}\n" for line in lines)

@@ -1,16 +1,14 @@
 """Write the frames that an export names."""
 
-import shutil
 from collections.abc import Iterator
 from functools import partial
 from itertools import chain, islice
 from pathlib import Path
 
 import numpy as np
-from PIL import Image, ImageOps
 
+from lrtl.clips.export.metadata import copy_image, lens_data, save_image
 from lrtl.clips.export.videos import Frame, Video
-from lrtl.files.images import JPEG_QUALITY, open_image
 from lrtl.media import decoding
 from lrtl.media.pictures import is_plain
 
@@ -19,7 +17,7 @@ def write_frames(video: Video, folder: Path, files: list[str] | None = None) -> 
     """Write the frames of a video that have masks, under their own names or as `files`.
 
     An image file is copied if other tools will see the pixels that lrtl saw. Any other frame is
-    encoded upright, in 8 bits.
+    encoded upright, in 8 bits. Of the metadata, both keep only the lens data.
 
     Raises:
         ValueError: the source lacks a frame, or its size is not that of the mask.
@@ -32,13 +30,11 @@ def write_frames(video: Video, folder: Path, files: list[str] | None = None) -> 
         original, path = frame.original, folder / name
         same_format = original and original.suffix.lower() == path.suffix.lower()
         if original and same_format and is_plain(original, shot.masks.size(frame.name)):
-            shutil.copyfile(original, path)
+            copy_image(original, path)
         else:
             left[frame] = name
     for (frame, name), pixels in zip(left.items(), read_frames(video, list(left)), strict=True):
-        path = folder / name
-        options = {"quality": JPEG_QUALITY, "subsampling": 0} if _is_lossy(path) else {}
-        Image.fromarray(pixels).save(path, None, **options, **_camera_data(frame.original))
+        save_image(pixels, folder / name, lens_data(frame.original) if frame.original else b"")
 
 
 def read_frames(video: Video, frames: list[Frame]) -> Iterator[np.ndarray]:
@@ -72,16 +68,3 @@ def read_frames(video: Video, frames: list[Frame]) -> Iterator[np.ndarray]:
                 f"{path}: frame {frame.name} is {actual}, its mask is {mask}; {remedy}"
             )
         yield found.picture
-
-
-def _is_lossy(path: Path) -> bool:
-    return Image.registered_extensions().get(path.suffix.lower()) in ("JPEG", "WEBP")
-
-
-def _camera_data(original: Path | None) -> dict[str, bytes]:
-    """Return a photo's EXIF data without its orientation. COLMAP reads the focal length there."""
-    if original is None or not _is_lossy(original):
-        return {}
-    with open_image(original) as image:
-        exif = ImageOps.exif_transpose(image).info.get("exif")
-    return {"exif": exif} if exif else {}

@@ -1,4 +1,4 @@
-"""Write JSON whose lists are too long for memory."""
+"""Write JSON and text that are too long for memory."""
 
 import json
 import shutil
@@ -31,6 +31,13 @@ def write_json(content: Any, path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     with open(path, "w", encoding="ascii") as file:
         _dump(content, file)
+
+
+def write_lines(path: Path, lines: Iterable[str]) -> None:
+    """Write lines of text as they come."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    with open(path, "w", encoding="utf-8", errors="surrogateescape") as file:
+        file.writelines(f"{line}\n" for line in lines)
 
 
 def _dump(value: Any, file: TextIO) -> None:

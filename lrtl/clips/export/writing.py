@@ -9,10 +9,11 @@ from tempfile import TemporaryDirectory
 
 from lrtl.clips.clip_masks import COLLECTION
 from lrtl.clips.export.coco import write_coco, write_youtube_vis
-from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots, write_yolo
+from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import write_csv
 from lrtl.clips.export.videos import Video
+from lrtl.clips.export.yolo import write_yolo
 from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
 from lrtl.clips.timeline import BRIEF_HINT
@@ -66,8 +67,8 @@ def report_missing(masks: Path, videos: list[Video]) -> None:
         logger.warning("\n".join([*lines, *dict.fromkeys(errors.get(n, again) for n in names)]))
     for damage in read_json(masks / COLLECTION).get("damaged", {}).values():
         logger.warning(f"The export is incomplete: {damage}")
-    if places := ", ".join(map(str, places_in(masks))):
-        print(f"Results of files that have changed since need an export of their own: {places}")
+    if places := [str(place) for place in places_in(masks) if any(place.glob("*/"))]:  # not tracks
+        print(f"Earlier results need an export of their own: {', '.join(places)}")
 
 
 def _report_unlabelled(videos: list[Video]) -> None:

@@ -1,7 +1,9 @@
 """An export names real frames, writes exactly those, and keeps clips and shots apart."""
 
+import csv
 import json
 import shutil
+from pathlib import Path
 from xml.etree import ElementTree
 
 import numpy as np
@@ -47,9 +49,17 @@ def named(to, path):
     if to == "mots":
         lines = [(p.parents[1], x) for p in sorted(path.glob("*/gt/*")) for x in p.open()]
         return sorted({of / f"img1/{int(line.split()[0]):06d}.jpg" for of, line in lines})
-    images = path / yaml.safe_load((path / "data.yaml").read_text())["train"]
-    labels = sorted(path.glob("labels/*/*"))
-    return [next((images / one.parent.name).glob(f"{one.stem}.*")) for one in labels]
+    images = sorted(image for split in splits(path) for image in split)
+    labels = [path / "labels" / image.parent.name / f"{image.stem}.txt" for image in images]
+    assert labels == sorted(path.glob("labels/*/*"))
+    return images
+
+
+def splits(path):
+    """The images for training and for validation, as Ultralytics finds them."""
+    data = yaml.safe_load((path / "data.yaml").read_text())
+    lists = ((path / data[split]).read_text("utf-8").splitlines() for split in ("train", "val"))
+    return [[Path(line.replace("./", f"{path}/", 1)) for line in lines] for lines in lists]
 
 
 @pytest.mark.parametrize("to", ["coco", "youtube-vis", "mots", "yolo", "cvat", "colmap"])
@@ -104,6 +114,50 @@ def test_clips_of_one_name_stay_apart(tmp_path):
     assert tmp_path / "coco/images/default/B/images/0.png" in named("coco", tmp_path / "coco")
     assert len(list((tmp_path / "youtube-vis/JPEGImages").iterdir())) == 4
     assert not list((tmp_path / "yolo/images").rglob("images"))  # Ultralytics would find no labels
+
+
+@pytest.mark.parametrize(
+    ("clips", "held_out"),  # a letter for each frame: x with objects, o without
+    [
+        (["xxxxxxxxxx"], ["0/8", "0/9"]),
+        (["oxxxoo"], ["0/3", "0/4", "0/5"]),
+        (["xx", "xx", "xx"], ["2/0", "2/1"]),
+        (["xxxx", "x", "xxxxxx"], ["1/0"]),
+        (["xx", "xxx", "o"], ["0/0", "0/1"]),
+        (["xxx", "oo"], ["0/2"]),
+        (["oo", "o"], ["1/0"]),
+        (["x"] * 10, ["8/0", "9/0"]),
+        (["x"], []),
+    ],
+)
+def test_yolo_holds_out_whole_clips_or_the_end_of_the_only_one(tmp_path, clips, held_out):
+    for name, shown in enumerate(clips):
+        source = frames(tmp_path / str(name), [f"{name}_{t}.png" for t in range(len(shown))])
+        add_shot(tmp_path / "out", str(name), source, {f"{name}_{t}": t for t in range(len(shown))})
+        for t in (t for t, letter in enumerate(shown) if letter == "o"):
+            write_mask(tmp_path / f"out/{name}/{name}_{t}.png", np.zeros(SIZE, bool))
+    export(tmp_path / "out", to="yolo", out=tmp_path / "yolo")
+    train, val = splits(tmp_path / "yolo")
+    assert [image.stem.replace("_", "/") for image in val] == held_out
+    assert sorted(train + val) == sorted(tmp_path.glob("yolo/images/*/*"))
+
+
+def test_yolo_takes_two_copies_of_a_clip_for_one(tmp_path):
+    for name in "ab":
+        add_shot(tmp_path / "out", name, video(tmp_path / f"{name}.mp4", 5), range(5))
+    export(tmp_path / "out", to="yolo", out=tmp_path / "yolo")
+    assert [image.name for image in splits(tmp_path / "yolo")[1]] == ["00004.jpg"] * 2
+
+
+def test_the_sequences_of_a_seqmap_have_names_that_stay_text(tmp_path):
+    for name in ("-A1", "_-A1", "0007", "Mar-1", "a,b"):
+        add_shot(tmp_path / "out", name, frames(tmp_path / name, ["0.png"]), {"0": 0})
+    export(tmp_path / "out", to="mots", out=tmp_path / "set", with_frames=True)
+    _, *names = (row[0] for row in csv.reader((tmp_path / "set/seqmap.csv").read_text().split()))
+    assert sorted(names) == ["_-A1", "_0007", "_Mar-1", "__-A1", "a,b"]
+    for name in names:
+        assert (tmp_path / f"set/{name}.txt").exists()
+        assert f"name={name}\n" in (tmp_path / f"set/{name}/seqinfo.ini").read_text()
 
 
 def test_a_moved_source_is_named_and_found_by_its_content(out, tmp_path, capsys):
