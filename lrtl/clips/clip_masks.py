@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.clips.records import read_json
+from lrtl.clips.references import locate
 from lrtl.files.images import natural
 from lrtl.files.whole import PARTIAL
 
@@ -31,7 +32,7 @@ class Clip(NamedTuple):
 
 
 def read_sources(folder: Path) -> dict[str, list[str]]:
-    """Of which clip each shot in a folder is, its path and content, by the shot's name.
+    """Map each shot in a folder to the reference to its clip, and that clip's checksum.
 
     The folder may be from a stranger: names that lead out of it are none.
     """
@@ -70,11 +71,11 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
     parted = {path: path.with_name(path.name + OBJECTS) for path in inside}
     parted = {path: of for path, of in parted.items() if of in inside}
     sources = read_sources(folder)
-    clips = []
+    clips, paths = [], locate((source[0] for source in sources.values()), folder)
     for path in sorted(inside - set(parted.values())) or [folder]:
         name, found = path.absolute().name, parted.get(path) if objects else None
         name = name if path in parted else name.removesuffix(OBJECTS)
-        source = Path(sources[name][0]) if name in sources else None
+        source = paths[sources[name][0]] if name in sources else None
         masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
         clips.append(Clip(name, masks, source))
     if not clips[0].masks and sources:

@@ -16,6 +16,7 @@ from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.references import without_folder
 from lrtl.clips.summary import VIEWER, Summary, summarise, write_page
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import whole_file
@@ -26,17 +27,25 @@ MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those 
 logger = logging.getLogger(__name__)
 
 
-def describe_video(folder: Path, shots: list[str], damage: str | None) -> None:
-    """Write the `TABLE` and the `SUMMARY` of a video, given the names of its finished shots."""
+def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None) -> str | None:
+    """Write the `TABLE` and the `SUMMARY` of a video, and return a remark on any damage.
+
+    Args:
+        folder: its output folder.
+        clip: the video.
+        shots: the names of its finished shots.
+        error: why it has none.
+    """
     out = OutputFolder(folder, predicts=True)
-    sources = out.sources()
-    entries = [_compact(summarise(out, name)) | {"source": sources[name][0]} for name in shots]
+    entries = [_compact(summarise(out, name)) | {"source": clip.name} for name in shots]
+    damage = next((f"{clip.name}: {one['damage']}" for one in entries if "damage" in one), error)
     with whole_file(folder / TABLE, record=False) as path:
         if shots:
             write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
         else:
             path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
     write_json(folder / SUMMARY, {"format": FORMAT, "shots": entries, "damage": damage})
+    return damage
 
 
 def _compact(summary: Summary) -> Summary:
@@ -66,7 +75,9 @@ def collect(out: Path, names: list[str]) -> None:
                 raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run this again")
             shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
             finished += [name] * bool(about["shots"])
-            damaged |= {name: about["damage"]} if about["damage"] else {}
+            if damage := without_folder(about["damage"] or ""):  # 0.10.0 stored whole paths
+                is_named = damage.startswith(f"{name}.")  # else two files may have one name
+                damaged[name] = damage if is_named else f"{name}: {damage}"
             with (folder / TABLE).open("rb") as rows:
                 rows.readline()
                 shutil.copyfileobj(rows, table)

@@ -6,6 +6,8 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from pathlib import Path
 
+from lrtl.clips.references import without_folder
+
 DISK_ERRORS = (errno.ENOSPC, errno.EDQUOT, errno.EROFS)  # would hit every further clip too
 
 
@@ -24,7 +26,7 @@ class Failures(list[Exception]):
             if getattr(error, "errno", None) in DISK_ERRORS:
                 raise
             if clip:
-                self.by_clip[os.path.abspath(clip)] = str(error)
+                self.by_clip[os.path.abspath(clip)] = without_folder(str(error), clip)
             # The traceback would keep the clip's frames in memory.
             self.append(ValueError(f"{name}: {error}") if name else error.with_traceback(None))
 

@@ -14,10 +14,11 @@ from lrtl.clips.qualities import Options
 from lrtl.clips.survey import Surveys
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import UNREADABLE, open_image
+from lrtl.files.outputs import outputs_in
 from lrtl.files.whole import PARTIAL
 from lrtl.media import videos
 from lrtl.media.contents import check_there
-from lrtl.media.paths import frames_of, held_in, is_hidden
+from lrtl.media.paths import Held, frames_of, held_in, is_hidden
 from lrtl.settings.types import require
 
 ORIENTATION = 0x0112  # the EXIF tag; above 4 an image lies on its side
@@ -28,7 +29,11 @@ logger = logging.getLogger(__name__)
 
 
 def find_clips(
-    path: Path, failures: Failures | None = None, min_frames: int = 1, photos: bool = False
+    path: Path,
+    failures: Failures | None = None,
+    min_frames: int = 1,
+    photos: bool = False,
+    out: Path | None = None,
 ) -> list[Path]:
     """Find the videos, images and folders of frames at a path or at any depth below it.
 
@@ -41,6 +46,7 @@ def find_clips(
         min_frames: images that make a folder a clip.
         photos: whether an image that is no frame counts as a clip. Only the images that are named
             like those in the folder above are then left out.
+        out: the output folder of the call. Other output folders are searched for the user's files.
 
     Raises:
         ValueError: there is no clip, or it is not clear which files are the frames.
@@ -52,7 +58,7 @@ def find_clips(
     if is_results(path):
         remedy = "name your videos, or the frames of one sequence in it"
         raise ValueError(f"{path} holds the results of a project, and no footage; {remedy}")
-    search = _Search(min_frames, photos)
+    search = _Search(min_frames, photos, out and Path(os.path.realpath(out)))
     clips = search.clips_in(path, frozenset())
     left_out = [_listing(path, reason, paths) for reason, paths in search.left_out.items() if paths]
     if not clips and not search.failures:
@@ -63,6 +69,7 @@ def find_clips(
         search.failures.raise_any(len(clips))
     else:
         failures += search.failures
+        failures.by_clip |= search.failures.by_clip
     return clips
 
 
@@ -83,7 +90,7 @@ def find_all_clips(paths: list[Path], out: Path, failures: Failures, min_frames:
     clips: dict[str, Path] = {}
     for path in paths:
         with failures.caught():
-            found = find_clips(path, failures, min_frames, photos=min_frames == 1)
+            found = find_clips(path, failures, min_frames, min_frames == 1, out)
             clips |= {os.path.abspath(clip): clip for clip in found}
     _check_apart([*clips.values()], out)  # links may lead anywhere
     return [*clips.values()]
@@ -135,20 +142,25 @@ def _check_apart(inputs: list[Path], out: Path) -> None:
 class _Search:
     """A walk through a folder tree, with the files that it left out and its errors."""
 
-    def __init__(self, min_frames: int, photos: bool) -> None:
+    def __init__(self, min_frames: int, photos: bool, out: Path | None) -> None:
         self.min_frames, self.photos, self.failures = min_frames, photos, Failures()
+        self.out = out
         self.left_out: dict[str, list[Path]] = defaultdict(list)
 
     def clips_in(self, folder: Path, above: frozenset[Path], in_frames: bool = False) -> list[Path]:
         """List the clips of a folder that lies below the folders `above`, or in one of frames."""
-        held, clips = held_in(folder), []
+        found, outputs, clips = held_in(folder), outputs_in(folder), []
+        held = Held(*([path for path in paths if path not in outputs] for paths in found))
+        if held != found:
+            own = [path for paths in found for path in paths if path in outputs]
+            self.left_out["outputs of lrtl"] += own if any(held[:3]) else [folder]
         if in_frames and self.photos:
             in_frames = {p.stem for p in held.images} <= {p.stem for p in folder.parent.iterdir()}
         has_frames = len(held.images) >= self.min_frames and not held.movies and not in_frames
         if len(held.images) == 1 and any(map(_has_videos, held.folders)):  # a cover picture
             has_frames = False
         for video in held.movies:
-            with self.failures.caught():
+            with self.failures.caught(clip=video):
                 check_there(video)
                 clips.append(video)
         above |= {folder.resolve()}
@@ -156,7 +168,7 @@ class _Search:
             with self.failures.caught():
                 if inner.resolve() in above:
                     self.left_out["links to an enclosing folder"].append(inner)
-                elif _is_written_by_lrtl(inner):
+                elif _is_written_by_lrtl(inner, self.out):
                     self.left_out["outputs of lrtl"].append(inner)
                 else:
                     clips += self.clips_in(inner, above, in_frames or has_frames)
@@ -172,15 +184,16 @@ class _Search:
             self.left_out["images beside videos" if held.movies else "single images"] += held.images
         for other in held.others:
             self.left_out["hidden or backup" if is_hidden(other) else "unknown type"].append(other)
-        if not any(held) and len(above) > 1:
+        if not any(found) and len(above) > 1:
             self.left_out["empty folders"].append(folder)
         return clips
 
 
-def _is_written_by_lrtl(folder: Path) -> bool:
-    """Tell whether a folder is an output folder, or has the masks that a kill left unfinished."""
+def _is_written_by_lrtl(folder: Path, out: Path | None) -> bool:
+    """Tell whether a folder has only outputs, or is the one that this call writes to again."""
     is_unfinished = folder.suffix == PARTIAL and any(folder.glob("*.png"))
-    return is_output_folder(folder) or is_results(folder) or is_unfinished
+    is_out = folder.resolve() == out and is_output_folder(folder)
+    return is_out or is_results(folder) or is_unfinished
 
 
 def is_results(folder: Path) -> bool:

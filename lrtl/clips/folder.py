@@ -4,7 +4,7 @@ import hashlib
 import json
 import logging
 import shutil
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -17,13 +17,14 @@ from lrtl.clips.failures import Failures
 from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
+from lrtl.clips.references import reference_to
 from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
-from lrtl.files.whole import sha256_of
+from lrtl.files.whole import SUMS, check_record, sha256_of, sha256_of_folder
 from lrtl.media.decoding import content_of
 from lrtl.media.paths import check_length, folded
 from lrtl.objects.labels import OBJECTS_FILE
@@ -95,7 +96,7 @@ class OutputFolder:
         path: of the folder.
         no_cuts: whether this call takes each clip for one shot.
         predicts: whether this call is `lrtl predict`, which may write beside other files.
-        name: of the outputs of a workflow's job, which replaces them without a warning.
+        name: of the outputs of a workflow's job, which sets even edited masks aside.
 
     Raises:
         ValueError: it holds other files, or a later release wrote it.
@@ -112,7 +113,8 @@ class OutputFolder:
         self.path, self.work, self.no_cuts, self.name = path, path / WORK, no_cuts, name
         self.predicts, self.predicted = predicts, earlier_releases.predicted_clips(path)
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
-        self.filled: set[Path] = set()  # the folders of earlier results that `plan` has added to
+        self.reasons: dict[str, str] = {}  # why `plan` has a shot made again
+        self.places: dict[str, Path] = {}  # by a clip's path, where its earlier results go
 
     def files(self, name: str) -> list[Path]:
         """List the outputs of a shot: masks, objects, overlay, contact sheet and motion sheet."""
@@ -130,15 +132,16 @@ class OutputFolder:
         return [masks, objects, video, sheet]
 
     def sources(self) -> dict[str, list[str]]:
-        """Map each shot to the path and content hash of its clip; the hash may be empty."""
-        if (self.path / MADE_OF).exists():
-            return self.predicted | self._without_overwritten(read_sources(self.path))
+        """Map each shot to the reference to its clip, and its checksum, which may be empty."""
         sources = {**self.predicted}
-        for name, clip in earlier_releases.first_release_clips(self.work).items():
-            sources[name] = [clip, ""]
-            with suppress(ValueError, OSError):
-                sources[name][1] = content_of(Path(clip))
-        return sources
+        if (self.path / MADE_OF).exists():
+            sources |= self._without_overwritten(read_sources(self.path))
+        else:
+            for name, clip in earlier_releases.first_release_clips(self.work).items():
+                sources[name] = [clip, ""]
+                with suppress(ValueError, OSError):
+                    sources[name][1] = content_of(Path(clip))
+        return {name: [reference_to(clip), *rest] for name, (clip, *rest) in sources.items()}
 
     def _without_overwritten(self, sources: dict[str, list[str]]) -> dict[str, list[str]]:
         """Drop the shots that an earlier release overwrote with one of the same `folded` name."""
@@ -207,8 +210,8 @@ class OutputFolder:
         sources = self.sources()
         for shot in shots:
             made = shot.name in sources and (self.path / shot.name).exists()
-            sources[shot.name] = [shot.clip, sources[shot.name][1] if made else shot.content]
-            sources[shot.name][1] = sources[shot.name][1] or shot.content
+            content = sources[shot.name][1] if made else ""
+            sources[shot.name] = [reference_to(shot.clip), content or shot.content]
         write_json(self.path / MADE_OF, sources)
         write_json(self.path / FORMAT_FILE, {"format": FORMAT})
 
@@ -235,11 +238,15 @@ class OutputFolder:
         return RUN in settings if settings else True
 
     def plan(
-        self, wanted: dict[Shot, Record], failures: Failures, unread: str | None = None
+        self,
+        wanted: dict[Shot, Record],
+        failures: Failures,
+        unread: str | None = None,
+        forced: bool = False,
     ) -> tuple[dict[Shot, Record], set[Shot]]:
-        """Split shots into pending and done ones, and warn of every output that will be replaced.
+        """Split shots into pending and done ones. With `forced`, none is done.
 
-        The outputs of another file at a clip's path are set aside instead.
+        The outputs of another file at a clip's path are set aside now, and others by `make_room`.
         A shot fails if masks that the user changed would be replaced. It also fails if it would
         lose settings while a config file is `unread`, which is the error of that file.
         """
@@ -248,25 +255,23 @@ class OutputFolder:
         pending, done, changed = {}, set(), self._of_other_files(earlier)
         for shot, record in wanted.items():
             files = self.needed(shot.name)
-            if not (reason := why_outdated(earlier[shot], record, files)):
+            reason = why_outdated(earlier[shot], record, files) or self._lost_mask(shot.name)
+            if not (reason := "the job is forced" if forced else reason):
                 done.add(shot)
                 continue
             with failures.caught():
-                self.check_unedited(shot.name)
+                self._check_unedited(shot.name)
                 if unread and files[0].exists() and _loses_settings(earlier[shot], record):
                     raise ValueError(
                         f"{files[0]} is kept, because {reason} and the settings cannot be read "
                         f"({unread}); correct or remove that file, or use another -o folder"
                     )
-                pending[shot] = record
-                if files[0].exists() and shot.name not in changed and not self.name:
-                    logger.warning(
-                        f"Replacing {files[0]} and its pictures, because {reason}. "
-                        "To keep them, stop now and use another -o folder."
-                    )
+                pending[shot], self.reasons[shot.name] = record, reason
+                if self.name and (edited := self.edit_of(shot.name)):
+                    self._set_aside(shot.name, shot.clip, f"{edited} was edited, and {reason}")
         kept = {shot.name for shot in wanted if shot not in pending}
-        self._set_aside({name: clip for name, clip in changed.items() if name not in kept})
-        self._announce_former()
+        for name in (name for name in changed if name not in kept):
+            self._set_aside(name, changed[name])
         self.claim([*pending, *done])
         for (
             shot,
@@ -289,77 +294,104 @@ class OutputFolder:
             for shot in earlier
             for name in (shot.name, *self.former.get(shot.clip, ()))
             if made_of.get(name, "") not in ("", shot.content) and (self.path / name).exists()
-            if not self._edited(name)
+            if not self.edit_of(name)
         }
 
-    def _set_aside(self, clips: dict[str, str]) -> None:
-        """Move shots, given with their clips, to an output folder within this one."""
-        by_clip, sources = defaultdict(list), self.sources()
-        for name, clip in clips.items():
-            by_clip[clip].append(name)
-        for clip, names in by_clip.items():
-            self.filled.add(place := free_place(self.path, names))
-            moved = {name: sources.get(name, [clip, ""]) for name in names}
-            write_json(place / MADE_OF, read_sources(place) | moved)
-            write_json(place / FORMAT_FILE, {"format": FORMAT})
-            for masks, *others in map(self._all_files, names):
-                move_outputs(masks, others, place, clip)
+    def make_room(self, shot: Shot, new: list[Path]) -> None:
+        """Set a shot's outputs aside, unless they have the masks that are in the folders `new`.
+
+        Raises:
+            ValueError: the user has changed them in the meantime.
+        """
+        self._check_unedited(shot.name)
+        masks, objects, video, sheet, motion_sheet = self.files(shot.name)
+        old = [path for path in (masks, objects) if path.exists()]
+        is_same = old and {*map(sha256_of_folder, old)} <= {*map(sha256_of_folder, new)}
+        # A single frame has one picture, so any other is not replaced by its like.
+        has_more = len(new) == 1 and sum(map(Path.exists, (video, sheet, motion_sheet))) > 1
+        if not is_same or has_more or self.edit_of(shot.name):
+            self._set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
+        self.record(shot, None)
+
+    def _set_aside(self, name: str, clip: str, reason: str = "") -> None:
+        """Move a shot to an output folder within this one, with the other shots of its clip."""
+        if not any(map(Path.exists, self.files(name))):
+            return
+        sources = self.sources()
+        if clip not in self.places:
+            own = {name, *self.former.get(clip, ())}
+            own |= {other for other, source in sources.items() if source[0] == reference_to(clip)}
+            present = [path.name for one in own for path in self.files(one) if path.exists()]
+            self.places[clip] = free_place(self.path, present)
+        place, (masks, *others) = self.places[clip], self._all_files(name)
+        moved = {name: sources.get(name, [reference_to(clip), ""])}
+        write_json(place / MADE_OF, read_sources(place) | moved)
+        write_json(place / FORMAT_FILE, {"format": FORMAT})
+        move_outputs(masks, others, place, clip, reason)
 
     def _all_files(self, name: str) -> list[Path]:
         records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
         return [*self.files(name), self.path / UNREFINED / name, *records]
 
-    def check_unedited(self, name: str) -> None:
-        """Raise ValueError if the user changed a mask of a shot."""
-        if path := self._edited(name):
+    def _check_unedited(self, name: str) -> None:
+        """Raise ValueError if the user changed a mask of a shot, unless this is a job."""
+        if not self.name and (path := self.edit_of(name)):
             remedy = "move its folder elsewhere to have it made again, or use another -o folder"
             raise ValueError(f"{path} was changed after lrtl wrote it and is kept; {remedy}")
 
-    def _edited(self, name: str) -> Path | None:
+    def _lost_mask(self, name: str) -> str | None:
+        """Name a mask that a job has to make again. Elsewhere, to delete a mask is an edit."""
+        records = [folder / SUMS for folder in self.files(name)[:2] if self.name]
+        faults = (one for sums in filter(Path.exists, records) for one in check_record(sums, ""))
+        return next((f"{path} is missing" for path, fault in faults if fault == "missing"), None)
+
+    def edit_of(self, name: str) -> Path | None:
         """Find a changed mask of a shot, or a changed overlay of `lrtl predict`."""
         masks, objects, video, *_ = self.files(name)
         stated = (read_json(masks / PREDICTED) or read_json(self._record_file(name))).get("overlay")
         overlay = video if objects.exists() else self.needed(name)[-1]
         if stated and overlay.exists() and sha256_of(overlay) != stated:
             return overlay
-        return edited_file([masks, objects])
+        return edited_file([masks, objects], or_removed=not self.name)
 
     def record(self, shot: Shot, record: Record | None) -> None:
         """Mark a shot as done, or with None as being written."""
-        done = (
-            {"version": lrtl.__version__, "shot": shot.to_json(), **record._asdict()}
-            if record
-            else {}
-        )
+        about = replace(shot, clip=Path(shot.clip).name).to_json()
+        done = {"version": lrtl.__version__, "shot": about, **record._asdict()} if record else {}
         flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
         if record and self.predicts:
             *_, video, sheet, _ = self.files(shot.name)
             flags["overlay"] = sha256_of(video if video.exists() else sheet)
         write_json(self._record_file(shot.name), {"format": FORMAT} | done | flags)
-        if record and (sources := self.sources()).get(shot.name) != [shot.clip, shot.content]:
-            write_json(self.path / MADE_OF, sources | {shot.name: [shot.clip, shot.content]})
+        source = [reference_to(shot.clip), shot.content]
+        if record and (sources := self.sources()).get(shot.name) != source:
+            write_json(self.path / MADE_OF, sources | {shot.name: source})
 
-    def recorded_shots(self, names: Iterable[str] | None = None) -> list[Shot]:
-        """List the shots that this release finished in the folder, or those of some names."""
-        records = (read_json(self._record_file(name)) for name in names or self.sources())
+    def amend(self, shot: Shot, lost_end: str | None) -> None:
+        """Note a lost end in a finished shot's record, and drop the path of an earlier release."""
+        if "shot" in (stored := read_json(path := self._record_file(shot.name))):
+            amended = stored | {"shot": stored["shot"] | {"clip": Path(shot.clip).name}}
+            if (amended := amended | ({"lost_end": lost_end} if lost_end else {})) != stored:
+                write_json(path, amended)
+
+    def recorded_shots(self, names: Iterable[str]) -> list[Shot]:
+        """List the finished shots of some names. They have only the names of their clips."""
+        records = (read_json(self._record_file(name)) for name in names)
         return [Shot.from_json(record["shot"]) for record in records if "shot" in record]
 
-    def _announce_former(self) -> None:
-        """Warn of the outputs that `remove_former` is going to remove."""
+    def clear_former(self, failed: list[Shot]) -> None:
+        """Set unedited shots aside that their clip no longer has, unless it has failed."""
+        gone, unfinished = set[str](), {shot.clip for shot in failed}
         for clip, names in self.former.items():
-            for name in (name for name in names if (self.path / name).exists()):
-                edited = edited_file(self.files(name)[:2])
-                action = f"is kept, because {edited} was changed" if edited else "will be removed"
-                logger.warning(f"{clip} has other shots now; {self.path / name} {action}")
-
-    def remove_former(self, failed: list[Shot]) -> None:
-        """Remove unedited outputs of shots that their clip no longer has, unless it has failed."""
-        finished = self.former.keys() - {shot.clip for shot in failed}
-        former = (name for clip in finished for name in self.former[clip])
-        gone = {name for name in former if not edited_file(self.files(name)[:2])}
-        for name in gone:
-            for path in self._all_files(name):
-                remove(path)
+            for name in () if clip in unfinished else names:
+                reason = f"{clip} has other shots now"
+                if not self.name and (edited := edited_file(self.files(name)[:2])):
+                    logger.warning(f"{reason}; {self.path / name} stays, as {edited} was changed")
+                    continue
+                self._set_aside(name, clip, reason)
+                gone.add(name)
+                for path in self._all_files(name):  # records whose outputs were deleted
+                    remove(path)
         if gone:
             left = {name: source for name, source in self.sources().items() if name not in gone}
             write_json(self.path / MADE_OF, left)

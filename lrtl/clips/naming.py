@@ -8,9 +8,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import count, takewhile
 from pathlib import Path
 
+from lrtl.clips.references import passes_through, reference_to
 from lrtl.media.paths import folded, name_of, safe_name
 
-Sources = Mapping[str, Sequence[str]]  # an output's name to the path and content hash of its clip
+Sources = Mapping[str, Sequence[str]]  # an output's name to its clip's reference and checksum
 MAX_PREFIX = 3  # folder names before the name of a clip
 
 logger = logging.getLogger(__name__)
@@ -38,7 +39,7 @@ def earlier_outputs(contents: Mapping[Path, str], sources: Sources) -> dict[Path
     by_path: dict[str, list[str]] = defaultdict(list)
     for name, (path, *_) in sources.items():
         by_path[path].append(name)
-    found = {clip: by_path.pop(os.path.abspath(clip), []) for clip in contents}
+    found = {clip: by_path.pop(reference_to(clip), []) for clip in contents}
     moved: dict[tuple[str, str], list[str]] = {}
     for path, names in by_path.items():
         for name in (name_of(Path(path)), clip_name(names)):
@@ -69,7 +70,7 @@ def choose_names(
         files_of: lists the files that a clip would get under a name.
     """
     new = [clip for clip, names in earlier.items() if not names]
-    prefixes = _prefixes(new, [Path(sources[name][0]) for name in {*taken.values()} & {*sources}])
+    prefixes = _prefixes(new, [sources[name][0] for name in {*taken.values()} & {*sources}])
     names: dict[Path, str] = {}
     owners: dict[str, set[str]] = defaultdict(set)
     for file, owner in taken.items():
@@ -77,7 +78,7 @@ def choose_names(
     chosen: set[str] = set()
     for clip in sorted(earlier, key=lambda clip: not earlier[clip]):
         own = earlier[clip]
-        for name in _candidates(clip, own, prefixes.get(_parent(clip), "")):
+        for name in _candidates(clip, own, prefixes.get(_parent(clip), [""])):
             files = files_of(clip, name)
             added = {folded(file) for file in files if taken.get(file) not in own}
             if not added & chosen and all(owners[file] <= {*own} for file in added):
@@ -89,30 +90,40 @@ def choose_names(
     return names
 
 
-def _candidates(clip: Path, earlier: list[str], prefix: str) -> Iterator[str]:
+def _candidates(clip: Path, earlier: list[str], prefixes: list[str]) -> Iterator[str]:
     plain = name_of(clip)
     if earlier:
         is_plain = all(re.fullmatch(rf"{re.escape(plain)}(_\d+)?", name) for name in earlier)
         yield plain if is_plain else clip_name(earlier) or plain
-    yield prefix + plain
+    yield from (prefix + plain for prefix in prefixes)
+    prefix = prefixes[-1]
     if clip.suffix and not clip.is_dir():
         yield prefix + plain + safe_name(clip.suffix)
     yield from (f"{prefix}{plain}-{number}" for number in count(2))
 
 
-def _prefixes(new: list[Path], known: list[Path]) -> dict[Path, str]:
-    """Make a prefix for each folder in which a new clip has the name of a clip elsewhere."""
-    folders_of: dict[str, set[Path]] = defaultdict(set)
+def _prefixes(new: list[Path], known: list[str]) -> dict[Path, list[str]]:
+    """List prefixes for each folder in which a new clip has the name of a clip elsewhere.
+
+    The first names as few folders as tell the new clips apart, because outputs may be shared.
+    """
+    alike: dict[str, set[str]] = defaultdict(set)
     for clip in (*new, *known):
-        folders_of[folded(name_of(clip))].add(_parent(clip))
-    alike = (folders_of[folded(name)] for name in {*map(name_of, new)})
-    folders = {folder for some in alike if len(some) > 1 for folder in some}
+        alike[folded(Path(reference := reference_to(clip)).stem)].add(reference)
+    groups = [some for some in alike.values() if len({Path(one).parent for one in some}) > 1]
+    references = {one for some in groups if some - {*known} for one in some}
+    folders = {_parent(clip) for clip in new if reference_to(clip) in references}
     common = set.intersection(*({*folder.parts} for folder in folders)) if folders else set()
+    others = references & {*known}
+    common = {part for part in common if all(passes_through(one, part) for one in others)}
     own = {folder: [part for part in folder.parts if part not in common] for folder in folders}
-    return {
-        folder: "".join(f"{safe_name(part)}_" for part in parts[-MAX_PREFIX:])
-        for folder, parts in own.items()
-    }
+
+    def prefix(folder: Path, length: int) -> str:
+        return "".join(f"{safe_name(part)}_" for part in own[folder][-length:])
+
+    lengths = range(1, MAX_PREFIX + 1)
+    least = max(lengths, key=lambda length: len({prefix(folder, length) for folder in own}))
+    return {folder: [prefix(folder, n) for n in lengths if n >= least] for folder in own}
 
 
 def _parent(clip: Path) -> Path:

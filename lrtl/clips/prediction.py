@@ -36,10 +36,12 @@ from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
+from lrtl.settings.layers import overlay
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
 from lrtl.settings.stages import FlowConfig, MergeConfig
-from lrtl.settings.user import find_mirror
+from lrtl.settings.user import Config, find_mirror, read_user_config, shipped_config
+from lrtl.workflow.predictions import prediction_settings
 
 
 class Predictor:
@@ -128,6 +130,30 @@ def _drawn(pictures: list[np.ndarray], soft: Tensor) -> Iterator[Tensor]:
     step = LearnedBoundaries(MergeConfig(**Options().settings["merge"]))
     for picture, one in zip(pictures, soft.numpy(), strict=True):
         yield from map(torch.from_numpy, step.draw(Window([picture], one[None], [], []), SERIAL))
+
+
+def stated_for(run: Path, folder: Path | None = None) -> tuple[Config, str | None]:
+    """Read the `prediction_settings` of a run's project, and over them those of a folder's config.
+
+    Returns:
+        The settings, and the reason if a config file was ignored.
+
+    Raises:
+        ValueError: a config of lrtl is not valid.
+    """
+    run, places = run.resolve(), dict[Path, tuple[str, str | None]]()
+    if run.match("results/runs/*/*/seed*") and (run.parents[4] / "Snakefile").exists():
+        places[run.parents[4]] = run.parts[-3], run.parts[-2]
+    if folder:
+        places.setdefault(folder.resolve(), (NAME, None))
+    stated, unread = {}, None
+    for place, (dataset, experiment) in places.items():
+        own, error = read_user_config(place)
+        config, unread = overlay(shipped_config(), own), unread or error
+        dataset = dataset if dataset in config["datasets"] else NAME  # either may have been removed
+        experiment = experiment if experiment in config["experiments"] else None
+        stated = overlay(stated, prediction_settings(config, dataset, experiment) if own else {})
+    return stated, unread
 
 
 def has_seen_close_ups(run: Path) -> bool:

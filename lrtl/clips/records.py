@@ -51,10 +51,13 @@ def why_outdated(earlier: Record | None, wanted: Record, files: list[Path]) -> s
     return earlier.difference(wanted) or missing
 
 
-def edited_file(folders: list[Path]) -> Path | None:
+def edited_file(folders: list[Path], or_removed: bool = True) -> Path | None:
     """Find a file in some folders of masks that was changed, added or removed since."""
     faults = (fault for folder in folders if folder.is_dir() for fault in faults_of(folder))
-    edited = (path for path, fault in faults if fault and not path.name.startswith("."))
+    harmless = (None,) if or_removed else (None, "missing")
+    edited = (
+        path for path, fault in faults if fault not in harmless and not path.name.startswith(".")
+    )
     return next((path for path in edited if path.name != "Thumbs.db"), None)  # of file managers
 
 

@@ -1,28 +1,32 @@
-"""Keep the results of a clip whose path now holds another file, as after a change of cards."""
+"""Keep the results that a call replaces, in numbered folders beside the new ones."""
 
 import logging
 from collections.abc import Iterable
 from itertools import count
 from pathlib import Path
 
-EARLIER = "earlier.results"  # in an output folder; no clip has such a name
+from lrtl.files.outputs import EARLIER
 
 logger = logging.getLogger(__name__)
 
 
 def free_place(out: Path, names: list[str]) -> Path:
-    """Choose the first numbered folder of earlier results that has no masks of some names."""
+    """Choose the first numbered folder of earlier results that has no file of some names."""
     places = (out / EARLIER / str(number) for number in count(1))
     return next(one for one in places if not any((one / name).exists() for name in names))
 
 
-def move_outputs(masks: Path, others: Iterable[Path], place: Path, clip: object) -> None:
+def move_outputs(
+    masks: Path, others: Iterable[Path], place: Path, clip: object, reason: str = ""
+) -> None:
     """Move the masks of a clip and its other files, and keep their layout.
 
-    The masks go last, so that a later call finishes a move that was interrupted.
+    The masks go last, so that a later call finishes a move that was interrupted. Without a
+    `reason`, the warning says that the clip has changed.
     """
+    reason = reason or f"{clip} has changed since it was segmented"
     logger.warning(
-        f"{masks} is moved to {place}, because {clip} has changed since it was segmented. "
+        f"{masks} is moved to {place}, because {reason}. "
         "Delete that folder if you need only the new results."
     )
     for path in (path for path in (*others, masks) if path.exists()):

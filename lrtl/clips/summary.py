@@ -1,26 +1,26 @@
 """Tell what was found in the shots of an output folder: in words, and as a page to look at."""
 
+import hashlib
 import json
 import logging
-import os
 from collections.abc import Sequence
 from importlib.resources import files
 from pathlib import Path
 from statistics import median
 from typing import Any
 
+from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.timeline import BRIEF_HINT, Timeline
+from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
 from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
-from lrtl.media.decoding import name_frames
-from lrtl.media.paths import common_folder
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_network, find_doubts
@@ -29,6 +29,7 @@ from lrtl.postprocess.scene import BY_NETWORK, frames_of, spans
 Summary = dict[str, Any]
 
 VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
+CHECKSUM_MARK = b"<!-- sha256 "  # begins the last line of a viewer, and tells whether it was edited
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
@@ -55,8 +56,8 @@ def report(names: list[str], folder: OutputFolder) -> None:
         logger.warning(f"The viewer leaves out {error}")
     page = folder.path / VIEWER
     hint = f"To view the results, open {page}"
-    if folder.predicts and page.exists() and VIEWER_MARK not in page.read_bytes():
-        hint = f"No viewer was written, because {page} is a file of yours"
+    if page.exists() and not _is_viewer(page):
+        hint = f"No viewer was written, because {page} is a file of yours; rename it"
     elif summaries:
         write_viewer(folder, [*summaries.values()])
     if lines := [describe(folder, summaries[name]) for name in names if name in summaries]:
@@ -94,9 +95,9 @@ def summarise(out: OutputFolder, name: str) -> Summary:
         notes.append(describe_bars(bars))
     if fraction := record.get("settings", {}).get("ignored fraction"):
         notes.append(f"--ignore left out {percent(fraction)} of each frame.")
-    if damaged := about.get("damaged"):
-        numbers = [number for first, last in damaged for number in range(first, last + 1)]
-        notes.append(f"Skipped because of damage: {name_frames(numbers)}.")
+    if damage := describe_damage(about.get("damaged", ()), record):
+        summary["damage"] = damage
+        notes.append(f"The clip is damaged: {damage}.")
     if summary["objects"] and (count := summary.get("unlabelled_frames", 0)) >= MIN_BRIEF_FRAMES:
         notes.append(f"In {count} frames some foreground has no object id. {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
@@ -123,22 +124,33 @@ def describe(out: OutputFolder, summary: Summary) -> str:
 def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
     """Write the page that plays the shots of a folder. It needs only the files beside it."""
     sources = out.sources()
-    write_page(out.path / VIEWER, [one | {"source": sources[one["name"]][0]} for one in summaries])
+    shots = [one | {"source": sources[one["name"]][0]} for one in summaries]
+    damage = [f"{Path(s['source']).name}: {s['damage']}" for s in shots if "damage" in s]
+    write_page(out.path / VIEWER, shots, [*refusals(out.path).values(), *damage])
 
 
 def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = ()) -> None:
     """Write a viewer, given shots with their `source`, and remarks on damaged videos."""
-    sources = [Path(os.path.abspath(one["source"])) for one in summaries]
-    if sources and (root := common_folder(sources)):
-        sources = [path.relative_to(root) for path in sources]
-    shots = [one | {"source": str(path)} for one, path in zip(summaries, sources, strict=True)]
+    shots = [one | {"source": Path(one["source"]).name} for one in summaries]
     shots.sort(key=lambda one: natural(one["name"]))
     colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
     data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
+    content = page.replace("{{data}}", text).encode("utf-8", "backslashreplace")
     with whole_file(viewer, record=False) as path:
-        path.write_text(page.replace("{{data}}", text), "utf-8", "backslashreplace")
+        path.write_bytes(_with_checksum(content))
+
+
+def _with_checksum(content: bytes) -> bytes:
+    return content + CHECKSUM_MARK + f"{hashlib.sha256(content).hexdigest()} -->\n".encode()
+
+
+def _is_viewer(page: Path) -> bool:
+    """Tell whether a page is as lrtl wrote it. Those of earlier releases have no checksum."""
+    whole = page.read_bytes().replace(b"\r\n", b"\n") if page.is_file() else b""
+    content, mark, _ = whole.rpartition(CHECKSUM_MARK)
+    return whole == _with_checksum(content) if mark else VIEWER_MARK in whole
 
 
 def _read_timeline(masks: Path, objects: Path) -> Summary:

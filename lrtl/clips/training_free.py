@@ -71,6 +71,8 @@ class TrainingFree:
     def __init__(self, options: Options, work: Path, clock: Clock, keep_soft: bool) -> None:
         self.options, self.work, self.clock, self.keep_soft = options, work, clock, keep_soft
         self.objects = ObjectsConfig(**options.settings["objects"])
+        if options.network and "objects.smallest" not in options.chosen:
+            self.objects = replace(self.objects, smallest=0.0)
         flow, merge = (
             FlowConfig(**options.settings["flow"]),
             MergeConfig(**options.settings["merge"]),

@@ -6,41 +6,49 @@ from pathlib import Path
 
 from lrtl.clips.clip_masks import read_sources
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.references import locate, reference_to, without_folder
 
 WAITING = ".waiting.json"  # in an output folder, while any clip is waiting
 
 
 def expect(out: Path, clips: Iterable[Path]) -> None:
     """Note that an output folder is to get the results of some clips."""
-    given = {os.path.abspath(clip) for clip in clips}
-    errors = {clip: error for clip, error in refusals(out).items() if clip not in given}
-    _write(out, {*_read(out), *given} - _begun(out), errors)
+    given, (waiting, errors) = {*map(reference_to, clips)}, _read(out)
+    errors = {clip: error for clip, error in errors.items() if clip not in given}
+    _write(out, (waiting | given) - _begun(out) | errors.keys(), errors)
 
 
 def settle(out: Path, finished: Iterable[Path | str], errors: Mapping[str, str] = {}) -> None:
     """Stop expecting clips that are finished or gone, and note why others were refused."""
-    left = {*filter(os.path.exists, _read(out))} - {*map(os.path.abspath, finished)}
-    _write(out, left, refusals(out) | {**errors})
+    waiting, earlier = _read(out)
+    left = {clip for clip, path in locate(waiting, out).items() if os.path.lexists(path)}
+    new = {reference_to(clip): error for clip, error in errors.items()}
+    left = (left - {*map(reference_to, finished)}) | (new.keys() if _begun(out) else set())
+    _write(out, left, earlier | new)
 
 
 def refusals(out: Path) -> dict[str, str]:
     """Map the path of each waiting clip that a call refused to the reason."""
-    return read_json(out / WAITING).get("errors", {})
+    _, errors = _read(out)
+    return {str(path): errors[clip] for clip, path in locate(errors, out).items()}
 
 
 def unfinished(out: Path, shots: Collection[str], clips: Iterable[Path]) -> list[str]:
     """Name the shots and clips that an output folder lacks, given those that it has masks of."""
-    waiting = {*_read(out)} - _begun(out) - {*map(str, clips)}
-    return [name for name in read_sources(out) if name not in shots] + sorted(waiting)
+    waiting = locate(_read(out)[0] - _begun(out) - {*map(reference_to, clips)}, out).values()
+    return [name for name in read_sources(out) if name not in shots] + sorted(map(str, waiting))
 
 
 def _begun(out: Path) -> set[str]:
     """List the clips whose shots the folder's index names."""
-    return {source[0] for source in read_sources(out).values()}
+    return {reference_to(source[0]) for source in read_sources(out).values()}
 
 
-def _read(out: Path) -> list[str]:
-    return read_json(out / WAITING).get("clips", [])
+def _read(out: Path) -> tuple[set[str], dict[str, str]]:
+    """Read the references to the waiting clips, and the errors of some."""
+    stored = read_json(out / WAITING)
+    errors = {reference_to(c): without_folder(e) for c, e in stored.get("errors", {}).items()}
+    return {*map(reference_to, stored.get("clips", []))}, errors
 
 
 def _write(out: Path, clips: set[str], errors: Mapping[str, str]) -> None:

@@ -102,7 +102,6 @@ def write_shot(
 
     is_single = shot.length == 1
     is_photo = is_single and is_image(Path(shot.clip))
-    remove(unrefined_folder)
     with (
         whole_file(sheet if is_photo else video, record=False) as file,
         whole_folder(mask_folder) as masks,
@@ -124,12 +123,10 @@ def write_shot(
         write_json((objects or masks) / OBJECTS_FILE, about | optional)
         for name, content in result.notes.items():
             (masks / name).write_bytes(content)
-        out.check_unedited(shot.name)  # the user may have worked on them in the meantime
-        out.record(shot, None)
+        out.make_room(shot, [*filter(None, [masks, objects])])
+        remove(unrefined_folder)
     write_json(out.path / TIMELINES / f"{shot.name}.json", timeline.summary(names))
-    if is_single:  # an earlier call may have had more frames
-        for path in (object_folder, motion_sheet, video if is_photo else sheet):
-            remove(path)
+    if is_single:
         return
     write_sheet(shot.name, [names[t] for t in chosen], rows, [], sheet, shot.aspect, record=False)
     result.write_motion_sheet(motion_sheet)

@@ -1,15 +1,22 @@
 """The workflow's job that applies a network to one video of a collection."""
 
+import json
 import logging
 from pathlib import Path
+from typing import Annotated
+
+from cyclopts import Parameter
 
 from lrtl.clips.collection import describe_video
 from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
+from lrtl.clips.records import read_json
+from lrtl.clips.references import without_folder
 from lrtl.commands.segment import segment_paths
+from lrtl.datasets.video_folder import LINKS
 from lrtl.machine.cores import usable_cores
-from lrtl.media.decoding import name_frames, read_frames
-from lrtl.media.index import index_of
+from lrtl.media.decoding import read_frames
+from lrtl.workflow.predictions import BEGUN
 
 logger = logging.getLogger(__name__)
 
@@ -21,6 +28,7 @@ def predict_video(
     backbone_weights: Path | None = None,
     *,
     threads: int | None = None,
+    settings: Annotated[str, Parameter(show=False)] = "{}",
 ) -> None:
     """Do what `lrtl predict --skip-damaged` does, and describe the results for `lrtl collect`.
 
@@ -32,24 +40,21 @@ def predict_video(
         out: the output folder, `results/predicted/{dataset}/videos/{sequence}`.
         backbone_weights: the pretrained weights of the backbone, in place of a download.
         threads: cores to use; by default all that this process may use.
+        settings: the project's `prediction_settings`, as JSON.
     """
+    recording = recording.readlink() if recording.is_relative_to(LINKS) else recording
     clip = recording / "frames" if (recording / "sequence.json").exists() else recording
-    options = Options(cores=threads or usable_cores(), network=Predictor(weights, backbone_weights))
+    network, cores = Predictor(weights, backbone_weights), threads or usable_cores()
+    options = Options(user_config=json.loads(settings), cores=cores, network=network)
+    forced, error = bool(read_json(out / BEGUN).get("forced")), None
     try:
-        shots = segment_paths([clip], out, options, skip_damaged=True, name=out.name)
+        shots = segment_paths([clip], out, options, skip_damaged=True, name=out.name, forced=forced)
     except ValueError:
-        if not (damage := _why_unreadable(clip)):
+        if not (error := _why_unreadable(clip)):
             raise
-        shots = []
-    else:
-        skipped = [number for shot in shots for number in shot.skipped]
-        found = [f"the damaged {name_frames(skipped)} got no masks"] if skipped else []
-        if clip.is_file() and (lost_end := index_of(clip).lost_end):
-            found.append(lost_end)
-        damage = f"{clip}: {', and '.join(found)}" if found else None
-    if damage:
+        shots, error = [], without_folder(error, clip)
+    if damage := describe_video(out, clip, [shot.name for shot in shots], error):
         logger.warning(damage)
-    describe_video(out, [shot.name for shot in shots], damage)
 
 
 def _why_unreadable(clip: Path) -> str | None:

@@ -10,17 +10,15 @@ from cyclopts import Parameter
 from pydantic import NonNegativeInt, PositiveInt
 
 from lrtl.clips.clip_masks import WORK
-from lrtl.clips.failures import Failures
 from lrtl.clips.finding import is_results
-from lrtl.clips.folder import OutputFolder, is_output_folder
+from lrtl.clips.folder import is_output_folder
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import find_networks
-from lrtl.clips.prediction import Predictor
+from lrtl.clips.prediction import Predictor, stated_for
 from lrtl.clips.qualities import Options
 from lrtl.clips.timing import Timing, parse_frames
 from lrtl.commands.segment import segment_paths
-from lrtl.commands.shot_loop import segment_shots, work_groups
-from lrtl.compat.outputs import FIRST_RUN
+from lrtl.files.outputs import outputs_in
 from lrtl.inference.runs import WEIGHTS, folder_of
 from lrtl.machine.cores import usable_cores
 from lrtl.masks.shares import find_shares
@@ -58,7 +56,8 @@ def predict_paths(
 
     The output is that of `lrtl segment`: masks, object ids, overlays and `index.html`. After an
     interruption, the same command continues. A folder's images are the frames of a clip if they are
-    one series of one size, and otherwise single photos. Black bars are cropped.
+    one series of one size, and otherwise single photos. Black bars are cropped. The settings
+    `objects` and `repeated_frames` are those of the run's project, or of `config.yaml` here.
 
     Args:
         run: the output folder of an `lrtl segment` call that trained a network, a run's folder, or
@@ -92,8 +91,16 @@ def predict_paths(
     timing = Timing.parse(times, fps)
     first, end = parse_frames(frames, timing)
     ignored, cores = Ignored.read(Path(ignore)) if ignore else None, threads or usable_cores()
-    network = Predictor(find_run(run), backbone_weights, adapt)
-    options = Options(cores=cores, ignored=ignored, timing=timing, network=network)
+    network = Predictor(run := find_run(run), backbone_weights, adapt)
+    config, unread = stated_for(run, Path.cwd())
+    options = Options(
+        user_config=config,
+        cores=cores,
+        ignored=ignored,
+        unread_config=unread,
+        timing=timing,
+        network=network,
+    )
     segment_paths(paths, Path(out), options, first, end, every, skip_damaged, no_cuts)
 
 
@@ -103,7 +110,10 @@ def _is_input(path: Path) -> bool:
     if not path.is_dir():
         is_other = path.is_file() and path.suffix not in (".safetensors", ".pth", ".pt", ".yaml")
         return path.suffix.lower() in suffixes or is_other
-    if is_output_folder(path) or (path / WEIGHTS).exists() or _runs_folder(path):
+    if is_output_folder(path):  # the user's own files may lie beside the outputs
+        own = {*path.iterdir()} - outputs_in(path)
+        return not find_networks(path / WORK) and any(p.suffix.lower() in suffixes for p in own)
+    if (path / WEIGHTS).exists() or _runs_folder(path):
         return False
     files = (name for *_, names in os.walk(path, followlinks=True) for name in names)
     return any(Path(name).suffix.lower() in suffixes for name in files)
@@ -148,13 +158,10 @@ def _teaches(run: Path) -> bool:
 def find_run(path: Path) -> Path:
     """Find the run that a path means, which may be an output folder of `lrtl segment`.
 
-    The first release always trained, into a run called `lrtl`. That path still works: it means the
-    network in its work folder, and if there is none, one is trained on the folder's clips.
-
     Raises:
         ValueError: an output folder holds no network or several.
     """
-    path, runs = folder_of(path), f"results/runs/clips/*/seed0/{WEIGHTS}"
+    path = folder_of(path)
     if (path / WORK).is_dir() and is_output_folder(path):
         found = find_networks(path / WORK)
         if len(found) != 1:
@@ -164,21 +171,4 @@ def find_run(path: Path) -> Path:
         return found[0]
     if path.is_dir() and not (path / WEIGHTS).exists() and (folder := _runs_folder(path)):
         return _only_run(path, folder)
-    if path.exists() or not path.match(f"{WORK}/*/results/runs/{FIRST_RUN}"):
-        return path
-    work = path.parents[4]
-    if not any(work.glob(runs)) and work.name == "together" and is_output_folder(work.parents[1]):
-        _train(OutputFolder(work.parents[1]))
-    return max(work.glob(runs), key=os.path.getmtime, default=path / WEIGHTS).parent
-
-
-def _train(folder: OutputFolder) -> None:
-    """Train a network on the shots of an output folder, and leave their masks as they are."""
-    options, failures = Options("fast", cores=usable_cores()), Failures()
-    if shots := folder.recorded_shots():
-        logger.warning(
-            f"{folder.path} has no trained network, so one is trained as by --quality fast"
-        )
-        groups = {"together": work_groups(shots, options)["together"]}
-        segment_shots(groups, shots, None, lambda *_: None, folder.work, options, failures)
-        failures.raise_any()
+    return path

@@ -227,10 +227,12 @@ def _open(
 
 
 def _stream(network: "Predictor", clip: Path | np.ndarray) -> Segmented:
+    from lrtl.clips.prediction import stated_for
+
+    options = Options(user_config=stated_for(network.run)[0], cores=usable_cores(), network=network)
     with TemporaryDirectory(prefix="lrtl-") as work:
-        surveys = Surveys(Selection(whole=True), Path(work))
+        surveys = Surveys(Selection(keep_repeats=options.keeps_repeats, whole=True), Path(work))
         shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
-        options = Options(cores=usable_cores(), network=network)
         return _collect(shots, Source(surveys.of, read), Path(work, "out", WORK), options)
 
 

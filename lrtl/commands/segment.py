@@ -15,6 +15,7 @@ from cyclopts import Group, Parameter
 from pydantic import PositiveInt
 from tqdm import tqdm
 
+from lrtl.clips.damage import lost_ends
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_all_clips, find_all_shots
 from lrtl.clips.folder import STREAMING, UNFINISHED, OutputFolder, records_for, remove
@@ -128,11 +129,13 @@ def segment_paths(
     skip_damaged: bool = False,
     no_cuts: bool = False,
     name: str | None = None,
+    forced: bool = False,
 ) -> list[Shot]:
     """Segment the clips at some paths into an output folder, and return their shots.
 
     Shots that an earlier call finished in the same way are kept, and so are the finished windows of
-    others. `Selection` explains the five arguments before `name`, which names a single clip.
+    others. `Selection` explains the five arguments before `name`, which names the single clip of
+    a workflow's job. A `forced` job keeps no finished shot.
 
     Raises:
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
@@ -160,20 +163,32 @@ def segment_paths(
         settle(out, (), failures.by_clip)
         if not (had_work or folder.sources() or (folder.work / UNFINISHED).exists()):
             remove(out if is_new else folder.work)
+        elif failures.by_clip:
+            report([], folder)
         failures.raise_any()
     expect(out, clips)
     for error in failures if options.experiment else ():  # a training takes long
         logger.warning(f"Training without this clip: {error}")
-    done = _segment(shots, folder, surveys, options, failures)
+    done = _segment(shots, folder, surveys, options, failures, forced)
+    ends = lost_ends(shots) if skip_damaged else {}
+    for shot in done:
+        folder.amend(shot, ends.get(shot))
     settle(out, {shot.clip for shot in done}, failures.by_clip)
-    folder.remove_former([shot for shot in shots if shot not in done])
+    folder.clear_former([shot for shot in shots if shot not in done])
+    for place in {*folder.places.values()}:
+        report([], OutputFolder(place))
     report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
     return shots
 
 
 def _segment(
-    shots: list[Shot], folder: OutputFolder, surveys: Surveys, options: Options, failures: Failures
+    shots: list[Shot],
+    folder: OutputFolder,
+    surveys: Surveys,
+    options: Options,
+    failures: Failures,
+    forced: bool,
 ) -> set[Shot]:
     """Segment and write the shots that are not done yet, and return all that are done then."""
     from lrtl.clips.networks import Networks  # these import torch, which --help need not wait for
@@ -199,9 +214,7 @@ def _segment(
     source = Source(surveys.of, first_pass.pictures, lambda s: f"{numbers[s]} segmenting {s.name}")
     try:
         wanted = records_for(groups.values(), options)
-        pending, done = folder.plan(wanted, failures, options.unread_config)
-        for place in folder.filled:
-            report([], OutputFolder(place))
+        pending, done = folder.plan(wanted, failures, options.unread_config, forced)
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         accepted = {n: group for n, group in groups.items() if {*group} & (done | {*pending})}
         trains, work = options.experiment, folder.work

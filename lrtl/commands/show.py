@@ -1,12 +1,15 @@
 """`lrtl show`: a picture of any product of the pipeline, told by its content."""
 
 from collections.abc import Callable
+from filecmp import cmp
 from functools import partial
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pandas as pd
 from matplotlib.figure import Figure
 
+from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.datasets.layout import Sequence
 from lrtl.figures import charts
 from lrtl.figures.excerpts import excerpt_sheet
@@ -26,7 +29,7 @@ from lrtl.figures.style import write_chart
 from lrtl.files.images import natural
 from lrtl.files.runs import growing_metrics
 from lrtl.files.tables import read_csv
-from lrtl.files.whole import checked
+from lrtl.files.whole import checked, sum_of
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.store import FlowStore, TrackStore
@@ -65,7 +68,7 @@ def show(
     Args:
         path: an output file or folder. Its kind is detected from its content.
         out: or -o, the PNG file to write. The default is a new file in the current folder, named
-            after the input.
+            after the input. A file at that path moves to `earlier.results/`.
         sequence: the prepared sequence that the flow, tracks or masks belong to. The default is the
             one in the same results folder. Without one, no frames are drawn.
         rerun: write all frames to an .rrd recording for the Rerun viewer (rerun.io), instead of a
@@ -84,18 +87,33 @@ def show(
     if not (metrics or path.exists()):
         raise ValueError(f"there is no {path}; lrtl can show {SHOWN}")
     out = _target(path, sequence, out, ".rrd" if rerun else ".png")
+    if not out.exists():
+        _draw(path, metrics, sequence, rerun, out)
+    else:
+        with TemporaryDirectory(dir=out.parent, prefix=".") as folder:
+            _draw(path, metrics, sequence, rerun, new := Path(folder, out.name))
+            if not cmp(new, out, shallow=False):
+                place = free_place(out.parent, [out.name])
+                move_outputs(out, [sum_of(out)], place, path, "a new picture takes its name")
+            for file in Path(folder).iterdir():
+                file.replace(out.with_name(file.name))
+    print(out)
+    return out
+
+
+def _draw(path: Path, metrics: Path | None, sequence: Path | None, rerun: bool, out: Path) -> None:
     if metrics or path.suffix == ".csv":
         if sequence or rerun:
             raise ValueError(f"{path} is shown without frames; omit --sequence and --rerun")
-        write_chart(_chart(metrics or path, _name(run)), out)
+        write_chart(
+            _chart(metrics or path, _name(path.parent if path.name == METRICS else path)), out
+        )
     elif rerun:
         _record(path, Sequence.open(sequence) if sequence else _sequence_of(path), out)
     elif (path / "sequence.json").exists():
         sequence_sheet(Sequence.open(path), out)
     else:
         _show_folder(path, Sequence.open(sequence) if sequence else _sequence_of(path), out)
-    print(out)
-    return out
 
 
 def _target(path: Path, sequence: Path | None, out: Path | None, suffix: str) -> Path:

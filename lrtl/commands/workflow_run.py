@@ -18,11 +18,12 @@ import yaml
 
 from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, Choice, choose_excerpts
 from lrtl.clips.familiarity import choose_start
+from lrtl.clips.folder import remove
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
-from lrtl.commands.jobs import ROOT, Failed, Stopped, run
+from lrtl.commands.jobs import ROOT, TOLD, Failed, Stopped, run
 from lrtl.commands.plan import read_dry_run
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
@@ -136,6 +137,7 @@ def train_on(
             run(training.arguments, work, lock, progress.follow)
     except Stopped as error:
         raise type(error)(f"{error}\nRun the same command again to continue.") from error
+    forget_paths(work)
     if clock:
         for timing in sorted(read_timings(work), key=lambda timing: timing.arguments):
             clock.spent.append((timing.arguments[0], timing.cpu_seconds or timing.seconds))
@@ -147,6 +149,16 @@ def train_on(
         return result._replace(settings=training.settings)
 
     return result_of
+
+
+def forget_paths(work: Path) -> None:
+    """Remove the user's paths from a finished work folder. The next training writes them again."""
+    for path in (work / archive_of("")).parent.glob("*.json"):
+        with suppress(ValueError):
+            shot = Shot.open(path)
+            replace(shot, clip=Path(shot.clip).name).save(path.parent)
+    for name in (TOLD, ".snakemake/log", ".snakemake/metadata", ".snakemake/iocache"):
+        remove(work / name)
 
 
 def snakemake_arguments(

@@ -1,12 +1,15 @@
 """A user's dataset of video files. Each file is a sequence, and any masks are in `Annotations/`."""
 
+import hashlib
 import logging
+import os
+import re
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from lrtl.compat.outputs import is_first_release_prediction
 from lrtl.datasets.annotations import Annotations
 from lrtl.datasets.folder import Folder
 from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, READER, LayoutError
@@ -21,13 +24,15 @@ from lrtl.datasets.listing import (
     subfolders,
 )
 from lrtl.files.images import encode_jpeg
+from lrtl.files.outputs import outputs_in
 from lrtl.files.sources import recorded_sha256
 from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
 from lrtl.media.paths import folded, safe_name
 
-# A folder that has one of these is a dataset of frames, an output folder, or a project's results.
-NOT_SEARCHED = (FRAMES, "pipeline/shots.json", "pipeline/instant", "pipeline/together")
-NOT_SEARCHED += ("pictures/*/motion", "datasets/*/*/sequence.json")
+# A folder that has one of these is a dataset of frames, or a project's results.
+NOT_SEARCHED = (FRAMES, "pictures/*/motion", "datasets/*/*/sequence.json")
+PATTERN = re.compile(r"\{.*\}|<\w+>", re.DOTALL)  # Snakemake expands these, and has no escape
+LINKS = Path(".snakemake/lrtl/links")  # in a project: plain names for paths with a `PATTERN`
 
 logger = logging.getLogger(__name__)
 
@@ -45,20 +50,25 @@ def videos_in(folder: Path, above: frozenset[Path] = frozenset()) -> Iterator[Pa
     """Yield the videos at any depth below a folder."""
     if folder.resolve() in above or any(any(folder.glob(mark)) for mark in NOT_SEARCHED):
         return
-    for path in entries(folder):
-        if is_video(path) and not _is_overlay(path):
+    outputs = outputs_in(folder)
+    for path in (path for path in entries(folder) if path not in outputs):
+        if is_video(path):
             yield path
         elif path.is_dir() and path.name not in (ANNOTATIONS, CORRECTIONS):
             yield from videos_in(path, above | {folder.resolve()})
 
 
-def _is_overlay(video: Path) -> bool:
-    """Tell whether `lrtl predict` or `lrtl track` wrote a video, maybe among the user's own."""
-    if video.suffix != ".mp4":
-        return False
-    masks, tracks = video.with_suffix(""), map(video.with_suffix, (".csv", ".npz"))
-    shows_masks = (masks / "predicted.json").exists() or is_first_release_prediction(masks, video)
-    return shows_masks or (video.stem.endswith("_tracks") and all(map(Path.exists, tracks)))
+def _as_input(path: Path) -> str:
+    """Name a path so that Snakemake takes it literally, through a link if need be."""
+    if not PATTERN.search(str(path)):
+        return str(path)
+    target = os.path.abspath(path)
+    link = LINKS / hashlib.sha256(os.fsencode(target)).hexdigest()[:16] / safe_name(path.stem)
+    link = link.with_suffix(path.suffix)
+    link.parent.mkdir(parents=True, exist_ok=True)
+    with suppress(FileExistsError):
+        link.symlink_to(target)
+    return str(link)
 
 
 class VideoFolder(Folder):
@@ -68,7 +78,7 @@ class VideoFolder(Folder):
         """Name a sequence's video, and the folder of its annotations if it has any."""
         self.check(whole=False)
         annotations = [self.annotations / sequence] * (sequence in self.SCORED)
-        return [str(path) for path in (self.videos[sequence], *annotations)]
+        return [*map(_as_input, (self.videos[sequence], *annotations))]
 
     def recording(self, sequence: str) -> Path:
         """Name a sequence's video."""

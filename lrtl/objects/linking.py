@@ -14,7 +14,7 @@ that hardly ever moves independently, such as glitter or a caption.
 import json
 import math
 from collections.abc import Iterable, Sequence
-from dataclasses import fields, replace
+from dataclasses import fields
 from operator import attrgetter
 from pathlib import Path
 from typing import Any
@@ -52,11 +52,12 @@ OVERLAP = 24  # frames at either end of a block that belong to its neighbours
 class ObjectLinker:
     """Take the foreground masks of a clip in order, and number the objects in them.
 
-    With `keep_all`, all foreground gets an id, however small, brief or still it is.
+    With `keep_all`, all foreground gets an id, however brief or still it is. A region below
+    `config.smallest` then joins the nearest object.
     """
 
     def __init__(self, config: ObjectsConfig, keep_all: bool = False) -> None:
-        self.config = replace(config, smallest=0.0) if keep_all else config
+        self.config = config
         self.keep_all, self.stability = keep_all, Stability(config.gap)
         self.tracker, self.predictor = Tracker(config.gap), Predictor(config.gap)
         self.tracklets: dict[int, Tracklet] = {}

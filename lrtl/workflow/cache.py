@@ -14,8 +14,18 @@ from lrtl.files.runs import SNAPSHOT_SUMS, read_settings
 from lrtl.files.whole import sum_of
 from lrtl.workflow.curves import is_curve
 from lrtl.workflow.edits import code_of_job
-from lrtl.workflow.jobs import EXPENSIVE, RESUMABLE, TRAINING, WRITE_FRAMES, Job, portable
-from lrtl.workflow.lineages import Lineage, lineage_name, store_lineage
+from lrtl.workflow.imports import motion_label
+from lrtl.workflow.jobs import (
+    EXPENSIVE,
+    PREDICT,
+    RESUMABLE,
+    TRAINING,
+    WRITE_FRAMES,
+    Job,
+    source_key,
+)
+from lrtl.workflow.lineages import Lineage, lineage_name, store_lineage, without_paths
+from lrtl.workflow.predictions import changed_masks
 from lrtl.workflow.records import (
     Digests,
     Record,
@@ -105,7 +115,7 @@ class Cache:
             for suffix in ("partial", "checkpoint"):
                 remove(Path(f"{job.home}.{suffix}"))
             note_of(job.home).unlink()
-        if job.command.verb not in RESUMABLE:
+        if job.command.verb not in (*RESUMABLE, PREDICT):
             return
         key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
         before = read_json(begun_path(job)) or {}
@@ -165,6 +175,7 @@ class Cache:
         outputs = {output_label(job, p): one.data for p, one in digests.items() if one}
         if job.command.family == "train":
             outputs |= read_settings(job.home).get(SNAPSHOT_SUMS, {})
+        outputs |= changed_masks(job)
         begun = read_json(begun_path(job)) or {}
         code = begun.get("code") or code_of_job(job)
         record = Record(verdicts.settings[job.name], self.hash_inputs(job), outputs, {}, code)
@@ -195,10 +206,11 @@ class Cache:
 
     def _traced(self, job: Job, record: Record) -> Record:
         """Add a job's own outputs, and the lineage of its inputs, to the lineage of its record."""
-        verdicts, lineage, runs = self.verdicts, dict(record.lineage), dict(record.runs or {})
+        verdicts, runs = self.verdicts, dict(record.runs or {})
+        lineage = without_paths(record.lineage)
         for label, path in verdicts.inputs[job.name].items():
             if verdicts.is_source(path):
-                lineage[portable(path)] = record.inputs.get(label, UNKNOWN)
+                lineage[source_key(path)] = record.inputs.get(label, UNKNOWN)
                 continue
             producer = verdicts.producers[path]
             if producer.name not in self._lineages and (upstream := verdicts.of(producer).record):
@@ -215,7 +227,9 @@ class Cache:
         self._lineages[job.name] = Lineage(lineage, runs)
         if job.command.verb in TRAINING:
             self._store_lineage(job, lineage_name(job.name, record.outputs))
-        return record._replace(lineage=lineage, runs=runs or None)
+        # A deleted store that an earlier release imported is known only by the paths of its files.
+        motion = {key: one for key, one in record.lineage.items() if motion_label(key) != key}
+        return record._replace(lineage=motion | lineage, runs=runs or None)
 
     def _store_lineage(self, run: Job, name: str) -> None:
         """Have the readers of a run refer to its lineage. If it cannot be stored, they copy it."""

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Self
 
 from lrtl.compat.records import FORMER_SUBCOMMANDS
+from lrtl.files.digests import hash_values
 from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
@@ -22,7 +23,7 @@ PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its
 # Kinds of subcommands.
 SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
 WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames", "condense", "corrected-frames")
-SELF_TRAIN = "self-train"
+SELF_TRAIN, PREDICT = "self-train", "predict-video"
 TRAINING = ("train", SELF_TRAIN, "train-synthetic", "adapt")
 EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
 SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
@@ -137,3 +138,8 @@ class Job(NamedTuple):
 def portable(path: str) -> str:
     """Cut the place of the installation off a path inside the bundled runs."""
     return SHIPPED_RUN.sub("", path) if "/shipped/" in path else path
+
+
+def source_key(path: str) -> str:
+    """Name a source in a lineage. Records are shared with their outputs, so it hides the path."""
+    return hash_values(portable(path))[:24]

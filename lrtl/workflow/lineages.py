@@ -10,18 +10,25 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from lrtl.files.digests import hash_values
+from lrtl.workflow.jobs import source_key
 from lrtl.workflow.records import Digests, read_json, write_json
 
 LINEAGES = Path("results/.lineage")
+KEY = re.compile(r"[0-9a-f]{24}")
 
 
 @dataclass
 class Lineage:
     """The digests upstream of an output, as far back as the training runs that it comes from."""
 
-    digests: Digests = field(default_factory=dict)  # by `lineage_key`, or by a source's path
+    digests: Digests = field(default_factory=dict)  # by `lineage_key`, or by `source_key`
     runs: dict[str, str] = field(default_factory=dict)  # the name of each run's stored lineage
     keys: dict[str, str | None] = field(default_factory=dict)  # the `job_key`s foreseen with it
+
+
+def without_paths(digests: Digests) -> Digests:
+    """Replace the paths by which earlier releases named sources in a lineage."""
+    return {key if KEY.fullmatch(key) else source_key(key): one for key, one in digests.items()}
 
 
 def lineage_name(run: str, outputs: Digests) -> str:

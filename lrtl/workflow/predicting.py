@@ -1,13 +1,16 @@
 """Inputs of the jobs that apply the recommended network to a whole dataset."""
 
+import json
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from lrtl.settings.flags import flag
 from lrtl.settings.resolve import SELF_TRAINED, run_of, run_seeds
 from lrtl.workflow.params import PerJob
 from lrtl.workflow.partial_stores import Wildcards
 from lrtl.workflow.paths import Paths
+from lrtl.workflow.predictions import prediction_settings
 from lrtl.workflow.records import read_json
 
 FOLDER = "results/predicted/{dataset}"
@@ -35,6 +38,7 @@ class Predicting:
 
     def __init__(self, paths: Paths) -> None:
         self.paths, self._networks = paths, dict[str, dict[str, Any]]()
+        self._flags: dict[str, str] = {}
 
     def network(self, job: Any) -> dict[str, Any]:
         """Inputs: the run of the first seed, which may be of another dataset."""
@@ -53,6 +57,14 @@ class Predicting:
         if self.paths.is_folder(job):
             return self.paths.archive(job)[0]
         return f"results/datasets/{job.dataset}/{job.sequence}"
+
+    def settings(self, job: Any) -> str:
+        """Params: the settings of prediction that are not at their default."""
+        if job.dataset not in self._flags:
+            stated = prediction_settings(self.paths.config, job.dataset, SELF_TRAINED)
+            text = json.dumps(stated, sort_keys=True)
+            self._flags[job.dataset] = flag("settings", text) if stated else ""
+        return self._flags[job.dataset]
 
     def results(self, name: str) -> PerJob:
         """Input: one output of each video."""

@@ -29,8 +29,10 @@ from lrtl.workflow.jobs import (
     WRITE_FRAMES,
     Job,
     portable,
+    source_key,
 )
 from lrtl.workflow.lineages import Lineage, read_lineage
+from lrtl.workflow.predictions import MASKS, changed_masks
 from lrtl.workflow.preview import preview_frames
 from lrtl.workflow.records import (
     Digests,
@@ -193,7 +195,8 @@ class Verdicts:
         if path in self.changing:
             return None
         if self.is_source(path):
-            return self.read_by(reader, path) or lineage.digests.get(portable(path))
+            known = lineage.digests.get(source_key(path)) or lineage.digests.get(portable(path))
+            return self.read_by(reader, path) or known
         job = self.producers[path]
         verdict = self.of(job)
         if path in verdict.usable:
@@ -276,6 +279,8 @@ class Verdicts:
         reasons, waits_for = self._differences(job, record)
         if is_curve(job) and has_regained_snapshots(job):
             reasons += ("a snapshot that it skipped is back",)
+        if changed_masks(job).get(MASKS) != record.outputs.get(MASKS):
+            reasons += ("its masks were edited or deleted",)
         if reasons or waits_for:
             return Verdict(reasons=reasons, waits_for=waits_for, altered=bool(swapped))
         return Verdict(record._replace(outputs=record.outputs | outputs), usable, kept)

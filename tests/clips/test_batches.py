@@ -108,10 +108,21 @@ def test_corrected_masks_stay_in_place_when_the_card_changes(segmented):
     assert files(OUT / "a") == before
 
 
-def test_other_settings_set_nothing_aside(segmented):
+def test_other_frames_set_the_masks_aside_unless_they_come_out_the_same(segmented):
     segment(clip := clip_at(Path("a.mp4"), 4))
+    (OUT / "a.mp4").unlink()
+    segment(clip)
+    assert segmented == ["a", "a"] and not (OUT / EARLIER).exists()
     segment(shutil.move(clip, Path("a.mov")), frames="0:2")
-    assert exported() == {"a": 2} and not (OUT / EARLIER).exists()
+    assert exported() == {"a": 2} and exported(OUT / EARLIER / "1") == {"a": 4}
+
+
+def test_the_videos_beside_the_outputs_of_another_call_are_found(segmented):
+    segment(clip_at(Path("a.mp4")))
+    clip_at(OUT.rename("earlier") / "own.mp4", hue=1)
+    segment(".")
+    segment("earlier")
+    assert shots() == {"a", "own"}
 
 
 @pytest.mark.parametrize("has_frames", [False, True])

@@ -1,6 +1,8 @@
 """The results of separate jobs as one viewer and one table. The network marks whatever is red."""
 
 import json
+import shutil
+from pathlib import Path
 
 import pandas as pd
 import pytest
@@ -8,6 +10,10 @@ import pytest
 from lrtl.clips.collection import collect
 from lrtl.commands import collection
 from lrtl.commands.export import export
+from lrtl.files.images import read_ids, write_mask
+from lrtl.workflow.cache import Cache
+from lrtl.workflow.jobs import PREDICT, Command, Job
+from lrtl.workflow.verdicts import Verdicts
 from tests.commands.test_predict_clips import RedNetwork, cars
 from tests.recordings import write_h264
 
@@ -64,6 +70,48 @@ def test_a_second_attempt_keeps_the_masks_and_other_errors_fail_the_job(root, mo
     with pytest.raises(ValueError, match="the network is broken"):
         predict(root, "other", "a/dog.mp4")
     assert not (root / "out/videos/other/summary.json").exists()
+
+
+def test_the_collection_names_no_folder(root):
+    files = (path for path in (root / "out").rglob("*") if path.is_file())
+    assert not [path for path in files if root.name.encode() in path.read_bytes()]
+
+
+def run_if_due(forced=False):
+    """Run the job of a video if the cache asks for it, and count the network's calls."""
+    outputs = "results/a/objects.csv", "results/a/summary.json"
+    command = Command(PREDICT, {"weights": ["weights"], "recording": ["a.mp4"]})
+    job = Job("predict", {}, {}, command, ("weights", "a.mp4"), outputs)
+    cache, before = Cache(Verdicts([job], [job.name] * forced)), RedNetwork.calls
+    if not cache.needed(outputs):
+        return None
+    cache.start(job)
+    collection.predict_video(Path("weights"), Path("a.mp4"), Path("results/a"), threads=1)
+    cache.finish(job)
+    return RedNetwork.calls - before
+
+
+def test_the_masks_of_a_video_obey_the_cache(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(collection, "Predictor", RedNetwork)
+    write_h264(Path("a.mp4"), cars(4)[0])
+    Path("weights").write_text("first")
+    assert run_if_due() and run_if_due() is None
+    assert run_if_due(forced=True) and run_if_due() is None
+    mask = Path("results/a/a_objects/00002.png")
+    for delete in (mask.unlink, lambda: shutil.rmtree("results/a/a")):
+        delete()
+        assert run_if_due() and mask.exists() and run_if_due() is None
+    assert not Path("results/a/earlier.results").exists()
+
+    write_mask(mask, 0 * read_ids(mask))
+    assert run_if_due() == 0 and run_if_due() is None
+    assert {*pd.read_csv("results/a/objects.csv")["frame"]} == {0, 1, 3}
+    Path("weights").write_text("second")
+    monkeypatch.setattr(RedNetwork, "identity", "second")
+    assert run_if_due() and run_if_due() is None
+    assert {*pd.read_csv("results/a/objects.csv")["frame"]} == {0, 1, 2, 3}
+    assert not read_ids(Path("results/a/earlier.results/1/a_objects/00002.png")).any()
 
 
 def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):

@@ -11,7 +11,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.clips import qualities, writer
-from lrtl.clips.clip_masks import MADE_OF
+from lrtl.clips.clip_masks import MADE_OF, find_clips
 from lrtl.clips.folder import FORMAT_FILE, RECORDS
 from lrtl.commands import shot_loop
 from lrtl.commands.segment import segment_clips
@@ -52,7 +52,7 @@ def test_cards_of_several_cameras_get_distinct_outputs(segmented, caplog):
     segment("moved")
     segment("moved/camB")
     assert len(segmented) == 3 and not warnings(caplog)
-    assert "moved/camB" in json.loads((OUT / MADE_OF).read_text())["camB_IMAG0001"][0]
+    assert Path("moved/camB").absolute() in find_clips(OUT)[1].source.parents
 
 
 @pytest.mark.long
@@ -123,20 +123,23 @@ def test_one_bad_clip_leaves_the_others(segmented, monkeypatch):
 
 
 @pytest.mark.long
-def test_a_call_warns_before_it_replaces_anything(segmented, caplog, monkeypatch):
+def test_a_call_keeps_what_it_replaces_and_says_why(segmented, caplog, monkeypatch):
     clip = clip_at(Path("a.mp4"), 8, cut=True)
     segment(clip)
     before = contents(OUT / "a_2")
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
         patch.setattr(shot_loop, "TrainingFree", stop)
         segment(clip, frames="0:6")
-    assert "out/a_2" in warnings(caplog) and contents(OUT / "a_2") == before
+    assert contents(OUT / "a_2") == before
     segment(clip, frames="0:6")
+    kept = contents(OUT / "earlier.results/1/a_2")
+    assert "out/a_2" in warnings(caplog) and sorted(kept.values()) == sorted(before.values())
     assert shots() == {"a"} and [*json.loads((OUT / MADE_OF).read_text())] == ["a"]
-    for flags, reason in (({"frames": "0:5"}, "0:6"), ({"frames": "0:5", "refine": True}, "probe")):
-        caplog.clear()
-        segment(clip, **flags)
-        assert "out/a " in warnings(caplog) and reason in warnings(caplog)
+    caplog.clear()
+    segment(clip, frames="0:5")
+    assert "out/a " in warnings(caplog) and "0:6" in warnings(caplog)
+    segment(clip, frames="0:5", refine=True)  # the substitute gives the same masks
+    assert [len([*one.glob("*.png")]) for one in OUT.glob("earlier.results/*/a")] == [6]
     caplog.clear()
     segment(clip_at(clip, 5, hue=1), refine=True)  # another card at the same mount point
     assert "out/a " in warnings(caplog) and segmented == ["a_1", "a_2", *"aaaa"]
@@ -184,6 +187,15 @@ def test_files_of_the_user_are_neither_replaced_nor_removed(segmented):
     )
     segment("a.mp4", frames="0:2")
     assert [video.read_text() for video in mine] == ["mine"] * 2
+
+
+@pytest.mark.parametrize("keeps_viewer", [False, True])
+def test_a_page_of_the_user_stays(segmented, caplog, keeps_viewer):
+    segment(clip := clip_at(Path("a.mp4")))
+    page = OUT / "index.html"
+    page.write_bytes(mine := b"<p>My notes</p>" + page.read_bytes() * keeps_viewer)
+    segment(clip)
+    assert page.read_bytes() == mine and "No viewer" in caplog.text
 
 
 def test_an_upgrade_recomputes_nothing(segmented, monkeypatch):

@@ -1,6 +1,5 @@
 """Names and paths as macOS and Windows treat them; both are only simulated."""
 
-import json
 import shutil
 import sqlite3
 from contextlib import closing
@@ -8,7 +7,7 @@ from pathlib import Path, PurePosixPath, PureWindowsPath
 
 import pytest
 
-from lrtl.clips import naming, summary
+from lrtl.clips import naming
 from lrtl.clips.export import videos
 from lrtl.commands.export import export
 from lrtl.files.journal import file_uri
@@ -86,12 +85,6 @@ def test_paths_on_two_drives_have_no_common_folder():
     assert common("C:/a/b/1", "c:/A/2") == PureWindowsPath("C:/a")
     assert common("C:/a/1", "E:/a/1") is common("C:/a/1", "//nas/share/1") is None
     assert common_folder([PurePosixPath("/a/1")]) == PurePosixPath("/a")
-
-
-def test_the_viewer_shows_full_paths_of_clips_on_two_drives(segmented, monkeypatch):
-    monkeypatch.setattr(summary, "common_folder", lambda _: None)
-    segment(clip := clip_at(Path("a.mp4")))
-    assert json.dumps(str(clip.absolute())) in (OUT / "index.html").read_text("utf-8")
 
 
 def test_like_folders_on_two_drives_are_exported_apart(tmp_path, monkeypatch):

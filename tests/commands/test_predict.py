@@ -217,7 +217,7 @@ def test_what_an_earlier_call_made_is_kept_until_its_input_or_the_run_changes(
     assert made_anew() == {"0", "0.png"}
     with whole_file(trained / SHARES) as path:
         path.write_text("component,sequences,share\n0,4,0.9\n1,4,0.1\n2,3,0.45\n")
-    assert made_anew() == {"0", "0.png", "1", "1.png", "2", "2.png"}
+    assert made_anew() == {"0", "0.png", "1", "1.png", "2", "2.png", EARLIER}
 
 
 def test_masks_of_another_clip_of_the_same_name_are_not_replaced(trained, tmp_path):
@@ -340,23 +340,21 @@ def test_a_network_learns_from_a_clip_before_it_segments_that(motions, tmp_path,
 
 
 def test_an_output_folder_stands_for_its_network(trained, tmp_path):
-    """So does the path of the run that the first release made there."""
     work = tmp_path / "out/pipeline/together"
     run = shutil.copytree(trained, work / "results/runs/clips/taught/seed0")
     (work / ".lrtl").touch()
     frames = [scene(0, 0)]
-    for path in (tmp_path / "out", work / "results/runs/clips/lrtl/seed0"):
-        np.testing.assert_array_equal(lrtl.predict(path, frames), lrtl.predict(run, frames))
+    np.testing.assert_array_equal(lrtl.predict(tmp_path / "out", frames), lrtl.predict(run, frames))
     shutil.copytree(work, work.with_name("upright"))
     with pytest.raises(ValueError, match=r"together/.*upright/"):
         lrtl.predict(tmp_path / "out", frames)
 
 
-def test_results_of_the_first_release_are_replaced_after_a_warning(trained, tmp_path, caplog):
+def test_results_of_the_first_release_are_set_aside(trained, tmp_path, caplog):
     old_outputs = unpack_outputs(tmp_path / "old")
     out = old_outputs / "v1_predicted"
     predict_paths(trained, [old_outputs / "ball.mp4"], out)
-    assert (out / "ball_objects").exists() and f"Replacing {out / 'ball'}" in caplog.text
+    assert (out / "ball_objects").exists() and f"{out / 'ball'} is moved" in caplog.text
     (out / "ball" / ABOUT).write_text('{"format": 99}')
     with pytest.raises(ValueError, match=rf"{ABOUT} has format version 99"):
         predict_paths(trained, [old_outputs / "ball.mp4"], out)

@@ -34,8 +34,8 @@ OUT = Path("out")
 class RedNetwork:
     identity, fixed_camera, calls = "red", None, 0
 
-    def __init__(self, *_):
-        pass
+    def __init__(self, run, *_):
+        self.run = run
 
     def for_frames(self, *_):
         return Network(lambda frame: self.soft(frame, None) > 0.5, self.soft, True)
@@ -190,6 +190,24 @@ def test_it_replaces_neither_a_page_of_the_user_nor_the_masks_of_lrtl_segment():
     with pytest.raises(ValueError, match=r"out/a would be replaced"):
         predict(frames)
     assert contents(OUT / "a") == before
+
+
+def test_the_settings_of_the_project_and_of_the_current_folder_apply():
+    (run := Path("project/results/runs/mine/lrtl_self_trained/seed0")).mkdir(parents=True)
+    Path("project/Snakefile").touch()
+    own = {"mine": {"folder": "videos", "objects": {"smallest": 0.01}}}
+    config = {"objects": {"gap": 4, "shortest": 2}, "repeated_frames": "keep", "datasets": own}
+    Path("project/config.yaml").write_text(json.dumps(config))
+    Path("config.yaml").write_text("objects: {gap: 5}")
+    frames = [frame.copy() for frame in cars(3)[0]]
+    for frame in frames:
+        frame[10:14, 10:14] = RED
+    write_video(frames, Path("a.mp4"), 25)
+    command.predict_paths(run, [Path("a.mp4")], OUT, threads=1)
+    used = json.loads((OUT / "pipeline/shots.records/a.json").read_text())["settings"]
+    assert (used["objects.gap"], used["objects.shortest"]) == (5, 2)
+    assert used["repeated_frames"] == "keep" and read_ids(OUT / "a_objects/00001.png").max() == 2
+    assert predict(frames).max() == 3  # without `smallest`, the speck is an object
 
 
 def test_a_project_whose_training_stopped_after_the_teacher_names_the_command():

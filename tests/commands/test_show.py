@@ -200,7 +200,12 @@ def test_a_picture_replaces_only_what_is_named(results, tmp_path):
     show(table)
     with pytest.raises(ValueError, match=r"test_table\.png .*exists.* -o"):
         show(table)
-    show(table, tmp_path / "work/test_table.png")
+    show(table, picture := tmp_path / "work/test_table.png")
+    assert not (tmp_path / "work/earlier.results").exists()
+    drawn = picture.read_bytes()
+    picture.write_text("mine")
+    assert show(table, picture).read_bytes() == drawn
+    assert (tmp_path / "work/earlier.results/1/test_table.png").read_text() == "mine"
     before = sorted(p for p in results.rglob("*"))
     for name in ("new.png", "00000.png"):
         with pytest.raises(ValueError, match=rf"{name} is in .*grass.* -o"):

@@ -73,13 +73,13 @@ def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     for keep_work in (True, False):  # otherwise the deleted network would be trained again
         segment_paths(CLIP, out, replace(SAME_CALL[name], keep_work=keep_work))
         shutil.rmtree(out / "pipeline/together", ignore_errors=True)
-    assert outputs(out) == before and "Replacing" not in caplog.text
+    assert outputs(out) == before and "is moved" not in caplog.text
     assert (
         set(verify(out / "ball")) == {None} and '"name":"ball"' in (out / "index.html").read_text()
     )
     assert json.loads((out / "pipeline/format.json").read_text()) == {"format": 2}
     segment_clips(CLIP, out=out, refine=True)
-    assert outputs(out) != before and f"Replacing {out / 'ball'}" in caplog.text
+    assert outputs(out) != before and f"{out / 'ball'} is moved" in caplog.text
 
 
 @pytest.mark.long
@@ -92,7 +92,7 @@ def test_a_later_folder_is_kept_and_exported_and_another_call_replaces_it(
     before = {name: contents(out / name) for name in ("square", "square_objects")}
     segment_clips(clip, out=out)
     assert {name: contents(out / name) for name in before} == before
-    assert "Replacing" not in caplog.text and set(verify(out / "square")) == {None}
+    assert "is moved" not in caplog.text and set(verify(out / "square")) == {None}
     words = ["export", "out", "--to", "coco", "-o", "coco.json"]
     assert app.meta(words, result_action="return_value") == 0
     exported = json.loads(Path("coco.json").read_text())
@@ -100,7 +100,7 @@ def test_a_later_folder_is_kept_and_exported_and_another_call_replaces_it(
     areas = [annotation["area"] for annotation in exported["annotations"]]
     assert sum(areas) == np.count_nonzero(objects) > 0 and len(exported["images"]) == 8
     segment_clips(clip, out=out, refine=True)
-    assert f"Replacing {out / 'square'}" in caplog.text
+    assert f"{out / 'square'} is moved" in caplog.text
 
 
 def test_the_default_quality_of_the_first_release_was_fast():
@@ -118,7 +118,7 @@ def test_another_clip_is_not_taken_for_that_of_the_first_release(caplog):
     Image.new("RGB", (128, 96)).save(frames / "00011.jpg")
     Path("v1/pipeline/together/clips.yaml").write_text("datasets: {clips: {network: {}}}")
     segment_clips(CLIP, out=Path("v1"))
-    assert "Replacing" in caplog.text
+    assert "is moved" in caplog.text
 
 
 def test_a_clip_keeps_the_name_that_an_earlier_release_gave_it():

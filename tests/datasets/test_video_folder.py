@@ -36,7 +36,8 @@ def test_videos_at_any_depth_get_usable_names(root):
     for name in ("cam 1/a.MOV", "-b, {c}.mp4", "._a.mp4", "out/a.mp4", "other/b.mp4"):
         (root / name).parent.mkdir(exist_ok=True)
         (root / name).touch()
-    (root / "out/pipeline/instant").mkdir(parents=True)
+    (root / "out/pipeline").mkdir()
+    (root / "out/pipeline/shots.json").write_text('{"a": []}')
     (root / "other/JPEGImages").mkdir()
     (root / "loop").symlink_to(root)
     assert {*open_folder(root).SEQUENCES} == {"a", "cam_1_a", "_b_c_"}
@@ -48,7 +49,8 @@ def test_videos_at_any_depth_get_usable_names(root):
         ("masks/a.mp4", ["masks/a/predicted.json"]),
         ("b.mp4", ["b/predicted.json"]),
         ("masks/a.mp4", ["masks/a/SHA256SUMS", "masks/a/00000.png"]),
-        ("masks/a.mp4", ["masks/pipeline/shots.json"]),
+        ("masks/a.mp4", ["masks/pipeline/shots.json", "masks/a/SHA256SUMS"]),
+        ("masks/earlier.results/1/a.mp4", []),
         ("a_tracks.mp4", ["a_tracks.csv", "a_tracks.npz"]),
         ("results/pictures/mine/lrtl/seed0/a.mp4", ["results/datasets/mine/a/sequence.json"]),
         ("Corrections/a.mp4", []),
@@ -59,6 +61,16 @@ def test_no_output_of_lrtl_is_a_sequence(root, overlay, marks):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).touch()
     assert open_folder(root).SEQUENCES == ("a", "own_tracks")
+
+
+def test_an_output_folder_hides_no_video_of_the_user(root):
+    masks = "b/SHA256SUMS", "photo/objects.json", "photo.png", "pipeline/together/b.mp4"
+    for name in (*masks, "b.mp4", "own.mp4", "b.mov", "photo.mp4", "night/c.mp4"):
+        (root / "cam" / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / "cam" / name).touch()
+    (root / "cam/pipeline/shots.json").write_text('{"b": [], "photo": []}')
+    found = {path.relative_to(root).as_posix() for path in open_folder(root).videos.values()}
+    assert found == {"a.mp4", "cam/own.mp4", "cam/b.mov", "cam/photo.mp4", "cam/night/c.mp4"}
 
 
 def test_a_dataset_of_frames_gains_no_sequence_from_a_video(root):

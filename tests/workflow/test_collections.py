@@ -92,6 +92,15 @@ def test_many_videos_are_sampled_evenly_and_get_more_steps(tmp_path):
 
 
 @pytest.mark.long
+def test_names_stay_text_and_the_settings_of_objects_reach_prediction(tmp_path):
+    project = lay_out(tmp_path / "p", {"{wildcard}": 4, "<cam>": 4}, objects={"gap": 3})
+    planned = plan(project, "mine_predicted")
+    assert planned.jobs["predict"] == planned.text.count('--settings={"objects": {"gap": 3}}') == 2
+    read = {(project / one).resolve() for one in re.findall(r"--recording (\S+)", planned.text)}
+    assert read == {*(project / "videos").resolve().iterdir()}
+
+
+@pytest.mark.long
 def test_from_a_long_video_to_the_table_of_another_collection(tmp_path):
     def run(target):
         done = snakemake(project, target, config=["preset=laptop"])

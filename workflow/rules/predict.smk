@@ -11,6 +11,7 @@ rule predict:
         recording=predicting.recording,
     output:
         # The masks beside these are not declared, so that the next attempt finds them.
+        # The cache checks them with `changed_masks`.
         table="results/predicted/{dataset}/videos/{sequence}/objects.csv",
         summary="results/predicted/{dataset}/videos/{sequence}/summary.json",
     log:
@@ -29,6 +30,7 @@ rule predict:
     params:
         device=device_flag,
         read=given("backbone_weights"),
+        settings=predicting.settings,
         out=lambda wildcards, output: folder_of(output),
     shell:
         r"""
@@ -38,6 +40,7 @@ rule predict:
             --out {params.out:q} \
             --threads {threads} \
             {params.read} \
+            {params.settings} \
             {params.device} \
             2>&1 | tee {log:q}
         """

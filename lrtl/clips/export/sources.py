@@ -9,6 +9,7 @@ from typing import NamedTuple
 from lrtl.clips.clip_masks import WORK, Clip, read_sources
 from lrtl.clips.folder import check_folder_format
 from lrtl.clips.records import read_json
+from lrtl.clips.references import locate
 from lrtl.compat.mask_names import is_first_release
 from lrtl.compat.outputs import PREDICTED, first_release_clips
 from lrtl.media import pictures, videos
@@ -48,6 +49,7 @@ class SourceFinder:
         self.root = Path(os.path.abspath(clips[0].masks[0].parent)).parent
         check_folder_format(self.root)
         self._shots = read_sources(self.root)
+        self._paths = locate((source[0] for source in self._shots.values()), self.root)
         self._first_release = first_release_clips(self.root / WORK)
         self._contents: dict[Path, str | None] = {}
         self.recorded = {clip.name: self._recorded(clip) for clip in clips}
@@ -71,8 +73,8 @@ class SourceFinder:
     def _recorded(self, clip: Clip) -> Source | None:
         by_index = is_first_release(clip.masks[0].parent)
         if clip.name in self._shots:
-            path, content, *_ = self._shots[clip.name]
-            return Source(Path(path), content or None, by_index)
+            reference, content, *_ = self._shots[clip.name]
+            return Source(self._paths[reference], content or None, by_index)
         if about := read_json(clip.masks[0].with_name(PREDICTED)):
             return Source(Path(about["clip"]), about.get("input")) if "clip" in about else None
         path = self._first_release.get(clip.name)
