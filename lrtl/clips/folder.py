@@ -270,8 +270,8 @@ class OutputFolder:
                 if self.name and (edited := self.edit_of(shot.name)):
                     self._set_aside(shot.name, shot.clip, f"{edited} was edited, and {reason}")
         kept = {shot.name for shot in wanted if shot not in pending}
-        for name in (name for name in changed if name not in kept):
-            self._set_aside(name, changed[name])
+        for name, clip in (item for item in changed.items() if item[0] not in kept):
+            self._set_aside(name, clip, f"{clip} has changed since it was segmented")
         self.claim([*pending, *done])
         for (
             shot,
@@ -313,7 +313,7 @@ class OutputFolder:
             self._set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
         self.record(shot, None)
 
-    def _set_aside(self, name: str, clip: str, reason: str = "") -> None:
+    def _set_aside(self, name: str, clip: str, reason: str) -> None:
         """Move a shot to an output folder within this one, with the other shots of its clip."""
         if not any(map(Path.exists, self.files(name))):
             return
@@ -327,7 +327,7 @@ class OutputFolder:
         moved = {name: sources.get(name, [reference_to(clip), ""])}
         write_json(place / MADE_OF, read_sources(place) | moved)
         write_json(place / FORMAT_FILE, {"format": FORMAT})
-        move_outputs(masks, others, place, clip, reason)
+        move_outputs(masks, others, place, reason)
 
     def _all_files(self, name: str) -> list[Path]:
         records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))

@@ -36,7 +36,9 @@ from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
-from lrtl.settings.layers import overlay
+from lrtl.settings.config import check
+from lrtl.settings.layers import ROOT, is_template, layered, overlay
+from lrtl.settings.loading import user_config
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
 from lrtl.settings.stages import FlowConfig, MergeConfig
@@ -141,18 +143,26 @@ def stated_for(run: Path, folder: Path | None = None) -> tuple[Config, str | Non
     Raises:
         ValueError: a config of lrtl is not valid.
     """
-    run, places = run.resolve(), dict[Path, tuple[str, str | None]]()
-    if run.match("results/runs/*/*/seed*") and (run.parents[4] / "Snakefile").exists():
-        places[run.parents[4]] = run.parts[-3], run.parts[-2]
-    if folder:
-        places.setdefault(folder.resolve(), (NAME, None))
-    stated, unread = {}, None
-    for place, (dataset, experiment) in places.items():
-        own, error = read_user_config(place)
-        config, unread = overlay(shipped_config(), own), unread or error
+    run, stated, unread = run.resolve(), {}, None
+    project = run.parents[4] if run.match("results/runs/*/*/seed*") else None
+    if not (project and (project / "Snakefile").exists()):
+        project = None
+    elif (path := user_config(project)) and not is_template(path):
+        # Only the settings that are used are checked, because the others may need its folder.
+        config, (dataset, experiment) = layered(ROOT, [path]), run.parts[-3:-1]
         dataset = dataset if dataset in config["datasets"] else NAME  # either may have been removed
         experiment = experiment if experiment in config["experiments"] else None
-        stated = overlay(stated, prediction_settings(config, dataset, experiment) if own else {})
+        try:
+            if stated := prediction_settings(config, dataset, experiment):
+                check(overlay(layered(ROOT), stated))
+        except ValueError as error:
+            raise ValueError(f"{path}: {error}") from error
+    if folder and folder.resolve() != project:
+        own, unread = read_user_config(folder)
+        if own:
+            stated = overlay(
+                stated, prediction_settings(overlay(shipped_config(), own), NAME, None)
+            )
     return stated, unread
 
 

@@ -16,15 +16,11 @@ def free_place(out: Path, names: list[str]) -> Path:
     return next(one for one in places if not any((one / name).exists() for name in names))
 
 
-def move_outputs(
-    masks: Path, others: Iterable[Path], place: Path, clip: object, reason: str = ""
-) -> None:
+def move_outputs(masks: Path, others: Iterable[Path], place: Path, reason: str) -> None:
     """Move the masks of a clip and its other files, and keep their layout.
 
-    The masks go last, so that a later call finishes a move that was interrupted. Without a
-    `reason`, the warning says that the clip has changed.
+    The masks go last, so that a later call finishes a move that was interrupted.
     """
-    reason = reason or f"{clip} has changed since it was segmented"
     logger.warning(
         f"{masks} is moved to {place}, because {reason}. "
         "Delete that folder if you need only the new results."

@@ -94,7 +94,7 @@ def show(
             _draw(path, metrics, sequence, rerun, new := Path(folder, out.name))
             if not cmp(new, out, shallow=False):
                 place = free_place(out.parent, [out.name])
-                move_outputs(out, [sum_of(out)], place, path, "a new picture takes its name")
+                move_outputs(out, [sum_of(out)], place, "a new picture takes its name")
             for file in Path(folder).iterdir():
                 file.replace(out.with_name(file.name))
     print(out)

@@ -34,12 +34,13 @@ from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
 from lrtl.machine.gpu import probe
+from lrtl.machine.timings import FOLDER as TIMINGS
 from lrtl.machine.timings import read_timings
 from lrtl.masks.shares import copy_shares, find_shares
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
-from lrtl.settings.layers import CONFIG, overlay
+from lrtl.settings.layers import CONFIG, PACKAGE, overlay, read_yaml
 from lrtl.settings.pretrained import KEY
 from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.preflight import HEADING
@@ -157,6 +158,14 @@ def forget_paths(work: Path) -> None:
         with suppress(ValueError):
             shot = Shot.open(path)
             replace(shot, clip=Path(shot.clip).name).save(path.parent)
+    for path in (work / TIMINGS).glob("*.json"):  # they name the bundled weights
+        path.write_text(path.read_text().replace(json.dumps(f"{PACKAGE.parent}/")[1:-1], ""))
+    config = read_yaml(work / CONFIG)
+    for dataset in config.get("datasets", {}).values():
+        dataset |= {
+            key: Path(dataset[key]).name for key in ("folder", "motion") if dataset.get(key)
+        }
+    _write_yaml(work / CONFIG, config)
     for name in (TOLD, ".snakemake/log", ".snakemake/metadata", ".snakemake/iocache"):
         remove(work / name)
 

@@ -17,7 +17,9 @@ def prediction_settings(config: dict, dataset: str, experiment: str | None) -> d
     """Select the settings that prediction reads, where they differ from the defaults."""
     defaults, stated = shipped_config(), dict[str, Any]()
     objects = resolve(config, dataset, experiment)["objects"]
-    if own := {key: value for key, value in objects.items() if value != defaults["objects"][key]}:
+    if own := {
+        key: value for key, value in objects.items() if value != defaults["objects"].get(key)
+    }:
         stated["objects"] = own
     if config["repeated_frames"] != defaults["repeated_frames"]:
         stated["repeated_frames"] = config["repeated_frames"]

@@ -197,6 +197,7 @@ def test_the_settings_of_the_project_and_of_the_current_folder_apply():
     Path("project/Snakefile").touch()
     own = {"mine": {"folder": "videos", "objects": {"smallest": 0.01}}}
     config = {"objects": {"gap": 4, "shortest": 2}, "repeated_frames": "keep", "datasets": own}
+    config["mirror"] = "a folder in the project"
     Path("project/config.yaml").write_text(json.dumps(config))
     Path("config.yaml").write_text("objects: {gap: 5}")
     frames = [frame.copy() for frame in cars(3)[0]]

@@ -105,6 +105,14 @@ def test_each_clip_may_have_a_network_of_its_own(trainings):
     assert about["seeds"] == [0] and about["sequences"] is None  # whatever config.yaml says
 
 
+def test_a_finished_training_leaves_no_path_in_its_settings(trainings):
+    Path("config.yaml").write_text("datasets: {mine: {folder: alice/videos}}")
+    for frames in (":", "0:2"):
+        train(clip_at(Path("alice/a.mp4")), frames=frames)
+    files = [path for path in OUT.rglob("*") if path.is_file()]
+    assert len(trainings) == 2 and not [path for path in files if b"alice" in path.read_bytes()]
+
+
 def test_a_bad_clip_is_named_before_the_others_are_trained_on(trainings, caplog):
     Path("bad.mp4").write_bytes(b"no video")
     with pytest.raises(ValueError, match=r"bad\.mp4"):
