@@ -36,10 +36,14 @@ from lrtl.models.inputs import undistorted
 from lrtl.motion.flow import estimate_flow
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.window import SERIAL, Window
+from lrtl.settings.config import check
+from lrtl.settings.layers import ROOT, is_template, layered, overlay
+from lrtl.settings.loading import user_config
 from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
 from lrtl.settings.stages import FlowConfig, MergeConfig
-from lrtl.settings.user import find_mirror
+from lrtl.settings.user import Config, find_mirror, read_user_config, shipped_config
+from lrtl.workflow.predictions import prediction_settings
 
 
 class Predictor:
@@ -128,6 +132,38 @@ def _drawn(pictures: list[np.ndarray], soft: Tensor) -> Iterator[Tensor]:
     step = LearnedBoundaries(MergeConfig(**Options().settings["merge"]))
     for picture, one in zip(pictures, soft.numpy(), strict=True):
         yield from map(torch.from_numpy, step.draw(Window([picture], one[None], [], []), SERIAL))
+
+
+def stated_for(run: Path, folder: Path | None = None) -> tuple[Config, str | None]:
+    """Read the `prediction_settings` of a run's project, and over them those of a folder's config.
+
+    Returns:
+        The settings, and the reason if a config file was ignored.
+
+    Raises:
+        ValueError: a config of lrtl is not valid.
+    """
+    run, stated, unread = run.resolve(), {}, None
+    project = run.parents[4] if run.match("results/runs/*/*/seed*") else None
+    if not (project and (project / "Snakefile").exists()):
+        project = None
+    elif (path := user_config(project)) and not is_template(path):
+        # Only the settings that are used are checked, because the others may need its folder.
+        config, (dataset, experiment) = layered(ROOT, [path]), run.parts[-3:-1]
+        dataset = dataset if dataset in config["datasets"] else NAME  # either may have been removed
+        experiment = experiment if experiment in config["experiments"] else None
+        try:
+            if stated := prediction_settings(config, dataset, experiment):
+                check(overlay(layered(ROOT), stated))
+        except ValueError as error:
+            raise ValueError(f"{path}: {error}") from error
+    if folder and folder.resolve() != project:
+        own, unread = read_user_config(folder)
+        if own:
+            stated = overlay(
+                stated, prediction_settings(overlay(shipped_config(), own), NAME, None)
+            )
+    return stated, unread
 
 
 def has_seen_close_ups(run: Path) -> bool:

@@ -17,11 +17,12 @@ import yaml
 
 from lrtl.clips.excerpts import EXCERPT_FRAMES, FINE_TUNING_FRAMES, Choice, choose_excerpts
 from lrtl.clips.familiarity import choose_start
+from lrtl.clips.folder import remove
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.clips.qualities import Config, Options
 from lrtl.clips.segmentation import Segmentation
-from lrtl.commands.jobs import ROOT, Failed, Stopped, run
+from lrtl.commands.jobs import ROOT, TOLD, Failed, Stopped, run
 from lrtl.commands.plan import read_dry_run
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
@@ -32,12 +33,13 @@ from lrtl.inference.runs import WEIGHTS
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR
 from lrtl.machine.gpu import probe
+from lrtl.machine.timings import FOLDER as TIMINGS
 from lrtl.machine.timings import read_timings
 from lrtl.masks.shares import copy_shares, find_shares
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.postprocess.static_scene import MOTION_FILE
 from lrtl.proposer.proposals import QUICK_FLOW
-from lrtl.settings.layers import CONFIG, overlay
+from lrtl.settings.layers import CONFIG, PACKAGE, overlay, read_yaml
 from lrtl.settings.pretrained import KEY
 from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.preflight import HEADING
@@ -132,6 +134,7 @@ def train_on(
             run(training.arguments, work, lock, progress.follow)
     except Stopped as error:
         raise type(error)(f"{error}\nRun the same command again to continue.") from error
+    forget_paths(work)
     if clock:
         for timing in sorted(read_timings(work), key=lambda timing: timing.arguments):
             clock.spent.append((timing.arguments[0], timing.cpu_seconds or timing.seconds))
@@ -143,6 +146,24 @@ def train_on(
         return result._replace(settings=training.settings)
 
     return result_of
+
+
+def forget_paths(work: Path) -> None:
+    """Remove the user's paths from a finished work folder. The next training writes them again."""
+    for path in (work / archive_of("")).parent.glob("*.json"):
+        with suppress(ValueError):
+            shot = Shot.open(path)
+            replace(shot, clip=Path(shot.clip).name).save(path.parent)
+    for path in (work / TIMINGS).glob("*.json"):  # they name the bundled weights
+        path.write_text(path.read_text().replace(json.dumps(f"{PACKAGE.parent}/")[1:-1], ""))
+    config = read_yaml(work / CONFIG)
+    for dataset in config.get("datasets", {}).values():
+        dataset |= {
+            key: Path(dataset[key]).name for key in ("folder", "motion") if dataset.get(key)
+        }
+    _write_yaml(work / CONFIG, config)
+    for name in (TOLD, ".snakemake/log", ".snakemake/metadata", ".snakemake/iocache"):
+        remove(work / name)
 
 
 def snakemake_arguments(
