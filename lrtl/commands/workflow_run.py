@@ -6,6 +6,7 @@ import os
 import shutil
 from collections.abc import Callable, Collection, Generator
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import IO, NamedTuple

@@ -4,18 +4,15 @@ import os
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Iterable
 from itertools import groupby, pairwise
-from pathlib import Path, PurePath
+from pathlib import Path
 from statistics import median_low
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from lrtl.files.images import natural
 from lrtl.files.whole import LONGEST_NAME
 from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
-
-AnyPath = TypeVar("AnyPath", bound=PurePath)
 
 SAME = {".jpeg": ".jpg", ".jpe": ".jpg", ".jfif": ".jpg", ".tiff": ".tif"}  # two names of a format
 MAX_JITTER = 1.5  # ratio of two steps between frame numbers that rounding or a clock may cause
@@ -109,12 +106,6 @@ def mask_file(folder: Path, frame: str) -> Path:
         same = "differs from another frame's only in case or accents, which this disk ignores"
         raise ValueError(f"the name of the frame {frame} {same}; rename one of them")
     return path
-
-
-def common_folder(paths: Iterable[AnyPath]) -> AnyPath | None:
-    """Find the deepest folder that holds some absolute paths; None if they are on two drives."""
-    first, *others = paths
-    return next((one for one in first.parents if all(one in p.parents for p in others)), None)
 
 
 def gaps(names: list[str]) -> list[str]:

@@ -3,15 +3,14 @@
 import shutil
 import sqlite3
 from contextlib import closing
-from pathlib import Path, PurePosixPath, PureWindowsPath
+from pathlib import Path, PureWindowsPath
 
 import pytest
 
 from lrtl.clips import naming
-from lrtl.clips.export import videos
 from lrtl.commands.export import export
 from lrtl.files.journal import file_uri
-from lrtl.media.paths import common_folder, folded, mask_file
+from lrtl.media.paths import folded, mask_file
 from tests.clips.export.outputs import add_shot, frames
 from tests.clips.fakes import clip_at
 from tests.clips.test_folder import OUT, segment, shots
@@ -78,19 +77,9 @@ def test_sqlite_opens_a_path_that_begins_like_a_share(tmp_path):
     assert (tmp_path / share.name).exists()
 
 
-def test_paths_on_two_drives_have_no_common_folder():
-    def common(*paths):
-        return common_folder(map(PureWindowsPath, paths))
-
-    assert common("C:/a/b/1", "c:/A/2") == PureWindowsPath("C:/a")
-    assert common("C:/a/1", "E:/a/1") is common("C:/a/1", "//nas/share/1") is None
-    assert common_folder([PurePosixPath("/a/1")]) == PurePosixPath("/a")
-
-
-def test_like_folders_on_two_drives_are_exported_apart(tmp_path, monkeypatch):
-    monkeypatch.setattr(videos, "common_folder", lambda _: None)
+def test_like_folders_are_exported_apart(tmp_path):
     for drive in "ce":
         source = frames(tmp_path / drive / "frames", ["0.png"])
         add_shot(tmp_path / "out", f"{drive}_frames", source, {"0": 0})
     export(tmp_path / "out", to="colmap", out=tmp_path / "colmap")
-    assert {path.name for path in (tmp_path / "colmap").iterdir()} == {"c_frames", "e_frames"}
+    assert {path.parent.name for path in tmp_path.glob("colmap/*/frames")} == {"c", "e"}

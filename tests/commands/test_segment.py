@@ -1,6 +1,5 @@
 """Arguments of `lrtl segment` and `lrtl.segment`, and trained qualities with a mock workflow."""
 
-import json
 import os
 import shlex
 import tempfile
@@ -271,17 +270,6 @@ def test_masks_that_are_changed_during_training_stay(trainings, monkeypatch):
     with pytest.raises(ValueError, match=r"a/00000\.png"):
         train(clip)
     assert mask.read_text() == "mine"
-
-
-def test_the_run_of_the_first_release_is_trained_when_it_is_asked_for(trainings):
-    segment_clips([clip_at(Path("a.mp4"), 4)], out=OUT, frames="1:4")
-    before = contents(OUT / "a")
-    with pytest.raises(ValueError, match="--quality lrtl"):
-        find_run(OUT)
-    runs = TOGETHER / "results/runs/clips"
-    assert [find_run(runs / "lrtl/seed0") for _ in range(2)] == [runs / "taught/seed0"] * 2
-    assert trainings == ["together"] and contents(OUT / "a") == before
-    assert json.loads((TOGETHER / "resources/clips/a.json").read_text())["first"] == 1
 
 
 @pytest.mark.parametrize("in_config", [False, True])

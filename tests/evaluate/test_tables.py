@@ -85,7 +85,7 @@ def test_sequences_by_hand(tmp_path):
     runs = {("lrtl", seed): {"cat": CAT, "01": DOG} for seed in (0, 1)}
     _, sequences = tables(tmp_path, runs)
     assert sequences.columns[:3].tolist() == ["experiment", "sequence", "network"]
-    assert sequences["sequence"].tolist() == ["cat", "01"]
+    assert sequences["sequence"].tolist() == ["cat", "'01"]  # a spreadsheet would read 1
     cat, dog = sequences.to_dict("records")
     assert (cat["J"], dog["J"]) == (60, 65)
     assert (cat["J_std"], cat["seeds"], cat["frames"]) == (0, 2, 4)

@@ -34,6 +34,8 @@ def test_only_the_content_of_files_counts(tmp_path, monkeypatch, names_paths, is
     with monkeypatch.context() as earlier:
         if names_paths:
             earlier.setattr("lrtl.workflow.records.motion_label", str)
+            earlier.setattr("lrtl.workflow.cache.source_key", str)
+            earlier.setattr("lrtl.workflow.cache.without_paths", dict)
         assert len(work.make(toy.NETWORK)) == 3
     for (store,) in STORES.values() if is_deleted else ():
         toy.delete(store)
