@@ -9,7 +9,7 @@ import numpy as np
 from lrtl.activity.camera import ALIGN_AREA
 from lrtl.inference.survey import Survey, Surveyor
 from lrtl.masks.pixels import reduce
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
+from lrtl.postprocess.window import WORKING_AREA
 
 RED, GREEN, DARK = (210, 40, 40), (40, 210, 40), (20, 20, 60)
 CAR, WALKER = (22, 11), (7, 20)  # half axes

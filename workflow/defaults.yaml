@@ -308,6 +308,8 @@ objects:
   overlap: 0.1
   # Objects that appear in fewer frames are merged into another object or dropped.
   shortest: 8
+  # The number of individuals before a fixed camera, if you know it; 0 has them counted.
+  count: 0
   # The layered and refined networks separate touching objects by their components, or by crf.
   touching: components
 

@@ -4,11 +4,13 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
+from numbers import Integral
 from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.timing import NO_TIMING, Timing
+from lrtl.objects.tracklets import MAX_OBJECTS
 from lrtl.settings.layers import overlay
 from lrtl.settings.methods import PROPOSERS, network_entry
 from lrtl.settings.overridden import FLAGS, Use, describe_overridden, read_stated
@@ -188,6 +190,15 @@ def flatten(sections: Mapping[str, Config]) -> Config:
     }
 
 
+def stated_count(count: int | None) -> Config:
+    """Turn the argument `count` into a section of the config, or raise ValueError."""
+    if count is None:
+        return {}
+    is_valid = isinstance(count, Integral) and 0 < count <= MAX_OBJECTS
+    require(is_valid, "count", count, "the number of individuals, from 1 to 65,535")
+    return {"objects": {"count": int(count)}}
+
+
 def choose_quality(
     quality: str,
     components: int | None,
@@ -195,6 +206,7 @@ def choose_quality(
     refine: bool,
     drop_parallax: bool,
     each: bool = False,
+    count: int | None = None,
 ) -> tuple[str, Config]:
     """Turn the arguments of `lrtl segment` or `lrtl.segment` into a quality and its overrides.
 
@@ -231,4 +243,4 @@ def choose_quality(
             overrides["samples"]["flow_size"] = [side // scale for side in size]
     overrides["merge"] |= {"refinement": "probe"} if refine else {}
     overrides["merge"] |= {"parallax": "background"} if drop_parallax else {}
-    return quality, overrides
+    return quality, overrides | stated_count(count)

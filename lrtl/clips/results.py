@@ -85,11 +85,6 @@ class Results:
     def __init__(self, journal: Journal, view: View, active: np.ndarray) -> None:
         self.journal, self.view, self.active = journal, view, active
 
-    def put_labels(self, end: int, labels: Sequence[Labels]) -> None:
-        """Store the tracklets of the last few of the first `end` active frames."""
-        for index, one in zip(self.active[end - len(labels) : end].tolist(), labels, strict=True):
-            self.journal.put("labels", index, one)
-
     def put(self, index: int, unrefined: np.ndarray | None, soft: np.ndarray | None) -> None:
         """Store any unrefined mask and probabilities (h, w) of a frame."""
         if unrefined is not None:
@@ -120,7 +115,8 @@ class Results:
         return self._frames(read)
 
     def _labels(self, kind: str, index: int) -> Labels:
-        return Labels(*self.journal.get(kind, index))
+        number = int(self.active.searchsorted(index)) if kind == "labels" else index  # as linked
+        return Labels(*self.journal.get(kind, number))
 
     def _frames(self, read: Any) -> Sequence[np.ndarray]:
         """Read frames on demand. Idle frames give the very array of the frame that they repeat."""

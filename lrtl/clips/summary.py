@@ -23,7 +23,7 @@ from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.objects.stability import MIN_STABILITY
-from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_network, find_doubts
+from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.scene import BY_NETWORK, frames_of, spans
 
 Summary = dict[str, Any]
@@ -36,6 +36,7 @@ HINTS = (
     "frame. An object that fills most of the frame is taken for the background."
 )
 EARLIER_PREDICTION = "An earlier release made these masks without ids; remove them to get ids."
+UNCERTAIN = 'Contacts or gaps with uncertain ids: {}; "Next doubtful" in the viewer visits them.'
 NOTES = {  # on the findings of `lrtl.postprocess.scene`
     "fixed_camera": "The camera is fixed in {}, so a background model was used.",
     "masked_view": "A still surround hides a part of the scene in {}, and was ignored.",
@@ -90,6 +91,13 @@ def summarise(out: OutputFolder, name: str) -> Summary:
             for finding, note in NOTES.items()
             if (frames := frames_of(scene, finding))
         ]
+    if doubts := doubts_of_ids(scene, len(summary["objects"])):
+        status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
+    if uncertain := about.get("uncertain"):
+        index = {frame: t for t, frame in enumerate(summary["frames"])}
+        own = [[index[one["first"]], index[one["last"]]] for one in uncertain]
+        summary["doubtful"] = sorted(summary["doubtful"] + own)
+        notes.append(UNCERTAIN.format(len(uncertain)))
     record = read_json(out.path / RECORDS / f"{name}.json")
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
         notes.append(describe_bars(bars))
@@ -116,6 +124,7 @@ def describe(out: OutputFolder, summary: Summary) -> str:
     count, (masks, objects, *_) = len(summary["objects"]), out.files(summary["name"])
     frames = len(summary["frames"])
     found = f"{count} object{'s' * (count != 1)} in {frames} frame{'s' * (frames != 1)}"
+    found += f", usually {usual} in view" if count > 1 and (usual := summary.get("in_view")) else ""
     line = f"{summary['name']}: {found}. Masks are in {masks}/"
     line += f", object ids in {objects}/" if summary["has_ids"] else ""
     return f"{line}\n  {summary['remark']}" if summary["remark"] else line

@@ -2,6 +2,7 @@
 
 from array import array
 from dataclasses import dataclass, field
+from statistics import median_low
 from typing import Any
 
 import numpy as np
@@ -40,6 +41,7 @@ class Timeline:
     def __init__(self) -> None:
         self.foreground, self.times = array("d"), array("d")  # no times if the clip has none
         self.objects: dict[int, Presence] = {}
+        self.in_view = array("I")  # the number of objects in each frame
         self.unlabelled = 0  # frames for which `lacks_ids` holds
 
     def add(self, mask: np.ndarray, areas: dict[int, int], time: float | None = None) -> None:
@@ -51,6 +53,7 @@ class Timeline:
                 one.spans.append([t, t])
             one.spans[-1][1], one.frames, one.area = t, one.frames + 1, one.area + area / mask.size
         self.foreground.append((pixels := int(np.count_nonzero(mask))) / mask.size)
+        self.in_view.append(len(areas))
         self.unlabelled += lacks_ids(pixels, sum(areas.values()))
         self.times.extend([] if time is None else [time])
 
@@ -87,6 +90,7 @@ class Timeline:
             "times": self.times.tolist() or None,
             "foreground_frames": int(np.count_nonzero(self.foreground)),
             "unlabelled_frames": self.unlabelled,
+            "in_view": median_low([*filter(None, self.in_view)] or [0]),
             "area": [round(float(part.max()), 5) for part in parts],
             "doubtful": spans(self.doubtful().tolist()),
             "objects": [

@@ -1,6 +1,7 @@
 """Segment a shot window by window without training, and keep each window on disk."""
 
 import logging
+import math
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from functools import partial
@@ -29,11 +30,10 @@ from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
+from lrtl.objects.counting.runs import LONG_PAUSE
 from lrtl.objects.linking import ObjectLinker
-from lrtl.objects.pinned import pinned_fraction
-from lrtl.objects.prediction import LONG_PAUSE
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
+from lrtl.postprocess.fixed_camera.detail import in_detail
 from lrtl.postprocess.scene import BY_NETWORK, Scene
 from lrtl.settings.methods import (
     ESTIMATORS,
@@ -51,7 +51,7 @@ from lrtl.settings.types import require
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 5  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 6  # of unfinished work; a call with another format starts the shot again
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
 logger = logging.getLogger(__name__)
@@ -115,17 +115,20 @@ class TrainingFree:
         """
         if survey.repeats:
             logger.info(f"{shot.name}: {describe_repeats(survey.repeats, shot.length)}")
+        survey = self._in_detail(shot, survey, pictures)
         area = shot.height * shot.width
-        # A background model has `WORKING_AREA`, so larger frames would add only cost.
-        if self.may_reduce and area > 2 * WORKING_AREA and survey.fixed_fraction >= MIN_FIXED:
-            area = WORKING_AREA
+        # Frames that are much larger than a background model would add only cost.
+        needed = max((one.area for one in survey.stretches), default=area)
+        if self.may_reduce and area > 2 * needed and survey.fixed_fraction >= MIN_FIXED:
+            area = needed
         view = View(shot, area, self.options.ignored)
         journal = Journal(self.work / UNFINISHED / f"{shot.name}.masks")
         try:
             results = Results(journal, view, survey.active)
-            linker = ObjectLinker(self.objects, keep_all=bool(self.options.network))
+            linker = ObjectLinker(self.objects, bool(self.options.network), journal)
             linked = _Linked(results, survey, linker, self.keep_soft)
             self._finish(shot, survey, pictures, linked, title)
+            ids = self.clock.timed("objects", linker.ids)()
         except BaseException:
             journal.close()
             raise
@@ -135,17 +138,33 @@ class TrainingFree:
                 f"{name_frames(linked.numbers[t] for t in pauses)}. "
                 "Only objects that rest through a pause keep their ids."
             )
-        scene = linked.scene.summary() | pinned_fraction(linker.pinned)
+        scene = linked.scene.summary() | linker.findings()
+        names = shot.names()
         return Segmentation(
             masks := results.masks(),
-            results.objects(linker.ids(), masks),
+            results.objects(ids, masks),
             linker.stability.value,
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
             scene=scene | ({BY_NETWORK: True} if self.options.network else {}),
+            uncertain=linker.uncertain([names[t] for t in survey.active]),
             journal=journal,
         )
+
+    def _in_detail(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
+        """Give the stretches with small objects a larger model."""
+        area, numbers = math.prod(shot.picture_size), shot.numbers
+        view = View(shot, area, self.options.ignored)
+
+        def read(indices: list[int]) -> Iterator[np.ndarray]:
+            return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
+
+        stretches = [
+            in_detail(one, area, survey.active[slice(*survey.active.searchsorted(one[:2]))], read)
+            for one in survey.stretches
+        ]
+        return survey._replace(stretches=stretches)
 
     def _finish(
         self, shot: Shot, survey: Survey, pictures: Pictures, linked: "_Linked", title: str | None
@@ -224,17 +243,12 @@ class _Linked:
         following = int(active[linker.count]) if linker.count < len(active) else len(self.numbers)
         self.scene.add(mask)
         self.scene.repeat(following - one.index - 1)
-        linker.wait(following - one.index - 1, hidden=False)
         if following in self.cuts:
             linker.cut()
         elif following < len(self.numbers):
             step = self.numbers[following] - self.numbers[following - 1]
             paused = sum(self.pauses.get(t + 1, 0) for t in range(one.index, following))
-            linker.wait(max(step // view.shot.every - 1, paused), hidden=True)
-        else:
-            linker.finish()
-        self.results.put_labels(linker.linked, linker.labels)
-        linker.labels.clear()
+            linker.wait(max(step // view.shot.every - 1, paused))
 
     def state(self) -> list[Any]:
         return [self.linker.state(), vars(self.scene), self.sheet.state()]

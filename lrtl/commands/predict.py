@@ -15,7 +15,7 @@ from lrtl.clips.folder import is_output_folder
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.networks import find_networks
 from lrtl.clips.prediction import Predictor, stated_for
-from lrtl.clips.qualities import Options
+from lrtl.clips.qualities import Options, stated_count
 from lrtl.clips.timing import Timing, parse_frames
 from lrtl.commands.segment import segment_paths
 from lrtl.files.outputs import outputs_in
@@ -40,6 +40,7 @@ def predict_paths(
     backbone_weights: Path | None = None,
     adapt: NonNegativeInt = 0,
     *,
+    count: PositiveInt | None = None,
     frames: str = ":",
     times: str | None = None,
     every: PositiveInt = 1,
@@ -67,6 +68,7 @@ def predict_paths(
         out: the output folder, which is required. It must not contain an input.
         backbone_weights: the pretrained weights of the backbone, in place of a download.
         adapt: steps of test-time adaptation to the motion of each clip; GWM uses 20.
+        count: the number of individuals before a fixed camera, if you know it.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
         times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
         every: use only every Nth frame.
@@ -94,6 +96,7 @@ def predict_paths(
     network = Predictor(run := find_run(run), backbone_weights, adapt)
     config, unread = stated_for(run, Path.cwd())
     options = Options(
+        overrides=stated_count(count),
         user_config=config,
         cores=cores,
         ignored=ignored,

@@ -20,7 +20,7 @@ from PIL import Image
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_one_clip
-from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality
+from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality, stated_count
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import NOTES, describe_bars
@@ -39,7 +39,7 @@ from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import read_frames
 from lrtl.objects.tracklets import MAX_OBJECTS
-from lrtl.postprocess.doubts import doubts_of_network, find_doubts
+from lrtl.postprocess.doubts import doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.scene import frames_of
 from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
@@ -104,6 +104,7 @@ def segment(
     every: int = 1,
     device: str | torch.device | None = None,
     no_cuts: bool = False,
+    count: int | None = None,
 ) -> Segmented:
     """Segment the moving objects in a clip, as `lrtl segment` does.
 
@@ -130,12 +131,15 @@ def segment(
         every: use one of this many frames.
         device: such as `cpu` or `cuda:1`; by default a usable GPU, else the CPU.
         no_cuts: take the clip for one shot, however suddenly its picture changes.
+        count: the number of individuals before a fixed camera, if you know it.
 
     Raises:
         ValueError: the frames have another shape or type, or the file cannot be read.
         Stopped: a ValueError too; a training failed. The message says how to continue it.
     """
-    quality, overrides = choose_quality(quality, components, size, refine, drop_parallax)
+    quality, overrides = choose_quality(
+        quality, components, size, refine, drop_parallax, False, count
+    )
     timing = Timing.parse(times, fps, prefix="")
     config = read_refusal(Path.cwd())
     options = Options(
@@ -155,7 +159,13 @@ def segment(
             return _collect(shots, Source(surveys.of, pictures), folder / "out" / WORK, options)
     except Stopped as error:
         keep = True
-        given = {"quality": quality, "components": components, "size": size, "refine": refine}
+        given = {
+            "quality": quality,
+            "components": components,
+            "size": size,
+            "refine": refine,
+            "count": count,
+        }
         given |= {"drop_parallax": drop_parallax, "mirror": mirror and without_login(mirror)}
         if selection != Selection():
             given |= {"frames": f"{selection.first}:{selection.end or ''}", "every": every}
@@ -210,13 +220,16 @@ def predict_objects(
     run: str | Path | Frames | None = None,
     frames: str | Path | Frames | None = None,
     backbone_weights: str | Path | None = None,
+    *,
+    count: int | None = None,
 ) -> Segmented:
     """Apply a trained network to a clip and link its objects, as `lrtl predict` does.
 
-    The arguments and errors are those of `predict`. On a video, it is several times faster.
+    The arguments and errors are those of `predict`, and `count` is that of `segment`. On a video,
+    it is several times faster.
     """
     with using_device():
-        return _stream(*_open(run, frames, backbone_weights))
+        return _stream(*_open(run, frames, backbone_weights), count)
 
 
 def _open(
@@ -237,10 +250,15 @@ def _open(
     return Predictor(folder, Path(backbone_weights) if backbone_weights else None), clip
 
 
-def _stream(network: "Predictor", clip: Path | np.ndarray) -> Segmented:
+def _stream(network: "Predictor", clip: Path | np.ndarray, count: int | None = None) -> Segmented:
     from lrtl.clips.prediction import stated_for
 
-    options = Options(user_config=stated_for(network.run)[0], cores=usable_cores(), network=network)
+    options = Options(
+        overrides=stated_count(count),
+        user_config=stated_for(network.run)[0],
+        cores=usable_cores(),
+        network=network,
+    )
     with TemporaryDirectory(prefix="lrtl-") as work:
         surveys = Surveys(Selection(keep_repeats=options.keeps_repeats, whole=True), Path(work))
         shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
@@ -311,6 +329,8 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
             require(highest <= MAX_OBJECTS, "number of objects", highest, "at most 65,535")
             masks.append(result.soft[t] if result.soft else result.masks[t].astype(np.uint8) * 255)
             objects.append((ids.astype(np.uint16) + offset) * (ids > 0))
+        for doubt in doubts_of_ids(result.scene, highest - offset):
+            logger.warning(f"The ids of {shot.name} are doubtful: {doubt}")
         measured.extend([] if result.stability is None else [result.stability])
 
     failures, clock = Failures(), Clock()

@@ -59,6 +59,7 @@ def segment_clips(
     *,
     out: Path,
     refine: bool = False,
+    count: PositiveInt | None = None,
     frames: str = ":",
     times: str | None = None,
     every: PositiveInt = 1,
@@ -85,6 +86,7 @@ def segment_clips(
         out: or -o, the output folder. It may be new, or the output of an earlier call.
         refine: correct the masks with DINOv2 features. More accurate; takes about three times as
             long as instant, and downloads 88 MB once.
+        count: the number of individuals before a fixed camera, if you know it.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
         times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
             END is exclusive, and may be left out.
@@ -106,7 +108,9 @@ def segment_clips(
     """
     timing = Timing.parse(times, fps)
     first, end = parse_frames(frames, timing)
-    quality, overrides = choose_quality(quality, components, size, refine, drop_parallax, each)
+    quality, overrides = choose_quality(
+        quality, components, size, refine, drop_parallax, each, count
+    )
     config, unread = read_user_config(Path.cwd())
     mirror, cores = find_mirror(mirror), threads or usable_cores()
     ignored = Ignored.read(Path(ignore)) if ignore else None

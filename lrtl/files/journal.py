@@ -33,7 +33,22 @@ def file_uri(path: PurePath) -> str:
     return "file:///" + quote(os.fsencode(path.as_posix().removeprefix("/")), "/:")
 
 
-class Journal:
+class Entries:
+    """Entries by kind and number, in memory."""
+
+    def __init__(self) -> None:
+        self.trees: dict[tuple[str, int], Tree] = {}
+
+    def put(self, kind: str, number: int, tree: Tree) -> None:
+        """Add or replace an entry."""
+        self.trees[kind, number] = tree
+
+    def get(self, kind: str, number: int = 0) -> Tree:
+        """Read an entry; None if there is none."""
+        return self.trees.get((kind, number))
+
+
+class Journal(Entries):
     """An SQLite file of entries by kind and number. A damaged file is replaced by an empty one.
 
     The caller keeps other processes out; see `connect`.

@@ -18,6 +18,7 @@ from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import rows_of
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.crf import dense_crf
+from lrtl.postprocess.doubts import doubts_of_ids
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, frames_of
 from lrtl.settings.methods import network_in
 from lrtl.settings.stages import ObjectsConfig
@@ -86,6 +87,8 @@ def write_objects(
         layout.copy_to_repeats(written, video)
     objects, stability = summary["objects"], summary["stability"]
     logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
+    for doubt in doubts_of_ids(summary.get("scene", {}), objects):
+        logger.warning(f"The ids of {video.name} are doubtful: {doubt}")
 
 
 def _read_scene(masks: Path) -> tuple[dict[str, Any], Packed]:

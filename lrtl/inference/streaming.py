@@ -21,9 +21,8 @@ from lrtl.machine.threads import PoolRunner
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.step import NeedsFlow
-from lrtl.postprocess.window import Mask
+from lrtl.postprocess.window import WORKING_AREA, Mask
 from lrtl.proposer.inference import REACH
 from lrtl.proposer.proposals import NO_FOREGROUND, FlowProposer, Proposal, as_window
 from lrtl.settings.stages import FlowConfig, MergeConfig

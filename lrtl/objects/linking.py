@@ -3,16 +3,15 @@
 Long point tracks on the foreground are grouped into objects, a block of frames at a time; see
 `grouping`. A frame waits until its block is full, so objects that touch are also separated before
 they part. Blocks overlap, and a group continues the tracklet on which most of its tracks lay.
-With a fixed camera, predicted shapes link objects too; see `standing`. The components of a
-trained segmenter are only one cue among others, since they often split one object too.
+The components of a trained segmenter are only one cue among others, since they often split one
+object too. A tracklet that has its own pixels in `shortest` frames is an object, unless it is small
+and hardly ever moves independently, such as glitter or a caption.
 
-A tracklet that has its own pixels in `shortest` frames is an object. A shorter one belongs to the
-object that it split from or merged into, or else is dropped. The same goes for a small one
-that hardly ever moves independently, such as glitter or a caption.
+The frames of a fixed camera are linked by `counting` instead, once the clip has ended.
 """
 
 import json
-import math
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import fields
 from operator import attrgetter
@@ -23,23 +22,25 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import write_mask
+from lrtl.files.journal import Entries
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.pixels import label
 from lrtl.masks.regions import find_regions
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
+from lrtl.objects.counting.clip import CUT, Counter
+from lrtl.objects.counting.runs import LONG_PAUSE
 from lrtl.objects.held import Held
 from lrtl.objects.labels import OBJECTS_FILE, Labels
-from lrtl.objects.long_tracks import NO_TRACKS, Tracker, on_grid
+from lrtl.objects.long_tracks import Tracker, on_grid
 from lrtl.objects.pinned import count_pinned, pinned_fraction
-from lrtl.objects.prediction import LONG_PAUSE, Body, Predictor
 from lrtl.objects.splitting import label_tracks, paint
 from lrtl.objects.stability import Stability
-from lrtl.objects.standing import FIXED_CAMERA_SMALLEST, link_with_fixed_camera, worth_tracking
 from lrtl.objects.tracklets import (
     Tracklet,
     continue_groups,
     inherit,
+    join,
     note_motion,
     number_objects,
 )
@@ -52,22 +53,23 @@ OVERLAP = 24  # frames at either end of a block that belong to its neighbours
 class ObjectLinker:
     """Take the foreground masks of a clip in order, and number the objects in them.
 
-    With `keep_all`, all foreground gets an id, however brief or still it is. A region below
-    `config.smallest` then joins the nearest object.
+    With `keep_all`, an object may be brief or still. With a moving camera, a region below
+    `config.smallest` then joins the nearest object. The labels of the frames go into `store`.
     """
 
-    def __init__(self, config: ObjectsConfig, keep_all: bool = False) -> None:
-        self.config = config
-        self.keep_all, self.stability = keep_all, Stability(config.gap)
-        self.tracker, self.predictor = Tracker(config.gap), Predictor(config.gap)
+    def __init__(
+        self, config: ObjectsConfig, keep_all: bool = False, store: Entries | None = None
+    ) -> None:
+        self.config, self.keep_all, self.store = config, keep_all, store or Entries()
+        self.stability, self.tracker = Stability(config.gap), Tracker(config.gap)
+        self.counter = Counter(config, keep_all, self.store)
         self.tracklets: dict[int, Tracklet] = {}
         self.block: list[Held] = []
-        self.labels: list[Labels] = []  # of all linked frames, unless a driver takes them out
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
+        self.offset: int | None = None  # from individuals to tracklets, once they are counted
         self.count = self.linked = 0  # frames that were added, and those that have their labels
         self.opening, self.latest = list[int](), list[int]()  # tracklets of the outer frames
         self.pinned = np.zeros(2, int)  # see `count_pinned`
-        self.since_fixed = config.gap  # linked frames since the camera last stood
 
     def add(
         self,
@@ -86,38 +88,38 @@ class ObjectLinker:
             foreground, points: the mask and the points, which are `NO_POINTS` without flow.
             identities: (H, W) from 1 upwards, for every frame, if a network predicts objects.
             tracked: (H, W) numbers of the objects that a tracker follows; 0 on other foreground.
-            fixed_camera: link by position and velocity, and keep the smallest regions.
+            fixed_camera: count the individuals, and keep the smallest regions.
             frame: (H, W, 3) uint8, whose colours help to tell objects apart.
             components: (K, h, w) of a trained segmenter, which help too; for every frame or none.
         """
         self.stability.add(foreground, points)
+        rest = foreground if tracked is None else foreground & (tracked == 0)
+        self.counter.add(rest, frame, fixed_camera and identities is None)
+        if identities is not None or fixed_camera:
+            self.finish()
         self.count += 1
         if identities is not None:
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0)).alone += 1
-            self.labels.append(Labels.pack(identities.astype(np.int32) * foreground, foreground))
-            self.linked += 1
+            self._keep(identities.astype(np.int32) * foreground, foreground)
             return
-        rest = foreground if tracked is None else foreground & (tracked == 0)
-        smallest = self.config.smallest * (FIXED_CAMERA_SMALLEST if fixed_camera else 1)
-        (regions, areas), tracks = find_regions(rest, smallest), NO_TRACKS
-        if has_flow := not fixed_camera or points is not NO_POINTS:
-            followed = worth_tracking(regions, areas) if fixed_camera else regions
-            overlap = 0.0 if fixed_camera else self.config.overlap  # `standing` applies it itself
-            tracks = self.tracker.follow(followed, points, frame, overlap)
-        if not has_flow and not self.block and tracked is None:  # nothing to wait for
-            self._link_at_once(foreground, regions, frame)
+        if fixed_camera:
+            numbers = [] if tracked is None else np.unique(tracked[tracked > 0]).tolist()
+            labels = np.zeros(foreground.shape, np.int32)
+            self._track(labels, {number: np.asarray(tracked == number) for number in numbers})
+            self.store.put("flowless", self.linked, points is NO_POINTS)
+            self._keep(labels, foreground)
             return
+        regions, _ = find_regions(rest, self.config.smallest)
+        tracks = self.tracker.follow(regions, points, frame, self.config.overlap)
         self.pinned += count_pinned(foreground, points)
         motion = region_motion(regions, *rate_points(foreground, points))
-        held = Held.pack(foreground, regions, tracked, tracks, frame, fixed_camera, motion)
+        held = Held.pack(foreground, regions, tracked, tracks, motion)
         if components is not None:
             soft = cv2.resize(components.transpose(1, 2, 0), on_grid(regions).shape[::-1])
             held.components = values_at(soft, tracks.positions).T
         self.block.append(held)
-        if not has_flow:
-            self.finish()
-        elif len(self.block) == BLOCK:
+        if len(self.block) == BLOCK:
             self._link_block(BLOCK - OVERLAP)
 
     def add_photo(self, foreground: np.ndarray) -> None:
@@ -125,28 +127,23 @@ class ObjectLinker:
         self.cut()
         self.add(foreground, NO_POINTS, label(foreground)[1] + len(self.tracklets))
 
-    def wait(self, frames: int, hidden: bool) -> None:
-        """Let frames pass that repeat the last one, or that are `hidden` by damage or a pause."""
-        if self.linked == self.count:
-            self.predictor.wait(frames, hidden)
-            return
-        self.block[-1].waits.append((frames, hidden))
-        if hidden and frames >= (self.config.gap if self.block[-1].fixed_camera else LONG_PAUSE):
-            self.finish(pauses=True)  # flow means nothing across so many frames, but positions do
-            self.since_fixed = 0
+    def wait(self, frames: int) -> None:
+        """Let frames pass that are hidden by damage or a pause."""
+        self.counter.wait(frames)
+        if frames >= LONG_PAUSE:  # flow means nothing across so many frames, but positions do
+            self.finish()
 
-    def finish(self, pauses: bool = False) -> None:
-        """Link all frames that are waiting, and note where the objects are if the clip `pauses`."""
+    def finish(self) -> None:
+        """Link all frames of a moving camera that are waiting."""
         if self.linked < self.count:
-            self._link_block(len(self.block), pauses)
+            self._link_block(len(self.block))
             self.block, self.tracker = [], Tracker(self.config.gap)
 
     def cut(self) -> None:
         """End all tracklets, because the next frame shows another scene."""
-        self.finish()
-        self.predictor = Predictor(self.config.gap)
+        self.wait(CUT)
 
-    def _link_block(self, end: int, pauses: bool = False) -> None:
+    def _link_block(self, end: int) -> None:
         """Group the tracks of the block, and link its waiting frames before the index `end`."""
         block, first = self.block, len(self.block) - (self.count - self.linked)
         known = {
@@ -163,64 +160,17 @@ class ObjectLinker:
             groups = label_tracks(tracks, cells, known, self.config, components)
         numbers = inherit(groups[:first], [one.owners for one in block[:first]]) if first else {}
         for t in range(first, end):
-            will_stand = any(one.fixed_camera for one in block[t : t + self.config.gap])
-            will_stand |= pauses and t + self.config.gap >= end
-            self._link(block[t], groups[t], numbers, will_stand)
+            self._link(block[t], groups[t], numbers)
         del block[: max(end - OVERLAP, 0)]
 
-    def _link(
-        self, one: Held, groups: np.ndarray, numbers: dict[int, int], will_stand: bool
-    ) -> None:
+    def _link(self, one: Held, groups: np.ndarray, numbers: dict[int, int]) -> None:
         """Label a frame, given the groups (N,) of its tracks and the tracklets of those groups."""
         regions, foreground = one.regions(), one.packed.foreground()
         painted = paint(regions, one.tracks, groups)
-        # Objects keep their ids when the camera stops or starts, because the predictor sees both.
-        self.since_fixed = 0 if one.fixed_camera else self.since_fixed + 1
-        predicts = will_stand or self.since_fixed <= self.config.gap
-        frame = one.frame(foreground) if predicts else None
-        if not predicts:
-            self.predictor.bodies.clear()
-        if one.fixed_camera:
-            labels = link_with_fixed_camera(
-                regions, painted, numbers, self.tracklets, self.predictor, frame, self.config
-            )
-        else:
-            present = np.unique(groups).tolist()
-            if self.predictor.bodies and (new := [g for g in present if g not in numbers]):
-                points, owners = self.predictor.owners(painted, frame)
-                at = values_at(painted, points)
-                free = np.isin(at, new) & ~np.isin(owners, [numbers.get(g, 0) for g in present])
-                numbers |= inherit([at[free]], [owners[free]])
-            labels = continue_groups(regions, painted, numbers, self.tracklets)
-            if predicts:
-                self.predictor.update(labels, labels, frame)
-        note_motion(labels, regions, one.motion, self.tracklets, one.fixed_camera)
-        for frames, hidden in one.waits:
-            self.predictor.wait(frames, hidden)
+        labels = continue_groups(regions, painted, numbers, self.tracklets)
+        note_motion(labels, regions, one.motion, self.tracklets)
         one.owners = values_at(on_grid(labels), one.tracks.positions)
-        for number, inside in one.tracked().items():
-            labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
-            self.tracklets[own] = Tracklet(int(np.sum(inside)), alone=self.config.shortest)
-        self._keep(labels, foreground)
-
-    def _link_at_once(
-        self, foreground: np.ndarray, regions: np.ndarray, frame: np.ndarray | None
-    ) -> None:
-        """Label the regions (H, W) of a fixed camera's frame that has no flow."""
-        self.since_fixed, groups = 0, np.zeros((1, 1), np.int32)
-        labels = link_with_fixed_camera(
-            regions, groups, {}, self.tracklets, self.predictor, frame, self.config
-        )
-        self._keep(labels, foreground)
-        # Stability is measured on the tracklets instead: a flickering foreground has young ones.
-        for tracklet in (self.tracklets[number] for number in self.latest):
-            points = math.ceil(POINTS * tracklet.area / labels.size)
-            self.stability.union += points
-            self.stability.intersection += points * (
-                tracklet.alone >= min(self.config.gap, self.count)
-            )
-
-    def _keep(self, labels: np.ndarray, foreground: np.ndarray) -> None:
+        self._track(labels, one.tracked())
         if self.keep_all and (rest := foreground & (labels == 0)).any():  # too small for a track
             if labels.any():
                 points = np.stack(np.nonzero(labels)[::-1])
@@ -228,39 +178,99 @@ class ObjectLinker:
             else:
                 labels[rest] = number = len(self.tracklets) + 1
                 self.tracklets[number] = Tracklet(int(rest.sum()), alone=1)
-        self.labels.append(packed := Labels.pack(labels, foreground))
-        self.latest = packed.tracklets[packed.tracklets > 0].tolist()
+        self._keep(labels, foreground)
+
+    def _track(self, labels: np.ndarray, masks: dict[int, np.ndarray]) -> None:
+        """Draw the objects of a tracking step into the labels (H, W) of a frame."""
+        for number, inside in masks.items():
+            labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
+            self.tracklets.setdefault(own, Tracklet(0, alone=self.config.shortest))
+
+    def _keep(self, labels: np.ndarray, foreground: np.ndarray) -> None:
+        self.latest = self._put(self.linked, labels, foreground)
         self.opening = self.opening if self.linked else self.latest
         self.linked += 1
 
+    def _put(self, index: int, labels: np.ndarray, foreground: np.ndarray) -> list[int]:
+        """Store the labels (H, W) of a frame, and list its tracklets."""
+        self.store.put("labels", index, packed := Labels.pack(labels, foreground))
+        present = packed.tracklets[packed.tracklets > 0].tolist()
+        for number in present:
+            tracklet = self.tracklets.setdefault(number, Tracklet(0))
+            tracklet.first = min(tracklet.first, index)
+        return present
+
+    def _count(self) -> None:
+        """Label the frames of a fixed camera. In those around them, match both linkers' labels."""
+        self.offset, part = max(self.tracklets, default=0), 0
+        both = defaultdict[int, list[tuple[np.ndarray, np.ndarray]]](list)
+        for index, is_fixed, is_resumed, individuals in self.counter.link():
+            packed, part = self.labels(index), part + (is_fixed or is_resumed)
+            labels, foreground = packed.unpack(), packed.foreground()
+            if not is_fixed:
+                some = np.flatnonzero(individuals)[:: 1 + np.count_nonzero(individuals) // POINTS]
+                both[part].append((individuals.take(some), labels.take(some)))
+                continue
+            np.add(individuals, self.offset, out=labels, where=individuals > 0)
+            is_old = np.zeros(labels.max() + 1, bool)
+            for number in self._put(index, labels, foreground):
+                one = self.tracklets[number]
+                one.alone = max(one.alone + 1, self.config.shortest)  # its length was judged
+                is_old[number] = one.first <= max(index - self.config.gap, 0)
+            if self.store.get("flowless", index):  # a flickering foreground has young objects
+                self.stability.count(is_old[labels[foreground]], foreground.size)
+        for frames in both.values():
+            for individual, number in inherit(*zip(*frames, strict=True)).items():
+                self.tracklets.setdefault(individual + self.offset, Tracklet(0))
+                join(individual + self.offset, number, self.tracklets)
+
+    def labels(self, index: int) -> Labels:
+        """Read the tracklets of a frame. They are complete after a call of `ids`."""
+        return Labels(*self.store.get("labels", index))
+
     def ids(self) -> np.ndarray:
         """End the clip, and return the object id of each tracklet number; see `number_objects`."""
-        self.finish()
-        for number in self.latest:  # it may only be waiting
-            self.tracklets[number].stayed = False
-        shortest = min(self.config.shortest, self.count)
-        return number_objects(
-            self.tracklets, shortest, {*self.opening, *self.latest}, self.keep_all
-        )
+        if self.offset is None:
+            self.finish()
+            self._count()
+        shortest, at_ends = min(self.config.shortest, self.count), {*self.opening, *self.latest}
+        return number_objects(self.tracklets, shortest, at_ends, self.keep_all, self.config.count)
 
     def objects(self) -> Sequence[np.ndarray]:
         """Return the ids (H, W) of all frames. Objects lie within the foreground."""
-        ids, labels = self.ids(), self.labels
-        return OnDemand(lambda t: labels[t].unpack(ids), range(len(labels)))
+        ids = self.ids()
+        return OnDemand(lambda t: self.labels(t).unpack(ids), range(self.count))
+
+    def findings(self) -> dict[str, Any]:
+        """End the clip, and return the measures that linking adds to those of its scene."""
+        self.ids()
+        moving = self.count - sum(last + 1 - first for first, last in self.counter.wanted)
+        stated = {"stated": self.config.count, "moving": moving} if self.config.count else {}
+        return pinned_fraction(self.pinned) | self.counter.findings | stated
+
+    def uncertain(self, names: Sequence[str]) -> list[dict[str, Any]]:
+        """End the clip, and list its uncertain contacts and gaps, given the names of its frames."""
+        ids, listed = dict(enumerate(self.ids()[self.offset :].tolist())), []
+        for kind, (first, last), numbers in sorted(self.counter.doubts, key=attrgetter("frames")):
+            if own := sorted({ids.get(number, 0) for number in numbers} - {0}):
+                listed.append(
+                    {"kind": kind, "first": names[first], "last": names[last], "ids": own}
+                )
+        return listed
 
     def state(self) -> dict[str, Any]:
-        """Return what the next frame needs, as lists, dicts, scalars and arrays."""
+        """Return what the next frame needs besides the store, as lists, scalars and arrays."""
         row_of = attrgetter(*(field.name for field in fields(Tracklet)))
         return {
             "tracklets": np.array([*map(row_of, self.tracklets.values())]),
             "block": [one.state() for one in self.block],
             "tracker": self.tracker.state(),
             "stability": self.stability.state(),
-            "bodies": {number: vars(body) for number, body in self.predictor.bodies.items()},
+            "counter": self.counter.state(),
             "tracked": self.tracked,
             "pinned": self.pinned,
             "ends": [self.opening, self.latest],
-            "counts": [self.count, self.linked, self.since_fixed],
+            "counts": [self.count, self.linked],
         }
 
     def restore(self, state: dict[str, Any]) -> None:
@@ -269,8 +279,8 @@ class ObjectLinker:
         self.block, self.tracked = [*map(Held.restore, state["block"])], state["tracked"]
         self.tracker.restore(state["tracker"])
         self.stability.restore(state["stability"])
-        self.predictor.bodies = {number: Body(**body) for number, body in state["bodies"].items()}
-        self.count, self.linked, self.since_fixed = state["counts"]
+        self.counter.restore(state["counter"])
+        self.count, self.linked = state["counts"]
         self.opening, self.latest = state["ends"]
         self.pinned += state["pinned"]
 
@@ -279,9 +289,10 @@ class ObjectLinker:
 
         Its keys are the number of `objects`, `stability` and `found`. For each id, `found` has its
         number of frames, the first and last of them, the frames missed between, and its mean
-        fraction of the frame. The key `scene` holds that argument and the `pinned_fraction`.
+        fraction of the frame. The key `scene` holds that argument and the `findings`, and
+        `uncertain` is there if any contact or gap is.
         """
-        names, seen, scene = list(names), {}, (scene or {}) | pinned_fraction(self.pinned)
+        names, seen, scene = list(names), {}, (scene or {}) | self.findings()
         for index, (name, objects) in enumerate(zip(names, self.objects(), strict=True)):
             write_mask(folder / f"{name}.png", objects)
             shares = np.bincount(objects[objects > 0]) / objects.size
@@ -301,6 +312,8 @@ class ObjectLinker:
             "objects": max(found, default=0),
             "stability": self.stability.value,
             "found": found,
-        } | ({"scene": scene} if scene else {})
+        }
+        optional = {"scene": scene, "uncertain": self.uncertain(names)}
+        summary |= {key: value for key, value in optional.items() if value}
         (folder / OBJECTS_FILE).write_text(json.dumps(summary, indent=1) + "\n", "utf-8")
         return summary

@@ -4,12 +4,13 @@ Points on an object stay on it. If a foreground flickers or jumps between region
 were in it some frames earlier.
 """
 
+import math
 from collections import deque
 from typing import Any
 
 import numpy as np
 
-from lrtl.motion.points import Points, values_at
+from lrtl.motion.points import POINTS, Points, values_at
 from lrtl.objects.labels import Labels
 
 MIN_STABILITY = 0.4  # runs below this had a mean J of 13 on DAVIS, and the others 61
@@ -35,6 +36,11 @@ class Stability:
             self.intersection += int(np.count_nonzero(now & then))
             self.union += int(np.count_nonzero(now | then))
         self.earlier.append(foreground)
+
+    def count(self, is_stable: np.ndarray, area: int) -> None:
+        """Add a frame of some area without points, given a verdict on its foreground (N,)."""
+        self.intersection += math.ceil(POINTS * np.count_nonzero(is_stable) / area)
+        self.union += math.ceil(POINTS * len(is_stable) / area)
 
     def state(self) -> list[Any]:
         """Return what the next frame needs."""

@@ -18,6 +18,8 @@ MAX_UNMOVED = 0.25  # see `Scene.summary`
 MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger part
 MAX_OVERLOOKED = 0.4  # see `Scene.summary`
 MAX_SPECK, MAX_LASTING = 0.0002, 0.25  # of the frame
+MIN_RESTARTS, RESTARTING = 3, 0.2  # ids that start again, also as a fraction of all ids
+MIN_SEEN = 0.9  # of a stated count
 ADD_VIDEO = "Add this video to the project's dataset, and train the network again."
 
 
@@ -35,6 +37,23 @@ def doubts_of_network(scene: Mapping[str, Any], areas: Sequence[float]) -> list[
             f"they always cover {min(areas):.0%} or more, so they may show the background"
         )
     return doubts
+
+
+def doubts_of_ids(scene: Mapping[str, Any], ids: int) -> list[str]:
+    """List the reasons to doubt the number of a clip's ids; see `ObjectLinker.findings`."""
+    stated, restarts = scene.get("stated"), scene.get("restarts", 0)
+    if not stated:
+        if restarts < max(MIN_RESTARTS, RESTARTING * ids):
+            return []
+        often = f"{restarts} ids start and end away from the frame's edge"
+        return [f"{often}, so one individual may have several; state their number with --count"]
+    if (moving := scene.get("moving", 0)) > 1:
+        return [f"the camera moves in {moving} frames, where the count only keeps the longest ids"]
+    if (usual := scene.get("usual", 0)) > stated:
+        return [f"the count is {stated}, but {usual} objects are usually in view"]
+    if (most := min(scene.get("most", 0), ids)) < MIN_SEEN * stated:
+        return [f"the count is {stated}, but at most {most} objects were seen apart"]
+    return []
 
 
 def find_doubts(

@@ -9,6 +9,8 @@ import numpy as np
 from lrtl.machine.runner import SERIAL as SERIAL
 from lrtl.machine.runner import Runner
 
+WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
+
 Pair = Sequence[np.ndarray]  # two consecutive frames (h, w, 3) uint8, at a reduced size
 # Computes the proposer's probabilities (h, w) for the frame at an index, from any thread.
 ProposeAt = Callable[[Sequence[np.ndarray], int], np.ndarray]
@@ -24,6 +26,7 @@ class Stretch(NamedTuple):
     first: int
     end: int
     samples: Callable[[], Sequence[Pair]]  # reads pairs from all over the stretch, in order
+    area: int = WORKING_AREA  # pixels of those frames and of the model, at most
 
 
 class Mask(NamedTuple):

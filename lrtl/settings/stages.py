@@ -537,6 +537,8 @@ class ObjectsConfig:
     """Minimum number of frames in which an object has a region of its own."""
     touching: Literal["components", "crf"]
     """How touching objects are separated: by a network's components, or a dense CRF on them."""
+    count: NonNegativeInt = 0
+    """The number of individuals before a fixed camera; 0 has them counted."""
 
 
 SECTIONS = {

@@ -3,7 +3,6 @@
 import numpy as np
 import pytest
 
-from lrtl.objects.tracklets import Tracklet, note_motion, number_objects
 from tests.postprocess.test_fixed_camera import linked
 from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record
 
@@ -121,15 +120,3 @@ def test_objects_that_stop_in_contact_keep_their_ids():
 
     ids, truth = ids_of(44, things)
     np.testing.assert_array_equal(ids[[0, -1]], truth[[0, -1]])
-
-
-@pytest.mark.parametrize(
-    ("speed", "judged", "has_id"), [(0, 20, False), (2, 20, True), (0, 3, True)]
-)
-def test_flow_rules_out_a_small_region_only_if_it_stays_and_is_often_judged(speed, judged, has_id):
-    tracklets = {number: Tracklet(0, alone=20) for number in (1, 2)}
-    for t in range(judged):
-        labels = np.zeros((60, 100), int)
-        labels[30:], labels[5:8, speed * t : speed * t + 3] = 1, 2
-        note_motion(labels, labels, np.array([0, 1, -1]), tracklets, fixed_camera=True)
-    assert bool(number_objects(tracklets, 8)[2]) == has_id

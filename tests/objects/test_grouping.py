@@ -33,9 +33,8 @@ def linked(places, fixed=(), flowless=(), restart=False):
         linker.add(layer > 0, points, fixed_camera=t in fixed, frame=colours[layer])
         assert len(linker.block) < linking.BLOCK
         if restart:
-            state, labels, linker = encode(linker.state()), linker.labels, ObjectLinker(CONFIG)
+            state, linker = encode(linker.state()), ObjectLinker(CONFIG, store=linker.store)
             linker.restore(decode(state))
-            linker.labels = labels
     return np.asarray(linker.objects()), np.stack(layers)
 
 

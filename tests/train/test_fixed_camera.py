@@ -15,8 +15,8 @@ from lrtl.files.runs import CONFIG, FIXED_CAMERA
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.postprocess.chain import build_steps
 from lrtl.postprocess.doubts import doubts_of_network
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA, find_stretches
-from lrtl.postprocess.window import SERIAL, Mask, Window
+from lrtl.postprocess.fixed_camera.stretches import find_stretches
+from lrtl.postprocess.window import SERIAL, WORKING_AREA, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.fixed_camera_examples import MIN_AREA, collect_examples
 from lrtl.train.footage import Footage

@@ -16,8 +16,10 @@ from lrtl.masks.pixels import (
     largest_channel,
     mean_by,
     outline_ratio,
+    reduced_size,
     shrink,
 )
+from lrtl.postprocess.window import WORKING_AREA
 
 MIN_TOLERANCE = 9.0  # grey levels by which a pixel may always differ from the background
 NOISE_QUANTILE = 0.3  # of a pixel's differences; it is low because traffic may cover the pixel
@@ -35,8 +37,10 @@ FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a w
 MIN_FLOOR = 0.1  # area of a plain floor, as a fraction of the frame
 MAX_SHADING = 0.1  # relative variation of a floor's brightness; a hazy or dim scene has more
 MAX_CROSSED = 0.5  # fraction of its outline that may ever change
+MIN_WRIGGLE = 0.25  # fraction of a spot on the floor
 MIN_BLOB = 10  # pixels
 GHOST_FACTOR = 1.3  # a ghost's outline is this much stronger in the background than in the frame
+GHOST_CONTRAST, GHOST_SAMPLES = 2, 3  # its difference in tolerances, and the samples that lack it
 MAX_SWITCHES = 3  # between changed and unchanged, where an object passes once and then rests
 MAX_SWAY = 0.03  # extent of swaying, as a fraction of the longer side
 MIN_SWINGS = 1.8  # length of a swaying pixel's path, in multiples of its extent
@@ -52,6 +56,11 @@ class Background(NamedTuple):
     tolerance: np.ndarray  # (h, w) uint8, the largest difference that is noise
     unknown: np.ndarray  # (h, w) bool, where an object may have hidden the scene throughout
     misleading: np.ndarray  # (h, w) bool, where motion masks show leaves or the bare floor
+
+
+def pixels_of(fraction: float, size: tuple[int, ...]) -> int:
+    """Turn a fraction of a model's longer side into pixels. An enlarged model gets no more."""
+    return round(fraction * max(reduced_size(size, WORKING_AREA)))
 
 
 def fit_background(
@@ -73,7 +82,7 @@ def fit_background(
         gains: the factor by which each sample was brightened, and its noise too.
     """
     size = samples[0].shape[1::-1]
-    around = disc(round(MARGIN * max(size)))
+    around = disc(pixels_of(MARGIN, size))
     covered = np.stack([cv2.dilate(mask.view(np.uint8), around) for mask in masks]).view(bool)
     floor = _find_floor(samples, earlier)
     covered, moving = covered & ~floor, np.stack(masks) & ~floor
@@ -91,7 +100,7 @@ def fit_background(
         unknown &= ~(behind := unknown & ~earlier.unknown)
         image[behind], noise[behind] = earlier.image[behind], 0
     for (sample, following), mask in zip(pairwise(samples), moving, strict=False):
-        repaired = _remove_ghosts(image, sample, following, mask, typical)
+        repaired = _remove_ghosts(image, (sample, following), samples, mask, typical)
         noise[repaired], unknown[repaired] = 0, False
     tolerance = np.maximum(NOISE_FACTOR * noise, typical) + EDGE_FACTOR * edge_strength(image)
     tolerance = tolerance.clip(0, 255).astype(np.uint8)
@@ -118,6 +127,8 @@ def fit_background(
     swaying &= ~cv2.dilate(_find_stays(differences > typical, moving), around).view(bool)
     count, regions = label(cv2.dilate(unknown.view(np.uint8), around))
     unknown = (regions > 0) & (mean_by(regions, count, swaying) < 0.7)[regions]
+    if earlier is not None:  # a place that was known stays known
+        unknown &= earlier.unknown
     low, high = image.copy(), image.copy()
     if swaying.any():  # gaps between leaves open and close
         seen = np.stack([sample[swaying] for sample in samples])
@@ -193,7 +204,7 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
     shading = np.abs(light / mean_by(surfaces, count, light).clip(1)[surfaces] - 1)
     is_floor &= mean_by(surfaces, count, shading) < MAX_SHADING
     is_floor[0] = False
-    margin = disc(round(MARGIN * max(surfaces.shape)) + 3)  # for its outline and the masks' margin
+    margin = disc(pixels_of(MARGIN, surfaces.shape) + 3)  # for its outline and the masks' margin
     floor = cv2.dilate(is_floor.view(np.uint8)[surfaces], margin).view(bool)
     return floor & ~changed & (True if earlier is None else ~earlier.unknown)
 
@@ -208,7 +219,10 @@ def _restore_floor(
     size = image.shape[1::-1]
     floor = cv2.resize(cv2.medianBlur(shrink(image, 45 * 80), FLOOR_SIDE), size)
     matches = np.mean([difference(one, floor) <= tolerance for one in samples], 0)
-    restored = (difference(image, floor) // 2 > tolerance) & (matches > MIN_UNCOVERED / 2)
+    distance = difference(image, floor)
+    restored = (distance // 2 > tolerance) & (matches > MIN_UNCOVERED / 2)
+    count, spots = label(distance > tolerance)  # an animal that only wriggles uncovers a part
+    restored |= (mean_by(spots, count, restored) > MIN_WRIGGLE)[spots]
     restored = cv2.morphologyEx(restored.view(np.uint8), cv2.MORPH_OPEN, disc(1))
     restored = fill_holes(cv2.dilate(restored, disc(1)).view(bool))
     count, blobs = label(restored)
@@ -219,21 +233,31 @@ def _restore_floor(
 
 
 def _remove_ghosts(
-    image: np.ndarray, frame: np.ndarray, later: np.ndarray, mask: np.ndarray, tolerance: np.ndarray
+    image: np.ndarray,
+    pair: tuple[np.ndarray, np.ndarray],
+    samples: Sequence[np.ndarray],
+    mask: np.ndarray,
+    tolerance: np.ndarray,
 ) -> np.ndarray:
     """Replace objects in a background image by what a frame shows there, and return where.
 
     An object that rests for most of the time is in the median. Where it has gone, the frame differs
-    from the median, stays the same in a later frame, and lacks the object's outline.
+    clearly from the median, stays the same in the next sample, and lacks the object's outline. A
+    blurred frame lacks outlines too, so other samples must agree with it.
     """
-    changed = (difference(frame, image) > tolerance).view(np.uint8)
+    frame, later = pair
+    changed = ((distance := difference(frame, image)) > tolerance).view(np.uint8)
     count, blobs = label(cv2.morphologyEx(changed, cv2.MORPH_CLOSE, disc(2)))
     still = (difference(frame, later) <= tolerance) & ~mask
     ghosts = mean_by(blobs, count, still) > 0.8
     ghosts &= np.bincount(blobs.ravel()) >= MIN_BLOB
     ghosts[0] = False
     if ghosts.any():
+        ghosts &= mean_by(blobs, count, distance / tolerance) > GHOST_CONTRAST
         ghosts &= outline_ratio(blobs, count, image, frame) > GHOST_FACTOR
+    if ghosts.any():
+        alike = (mean_by(blobs, count, difference(frame, one) <= tolerance) for one in samples)
+        ghosts &= sum(part > 0.8 for part in alike) >= GHOST_SAMPLES
     repaired = cv2.dilate(ghosts.view(np.uint8)[blobs], disc(1)).view(bool)
     image[repaired] = frame[repaired]
     return repaired

@@ -15,7 +15,13 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser, align, in_view, match_exposure, to_frame, to_reference
 from lrtl.masks.pixels import disc, extend, resize_by_halving
 from lrtl.models.fixed_camera_net import LAYOUT_SIZE, stack_input
-from lrtl.postprocess.fixed_camera.background import MARGIN, NO_SWAYING, Background, fit_background
+from lrtl.postprocess.fixed_camera.background import (
+    MARGIN,
+    NO_SWAYING,
+    Background,
+    fit_background,
+    pixels_of,
+)
 
 KEY_FRAMES = 4  # that the decoder segments
 MAX_SHIFT, SAME_SCENE = 5, 0.55  # pixels of a layout, and the correlation of two that are alike
@@ -59,7 +65,7 @@ class EmptyScene(NamedTuple):
         """
         known = earlier and (earlier.stabiliser, earlier.background.image)
         samples, motions, stabiliser = align(frames, known)
-        size, around = masks[0].shape, disc(round(MARGIN * max(masks[0].shape)))
+        size, around = masks[0].shape, disc(pixels_of(MARGIN, masks[0].shape))
 
         def hide(t: int, mask: np.ndarray) -> np.ndarray:
             hidden = to_reference(cv2.dilate(mask.view(np.uint8), around), motion := motions[t]) > 0

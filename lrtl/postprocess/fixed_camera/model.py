@@ -16,17 +16,18 @@ from lrtl.activity.camera import (
     to_frame,
     to_reference,
 )
-from lrtl.masks.pixels import close, difference, disc, fill_holes, reduce, resize_by_halving
+from lrtl.masks.pixels import close, difference, disc, fill_holes, resize_by_halving
 from lrtl.postprocess.fixed_camera.background import (
     MARGIN,
     Background,
     fit_background,
+    pixels_of,
 )
-from lrtl.postprocess.fixed_camera.stretches import WORKING_AREA
 from lrtl.postprocess.fixed_camera.subtraction import drop_slivers, redraw, subtract
 from lrtl.postprocess.fixed_camera.trust import (
     at_rest,
     drop_untrusted,
+    find_bare,
     find_resting,
     find_vacated,
     keep_changed,
@@ -58,7 +59,8 @@ class Model(NamedTuple):
 
     def view(self, given: np.ndarray) -> View:
         """Give a frame (H, W, 3) uint8 the model's size, viewpoint and exposure."""
-        frame, image = _prepare(given), self.background.image
+        image = self.background.image
+        frame = _prepare(given, image.shape[:2])
         motion = self.stabiliser.motion(frame) if self.shakes else None
         frame = match_exposure(to_reference(frame, motion), image)
         if motion is not None:
@@ -73,6 +75,8 @@ class Model(NamedTuple):
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
         (frame, motion, changed), background = view, self.background
         mask = to_reference(moving, motion) > 127
+        if mask.any():
+            mask &= ~find_bare(frame, background)
         if only_shadows:  # a mask from appearance on a parked car is no support for a glint on it
             mask = keep_changed(mask, changed | background.unknown)
         objects = subtract(frame, background, mask)
@@ -94,7 +98,7 @@ class Model(NamedTuple):
         image, *_, tolerance, unknown, misleading = self.background
         distance, gap = (
             difference(view.frame, image),
-            max(2, round(MARGIN * max(unknown.shape) / 2)),
+            max(2, pixels_of(MARGIN / 2, unknown.shape)),
         )
         changed = close(distance > tolerance, gap) | unknown
         strong = fill_holes(close((distance // STRONG_FACTOR > tolerance) & ~misleading, gap + 1))
@@ -108,13 +112,13 @@ def fit_model(
     swaying: np.ndarray,
     earlier: Model | None,
 ) -> Model:
-    """Fit a model to frames and their motion masks (h, w) uint8, at an earlier one's viewpoint."""
+    """Fit a model to frames, at the size of their motion masks (h, w) uint8 and an earlier view."""
     known = earlier and (earlier.stabiliser, earlier.background.image)
-    samples, motions, stabiliser = align([*map(_prepare, frames)], known)
+    samples, motions, stabiliser = align([_prepare(one, moving[0].shape) for one in frames], known)
     masks = [to_reference(*pair) > 127 for pair in zip(moving, motions, strict=True)]
     before = earlier and earlier.background
     hidden = np.zeros((len(samples), *masks[0].shape), bool)
-    around = disc(round(MARGIN * max(masks[0].shape)))
+    around = disc(pixels_of(MARGIN, masks[0].shape))
     for pixels, sample, mask, motion in zip(hidden, samples, masks, motions, strict=True):
         if before:
             pixels |= cv2.dilate(subtract(sample, before, mask).view(np.uint8), around).view(bool)
@@ -150,7 +154,7 @@ def key_frames_suffice(model: Model, views: Sequence[View], moving: Sequence[np.
     shown = missed = 0.0
     for view, mask in zip(views, moving, strict=True):
         mask = (to_reference(mask, view.motion) > 127) & ~model.background.misleading
-        near = cv2.dilate(view.changed.view(np.uint8), disc(round(MARGIN * max(mask.shape)))) > 0
+        near = cv2.dilate(view.changed.view(np.uint8), disc(pixels_of(MARGIN, mask.shape))) > 0
         shown, missed = shown + np.mean(mask & near), missed + np.mean(mask & ~near)
     return bool(missed <= max(shown / 2, MAX_MISSED * len(views)))
 
@@ -160,6 +164,6 @@ def _gain(matched: np.ndarray, given: np.ndarray) -> float:
     return float(matched[::8, ::8].mean() / (given[::8, ::8].mean() + 1))
 
 
-def _prepare(frame: np.ndarray) -> np.ndarray:
-    """Reduce a frame to the working size, and smooth its noise."""
-    return cv2.GaussianBlur(reduce(frame, WORKING_AREA), (3, 3), 0.7)
+def _prepare(frame: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Reduce a frame to the size of a model, and smooth its noise."""
+    return cv2.GaussianBlur(resize_by_halving(frame, size), (3, 3), 0.7)

@@ -20,7 +20,7 @@ from lrtl.postprocess.fixed_camera.model import (
     key_frames_suffice,
     motion_matters,
 )
-from lrtl.postprocess.fixed_camera.stretches import SAMPLES, WORKING_AREA, find_stretches
+from lrtl.postprocess.fixed_camera.stretches import SAMPLES, find_stretches
 from lrtl.postprocess.fixed_camera.trust import is_overlooked, unmoved_fraction
 from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
@@ -104,7 +104,7 @@ class BackgroundSubtraction(Step):
         if stretch is None:  # a single frame between two stretches
             return iter([Mask(np.zeros(frames[0].shape[:2], np.float32))])
         keys = self._fit_to_keys(stretch, span, window, propose_at, runner)
-        small = _working_size(window)
+        small = _working_size(window, stretch)
         model = self.model
         assert model
         views = runner.map("background", model.view, frames)
@@ -165,7 +165,7 @@ class BackgroundSubtraction(Step):
         runner: Runner,
     ) -> KeyMotion | None:
         """Bring the model up to a window without flow; return its key frames if motion matters."""
-        frames, small, is_whole = window.frames, _working_size(window), span == stretch[:2]
+        frames, small, is_whole = window.frames, _working_size(window, stretch), span == stretch[:2]
         needs_motion = is_whole or self._survey(stretch, runner, propose_at)[1]
         is_due, keys = self._is_due(stretch, span, len(frames), runner), None
         if needs_motion:
@@ -192,7 +192,7 @@ class BackgroundSubtraction(Step):
     ) -> Iterator[Mask]:
         """Correct the soft motion masks of a window that has the frames `span` of a stretch."""
         packed = [np.packbits(one > 0.5, axis=1) for one in masks]
-        width, small = window.frames[0].shape[1], _working_size(window)
+        width, small = window.frames[0].shape[1], _working_size(window, stretch)
 
         def moving(t: int) -> np.ndarray:
             return cv2.resize(255 * np.unpackbits(packed[t], axis=1, count=width), small[::-1])
@@ -263,5 +263,5 @@ class BackgroundSubtraction(Step):
         return self.surveyed[1:]
 
 
-def _working_size(window: Window) -> tuple[int, int]:
-    return reduced_size(window.frames[0].shape, WORKING_AREA)
+def _working_size(window: Window, stretch: Stretch) -> tuple[int, int]:
+    return reduced_size(window.frames[0].shape, stretch.area)

@@ -25,9 +25,9 @@ from lrtl.activity.camera import (
     to_reference,
 )
 from lrtl.masks.pixels import difference, reduce
-from lrtl.postprocess.window import Pair, Stretch, spread_over
+from lrtl.postprocess.fixed_camera.detail import in_detail
+from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch, spread_over
 
-WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
 SAMPLES = 24  # frames that a background is estimated from
 MIN_FRAMES = 3  # of a shot; fewer have no median
 MIN_STRETCH = 10  # frames of a stretch that is not the whole shot
@@ -222,7 +222,8 @@ def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
     for number, frame in enumerate(frames):
         finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
     finder.close()
-    return found
+    area, whole = frames[0].size // 3, lambda wanted: (frames[t] for t in wanted)
+    return [in_detail(one, area, range(one.first, one.end), whole) for one in found]
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:

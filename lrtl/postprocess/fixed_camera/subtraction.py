@@ -16,7 +16,7 @@ from lrtl.masks.pixels import (
     outline_ratio,
 )
 from lrtl.masks.regions import look_up
-from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
+from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background, pixels_of
 
 SEED_FACTOR = 2  # tolerances by which some pixel of an object differs from all colours nearby
 BLURRED_RIM = 0.35  # a pixel with less of the largest difference nearby is outside the object
@@ -55,7 +55,7 @@ def subtract(frame: np.ndarray, background: Background, moving: np.ndarray) -> n
     seeds = changed & (outside // SEED_FACTOR > tolerance)
 
     # Each object is cleaned up in a box of its own, because most of a frame is background.
-    objects, bridge = moving & background.unknown, max(2, round(BRIDGE * max(moving.shape)))
+    objects, bridge = moving & background.unknown, max(2, pixels_of(BRIDGE, moving.shape))
     for box in boxes_around(seeds | changed & moving, changed, bridge + TEXTURE_SIDE):
         part = Background(*(one[box] for one in background))
         arrays = (one[box] for one in (frame, moving, changed, seeds))
@@ -81,13 +81,16 @@ def redraw(
     """
     if not moving.any():
         return objects
-    either, bridge = objects | moving, max(2, round(BRIDGE * max(moving.shape)))
+    either, bridge = objects | moving, max(2, pixels_of(BRIDGE, moving.shape))
     count, blobs = label(cv2.dilate(either.view(np.uint8), disc(bridge)))
     both, union, area = (
         np.bincount(blobs[mask], minlength=count) for mask in (objects & moving, either, objects)
     )
     agrees = (both > min_overlap * union) & (area > MIN_REDRAWN * objects.size)
     redrawn = objects ^ (objects ^ moving) & look_up(agrees, blobs)
+    if agrees.any():  # an object that the motion mask misses wholly is no shadow
+        count, parts = label(objects)
+        redrawn |= objects & look_up(mean_by(parts, count, moving) == 0, parts)
     if only_shadows:
         redrawn &= cv2.dilate(objects.view(np.uint8), disc(bridge)).view(bool)
     removed = np.divmod(np.flatnonzero(objects & ~redrawn), objects.shape[1])  # quick to index by

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from lrtl.masks.pixels import boxes_around, difference, disc, edge_strength, label, mean_by
-from lrtl.postprocess.fixed_camera.background import MARGIN, MIN_TOLERANCE, Background
+from lrtl.postprocess.fixed_camera.background import MARGIN, MIN_TOLERANCE, Background, pixels_of
 
 SURROUNDINGS = 1 / 12  # errors count within this fraction of the longer side around a blob
 ERROR_WEIGHT = 2.0  # a blob needs this many pixels for each pixel of error nearby
@@ -14,6 +14,7 @@ MIN_MOVING = 0.05  # fraction of a blob under a motion mask, from which it needs
 MIN_CHANGED = 0.05  # fraction of a blob that differs from the background, unless it never moved
 PATCH, MIN_UNCHANGED = 0.05, 0.85  # a patch's relative side; it rests if 85 % is unchanged
 MIN_MARKED = 0.35  # a resting place is an object if motion marks it in this fraction of samples
+MAX_NOISE = 12  # grey levels; a larger tolerance comes from edges or from motion
 MIN_OVERLOOKED = 0.001  # area of a change that the proposer should see, as a fraction of the frame
 
 
@@ -22,7 +23,7 @@ def drop_untrusted(objects: np.ndarray, moving: np.ndarray, changed: np.ndarray)
 
     An error is a change outside all masks, as from glitter, snow or a misaligned frame.
     """
-    around, reach = (round(part * max(objects.shape)) for part in (MARGIN, SURROUNDINGS))
+    around, reach = (pixels_of(part, objects.shape) for part in (MARGIN, SURROUNDINGS))
     errors = changed & ~cv2.dilate((objects | moving).view(np.uint8), disc(around)).view(bool)
     if not (errors.any() and objects.any()):
         return objects
@@ -31,6 +32,14 @@ def drop_untrusted(objects: np.ndarray, moving: np.ndarray, changed: np.ndarray)
     kept = np.bincount(blobs[objects]) > ERROR_WEIGHT * mean_by(blobs, count, near)
     kept |= mean_by(blobs, count, moving) > MIN_MOVING
     return objects if kept[1:].all() else kept[blobs]
+
+
+def find_bare(frame: np.ndarray, background: Background) -> np.ndarray:
+    """Find where (h, w) a frame equals the scene up to noise, as camouflage hardly does."""
+    distance = cv2.blur(difference(frame, background.image), (3, 3))
+    same = cv2.add(distance, distance) < np.minimum(background.tolerance, MAX_NOISE)
+    same &= ~background.unknown
+    return cv2.morphologyEx(same.view(np.uint8), cv2.MORPH_OPEN, disc(1)).view(bool)
 
 
 def find_resting(
@@ -43,7 +52,7 @@ def find_resting(
 
 def at_rest(frame: np.ndarray, background: Background, places: np.ndarray) -> np.ndarray:
     """Keep those places (h, w) bool around which a frame looks like the background image."""
-    still, side = np.zeros_like(places), round(PATCH * max(places.shape)) | 1
+    still, side = np.zeros_like(places), pixels_of(PATCH, places.shape) | 1
     for box in boxes_around(places, places, side):
         image = background.image[box]  # motion raises the tolerance of such a place
         limit = np.minimum(background.tolerance[box], 2 * MIN_TOLERANCE + edge_strength(image))

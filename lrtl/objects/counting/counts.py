@@ -1,0 +1,140 @@
+"""Count the individuals in each run of blobs, by a minimum-cost flow over the clip.
+
+Costs are in frames: an individual gains up to 1 in each frame in which it has a blob of its own.
+"""
+
+import numpy as np
+
+from lrtl.objects.counting.runs import NEAR, Graph, ranks_in
+
+# The costs of appearing or vanishing: in the first or last frame, at the frame's edge in an open
+# and in a closed arena, anywhere else, and in addition out of or into another blob.
+OUTER, OPEN_DOOR, CLOSED_DOOR, NOWHERE, SPLIT = 0.4, 4, 15, 25, 30
+MAX_UNSTEADY = 0.12  # mean deviation of the count in a closed arena, as a fraction of its median
+MIN_TRAVEL = 0.5  # in standard deviations of a blob's pixels along its axis
+MIN_RESTING = 0.15  # size in individuals of an object that never moves
+MAX_SLOTS = 12  # individuals in a blob whose costs differ
+WINDOW = 6000  # runs that are solved together; the first two thirds keep their result
+
+
+def count_individuals(
+    graph: Graph, shortest: int, most: int, keeps_still: bool
+) -> tuple[np.ndarray, np.ndarray]:
+    """Return the number of individuals in each run, and on each link.
+
+    Lasting individuals are found first. Unless there are at `most` that many, an object among the
+    other runs needs only `shortest` frames, and size alone never makes a blob several individuals:
+    it may be a lorry or a hand.
+    """
+    runs, sources, targets = graph.runs, graph.sources, graph.targets
+    evidence = np.minimum(runs["evidence"], 1 if keeps_still else _mobility(graph))
+    nearness = (1 - graph.gaps / NEAR).clip(0) * (
+        runs["first"][targets] == runs["last"][sources] + 1
+    )
+    splits, is_outer = (
+        np.zeros((2, len(runs))),
+        [runs["first"] == 0, runs["last"] == graph.length - 1],
+    )
+    for row, own in zip(splits, (targets, sources), strict=True):
+        np.maximum.at(row, own, SPLIT * nearness)
+
+    def solve(evidence: np.ndarray, at_edge: float, inside: float) -> tuple[np.ndarray, np.ndarray]:
+        doors = np.where(is_outer, OUTER, np.where(runs["edge"], at_edge, inside + splits))
+        return _flow(graph, evidence, doors, most)
+
+    brief = max(shortest / 2 - 0.25, OUTER)
+    if most:
+        return solve(evidence, brief, brief)
+    counts, flows = solve(evidence, OPEN_DOOR, NOWHERE)
+    if is_closed(in_view_of(graph, counts)):
+        counts, flows = solve(evidence, CLOSED_DOOR, NOWHERE)
+    more = solve(np.where(counts, -0.3, evidence), brief, brief)
+    return counts + more[0], flows + more[1]
+
+
+def in_view_of(graph: Graph, counts: np.ndarray) -> np.ndarray:
+    """Sum the counts of the runs in each frame."""
+    ends = graph.runs["first"], graph.runs["last"] + 1
+    come, go = (np.bincount(frames, counts, graph.length + 1) for frames in ends)
+    return (come - go).cumsum()[:-1]
+
+
+def is_closed(in_view: np.ndarray) -> bool:
+    """Tell by the number of individuals in each frame whether none comes or goes."""
+    usual = np.median(in_view)
+    return bool(np.abs(in_view - usual).mean() < MAX_UNSTEADY * usual)
+
+
+def _mobility(graph: Graph) -> np.ndarray:
+    """Rate from 0 to 1 whether each run shows something that moves at some time.
+
+    Captions, shadows and stirred bedding do not. What rests until the clip ends may be waiting.
+    """
+    runs, sources, targets = graph.runs, graph.sources, graph.targets
+    costs = graph.costs + 2 * np.abs(np.log(runs["area"][sources] / runs["area"][targets]))
+    is_best = (ranks_in(sources, costs) == 0) & (ranks_in(targets, costs) == 0)
+    chains, (travel, lengths, waits) = graph.chains(is_best & (costs < 5)), np.zeros((3, len(runs)))
+    np.maximum.at(travel, chains, runs["travel"] + np.abs(runs["start"] - runs["start"][chains]))
+    np.maximum.at(lengths, chains, np.sqrt(runs["variances"][:, 0] / runs["size"].clip(0.1, 1)))
+    waits[chains[(runs["last"] == graph.length - 1) & (runs["size"] > MIN_RESTING)]] = 1
+    return np.maximum(waits[chains], travel[chains] / lengths[chains] / MIN_TRAVEL - 1)
+
+
+def _flow(
+    graph: Graph, evidence: np.ndarray, doors: np.ndarray, most: int
+) -> tuple[np.ndarray, np.ndarray]:
+    """Do what `count_individuals` does, given the costs (2, n) of appearing and of vanishing."""
+    runs, count = graph.runs, len(graph.runs)
+    first, last = runs["first"], runs["last"]
+    slots = np.repeat(np.arange(count), (runs["size"] + 2.5).clip(max=MAX_SLOTS).astype(int))
+    ranks = np.arange(len(slots)) - slots.searchsorted(slots)
+    crowding = (2.5 * (ranks + 0.55 - 0.9 * runs["size"][slots])).clip(-0.5 if most else 0.02, 1.2)
+    holding = (
+        np.where(ranks, crowding + 0.001 * ranks, -evidence[slots]) * (last - first + 1)[slots]
+    )
+
+    # A run has a node for its start and one for its end. Absent individuals pass through a chain.
+    times, (starts, ends) = np.union1d(first, last + 1), np.arange(2 * count).reshape(2, -1)
+    chain = 2 * count + np.arange(len(times) + 1)
+    kinds = [  # of arcs: their tails, heads, costs and capacities
+        (starts[slots], ends[slots], holding, np.where(np.roll(ranks, -1), 1, np.inf)),
+        (ends[graph.sources], starts[graph.targets], graph.costs, np.inf),
+        (chain[times.searchsorted(first)], starts, doors[0], np.inf),
+        (ends, chain[times.searchsorted(last + 1)], doors[1], np.inf),
+        (chain[:-1], chain[1:], 0, np.inf),
+    ]
+    arcs = np.hstack([np.broadcast_arrays(*kind) for kind in kinds])
+    supplies = np.bincount(chain[:1], [most or count], chain[-1] + 1)
+    flows = _solve(arcs, supplies, np.concatenate([first, last, times]), first)
+    held, linked = np.split(flows, len(slots) + np.array([0, len(graph.sources)]))[:2]
+    return np.bincount(slots, held).astype(int), linked
+
+
+def _solve(
+    arcs: np.ndarray, supplies: np.ndarray, times: np.ndarray, starts: np.ndarray
+) -> np.ndarray:
+    """Send the nodes' supplies forwards in time at the least cost, in windows of runs' `starts`."""
+    from scipy.optimize import linprog  # a slow import, which a moving camera does not need
+    from scipy.sparse import coo_array
+
+    (tails, heads), (costs, limits) = arcs[:2].astype(int), arcs[2:]
+    order, flows, done = times[tails].argsort(kind="stable"), np.zeros(len(tails), int), 0
+    leaves, step = times[tails[order]], WINDOW * 2 // 3
+    for run in range(0, len(starts), step):
+        keep = end = len(order)
+        if run + WINDOW < len(starts):
+            keep, end = leaves.searchsorted(starts[[run + step, run + WINDOW]], "right")
+        if keep == done:
+            continue
+        own = order[done:end]
+        nodes, columns = np.unique(tails[own]), np.arange(len(own))
+        inside = np.isin(heads[own], nodes)  # the other arcs leave the window
+        rows = nodes.searchsorted(np.append(tails[own], heads[own][inside]))
+        signs = np.repeat([1, -1], [len(own), inside.sum()])
+        balance = coo_array((signs, (rows, np.append(columns, columns[inside]))))
+        bounds = np.column_stack([np.zeros(len(own)), limits[own]])
+        solved = linprog(costs[own], None, None, balance, supplies[nodes], bounds, "highs-ds").x
+        kept, done = own[: keep - done], keep
+        flows[kept] = solved[: len(kept)].round()  # the optimum of a flow is whole
+        np.add.at(supplies, heads[kept], flows[kept])
+    return flows
