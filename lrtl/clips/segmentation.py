@@ -22,6 +22,6 @@ class Segmentation(NamedTuple):
     unrefined: Sequence[np.ndarray] = ()  # the masks before refinement, if there was one
     notes: Mapping[str, bytes] = {}  # files that go beside the masks
     scene: Mapping[str, Any] = {}  # see `lrtl.postprocess.scene`
-    uncertain: Sequence[Mapping[str, Any]] = ()  # see `ObjectLinker.uncertain`
+    uncertain: Callable[[Sequence[str]], Any] = lambda _names: ()  # see `ObjectLinker.uncertain`
     journal: Journal | None = None  # from which the masks are read, until they are delivered
     settings: Mapping[str, Any] = {}  # with which a network was really trained, for the record

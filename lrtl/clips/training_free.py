@@ -139,7 +139,6 @@ class TrainingFree:
                 "Only objects that rest through a pause keep their ids."
             )
         scene = linked.scene.summary() | linker.findings()
-        names = shot.names()
         return Segmentation(
             masks := results.masks(),
             results.objects(ids, masks),
@@ -148,7 +147,7 @@ class TrainingFree:
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
             scene=scene | ({BY_NETWORK: True} if self.options.network else {}),
-            uncertain=linker.uncertain([names[t] for t in survey.active]),
+            uncertain=lambda names: linker.uncertain([names[t] for t in survey.active]),
             journal=journal,
         )
 

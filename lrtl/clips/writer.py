@@ -119,7 +119,7 @@ def write_shot(
         found = timeline.found(names)
         about = {"objects": max(found, default=0), "stability": result.stability, "found": found}
         optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
-        optional["uncertain"] = result.uncertain
+        optional["uncertain"] = result.uncertain(names)
         optional = {key: value for key, value in optional.items() if value}
         write_json((objects or masks) / OBJECTS_FILE, about | optional)
         for name, content in result.notes.items():

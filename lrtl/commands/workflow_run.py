@@ -228,7 +228,7 @@ def read_result(
         partial(_copy, results / f"pictures/clips/motion/{shot.name}.png"),
         notes={path.name: path.read_bytes() for path in masks.glob(MOTION_FILE)},
         scene=about.get("scene", {}),
-        uncertain=about.get("uncertain", ()),
+        uncertain=lambda _names: about.get("uncertain"),
     )
 
 

@@ -100,7 +100,7 @@ class ObjectLinker:
         self.count += 1
         if identities is not None:
             for number in np.unique(identities[foreground]).tolist():
-                self.tracklets.setdefault(number, Tracklet(0)).alone += 1
+                self.tracklets.setdefault(number, Tracklet(0, first=0)).alone += 1
             self._keep(identities.astype(np.int32) * foreground, foreground)
             return
         if fixed_camera:

@@ -17,7 +17,7 @@ from lrtl.masks.regions import find_regions
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
 from lrtl.objects.linking import ObjectLinker
-from lrtl.objects.tracklets import Tracklet, best_matching, number_objects
+from lrtl.objects.tracklets import Tracklet, best_matching, join, number_objects
 from lrtl.settings.stages import ObjectsConfig
 from lrtl.synthetic import render
 from tests.conftest import first_frames, tracks_config, write_labels
@@ -182,11 +182,10 @@ def test_objects_of_any_masks_lie_in_the_foreground(seed):
 
 
 def test_numbers_of_tracklets_by_hand():
-    """1 and 4 are objects; 2 joins 4, 3 nothing, 5 and 6 each other."""
-    alone, joins = [9, 1, 2, 8, 1, 1], [0, 4, 0, 1, 6, 5]
-    tracklets = {
-        n: Tracklet(10, *about) for n, about in enumerate(zip(alone, joins, strict=True), 1)
-    }
+    """1 and 4 are objects, and 2 is the same as 4. 5 and 6 are too brief even together."""
+    tracklets = {n: Tracklet(10, alone) for n, alone in enumerate([9, 1, 2, 8, 1, 1], 1)}
+    for pair in (2, 4), (5, 6), (6, 5):
+        join(*pair, tracklets)
     assert number_objects(tracklets, 5).tolist() == [0, 1, 2, 0, 2, 0, 0]
 
 
@@ -262,16 +261,15 @@ def test_a_crf_parts_them_where_that_is_asked(duet, tmp_path, monkeypatch):
 
 
 def test_of_too_many_objects_the_longest_are_kept(caplog, monkeypatch):
-    """300 tracklets, of which every sixth is short; a dropped one goes into what it joins."""
+    """300 tracklets, of which every sixth is short."""
     tracklets = {n: Tracklet(9, alone=5 if n % 6 == 0 else 9) for n in range(1, 301)}
-    tracklets[300].joins = 1
     assert number_objects(tracklets, 5).tolist() == [*range(301)]
     monkeypatch.setattr("lrtl.objects.tracklets.MAX_OBJECTS", 255)
     ids = number_objects(tracklets, 5)
     assert [record.args for record in caplog.records] == [(300, 255)]
     assert ids.max() == 255 and len(np.unique(ids[ids > 0])) == 255
     assert all(ids[n] > 0 for n in range(1, 301) if n % 6)
-    assert ids[300] == ids[1] and (ids[1:-1] == 0).sum() == 44
+    assert (ids[1:] == 0).sum() == 45
     assert (np.diff(ids[1:-1][ids[1:-1] > 0].astype(int)) == 1).all()
 
 

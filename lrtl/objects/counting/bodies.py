@@ -35,8 +35,8 @@ class Patch(NamedTuple):
         picture = np.dstack([255 * mask.view(np.uint8)] * 3) if frame is None else frame[box]
         pixels, (count, regions) = np.flatnonzero(mask), label(mask)
         regions, contrast = regions.take(pixels), _contrast(picture, mask).take(pixels) + 1.0
-        high = np.bincount(regions, contrast**3, count)
-        high /= np.bincount(regions, contrast**2, count).clip(1)
+        cubes, squares = (np.bincount(regions, contrast**power, count) for power in (3, 2))
+        high = cubes / squares.clip(1)
         levels = np.zeros(mask.shape, np.uint8)
         levels.put(pixels, LEVELS.searchsorted(contrast / high[regions]))
         colours = picture[np.divmod(pixels[:: 1 + len(pixels) // MAX_COLOURS], mask.shape[1])]

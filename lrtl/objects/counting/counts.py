@@ -5,7 +5,7 @@ Costs are in frames: an individual gains up to 1 in each frame in which it has a
 
 import numpy as np
 
-from lrtl.objects.counting.runs import NEAR, Graph, ranks_in
+from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
 
 # The costs of appearing or vanishing: in the first or last frame, at the frame's edge in an open
 # and in a closed arena, anywhere else, and in addition out of or into another blob.
@@ -28,6 +28,7 @@ def count_individuals(
     """
     runs, sources, targets = graph.runs, graph.sources, graph.targets
     evidence = np.minimum(runs["evidence"], 1 if keeps_still else _mobility(graph))
+    evidence[_halves(runs)] = -1
     nearness = (1 - graph.gaps / NEAR).clip(0) * (
         runs["first"][targets] == runs["last"][sources] + 1
     )
@@ -46,7 +47,7 @@ def count_individuals(
     if most:
         return solve(evidence, brief, brief)
     counts, flows = solve(evidence, OPEN_DOOR, NOWHERE)
-    if is_closed(in_view_of(graph, counts)):
+    if population_of(graph, counts) > 1:  # a single one may be replaced at the edge
         counts, flows = solve(evidence, CLOSED_DOOR, NOWHERE)
     more = solve(np.where(counts, -0.3, evidence), brief, brief)
     return counts + more[0], flows + more[1]
@@ -59,10 +60,10 @@ def in_view_of(graph: Graph, counts: np.ndarray) -> np.ndarray:
     return (come - go).cumsum()[:-1]
 
 
-def is_closed(in_view: np.ndarray) -> bool:
-    """Tell by the number of individuals in each frame whether none comes or goes."""
-    usual = np.median(in_view)
-    return bool(np.abs(in_view - usual).mean() < MAX_UNSTEADY * usual)
+def population_of(graph: Graph, counts: np.ndarray) -> int:
+    """Give the number of individuals in a closed arena, or 0 if they come and go."""
+    usual = int(np.median(in_view := in_view_of(graph, counts)))
+    return usual if np.abs(in_view - usual).mean() < MAX_UNSTEADY * usual else 0
 
 
 def _mobility(graph: Graph) -> np.ndarray:
@@ -78,6 +79,20 @@ def _mobility(graph: Graph) -> np.ndarray:
     np.maximum.at(lengths, chains, np.sqrt(runs["variances"][:, 0] / runs["size"].clip(0.1, 1)))
     waits[chains[(runs["last"] == graph.length - 1) & (runs["size"] > MIN_RESTING)]] = 1
     return np.maximum(waits[chains], travel[chains] / lengths[chains] / MIN_TRAVEL - 1)
+
+
+def _halves(runs: np.ndarray) -> np.ndarray:
+    """List the runs that travel rigidly beside a larger one, from their start to their end."""
+    order = np.lexsort((-runs["area"], runs["last"], runs["first"]))
+    order = order[np.square(runs["travel"][order]) > runs["area"][order]]
+    one, other = runs[order[:-1]], runs[order[1:]]
+    before, after = other["start"] - one["start"], other["end"] - one["end"]
+    gaps = np.abs(after)
+    for run in (one, other):
+        turn = np.square(np.cos(np.angle(after / run["axis"])))
+        gaps -= 2 * np.sqrt(turn * run["variances"][:, 0] + (1 - turn) * run["variances"][:, 1])
+    is_rigid = np.maximum(gaps, 2 * np.abs(after - before)) < TOUCHING * np.sqrt(other["area"])
+    return order[1:][is_rigid & (one[["first", "last"]] == other[["first", "last"]])]
 
 
 def _flow(

@@ -8,7 +8,7 @@ import numpy as np
 
 from lrtl.objects.counting.bodies import Patch
 from lrtl.objects.counting.contact import Individual, complete, divide
-from lrtl.objects.counting.counts import in_view_of, is_closed
+from lrtl.objects.counting.counts import population_of
 from lrtl.objects.counting.looks import Metric, colour_of
 from lrtl.objects.counting.runs import Graph
 
@@ -46,8 +46,7 @@ class Follower:
                 (graph.targets[link], flows[link], graph.costs[link])
             )
         self._learn_looks(graph, flows > 0)
-        in_view = in_view_of(graph, counts)
-        self.population = np.median(in_view) * is_closed(in_view)
+        self.population = population_of(graph, counts)
         self.inside = defaultdict[int, list[Individual]](list)
         self.lost: dict[Individual, int] = {}  # with the run in which each was last
         self.made, self.doubts = 0, list[Doubt]()
@@ -79,7 +78,7 @@ class Follower:
 
     def restarts(self) -> int:
         """Count the pairs of one id that ends and one that starts away from the frame's edge."""
-        return min(self.inner_starts, self.inner_ends)
+        return int(min(self.inner_starts, self.inner_ends))
 
     def label(
         self, index: int, patch: Patch, level: int, blobs: np.ndarray, runs: np.ndarray

@@ -80,7 +80,7 @@ class Runs:
         self.lost = np.append(self.lost[recent], self.open[ends])
         self.lost_outlines = np.append(self.lost_outlines[recent], self.outlines[ends])
         if len(starts) and len(self.lost):
-            self._link(now[starts], outlines[starts])
+            outlines[starts] = self._link(now[starts], outlines[starts])
         self.open, self.outlines, self.length = now, outlines, index + 1
         return now["number"].copy()
 
@@ -89,10 +89,12 @@ class Runs:
         runs = np.append(np.frombuffer(self.ended, RUN), self.open)
         runs, links = runs[runs["number"].argsort()], np.array(self.links).reshape(-1, 3).T
         (sources, targets), gaps = links[:2].astype(int), links[2]
-        steps, areas = (
-            runs["first"][targets] - runs["last"][sources],
-            runs["area"][links[:2].astype(int)],
-        )
+        steps, kept = runs["first"][targets] - runs["last"][sources], np.ones(len(gaps), bool)
+        for own, other in (sources, targets), (targets, sources):  # nobody slips off to the edge
+            goes_on = np.bincount(own, (steps == 1) & (gaps < TOUCHING))[own] > 0
+            kept &= (steps == 1) | ~goes_on | (runs["edge"][other] == 0)
+        sources, targets, gaps, steps = (one[kept] for one in (sources, targets, gaps, steps))
+        areas = runs["area"][np.array([sources, targets])]
         colours = colour_of(runs["look"])
         tints = np.abs(colours[sources] - colours[targets]).max(1) / MAX_COLOUR_DISTANCE
         costs = 1.5 * gaps + 0.3 * gaps**2 / steps**0.5 + 0.4 * (steps - 1)
@@ -145,8 +147,11 @@ class Runs:
         now[new], at_edge = after, after["edge"] != 0
         outlines["palette"][new[at_edge]] = self.outlines["palette"][old[at_edge]]
 
-    def _link(self, starts: np.ndarray, outlines: np.ndarray) -> None:
-        """Link new runs with those that have ended, unless they have left or look different."""
+    def _link(self, starts: np.ndarray, outlines: np.ndarray) -> np.ndarray:
+        """Link new runs with those that have ended, unless they have left or look different.
+
+        Return their outlines. One that is leaving keeps its colours, which a newcomer may not have.
+        """
         old, new, gaps = _distances(self.lost, self.lost_outlines, starts, outlines, REACH)
         before, steps = self.lost[old], starts["time"][new] - self.lost["time"][old]
         outward = (before["velocity"] * before["edge"].conj()).real
@@ -160,6 +165,10 @@ class Runs:
             kept[pair] = _is_among(other, one) or (steps[pair] > 1 and _is_among(one, other))
         links = np.column_stack([before["number"], starts["number"][new], gaps])[kept]
         self.links.frombytes(links.astype(float).tobytes())
+        leaves = kept & is_only & (steps == 1) & (gaps < TOUCHING) & (before["edge"] != 0)
+        leaves &= starts["area"][new] < before["area"]
+        outlines["palette"][new[leaves]] = self.lost_outlines["palette"][old[leaves]]
+        return outlines
 
 
 def _distances(

@@ -19,7 +19,7 @@ FRAMES = 9  # in which the objects are measured
 def in_detail(
     stretch: Stretch,
     area: int,
-    numbers: Sequence[int],
+    numbers: np.ndarray,
     read: Callable[[list[int]], Iterable[np.ndarray]],
 ) -> Stretch:
     """Enlarge the model of a stretch if its objects are small.

@@ -75,10 +75,10 @@ class Model(NamedTuple):
         """Compute the soft mask (h, w) of a frame, given its motion mask (h, w) uint8."""
         (frame, motion, changed), background = view, self.background
         mask = to_reference(moving, motion) > 127
-        if mask.any():
-            mask &= ~find_bare(frame, background)
         if only_shadows:  # a mask from appearance on a parked car is no support for a glint on it
             mask = keep_changed(mask, changed | background.unknown)
+        if mask.any():
+            mask &= ~find_bare(frame, background)
         objects = subtract(frame, background, mask)
         objects = redraw(frame, background.image, objects, mask, min_overlap, only_shadows)
         objects = drop_untrusted(objects, mask, changed)

@@ -223,7 +223,7 @@ def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
         finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
     finder.close()
     area, whole = frames[0].size // 3, lambda wanted: (frames[t] for t in wanted)
-    return [in_detail(one, area, range(one.first, one.end), whole) for one in found]
+    return [in_detail(one, area, np.arange(*one[:2]), whole) for one in found]
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:
