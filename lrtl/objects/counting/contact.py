@@ -30,6 +30,7 @@ class Individual:
     last: int  # the frame of `at`
     alone: int  # the last frame in which it had a blob of its own
     seen: float = 0  # frames that `look` comes from
+    trust: float = 1  # in its position, which falls while others hide or crowd it
 
     @classmethod
     def within(cls, run: Any, number: int, rank: int, count: int) -> Self:
@@ -46,6 +47,7 @@ class Individual:
         self.at, self.velocity, self.axis = run["end"], run["velocity"], run["axis"]
         self.variances = self.variances + weight * (run["variances"] - self.variances)
         self.area += weight * (run["area"] - self.area)
+        self.trust += weight * (1 - self.trust)
         self.last = self.alone = run["last"]
 
 

@@ -4,6 +4,7 @@ Costs are in frames: an individual gains up to 1 in each frame in which it has a
 """
 
 import numpy as np
+from numpy.typing import ArrayLike
 
 from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
 
@@ -11,7 +12,7 @@ from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
 # and in a closed arena, anywhere else, and in addition out of or into another blob.
 OUTER, OPEN_DOOR, CLOSED_DOOR, NOWHERE, SPLIT = 0.4, 4, 15, 25, 30
 MAX_UNSTEADY = 0.12  # mean deviation of the count in a closed arena, as a fraction of its median
-MIN_TRAVEL = 0.5  # in standard deviations of a blob's pixels along its axis
+TRAVEL = 0.7, 2  # that shows no and sure motion, in standard deviations along a blob's axis
 MIN_RESTING = 0.15  # size in individuals of an object that never moves
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
 WINDOW = 6000  # runs that are solved together; the first two thirds keep their result
@@ -39,14 +40,17 @@ def count_individuals(
     for row, own in zip(splits, (targets, sources), strict=True):
         np.maximum.at(row, own, SPLIT * nearness)
 
-    def solve(evidence: np.ndarray, at_edge: float, inside: float) -> tuple[np.ndarray, np.ndarray]:
+    def solve(
+        evidence: np.ndarray, at_edge: ArrayLike, inside: float
+    ) -> tuple[np.ndarray, np.ndarray]:
         doors = np.where(is_outer, OUTER, np.where(runs["edge"], at_edge, inside + splits))
         return _flow(graph, evidence, doors, most)
 
     brief = max(shortest / 2 - 0.25, OUTER)
     if most:
         return solve(evidence, brief, brief)
-    counts, flows = solve(evidence, OPEN_DOOR, NOWHERE)
+    at_edge = np.interp(runs["size"], [0.3, 1], [OPEN_DOOR, CLOSED_DOOR])  # a leaver shrinks first
+    counts, flows = solve(evidence, at_edge, NOWHERE)
     if population_of(graph, counts) > 1:  # a single one may be replaced at the edge
         counts, flows = solve(evidence, CLOSED_DOOR, NOWHERE)
     more = solve(np.where(counts, -0.3, evidence), brief, brief)
@@ -78,7 +82,7 @@ def _mobility(graph: Graph) -> np.ndarray:
     np.maximum.at(travel, chains, runs["travel"] + np.abs(runs["start"] - runs["start"][chains]))
     np.maximum.at(lengths, chains, np.sqrt(runs["variances"][:, 0] / runs["size"].clip(0.1, 1)))
     waits[chains[(runs["last"] == graph.length - 1) & (runs["size"] > MIN_RESTING)]] = 1
-    return np.maximum(waits[chains], travel[chains] / lengths[chains] / MIN_TRAVEL - 1)
+    return np.maximum(waits, np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]))[chains]
 
 
 def _halves(runs: np.ndarray) -> np.ndarray:

@@ -14,8 +14,9 @@ from lrtl.objects.counting.runs import Graph
 
 # Costs are negative log odds, and distances are in square roots of an individual's area.
 POSITION, MAX_DISTANCE = 3.0, 1.5
-LOOK = 2.0  # weight of appearance
+LOOK = 6.0  # weight of appearance
 MARGIN = 5.0  # a choice is uncertain if another costs less than this much more
+MIN_TRUST = 0.2  # in a position after a long contact
 MAX_SEEN = 400  # frames that an individual's look remembers
 MAX_TINT, MAX_GROWTH = 40, 2.5  # grey levels and factor by which one that returns may differ
 MAX_RETURN = 4  # distance from where it left the frame
@@ -94,7 +95,9 @@ class Follower:
         owners, is_shared = table[pixels.blobs], self.counts[runs] > 1
         for blob, run in zip(blobs[is_shared].tolist(), runs[is_shared].tolist(), strict=True):
             own, inside = np.flatnonzero(pixels.blobs == blob), self.inside[run]
+            hidden = max(1 - self.runs["area"][run] / sum(one.area for one in inside), 0)
             for one in inside:
+                one.trust = max(one.trust * (0.99 - hidden / 2), MIN_TRUST)
                 one.at, one.last = one.at + one.velocity * (index - one.last), index
             chosen = divide(pixels.points[own], patch.colours_at(own, len(owners)), inside)
             owners[own] = np.array([one.number for one in inside])[chosen]
@@ -136,7 +139,7 @@ class Follower:
         is_alike &= abs(look[0] - one.look[0]) < np.log(MAX_GROWTH)
         distance, is_inner = abs(run["start"] - one.at) / side, not (run["edge"] or earlier["edge"])
         rested = abs(one.velocity) < MAX_LINGERING * side and earlier["area"] > 0.4 * one.area
-        may_return = rested and distance < 1
+        may_return = rested and distance < 1 and (is_inner or earlier["size"] > 0.7)
         if self.population and one.last >= self.paused:
             may_return |= is_inner or (distance < MAX_RETURN and self.population > 1)
         cost = 2 * np.log1p(distance) + self._look_cost(one, number)
@@ -165,7 +168,7 @@ class Follower:
             if (source, target) in links:
                 costs[row, column] = links[source, target] + self._cost(one, index, target)
             elif (source, -1) == (origin, target):
-                costs[row, column] = POSITION * MAX_DISTANCE / 2
+                costs[row, column] = POSITION * one.trust * MAX_DISTANCE / 2
         for row, column, rivals in _assign(costs):
             (one, source), target = rows[row], places[column][1]
             if rivals:
@@ -187,7 +190,7 @@ class Follower:
             self.counts[number] > 1
         )
         distance = np.clip((offset - 1.5 * room) / one.area**0.5, 0, MAX_DISTANCE)
-        return POSITION * distance + self._look_cost(one, number)
+        return POSITION * one.trust * distance + self._look_cost(one, number)
 
     def _doubt(self, kind: str, first: int, last: int, involved: list[Individual]) -> None:
         """Note a doubt, or extend a recent one about the same individuals."""

@@ -12,6 +12,7 @@ LONG_PAUSE = 50  # hidden frames after which nothing is known about an object th
 # Distances are in sides, which are square roots of the smaller blob's area.
 REACH, NEAR, TOUCHING = 5.0, 2.0, 0.25
 MAX_GROWTH = 1.4  # of a blob's area over its mean in the run
+REPLACED = 5  # cost of a link at the frame's edge between blobs of other colours
 MAX_LINKS = 4  # from earlier frames to the start of a run
 MAX_COLOUR_DISTANCE = 20  # grey levels from a blob's typical colour to the nearest of another's
 MIN_CONTRAST = 12  # grey levels; a blob with less is a ghost
@@ -87,18 +88,16 @@ class Runs:
     def finish(self) -> Graph:
         """End the clip."""
         runs = np.append(np.frombuffer(self.ended, RUN), self.open)
-        runs, links = runs[runs["number"].argsort()], np.array(self.links).reshape(-1, 3).T
+        runs, links = runs[runs["number"].argsort()], np.array(self.links).reshape(-1, 4).T
         (sources, targets), gaps = links[:2].astype(int), links[2]
-        steps, kept = runs["first"][targets] - runs["last"][sources], np.ones(len(gaps), bool)
-        for own, other in (sources, targets), (targets, sources):  # nobody slips off to the edge
-            goes_on = np.bincount(own, (steps == 1) & (gaps < TOUCHING))[own] > 0
-            kept &= (steps == 1) | ~goes_on | (runs["edge"][other] == 0)
-        sources, targets, gaps, steps = (one[kept] for one in (sources, targets, gaps, steps))
+        kept = ~_are_leaps(runs, sources, targets, gaps)
+        sources, targets, gaps, differ = sources[kept], targets[kept], gaps[kept], links[3, kept]
+        steps = runs["first"][targets] - runs["last"][sources]
         areas = runs["area"][np.array([sources, targets])]
         colours = colour_of(runs["look"])
         tints = np.abs(colours[sources] - colours[targets]).max(1) / MAX_COLOUR_DISTANCE
         costs = 1.5 * gaps + 0.3 * gaps**2 / steps**0.5 + 0.4 * (steps - 1)
-        costs += 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
+        costs += REPLACED * differ + 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
         return Graph(
             self.length, runs, sources, targets, gaps, costs, self.scatter / self.scattered
         )
@@ -160,15 +159,31 @@ class Runs:
             ranks_in(new, gaps + 0.1 * steps) < MAX_LINKS + 4 * (gaps < 1)
         )
         is_only = np.bincount(new, (gaps < 1) & (steps == 1))[new] < 2
-        for pair in np.flatnonzero(kept & is_only & ((steps > 1) | (before["edge"] != 0))):
+        differ = kept & is_only & ((steps > 1) | (before["edge"] != 0))
+        for pair in np.flatnonzero(differ):
             one, other = self.lost_outlines[old[pair]], outlines[new[pair]]
-            kept[pair] = _is_among(other, one) or (steps[pair] > 1 and _is_among(one, other))
-        links = np.column_stack([before["number"], starts["number"][new], gaps])[kept]
+            differ[pair] = not (
+                _is_among(other, one) or (steps[pair] > 1 and _is_among(one, other))
+            )
+        kept &= ~differ | (steps == 1)
+        links = np.column_stack([before["number"], starts["number"][new], gaps, differ])[kept]
         self.links.frombytes(links.astype(float).tobytes())
-        leaves = kept & is_only & (steps == 1) & (gaps < TOUCHING) & (before["edge"] != 0)
+        leaves = kept & ~differ & is_only & (steps == 1) & (gaps < TOUCHING) & (before["edge"] != 0)
         leaves &= starts["area"][new] < before["area"]
         outlines["palette"][new[leaves]] = self.lost_outlines["palette"][old[leaves]]
         return outlines
+
+
+def _are_leaps(
+    runs: np.ndarray, sources: np.ndarray, targets: np.ndarray, gaps: np.ndarray
+) -> np.ndarray:
+    """Tell which links skip frames from a blob that goes on, to another such or to the edge."""
+    skips, goes_on = runs["first"][targets] > runs["last"][sources] + 1, []
+    for own, other in (sources, targets), (targets, sources):
+        is_next = ~skips & (gaps < TOUCHING) & (2 * runs["area"][other] > runs["area"][own])
+        goes_on.append(np.bincount(own, is_next)[own] > 0)
+    leaves, arrives = goes_on | (runs["edge"][np.array([sources, targets])] != 0)
+    return skips & leaves & arrives & np.any(goes_on, 0)
 
 
 def _distances(
