@@ -101,7 +101,8 @@ class ObjectLinker:
         if identities is not None:
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0, first=0)).alone += 1
-            self._keep(identities.astype(np.int32) * foreground, foreground)
+            self._put(self.linked, identities.astype(np.int32) * foreground, foreground)
+            self.linked += 1
             return
         if fixed_camera:
             numbers = [] if tracked is None else np.unique(tracked[tracked > 0]).tolist()

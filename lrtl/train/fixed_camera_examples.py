@@ -37,6 +37,7 @@ class Part(NamedTuple):
     footage: Footage
     frames: range
     corrections: list[Correction]
+    area: int = WORKING_AREA  # see `Stretch`
 
     def teacher_mask(self, t: int) -> np.ndarray:
         """Read the teacher's mask (H, W) float32 of a frame."""
@@ -84,12 +85,12 @@ def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
     """Choose the working size, and read the teachers' frames and the corrected ones."""
     parts = [part for one in footage for part in _parts_of(one)]
     parts = [parts[n] for n in choose_some(parts, MAX_STRETCHES)]
-    most = MAX_FRAMES // max(len(parts), 1)
     sizes = _object_sizes([one.label for part in parts for one in part.corrections])
     sizes = sizes or _object_sizes([mask for part in parts for _, mask in part.labels(SAMPLES)])
     if not sizes:
         return Examples(0, np.zeros(0), [], [])
-    area = int(np.clip(OBJECT_PIXELS / np.median(sizes), MIN_AREA, WORKING_AREA))
+    area = int(np.clip(OBJECT_PIXELS / np.median(sizes), MIN_AREA, max(one.area for one in parts)))
+    most = max(MAX_FRAMES * WORKING_AREA // max(area, WORKING_AREA) // len(parts), 1)
     taught, corrected, layouts = list[Example](), list[Example](), list[np.ndarray]()
     for index, part in enumerate(parts):
         clips = part.footage.clips
@@ -116,7 +117,7 @@ def _parts_of(footage: Footage) -> list[Part]:
     """Find a video's stretches. A correction belongs to the one whose view it shows, if any."""
     clips = footage.clips
     stretches = find_stretches(OnDemand(clips.frame, range(len(clips.frames))))
-    parts = [Part(footage, range(one.first, one.end), []) for one in stretches]
+    parts = [Part(footage, range(one.first, one.end), [], one.area) for one in stretches]
     middles = (clips.frame(part.frames[len(part.frames) // 2]) for part in parts)
     views = [reduce(frame, ALIGN_AREA) for frame in middles]
     for one in footage.corrections if parts else ():

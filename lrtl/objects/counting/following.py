@@ -15,7 +15,7 @@ from lrtl.objects.counting.runs import Graph
 # Costs are negative log odds, and distances are in square roots of an individual's area.
 POSITION, MAX_DISTANCE = 3.0, 1.5
 LOOK = 6.0  # weight of appearance
-MARGIN = 5.0  # a choice is uncertain if another costs less than this much more
+MARGIN = 10.0  # a choice is uncertain if another costs less than this much more
 MIN_TRUST = 0.2  # in a position after a long contact
 MAX_SEEN = 400  # frames that an individual's look remembers
 MAX_TINT, MAX_GROWTH = 40, 2.5  # grey levels and factor by which one that returns may differ

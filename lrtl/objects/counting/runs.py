@@ -12,7 +12,6 @@ LONG_PAUSE = 50  # hidden frames after which nothing is known about an object th
 # Distances are in sides, which are square roots of the smaller blob's area.
 REACH, NEAR, TOUCHING = 5.0, 2.0, 0.25
 MAX_GROWTH = 1.4  # of a blob's area over its mean in the run
-REPLACED = 5  # cost of a link at the frame's edge between blobs of other colours
 MAX_LINKS = 4  # from earlier frames to the start of a run
 MAX_COLOUR_DISTANCE = 20  # grey levels from a blob's typical colour to the nearest of another's
 MIN_CONTRAST = 12  # grey levels; a blob with less is a ghost
@@ -88,16 +87,16 @@ class Runs:
     def finish(self) -> Graph:
         """End the clip."""
         runs = np.append(np.frombuffer(self.ended, RUN), self.open)
-        runs, links = runs[runs["number"].argsort()], np.array(self.links).reshape(-1, 4).T
+        runs, links = runs[runs["number"].argsort()], np.array(self.links).reshape(-1, 3).T
         (sources, targets), gaps = links[:2].astype(int), links[2]
         kept = ~_are_leaps(runs, sources, targets, gaps)
-        sources, targets, gaps, differ = sources[kept], targets[kept], gaps[kept], links[3, kept]
+        sources, targets, gaps = sources[kept], targets[kept], gaps[kept]
         steps = runs["first"][targets] - runs["last"][sources]
         areas = runs["area"][np.array([sources, targets])]
         colours = colour_of(runs["look"])
         tints = np.abs(colours[sources] - colours[targets]).max(1) / MAX_COLOUR_DISTANCE
         costs = 1.5 * gaps + 0.3 * gaps**2 / steps**0.5 + 0.4 * (steps - 1)
-        costs += REPLACED * differ + 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
+        costs += 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
         return Graph(
             self.length, runs, sources, targets, gaps, costs, self.scatter / self.scattered
         )
@@ -154,22 +153,17 @@ class Runs:
         old, new, gaps = _distances(self.lost, self.lost_outlines, starts, outlines, REACH)
         before, steps = self.lost[old], starts["time"][new] - self.lost["time"][old]
         outward = (before["velocity"] * before["edge"].conj()).real
-        kept = (steps == 1) | (outward <= 0.3 + 0.5 * np.abs(before["velocity"]))
-        kept &= (steps < LONG_PAUSE) & (
-            ranks_in(new, gaps + 0.1 * steps) < MAX_LINKS + 4 * (gaps < 1)
-        )
+        heads_out = outward > 0.3 + 0.5 * np.abs(before["velocity"])
+        kept = ((steps == 1) | ~heads_out) & (steps < LONG_PAUSE)
+        kept &= ranks_in(new, gaps + 0.1 * steps) < MAX_LINKS + 4 * (gaps < 1)
         is_only = np.bincount(new, (gaps < 1) & (steps == 1))[new] < 2
-        differ = kept & is_only & ((steps > 1) | (before["edge"] != 0))
-        for pair in np.flatnonzero(differ):
+        leaves = is_only & (before["edge"] != 0) & (before["size"] < 0.6 + 0.4 * heads_out)
+        for pair in np.flatnonzero(kept & (leaves | is_only & (steps > 1))):
             one, other = self.lost_outlines[old[pair]], outlines[new[pair]]
-            differ[pair] = not (
-                _is_among(other, one) or (steps[pair] > 1 and _is_among(one, other))
-            )
-        kept &= ~differ | (steps == 1)
-        links = np.column_stack([before["number"], starts["number"][new], gaps, differ])[kept]
+            kept[pair] = _is_among(other, one) or (steps[pair] > 1 and _is_among(one, other))
+        links = np.column_stack([before["number"], starts["number"][new], gaps])[kept]
         self.links.frombytes(links.astype(float).tobytes())
-        leaves = kept & ~differ & is_only & (steps == 1) & (gaps < TOUCHING) & (before["edge"] != 0)
-        leaves &= starts["area"][new] < before["area"]
+        leaves &= kept & (steps == 1) & (gaps < TOUCHING) & (starts["area"][new] < before["area"])
         outlines["palette"][new[leaves]] = self.lost_outlines["palette"][old[leaves]]
         return outlines
 
