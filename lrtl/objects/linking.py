@@ -7,7 +7,8 @@ The components of a trained segmenter are only one cue among others, since they 
 object too. A tracklet that has its own pixels in `shortest` frames is an object, unless it is small
 and hardly ever moves independently, such as glitter or a caption.
 
-The frames of a fixed camera are linked by `counting` instead, once the clip has ended.
+The frames of a fixed camera are linked by `counting` instead, once the clip has ended. Only if
+tracks usually tell more objects apart, as they can in a short clip of large ones, do theirs stay.
 """
 
 import json
@@ -25,7 +26,7 @@ from lrtl.files.images import write_mask
 from lrtl.files.journal import Entries
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.pixels import label
-from lrtl.masks.regions import find_regions
+from lrtl.masks.regions import find_regions, look_up
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
 from lrtl.objects.counting.clip import CUT, Counter
@@ -39,6 +40,7 @@ from lrtl.objects.stability import Stability
 from lrtl.objects.tracklets import (
     Tracklet,
     continue_groups,
+    count_lumped,
     inherit,
     join,
     note_motion,
@@ -48,6 +50,7 @@ from lrtl.settings.stages import ObjectsConfig
 
 BLOCK = 128  # frames whose tracks are grouped together
 OVERLAP = 24  # frames at either end of a block that belong to its neighbours
+MIN_TRACKED = 0.005  # of a fixed camera's frame; flow is unreliable in a smaller region
 
 
 class ObjectLinker:
@@ -95,7 +98,7 @@ class ObjectLinker:
         self.stability.add(foreground, points)
         rest = foreground if tracked is None else foreground & (tracked == 0)
         self.counter.add(rest, frame, fixed_camera and identities is None)
-        if identities is not None or fixed_camera:
+        if identities is not None or (is_flowless := fixed_camera and points is NO_POINTS):
             self.finish()
         self.count += 1
         if identities is not None:
@@ -104,14 +107,16 @@ class ObjectLinker:
             self._put(self.linked, identities.astype(np.int32) * foreground, foreground)
             self.linked += 1
             return
-        if fixed_camera:
+        if is_flowless:
             numbers = [] if tracked is None else np.unique(tracked[tracked > 0]).tolist()
             labels = np.zeros(foreground.shape, np.int32)
             self._track(labels, {number: np.asarray(tracked == number) for number in numbers})
-            self.store.put("flowless", self.linked, points is NO_POINTS)
+            self.store.put("flowless", self.linked, True)
             self._keep(labels, foreground)
             return
-        regions, _ = find_regions(rest, self.config.smallest)
+        regions, areas = find_regions(rest, self.config.smallest)
+        if fixed_camera:
+            regions = label(look_up(np.append(False, areas >= MIN_TRACKED * rest.size), regions))[1]
         tracks = self.tracker.follow(regions, points, frame, self.config.overlap)
         self.pinned += count_pinned(foreground, points)
         motion = region_motion(regions, *rate_points(foreground, points))
@@ -203,27 +208,49 @@ class ObjectLinker:
 
     def _count(self) -> None:
         """Label the frames of a fixed camera. In those around them, match both linkers' labels."""
-        self.offset, part = max(self.tracklets, default=0), 0
+        self.offset, part, lumped = max(self.tracklets, default=0), 0, dict[int, int]()
         both = defaultdict[int, list[tuple[np.ndarray, np.ndarray]]](list)
+        parted = [n for n, one in self.tracklets.items() if 2 * one.parted >= self.config.shortest]
         for index, is_fixed, is_resumed, individuals in self.counter.link():
-            packed, part = self.labels(index), part + (is_fixed or is_resumed)
-            labels, foreground = packed.unpack(), packed.foreground()
-            if not is_fixed:
-                some = np.flatnonzero(individuals)[:: 1 + np.count_nonzero(individuals) // POINTS]
-                both[part].append((individuals.take(some), labels.take(some)))
+            if is_fixed and self.store.get("flowless", index):
+                self._relabel(index, individuals, keeps_tracks=False)
+                part += 1
                 continue
-            np.add(individuals, self.offset, out=labels, where=individuals > 0)
-            is_old = np.zeros(labels.max() + 1, bool)
-            for number in self._put(index, labels, foreground):
-                one = self.tracklets[number]
-                one.alone = max(one.alone + 1, self.config.shortest)  # its length was judged
-                is_old[number] = one.first <= max(index - self.config.gap, 0)
-            if self.store.get("flowless", index):  # a flickering foreground has young objects
-                self.stability.count(is_old[labels[foreground]], foreground.size)
-        for frames in both.values():
+            some = np.flatnonzero(individuals)[:: 1 + np.count_nonzero(individuals) // POINTS]
+            pairs = individuals.take(some), self.labels(index).unpack().take(some)
+            part += is_fixed or is_resumed
+            if is_fixed:
+                self.store.put("counted", index, Labels.pack(individuals, individuals > 0))
+                lumped[index] = count_lumped(*pairs, parted)
+            else:
+                both[part].append(pairs)
+        keeps_tracks = not self.config.count and 2 * sum(lumped.values()) > len(lumped)
+        for index in lumped:
+            self._relabel(index, Labels(*self.store.get("counted", index)).unpack(), keeps_tracks)
+        for frames in () if keeps_tracks else both.values():
             for individual, number in inherit(*zip(*frames, strict=True)).items():
                 self.tracklets.setdefault(individual + self.offset, Tracklet(0))
                 join(individual + self.offset, number, self.tracklets)
+
+    def _relabel(self, index: int, individuals: np.ndarray, keeps_tracks: bool) -> None:
+        """Label a frame with its individuals (H, W), around the objects of tracks or instead."""
+        packed, config, offset = self.labels(index), self.config, self.offset or 0
+        labels, foreground = packed.unpack(), packed.foreground()
+        for number in () if keeps_tracks else {*packed.tracklets} - {0, *self.tracked.values()}:
+            labels[labels == number] = 0
+            self.tracklets[number].alone -= 1
+        is_counted = individuals > 0
+        if keeps_tracks:  # individuals that tracks have taken over are left out altogether
+            is_counted &= ~np.isin(individuals, individuals[labels > 0])
+        np.add(individuals, offset, out=labels, where=is_counted)
+        is_old = np.zeros(labels.max() + 1, bool)
+        for number in self._put(index, labels, foreground):
+            one = self.tracklets[number]
+            if number > offset:  # counting has judged its length
+                one.alone = max(one.alone + 1, 0 if keeps_tracks else config.shortest)
+            is_old[number] = one.first <= max(index - config.gap, 0)
+        if self.store.get("flowless", index):  # a flickering foreground has young objects
+            self.stability.count(is_old[labels[foreground]], foreground.size)
 
     def labels(self, index: int) -> Labels:
         """Read the tracklets of a frame. They are complete after a call of `ids`."""

@@ -14,6 +14,7 @@ MAX_OBJECTS = 65535  # ids that a PNG of 16 bits holds
 MIN_JUDGED = 1 / 3  # fraction of its frames with a verdict, from which a tracklet can be still
 MIN_MOVING = 0.2  # fraction of the frames with a verdict in which a small object must move
 MAX_STILL_AREA = 0.25  # of a frame's largest tracklet; a larger one may be a boat on rough water
+MIN_LUMPED = 0.1  # fraction of a counted individual from which a tracklet may be another object
 
 logger = logging.getLogger(__name__)
 
@@ -73,6 +74,14 @@ def inherit(groups: Sequence[np.ndarray], owners: Sequence[np.ndarray]) -> dict[
     numbers, columns = np.unique(columns, return_inverse=True)
     votes = tally(rows, columns, (rows > 0) & (columns > 0))
     return {int(group): int(numbers[column]) for group, column in best_matching(votes)}
+
+
+def count_lumped(individuals: np.ndarray, numbers: np.ndarray, parted: Sequence[int]) -> int:
+    """Count by how many the `parted` tracklets (N,) of some points outnumber their individuals."""
+    own = np.isin(numbers, parted)
+    shares = tally(individuals[own], np.unique(numbers[own], return_inverse=True)[1])
+    is_large = shares > MIN_LUMPED * shares.sum(1, keepdims=True)
+    return int(is_large.any(0).sum() - is_large.any(1).sum())
 
 
 def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:

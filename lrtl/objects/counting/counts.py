@@ -13,6 +13,8 @@ from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
 OUTER, OPEN_DOOR, CLOSED_DOOR, NOWHERE, SPLIT = 0.4, 4, 15, 25, 30
 MAX_UNSTEADY = 0.12  # mean deviation of the count in a closed arena, as a fraction of its median
 TRAVEL = 0.7, 2  # that shows no and sure motion, in standard deviations along a blob's axis
+DRIFT = 0.2, 0.6  # of a part and of a separate object, in square roots of its area
+PASSENGER, CROWDING = 0.25, 1.2  # costs of a small object in another's blob, and of one too many
 MIN_RESTING = 0.15  # size in individuals of an object that never moves
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
 WINDOW = 6000  # runs that are solved together; the first two thirds keep their result
@@ -20,7 +22,7 @@ WINDOW = 6000  # runs that are solved together; the first two thirds keep their 
 
 def count_individuals(
     graph: Graph, shortest: int, most: int, keeps_still: bool
-) -> tuple[np.ndarray, np.ndarray]:
+) -> tuple[np.ndarray, ...]:
     """Return the number of individuals in each run, and on each link.
 
     Lasting individuals are found first. Unless there are at `most` that many, an object among the
@@ -28,7 +30,10 @@ def count_individuals(
     it may be a lorry or a hand.
     """
     runs, sources, targets = graph.runs, graph.sources, graph.targets
-    evidence = np.minimum(runs["evidence"], 1 if keeps_still else _mobility(graph))
+    drifts = np.interp(np.abs(runs["drift"]) / np.sqrt(runs["area"]), DRIFT, [-1, 1])
+    evidence = np.minimum(
+        np.maximum(runs["evidence"], drifts), 1 if keeps_still else _mobility(graph)
+    )
     evidence[_halves(runs)] = -1
     nearness = (1 - graph.gaps / NEAR).clip(0) * (
         runs["first"][targets] == runs["last"][sources] + 1
@@ -40,20 +45,19 @@ def count_individuals(
     for row, own in zip(splits, (targets, sources), strict=True):
         np.maximum.at(row, own, SPLIT * nearness)
 
-    def solve(
-        evidence: np.ndarray, at_edge: ArrayLike, inside: float
-    ) -> tuple[np.ndarray, np.ndarray]:
+    def solve(at_edge: ArrayLike, inside: float, taken: ArrayLike = 0) -> tuple[np.ndarray, ...]:
         doors = np.where(is_outer, OUTER, np.where(runs["edge"], at_edge, inside + splits))
-        return _flow(graph, evidence, doors, most)
+        gains, limits = np.where(taken, -PASSENGER, evidence), np.where(taken, PASSENGER, CROWDING)
+        return _flow(graph, gains, limits + np.zeros(len(runs)), doors, most)
 
     brief = max(shortest / 2 - 0.25, OUTER)
     if most:
-        return solve(evidence, brief, brief)
+        return solve(brief, brief)
     at_edge = np.interp(runs["size"], [0.3, 1], [OPEN_DOOR, CLOSED_DOOR])  # a leaver shrinks first
-    counts, flows = solve(evidence, at_edge, NOWHERE)
+    counts, flows = solve(at_edge, NOWHERE)
     if population_of(graph, counts) > 1:  # a single one may be replaced at the edge
-        counts, flows = solve(evidence, CLOSED_DOOR, NOWHERE)
-    more = solve(np.where(counts, -0.3, evidence), brief, brief)
+        counts, flows = solve(CLOSED_DOOR, NOWHERE)
+    more = solve(brief, brief, counts)
     return counts + more[0], flows + more[1]
 
 
@@ -81,7 +85,8 @@ def _mobility(graph: Graph) -> np.ndarray:
     chains, (travel, lengths, waits) = graph.chains(is_best & (costs < 5)), np.zeros((3, len(runs)))
     np.maximum.at(travel, chains, runs["travel"] + np.abs(runs["start"] - runs["start"][chains]))
     np.maximum.at(lengths, chains, np.sqrt(runs["variances"][:, 0] / runs["size"].clip(0.1, 1)))
-    waits[chains[(runs["last"] == graph.length - 1) & (runs["size"] > MIN_RESTING)]] = 1
+    may_wait = (runs["size"] > MIN_RESTING) | (runs["edge"][chains] != 0)
+    waits[chains[may_wait & (runs["last"] == graph.length - 1)]] = 1
     return np.maximum(waits, np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]))[chains]
 
 
@@ -100,14 +105,16 @@ def _halves(runs: np.ndarray) -> np.ndarray:
 
 
 def _flow(
-    graph: Graph, evidence: np.ndarray, doors: np.ndarray, most: int
+    graph: Graph, evidence: np.ndarray, limits: np.ndarray, doors: np.ndarray, most: int
 ) -> tuple[np.ndarray, np.ndarray]:
-    """Do what `count_individuals` does, given the costs (2, n) of appearing and of vanishing."""
+    """Count, given the runs' highest costs of crowding, and those (2, n) of coming and going."""
     runs, count = graph.runs, len(graph.runs)
     first, last = runs["first"], runs["last"]
     slots = np.repeat(np.arange(count), (runs["size"] + 2.5).clip(max=MAX_SLOTS).astype(int))
     ranks = np.arange(len(slots)) - slots.searchsorted(slots)
-    crowding = (2.5 * (ranks + 0.55 - 0.9 * runs["size"][slots])).clip(-0.5 if most else 0.02, 1.2)
+    crowding = (2.5 * (ranks + 0.55 - 0.9 * runs["size"][slots])).clip(
+        -0.5 if most else 0.02, limits[slots]
+    )
     holding = (
         np.where(ranks, crowding + 0.001 * ranks, -evidence[slots]) * (last - first + 1)[slots]
     )

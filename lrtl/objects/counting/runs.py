@@ -15,6 +15,7 @@ MAX_GROWTH = 1.4  # of a blob's area over its mean in the run
 MAX_LINKS = 4  # from earlier frames to the start of a run
 MAX_COLOUR_DISTANCE = 20  # grey levels from a blob's typical colour to the nearest of another's
 MIN_CONTRAST = 12  # grey levels; a blob with less is a ghost
+MIN_COMPANION = 0.08  # of an individual; a smaller blob beside one is its part, however it moves
 MAX_REFLECTION = 0.3  # of the usual contrast
 
 RUN: Any = np.dtype(
@@ -24,6 +25,7 @@ RUN: Any = np.dtype(
         *((name, np.complex64) for name in ("start", "end", "velocity", "axis", "edge")),
         # These are means over the run's frames. `size` is in individuals; see `_evidence`.
         *((name, np.float32) for name in ("area", "size", "evidence")),
+        ("drift", np.complex64),  # how far it has moved relative to a larger neighbour
         ("travel", np.float32),  # the largest distance from its start
         ("variances", np.float32, 2),
         ("look", np.float32, FEATURES),
@@ -67,9 +69,14 @@ class Runs:
     def add(self, index: int, time: int, blobs: Blobs) -> np.ndarray:
         """Add a frame whose `time` also counts hidden frames, and return the run of each blob."""
         now, outlines = self._describe(index, time, blobs)
-        old, new, gaps, goes_on = self._match(now, outlines)
+        now["evidence"], hosts = _evidence(blobs, now["size"], self.bodies.contrast)
+        old, new, gaps, is_pair, goes_on = self._match(now, outlines)
         nearest = np.lexsort((-gaps, new))
         now["velocity"][new[nearest]] = self.open["velocity"][old[nearest]]
+        moved = is_pair & (goes_on | (now["edge"][new] != 0))  # elsewhere, growth shifts a centre
+        steps = now["end"][new[moved]] - self.open["end"][old[moved]]
+        now["velocity"][new[moved]] += (steps - now["velocity"][new[moved]]) / 2
+        now["drift"] = now["velocity"] - now["velocity"][hosts]
         self._continue(old[goes_on], new[goes_on], now, outlines)
         starts = np.setdiff1d(np.arange(len(now)), new[goes_on], assume_unique=True)
         ends = np.setdiff1d(np.arange(len(self.open)), old[goes_on], assume_unique=True)
@@ -107,23 +114,23 @@ class Runs:
         now["start"] = now["end"] = blobs.points.mean(1)
         now["area"], now["size"] = blobs.areas, blobs.areas / self.bodies.expected(blobs.points)
         now["variances"], now["axis"] = ellipses(blobs.points)
-        now["evidence"] = _evidence(blobs, now["size"], self.bodies.contrast)
         now["look"] = describe(blobs, self.bodies)
         outlines["points"], outlines["palette"] = blobs.points[:, ::2], blobs.colours[:, ::2]
         return now, outlines
 
     def _match(self, now: np.ndarray, outlines: np.ndarray) -> tuple[np.ndarray, ...]:
-        """List near pairs of an open run and a blob, their distances, and which are one run."""
+        """List near pairs of an open run and a blob, with their gaps, if sole, and if one run."""
         old, new, gaps = _distances(self.open, self.outlines, now, outlines, NEAR)
         pairs = (gaps < TOUCHING) | (ranks_in(old, gaps) == 0) | (ranks_in(new, gaps) == 0)
         old, new, gaps = old[pairs], new[pairs], gaps[pairs]
         before, after = self.open[old], now[new]
-        goes_on = (np.bincount(old)[old] == 1) & (np.bincount(new)[new] == 1)
-        goes_on &= np.abs(np.log(after["area"] / before["area"])) < np.log(MAX_GROWTH)
-        goes_on &= (after["edge"] == before["edge"]) & (after["time"] == before["time"] + 1)
+        is_pair = (np.bincount(old)[old] == 1) & (np.bincount(new)[new] == 1)
+        is_pair &= after["time"] == before["time"] + 1
+        goes_on = is_pair & (np.abs(np.log(after["area"] / before["area"])) < np.log(MAX_GROWTH))
+        goes_on &= after["edge"] == before["edge"]
         for pair in np.flatnonzero(goes_on & (after["edge"] != 0)):  # a newcomer may replace it
             goes_on[pair] = _is_among(outlines[new[pair]], self.outlines[old[pair]])
-        return old, new, gaps, goes_on
+        return old, new, gaps, is_pair, goes_on
 
     def _continue(
         self, old: np.ndarray, new: np.ndarray, now: np.ndarray, outlines: np.ndarray
@@ -140,7 +147,7 @@ class Runs:
         for name in ("area", "size", "evidence", "look"):
             after[name] = before[name] + ((after[name] - before[name]).T / frames).T
         after["travel"] = np.maximum(before["travel"], np.abs(after["end"] - after["start"]))
-        after["velocity"] += (after["end"] - before["end"] - after["velocity"]) / 2
+        after["drift"] += before["drift"]
         after["variances"] += 0.7 * (before["variances"] - after["variances"])
         now[new], at_edge = after, after["edge"] != 0
         outlines["palette"][new[at_edge]] = self.outlines["palette"][old[at_edge]]
@@ -213,20 +220,26 @@ def _is_among(one: np.ndarray, other: np.ndarray) -> bool:
     return bool(np.mean(squares <= MAX_COLOUR_DISTANCE**2) >= 0.5)
 
 
-def _evidence(blobs: Blobs, sizes: np.ndarray, contrast: float) -> np.ndarray:
+def _evidence(blobs: Blobs, sizes: np.ndarray, contrast: float) -> tuple[np.ndarray, np.ndarray]:
     """Rate from -1 to 1 whether each blob holds an individual, given its size in individuals.
 
     It does if it has the usual size and contrast, or if it keeps away from all weightier blobs.
-    Any other is a part of its neighbour, or a reflection.
+    Any other is a reflection or a part of its neighbour, unless it moves on its own. So also return
+    the neighbour of each blob that is large enough for that, and else the blob itself.
     """
     strengths = (1.4 * blobs.contrasts / contrast).clip(max=1) ** 2
     evidence = np.interp(sizes * strengths, [0, 0.45, 0.85, 2.5, 4], [-1, 0, 1, 1, 0])
     weights, points = blobs.areas * strengths, blobs.points[:, ::2]
     centres, sides = points.mean(1), np.sqrt(blobs.areas)
+    neighbours = np.arange(len(sizes))
     for one in np.flatnonzero(evidence < 1):
         hosts = np.flatnonzero((weights > weights[one]) & (abs(centres - centres[one]) < 5 * sides))
         gaps = np.abs(points[hosts, :, None] - points[one]).min((1, 2), initial=np.inf)
         reaches = sides[hosts] * np.interp(weights[one] / weights[hosts], [0.1, 0.5], [1.3, 0.5])
         evidence[one] += (1 - evidence[one]) * (2 * gaps / reaches - 1).min(initial=1).clip(0)
+        if len(hosts) and sizes[one] > MIN_COMPANION and strengths[one] > 0.5:
+            neighbours[one] = hosts[(gaps / reaches).argmin()]
     faint = max(MIN_CONTRAST, MAX_REFLECTION * contrast)
-    return np.minimum(evidence, np.interp(blobs.contrasts / faint, [0.6, 1, 1.4], [-1, 0, 1]))
+    return np.minimum(
+        evidence, np.interp(blobs.contrasts / faint, [0.6, 1, 1.4], [-1, 0, 1])
+    ), neighbours
