@@ -241,7 +241,8 @@ class _Linked:
         self.results.put(one.index, unrefined, soft)
         following = int(active[linker.count]) if linker.count < len(active) else len(self.numbers)
         self.scene.add(mask)
-        self.scene.repeat(following - one.index - 1)
+        self.scene.repeat(idle := following - one.index - 1)
+        linker.wait(0, idle)
         if following in self.cuts:
             linker.cut()
         elif following < len(self.numbers):

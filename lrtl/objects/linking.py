@@ -133,9 +133,9 @@ class ObjectLinker:
         self.cut()
         self.add(foreground, NO_POINTS, label(foreground)[1] + len(self.tracklets))
 
-    def wait(self, frames: int) -> None:
-        """Let frames pass that are hidden by damage or a pause."""
-        self.counter.wait(frames)
+    def wait(self, frames: int, idle: int = 0) -> None:
+        """Let `idle` frames repeat the last, and then `frames` be hidden by damage or a pause."""
+        self.counter.wait(frames, idle)
         if frames >= LONG_PAUSE:  # flow means nothing across so many frames, but positions do
             self.finish()
 

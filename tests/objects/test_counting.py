@@ -3,8 +3,9 @@
 import numpy as np
 import pytest
 
-from tests.postprocess.test_fixed_camera import linked
-from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record
+from lrtl.postprocess.doubts import doubts_of_ids
+from tests.postprocess.test_fixed_camera import linked, linker_of
+from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record, yard
 
 
 def ids_of(count, things, hidden=np.s_[:0]):
@@ -120,3 +121,124 @@ def test_objects_that_stop_in_contact_keep_their_ids():
 
     ids, truth = ids_of(44, things)
     np.testing.assert_array_equal(ids[[0, -1]], truth[[0, -1]])
+
+
+def ids_on(ids, truth, frames):
+    """The ids of all true objects in some frames; 0 for one that is out of view."""
+    numbers = range(1, truth.max() + 1)
+    return [[id_on(ids[t], truth[t], n) if n in truth[t] else 0 for n in numbers] for t in frames]
+
+
+@pytest.mark.long
+def test_a_lorry_is_one_object_and_a_walker_beside_it_another():
+    def things(t):
+        walkers = [(270 - 3 * t, 105, WALKER, DARK), (40 + 2 * t, 30, WALKER, GREEN)]
+        return [(60 + 3 * t, 90, (50, 25), RED), *walkers]
+
+    ids, truth = ids_of(66, things)
+    first, last = ids_on(ids, truth, [0, -1])
+    assert first == last and sorted(first) == [1, 2, 3] and ids.max() == 3
+    assert (ids[35] == first[1])[truth[35] == 2].mean() > 0.8  # in front of the lorry
+
+
+@pytest.mark.long
+def test_a_mother_and_her_pups_keep_their_ids_when_they_meet():
+    def things(t):
+        away = 22 + round(2.5 * abs(t - 40))
+        pups = [(160 + away, 90), (160 - away, 95), (150, 100 + (away - 22) * 2 // 3)]
+        return [(140 + t // 2, 85, (30, 18), DARK), *((*at, (9, 6), (70, 30, 40)) for at in pups)]
+
+    ids, truth = ids_of(80, things)
+    first, last = ids_on(ids, truth, [0, -1])
+    assert first == last and sorted(first) == [1, 2, 3, 4] and ids.max() == 4
+
+
+def mice_and_a_hand(t):
+    mice = [(40 + 2 * t, 60, (16, 9), DARK), (280 - 2 * t, 115, (16, 9), DARK)]
+    return [*mice, (170, 180 + 6 * abs(t - 60) - 15, (30, 50), (220, 170, 140))]
+
+
+@pytest.mark.long
+def test_a_hand_is_one_more_object_and_takes_nobody_s_id():
+    """It covers most of a mouse for some frames."""
+    ids, truth = ids_of(110, mice_and_a_hand)
+    assert ids_on(ids, truth, [0, 52, -1]) == [[1, 2, 0], [1, 2, 3], [1, 2, 0]] and ids.max() == 3
+
+
+@pytest.mark.long
+def test_with_a_count_a_hand_takes_nobody_s_id_either():
+    frames, truth = record(110, mice_and_a_hand)
+    ids = linked(truth > 0, frames, count=2)
+    assert ids_on(ids, truth, [0, 52, -1]) == [[1, 2, 0], [1, 2, 0], [1, 2, 0]]
+
+
+@pytest.mark.long
+def test_a_stated_count_parts_a_pair_that_hardly_ever_parts():
+    def things(t):
+        return [(60 + t + x, 90, CAR, RED) for x in (0, 40 + 3 * max(8 - abs(t - 60), 0))]
+
+    frames, truth = record(120, things)
+    assert ids_on(linked(truth > 0, frames, count=2), truth, [0, -1]) == [[1, 2]] * 2
+
+
+def test_a_stated_count_cuts_no_animal_for_one_that_never_shows():
+    frames, truth = record(20, lambda t: [(60 + 5 * t, y, CAR, RED) for y in (40, 130)])
+    np.testing.assert_array_equal(linked(truth > 0, frames, count=3), truth)
+
+
+@pytest.mark.long
+def test_with_a_count_an_animal_that_hides_keeps_its_id():
+    def things(t):
+        return [(20 + 3 * t, 50, CAR, DARK), (300 - 3 * t, 130, CAR, RED)]
+
+    frames, truth = record(90, things)
+    truth[:, :90, 90:240] = 0
+    assert ids_on(linked(truth > 0, frames, count=2), truth, [0, -1]) == [[1, 2]] * 2
+
+
+def test_a_faint_reflection_has_no_id():
+    frames, truth = record(30, lambda t: [(60 + 5 * t, y, CAR, DARK) for y in (90, 130)])
+    frames[truth == 2] = (0.8 * np.stack([yard()] * 30) + 0.2 * frames)[truth == 2]
+    np.testing.assert_array_equal(linked(truth > 0, frames), truth == 1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("colour", "listed"), [(RED, 1), (GREEN, 0)])
+def test_a_long_contact_is_uncertain_only_between_lookalikes(colour, listed, tmp_path):
+    def things(t):
+        x = 4 * min(t, 20) - 4 * max(t - 50, 0)
+        return [(70 + x, 90, CAR, RED), (240 - x, 94, CAR, colour)]
+
+    frames, truth = record(70, things)
+    about = linker_of(truth > 0, frames).save(tmp_path, map(str, range(70)))
+    uncertain = about.get("uncertain", [])
+    assert (about["objects"], len(uncertain)) == (2, listed)
+    for one in uncertain:
+        assert (one["kind"], one["ids"]) == ("contact", [1, 2])
+        assert 12 < int(one["first"]) < 20 and 50 < int(one["last"]) < 58
+
+
+@pytest.mark.long
+def test_windows_of_the_flow_give_the_ids_of_one_solution(monkeypatch):
+    def things(t):
+        return [(160 + round(90 * np.sin(t / 9 + n)), 80 + 8 * n, CAR, DARK) for n in range(3)]
+
+    whole, _ = ids_of(240, things)
+    monkeypatch.setattr("lrtl.objects.counting.counts.WINDOW", 24)
+    assert whole.max() == 3
+    np.testing.assert_array_equal(ids_of(240, things)[0], whole)
+
+
+@pytest.mark.parametrize(
+    ("scene", "ids", "words"),
+    [
+        ({"restarts": 2}, 4, None),
+        ({"restarts": 6}, 8, "state their number with --count"),
+        ({"stated": 2, "usual": 2, "most": 3}, 2, None),
+        ({"stated": 2, "usual": 5, "most": 5}, 2, "5 objects are usually in view"),
+        ({"stated": 9, "usual": 2, "most": 2}, 9, "at most 2 objects were seen apart"),
+        ({"stated": 2, "moving": 40}, 2, "the camera moves in 40 frames"),
+    ],
+)
+def test_doubts_of_the_ids(scene, ids, words):
+    assert [words in doubt for doubt in doubts_of_ids(scene, ids)] == [True] * bool(words)

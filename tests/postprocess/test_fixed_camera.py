@@ -47,11 +47,15 @@ def no_motion(frames, *_):
     return Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows)
 
 
-def linked(masks, frames=None):
-    linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components"))
+def linker_of(masks, frames=None, count=0):
+    linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components", count))
     for t, mask in enumerate(masks):
         linker.add(mask, NO_POINTS, fixed_camera=True, frame=None if frames is None else frames[t])
-    return np.asarray(linker.objects())
+    return linker
+
+
+def linked(masks, frames=None, count=0):
+    return np.asarray(linker_of(masks, frames, count).objects())
 
 
 @pytest.mark.long

@@ -46,8 +46,10 @@ class Counter:
         self.wanted = spans([self.count], self.wanted) if is_fixed else self.wanted
         self.count, self.hidden = self.count + 1, 0
 
-    def wait(self, frames: int) -> None:
-        """Let frames pass that are hidden by damage, a pause or a `CUT`."""
+    def wait(self, frames: int, idle: int) -> None:
+        """Let `idle` frames repeat the last, and then `frames` pass unseen, as in a pause."""
+        if idle:
+            self.store.put("idle", self.count - 1, idle)
         self.hidden += frames
         if LONG_PAUSE <= frames < CUT:
             self.wanted = spans([self.count - 1], self.wanted)
@@ -70,9 +72,10 @@ class Counter:
             return
         bodies = Bodies.fit(self._samples(indices), config.count)
         runs, time = Runs(bodies, config.gap), 0
-        for n, (index, patch, hidden, _) in enumerate(self._frames(indices)):
+        for index, patch, hidden, _ in self._frames(indices):
             blobs, time = bodies.blobs(patch, SMALLEST * config.smallest), time + 1 + hidden
-            self.store.put("blobs", index, [blobs.numbers, runs.add(n, time, blobs)])
+            numbers = runs.add(time, self.store.get("idle", index) or 0, blobs)
+            self.store.put("blobs", index, [blobs.numbers, numbers])
         if not runs.count:
             return
         graph, shortest = runs.finish(), 1 if self.keep_all else config.shortest

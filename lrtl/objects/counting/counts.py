@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
+from lrtl.postprocess.doubts import MIN_SEEN
 
 # The costs of appearing or vanishing: in the first or last frame, at the frame's edge in an open
 # and in a closed arena, anywhere else, and in addition out of or into another blob.
@@ -16,6 +17,7 @@ TRAVEL = 0.7, 2  # that shows no and sure motion, in standard deviations along a
 DRIFT = 0.2, 0.6  # of a part and of a separate object, in square roots of its area
 PASSENGER, CROWDING = 0.25, 1.2  # costs of a small object in another's blob, and of one too many
 MIN_RESTING = 0.15  # size in individuals of an object that never moves
+GROWTHS = 1, 1.15, 1.3, 1.45  # factors on the sizes, which are tried until a count is reached
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
 WINDOW = 6000  # runs that are solved together; the first two thirds keep their result
 
@@ -45,14 +47,20 @@ def count_individuals(
     for row, own in zip(splits, (targets, sources), strict=True):
         np.maximum.at(row, own, SPLIT * nearness)
 
-    def solve(at_edge: ArrayLike, inside: float, taken: ArrayLike = 0) -> tuple[np.ndarray, ...]:
+    def solve(
+        at_edge: ArrayLike, inside: float, taken: ArrayLike = 0, sizes: np.ndarray = runs["size"]
+    ) -> tuple[np.ndarray, ...]:
         doors = np.where(is_outer, OUTER, np.where(runs["edge"], at_edge, inside + splits))
         gains, limits = np.where(taken, -PASSENGER, evidence), np.where(taken, PASSENGER, CROWDING)
-        return _flow(graph, gains, limits + np.zeros(len(runs)), doors, most)
+        return _flow(graph, gains, sizes, limits + np.zeros(len(runs)), doors, most)
 
     brief = max(shortest / 2 - 0.25, OUTER)
-    if most:
-        return solve(brief, brief)
+    if most:  # a few that never show alone are most likely in the largest blobs
+        for growth in GROWTHS:
+            counts, flows = solve(brief, brief, sizes=growth * runs["size"])
+            if not MIN_SEEN * most <= in_view_of(graph, counts).max() < most:
+                break
+        return counts, flows
     at_edge = np.interp(runs["size"], [0.3, 1], [OPEN_DOOR, CLOSED_DOOR])  # a leaver shrinks first
     counts, flows = solve(at_edge, NOWHERE)
     if population_of(graph, counts) > 1:  # a single one may be replaced at the edge
@@ -62,10 +70,10 @@ def count_individuals(
 
 
 def in_view_of(graph: Graph, counts: np.ndarray) -> np.ndarray:
-    """Sum the counts of the runs in each frame."""
+    """Sum the counts of the runs in each frame, idle ones included."""
     ends = graph.runs["first"], graph.runs["last"] + 1
     come, go = (np.bincount(frames, counts, graph.length + 1) for frames in ends)
-    return (come - go).cumsum()[:-1]
+    return (come - go).cumsum()[:-1].repeat(graph.durations)
 
 
 def population_of(graph: Graph, counts: np.ndarray) -> int:
@@ -105,14 +113,19 @@ def _halves(runs: np.ndarray) -> np.ndarray:
 
 
 def _flow(
-    graph: Graph, evidence: np.ndarray, limits: np.ndarray, doors: np.ndarray, most: int
+    graph: Graph,
+    evidence: np.ndarray,
+    sizes: np.ndarray,
+    limits: np.ndarray,
+    doors: np.ndarray,
+    most: int,
 ) -> tuple[np.ndarray, np.ndarray]:
     """Count, given the runs' highest costs of crowding, and those (2, n) of coming and going."""
     runs, count = graph.runs, len(graph.runs)
     first, last = runs["first"], runs["last"]
-    slots = np.repeat(np.arange(count), (runs["size"] + 2.5).clip(max=MAX_SLOTS).astype(int))
+    slots = np.repeat(np.arange(count), (sizes + 2.5).clip(max=MAX_SLOTS).astype(int))
     ranks = np.arange(len(slots)) - slots.searchsorted(slots)
-    crowding = (2.5 * (ranks + 0.55 - 0.9 * runs["size"][slots])).clip(
+    crowding = (2.5 * (ranks + 0.55 - 0.9 * sizes[slots])).clip(
         -0.5 if most else 0.02, limits[slots]
     )
     holding = (

@@ -39,13 +39,18 @@ OUTLINE: Any = np.dtype(
 class Graph(NamedTuple):
     """The runs of a clip in the order of their starts, and the L links to them in that order."""
 
-    length: int  # frames
+    durations: np.ndarray  # of the frames; one with idle frames after it lasts longer than 1
     runs: np.ndarray  # of the type `RUN`
     sources: np.ndarray  # (L,) the run from whose end a link leads
     targets: np.ndarray  # (L,) and the one to whose start
     gaps: np.ndarray  # (L,) their distance
     costs: np.ndarray  # (L,) by that distance, the missed frames and the colours
     within: np.ndarray  # the covariance of `look` within runs
+
+    @property
+    def length(self) -> int:
+        """The number of frames."""
+        return len(self.durations)
 
     def chains(self, is_chosen: np.ndarray) -> np.ndarray:
         """Give each run the first of its chain, along some links (L,) that never branch."""
@@ -59,16 +64,19 @@ class Runs:
     """Take the blobs of a clip's frames in order. A link bridges fewer than `gap` missed frames."""
 
     def __init__(self, bodies: Bodies, gap: int) -> None:
-        self.bodies, self.gap, self.count, self.length = bodies, gap, 0, 0
+        self.bodies, self.gap, self.count, self.durations = bodies, gap, 0, array("I")
         self.ended, self.links = bytearray(), array("d")
         self.scatter, self.scattered = np.zeros((FEATURES, FEATURES)), 1
         # The runs of the last frame, and those that ended shortly before it.
         self.open, self.outlines = np.zeros(0, RUN), np.zeros(0, OUTLINE)
         self.lost, self.lost_outlines = self.open, self.outlines
 
-    def add(self, index: int, time: int, blobs: Blobs) -> np.ndarray:
-        """Add a frame whose `time` also counts hidden frames, and return the run of each blob."""
-        now, outlines = self._describe(index, time, blobs)
+    def add(self, time: int, idle: int, blobs: Blobs) -> np.ndarray:
+        """Add a frame whose `time` counts hidden frames, but not the `idle` ones that repeat it.
+
+        Return the run of each blob.
+        """
+        now, outlines = self._describe(len(self.durations), time, blobs)
         now["evidence"], hosts = _evidence(blobs, now["size"], self.bodies.contrast)
         old, new, gaps, is_pair, goes_on = self._match(now, outlines)
         nearest = np.lexsort((-gaps, new))
@@ -88,7 +96,9 @@ class Runs:
         self.lost_outlines = np.append(self.lost_outlines[recent], self.outlines[ends])
         if len(starts) and len(self.lost):
             outlines[starts] = self._link(now[starts], outlines[starts])
-        self.open, self.outlines, self.length = now, outlines, index + 1
+        self.open, self.outlines = now, outlines
+        self.lost["time"] -= idle
+        self.durations.append(1 + idle)
         return now["number"].copy()
 
     def finish(self) -> Graph:
@@ -104,9 +114,8 @@ class Runs:
         tints = np.abs(colours[sources] - colours[targets]).max(1) / MAX_COLOUR_DISTANCE
         costs = 1.5 * gaps + 0.3 * gaps**2 / steps**0.5 + 0.4 * (steps - 1)
         costs += 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
-        return Graph(
-            self.length, runs, sources, targets, gaps, costs, self.scatter / self.scattered
-        )
+        within = self.scatter / self.scattered
+        return Graph(np.array(self.durations), runs, sources, targets, gaps, costs, within)
 
     def _describe(self, index: int, time: int, blobs: Blobs) -> tuple[np.ndarray, np.ndarray]:
         now, outlines = np.zeros(len(blobs.areas), RUN), np.zeros(len(blobs.areas), OUTLINE)
