@@ -5,12 +5,14 @@ import shutil
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 import yaml
 
 import lrtl
 from bench.footage import UNSCORED, clip_score, read_annotated
 from bench.guard import DEFAULT, REFINED, below_default, falls, mean_falls, score_clip
+from bench.identities import idf1, segmented
 from lrtl.commands.init import init
 from lrtl.figures.videos import write_video
 from lrtl.files.images import read_mask, write_mask
@@ -37,6 +39,21 @@ def test_refining_keeps_a_shopper_who_stops(dinov2_weights):
     clip, mirror = find_clip("fixed/CAVIAR2"), str(dinov2_weights.parent)
     rows = [score_clip(clip, refine=True, cores=1, mirror=mirror)]
     assert not falls(rows) + below_default(rows)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "count"), [("fish-fourteen", 14), ("mice-two", 2)])
+def test_real_animals_keep_their_ids(name, count, tmp_path):
+    found = segmented(clip := find_clip(name), tmp_path)
+    assert found["id"].nunique() == count
+    assert idf1(found, pd.read_csv(clip.with_suffix(".csv"))) > 88
+
+
+def test_idf1_of_a_swap_by_hand():
+    """Two individuals swap their ids for the last of four frames."""
+    truth = pd.DataFrame([(t, n, 9 * n, 0) for t in range(4) for n in (1, 2)])
+    truth = truth.set_axis(["frame", "id", "x", "y"], axis=1).assign(radius=1, scored=1)
+    assert idf1(truth.assign(id=[1, 2, 1, 2, 1, 2, 2, 1]), truth) == 75
 
 
 def test_the_guard_lists_falls_and_unknown_clips(tmp_path):

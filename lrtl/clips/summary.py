@@ -107,7 +107,8 @@ def summarise(out: OutputFolder, name: str) -> Summary:
         summary["damage"] = damage
         notes.append(f"The clip is damaged: {damage}.")
     if summary["objects"] and (count := summary.get("unlabelled_frames", 0)) >= MIN_BRIEF_FRAMES:
-        notes.append(f"In {count} frames some foreground has no object id. {BRIEF_HINT}")
+        shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
+        notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
 
 
