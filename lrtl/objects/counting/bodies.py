@@ -14,6 +14,7 @@ SCENE_CELLS = 5000  # at which the surroundings are continued behind the foregro
 MAX_COLOURS = 2500  # stored for a frame; beyond that, neighbouring pixels share one
 SAMPLES = 48  # points that stand for a blob
 SIZE_SPREAD = 0.25  # of the logarithm of one individual's area
+TIGHT = 0.03  # preference for each higher level, whose blobs touch less often; people would break
 MIN_PIECE = 1 / 6  # of an individual, for a body that is not the largest in its region
 SLOPES = np.arange(0, 2.6, 0.25)  # growth of that logarithm from the far rows to the near ones
 
@@ -122,8 +123,9 @@ class Bodies(NamedTuple):
         counts = near[..., kept].mean(2) * (1 - 0.08 * (slopes > 0))[:, None]
         best = np.unravel_index(counts.argmax(), counts.shape)
         fit = cls(level, float(np.exp(usual[best])), slopes[best[0]], contrast, is_upright)
-        return np.average(near[best], weights=weights) + 0.1 * np.log(
-            near[best].sum() / frames
+        numerous = 0.1 * np.log(near[best].sum() / frames)
+        return np.average(near[best], weights=weights) + numerous + TIGHT * level * (
+            not is_upright
         ), fit
 
     def expected(self, points: np.ndarray) -> np.ndarray:

@@ -16,6 +16,7 @@ MAX_UNSTEADY = 0.12  # mean deviation of the count in a closed arena, as a fract
 TRAVEL = 0.7, 2  # that shows no and sure motion, in standard deviations along a blob's axis
 DRIFT = 0.2, 0.6  # of a part and of a separate object, in square roots of its area
 PASSENGER, CROWDING = 0.25, 1.2  # costs of a small object in another's blob, and of one too many
+DULL = 0.45, 0.7  # contrasts of a reflection and of an object, relative to an individual's
 MIN_RESTING = 0.15  # size in individuals of an object that never moves
 GROWTHS = 1, 1.15, 1.3, 1.45  # factors on the sizes, which are tried until a count is reached
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
@@ -32,10 +33,9 @@ def count_individuals(
     it may be a lorry or a hand.
     """
     runs, sources, targets = graph.runs, graph.sources, graph.targets
+    mobility, lasting = _chain_ratings(graph)
     drifts = np.interp(np.abs(runs["drift"]) / np.sqrt(runs["area"]), DRIFT, [-1, 1])
-    evidence = np.minimum(
-        np.maximum(runs["evidence"], drifts), 1 if keeps_still else _mobility(graph)
-    )
+    evidence = np.minimum(np.maximum(runs["evidence"], drifts), 1 if keeps_still else mobility)
     evidence[_halves(runs)] = -1
     nearness = (1 - graph.gaps / NEAR).clip(0) * (
         runs["first"][targets] == runs["last"][sources] + 1
@@ -63,8 +63,12 @@ def count_individuals(
         return counts, flows
     at_edge = np.interp(runs["size"], [0.3, 1], [OPEN_DOOR, CLOSED_DOOR])  # a leaver shrinks first
     counts, flows = solve(at_edge, NOWHERE)
-    if population_of(graph, counts) > 1:  # a single one may be replaced at the edge
-        counts, flows = solve(CLOSED_DOOR, NOWHERE)
+    if population := population_of(graph, counts):
+        # Whatever else shows there at times is a reflection if it is dull, or bedding if still.
+        is_real = np.minimum(np.interp(runs["contrast"], DULL, [-1, 1]), 2 * mobility - 1)
+        np.minimum(evidence, is_real, evidence, where=(lasting < 0.5) & (runs["size"] < 0.5))
+        # A single individual may be replaced at the edge.
+        counts, flows = solve(CLOSED_DOOR if population > 1 else at_edge, NOWHERE)
     more = solve(brief, brief, counts)
     return counts + more[0], flows + more[1]
 
@@ -82,20 +86,23 @@ def population_of(graph: Graph, counts: np.ndarray) -> int:
     return usual if np.abs(in_view - usual).mean() < MAX_UNSTEADY * usual else 0
 
 
-def _mobility(graph: Graph) -> np.ndarray:
-    """Rate from 0 to 1 whether each run shows something that moves at some time.
+def _chain_ratings(graph: Graph) -> tuple[np.ndarray, np.ndarray]:
+    """Rate from 0 to 1 whether each run shows something that moves, and how long that lasts.
 
-    Captions, shadows and stirred bedding do not. What rests until the clip ends may be waiting.
+    Captions, shadows and stirred bedding never move. What rests until the clip ends may be waiting.
     """
     runs, sources, targets = graph.runs, graph.sources, graph.targets
     costs = graph.costs + 2 * np.abs(np.log(runs["area"][sources] / runs["area"][targets]))
     is_best = (ranks_in(sources, costs) == 0) & (ranks_in(targets, costs) == 0)
     chains, (travel, lengths, waits) = graph.chains(is_best & (costs < 5)), np.zeros((3, len(runs)))
     np.maximum.at(travel, chains, runs["travel"] + np.abs(runs["start"] - runs["start"][chains]))
-    np.maximum.at(lengths, chains, np.sqrt(runs["variances"][:, 0] / runs["size"].clip(0.1, 1)))
+    variances = runs["variances"][:, int(graph.is_upright)]  # what is upright walks sideways
+    np.maximum.at(lengths, chains, np.sqrt(variances / runs["size"].clip(0.1, 1)))
     may_wait = (runs["size"] > MIN_RESTING) | (runs["edge"][chains] != 0)
     waits[chains[may_wait & (runs["last"] == graph.length - 1)]] = 1
-    return np.maximum(waits, np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]))[chains]
+    mobility = np.maximum(waits, np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]))
+    frames = np.bincount(chains, runs["last"] - runs["first"] + 1)
+    return mobility[chains], frames[chains] / graph.length
 
 
 def _halves(runs: np.ndarray) -> np.ndarray:

@@ -23,8 +23,8 @@ RUN: Any = np.dtype(
         *((name, np.int32) for name in ("number", "first", "last")),
         ("time", np.int64),
         *((name, np.complex64) for name in ("start", "end", "velocity", "axis", "edge")),
-        # These are means over the run's frames. `size` is in individuals; see `_evidence`.
-        *((name, np.float32) for name in ("area", "size", "evidence")),
+        # These are means over the run's frames. Size and contrast are relative to an individual's.
+        *((name, np.float32) for name in ("area", "size", "contrast", "evidence")),
         ("drift", np.complex64),  # how far it has moved relative to a larger neighbour
         ("travel", np.float32),  # the largest distance from its start
         ("variances", np.float32, 2),
@@ -46,6 +46,7 @@ class Graph(NamedTuple):
     gaps: np.ndarray  # (L,) their distance
     costs: np.ndarray  # (L,) by that distance, the missed frames and the colours
     within: np.ndarray  # the covariance of `look` within runs
+    is_upright: bool
 
     @property
     def length(self) -> int:
@@ -114,8 +115,8 @@ class Runs:
         tints = np.abs(colours[sources] - colours[targets]).max(1) / MAX_COLOUR_DISTANCE
         costs = 1.5 * gaps + 0.3 * gaps**2 / steps**0.5 + 0.4 * (steps - 1)
         costs += 2 * (tints - 1).clip(0, 2) * areas.min(0) / areas.max(0)
-        within = self.scatter / self.scattered
-        return Graph(np.array(self.durations), runs, sources, targets, gaps, costs, within)
+        about = self.scatter / self.scattered, self.bodies.is_upright
+        return Graph(np.array(self.durations), runs, sources, targets, gaps, costs, *about)
 
     def _describe(self, index: int, time: int, blobs: Blobs) -> tuple[np.ndarray, np.ndarray]:
         now, outlines = np.zeros(len(blobs.areas), RUN), np.zeros(len(blobs.areas), OUTLINE)
@@ -124,6 +125,7 @@ class Runs:
         now["area"], now["size"] = blobs.areas, blobs.areas / self.bodies.expected(blobs.points)
         now["variances"], now["axis"] = ellipses(blobs.points)
         now["look"] = describe(blobs, self.bodies)
+        now["contrast"] = blobs.contrasts / self.bodies.contrast
         outlines["points"], outlines["palette"] = blobs.points[:, ::2], blobs.colours[:, ::2]
         return now, outlines
 
@@ -153,7 +155,7 @@ class Runs:
         self.scattered += len(offsets)
         for name in ("number", "first", "start"):
             after[name] = before[name]
-        for name in ("area", "size", "evidence", "look"):
+        for name in ("area", "size", "contrast", "evidence", "look"):
             after[name] = before[name] + ((after[name] - before[name]).T / frames).T
         after["travel"] = np.maximum(before["travel"], np.abs(after["end"] - after["start"]))
         after["drift"] += before["drift"]
