@@ -114,7 +114,7 @@ class Bodies(NamedTuple):
         kept = weights > _quantile(weights, weights, 0.25) / 3
         sizes, rows = np.log(blobs.areas), blobs.points.imag.max(1)
         tall = blobs.points.imag.std(1) > 1.3 * blobs.points.real.std(1)
-        is_upright = bool(np.average(tall, weights=weights) > 0.7)
+        is_upright = bool(np.average(tall, weights=weights) > 0.55)
         depth, side = np.ptp(np.percentile(rows[kept], [5, 95])), np.exp(np.median(sizes[kept]) / 2)
         slopes = (SLOPES if is_upright or depth > 5 * side else SLOPES[:1]) / (depth + side)
         rests = sizes - slopes[:, None] * rows

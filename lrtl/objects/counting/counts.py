@@ -37,13 +37,9 @@ def count_individuals(
     drifts = np.interp(np.abs(runs["drift"]) / np.sqrt(runs["area"]), DRIFT, [-1, 1])
     evidence = np.minimum(np.maximum(runs["evidence"], drifts), 1 if keeps_still else mobility)
     evidence[_halves(runs)] = -1
-    nearness = (1 - graph.gaps / NEAR).clip(0) * (
-        runs["first"][targets] == runs["last"][sources] + 1
-    )
-    splits, is_outer = (
-        np.zeros((2, len(runs))),
-        [runs["first"] == 0, runs["last"] == graph.length - 1],
-    )
+    is_next = runs["first"][targets] == runs["last"][sources] + 1
+    nearness, splits = (1 - graph.gaps / NEAR).clip(0) * is_next, np.zeros((2, len(runs)))
+    is_outer = [runs["first"] == 0, runs["last"] == graph.length - 1]
     for row, own in zip(splits, (targets, sources), strict=True):
         np.maximum.at(row, own, SPLIT * nearness)
 
@@ -66,7 +62,7 @@ def count_individuals(
     if population := population_of(graph, counts):
         # Whatever else shows there at times is a reflection if it is dull, or bedding if still.
         is_real = np.minimum(np.interp(runs["contrast"], DULL, [-1, 1]), 2 * mobility - 1)
-        np.minimum(evidence, is_real, evidence, where=(lasting < 0.5) & (runs["size"] < 0.5))
+        np.minimum(evidence, is_real, out=evidence, where=(lasting < 0.5) & (runs["size"] < 0.5))
         # A single individual may be replaced at the edge.
         counts, flows = solve(CLOSED_DOOR if population > 1 else at_edge, NOWHERE)
     more = solve(brief, brief, counts)
