@@ -17,7 +17,7 @@ TRAVEL = 0.7, 2  # that shows no and sure motion, in standard deviations along a
 DRIFT = 0.2, 0.6  # of a part and of a separate object, in square roots of its area
 PASSENGER, CROWDING = 0.25, 1.2  # costs of a small object in another's blob, and of one too many
 DULL = 0.45, 0.7  # contrasts of a reflection and of an object, relative to an individual's
-MIN_RESTING = 0.15  # size in individuals of an object that never moves
+MIN_RESTING, MIN_WAITED = 0.15, 0.7  # size of an object that rests at the end, and at the start
 GROWTHS = 1, 1.15, 1.3, 1.45  # factors on the sizes, which are tried until a count is reached
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
 WINDOW = 6000  # runs that are solved together; the first two thirds keep their result
@@ -85,7 +85,7 @@ def population_of(graph: Graph, counts: np.ndarray) -> int:
 def _chain_ratings(graph: Graph) -> tuple[np.ndarray, np.ndarray]:
     """Rate from 0 to 1 whether each run shows something that moves, and how long that lasts.
 
-    Captions, shadows and stirred bedding never move. What rests until the clip ends may be waiting.
+    Captions, shadows and stirred bedding never move. What rests at the clip's ends may be waiting.
     """
     runs, sources, targets = graph.runs, graph.sources, graph.targets
     costs = graph.costs + 2 * np.abs(np.log(runs["area"][sources] / runs["area"][targets]))
@@ -96,6 +96,7 @@ def _chain_ratings(graph: Graph) -> tuple[np.ndarray, np.ndarray]:
     np.maximum.at(lengths, chains, np.sqrt(variances / runs["size"].clip(0.1, 1)))
     may_wait = (runs["size"] > MIN_RESTING) | (runs["edge"][chains] != 0)
     waits[chains[may_wait & (runs["last"] == graph.length - 1)]] = 1
+    waits[chains[(runs["size"] > MIN_WAITED) & (runs["first"] == 0)]] = 1
     mobility = np.maximum(waits, np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]))
     frames = np.bincount(chains, runs["last"] - runs["first"] + 1)
     return mobility[chains], frames[chains] / graph.length

@@ -37,6 +37,7 @@ STEP = 3  # frames of which only the last is compared, once a stretch has lasted
 END_FRAMES = 64  # frames at either end of a stretch that may be trimmed
 END_CHANGE = 0.1  # of the change that ends a stretch; frames with more are trimmed from its ends
 MAX_DRIFT = 0.002  # of `MAX_SHAKE` a frame; a camera that drifts faster is panning
+SWINGS = 6  # multiples of its jitter by which a camera may seem to drift in a long stretch
 GRID, BLOCK = (16, 9), 10  # blocks in which frames are compared, and their side in pixels
 MIN_TEXTURE = 3.0  # standard deviation in a block, in grey levels
 MIN_CORRELATION = 0.7  # a block with a higher correlation shows the same things
@@ -136,6 +137,7 @@ class _Candidate:
         third = min(count // 3, len(head), len(tail))
         early, late = ([one.shift for _, one in part] for part in (head[:third], tail[-third:]))
         shake = np.median(np.abs(np.diff(late, 2))) if third > 2 else 0
+        shake *= SWINGS if 2 * count >= END_FRAMES else 1
         drift = abs(np.median(late) - np.median(early)) - shake
         if is_part and drift > MAX_DRIFT * (count - third):
             return None

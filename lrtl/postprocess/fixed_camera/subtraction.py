@@ -103,10 +103,11 @@ def redraw(
 
 
 def drop_slivers(objects: np.ndarray, moving: np.ndarray, width: int) -> np.ndarray:
-    """Remove the blobs (h, w) that have no motion and lie within `width` pixels of the edge."""
+    """Remove the blobs (h, w) that have no motion and lie mostly within `width` of the edge."""
     count, blobs = label(objects)
     inner = blobs[width:-width, width:-width]
-    kept = np.bincount(np.append(inner[inner > 0], blobs[moving]), minlength=count) > 0
+    inside, areas = (np.bincount(one[one > 0], minlength=count) for one in (inner, blobs))
+    kept = (2 * inside > areas) | (np.bincount(blobs[moving], minlength=count) > 0)
     return objects if kept[1:].all() else objects & kept[blobs]
 
 
