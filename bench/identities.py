@@ -7,9 +7,11 @@ NAME.csv may give reference positions, with the columns frame, id, x, y, radius 
 with `scored` 0 counts neither way. Results are kept in WORK, so a second call resumes.
 """
 
+import json
 import subprocess
 import sys
 from collections.abc import Sequence
+from itertools import groupby, pairwise
 from pathlib import Path
 
 import av
@@ -26,6 +28,7 @@ from lrtl.media.decoding import decode
 VARIANTS = "smaller", "mirror", "reverse"
 SMALLER = 0.8  # of each side
 UNSURE = 3  # radii around a reference position that is not scored
+LASTING = 8  # frames for which a swap lasts, and by which a listed contact may miss it
 PLACE = ["x", "y"]
 
 
@@ -99,6 +102,32 @@ def idf1(found: pd.DataFrame, truth: pd.DataFrame) -> float:
     return 200 * correct / (truth["scored"].sum() + reported)
 
 
+def count_swaps(found: pd.DataFrame, truth: pd.DataFrame, listed: list[dict]) -> dict[str, int]:
+    """Count the changes of an individual's id, those at a listed event, and the harmless events."""
+    pairs = truth[truth["scored"] > 0].merge(found, on="frame", suffixes=("", "_own"))
+    pairs["gap"] = np.hypot(pairs["x"] - pairs["x_own"], pairs["y"] - pairs["y_own"])
+    pairs = pairs[pairs["gap"] <= pairs["radius"]].sort_values("gap")
+    swaps = []
+    for _, own in pairs.drop_duplicates(["frame", "id"]).sort_values("frame").groupby("id"):
+        spans = [[*part] for _, part in groupby(own.itertuples(), lambda row: row.id_own)]
+        for before, after in pairwise(span for span in spans if len(span) >= LASTING):
+            if len(ids := {before[0].id_own, after[0].id_own}) > 1:
+                first, last = before[-1].frame - LASTING, after[0].frame + LASTING
+                near = [e for e in listed if e["first"] <= last and e["last"] >= first]
+                swaps.append([listed.index(one) for one in near if ids & {*one["ids"]}])
+    harmless = len(listed) - len({n for events in swaps for n in events})
+    return {"swaps": len(swaps), "listed": sum(map(bool, swaps)), "harmless": harmless}
+
+
+def uncertain(out: Path, is_reversed: bool, frames: int) -> list[dict]:
+    """Read the uncertain events of an output folder, with their frames in the clip."""
+    events = json.loads(next(out.glob("*_objects/objects.json")).read_text()).get("uncertain", [])
+    for one in events:
+        ends = np.array([int(one["first"]), int(one["last"])])
+        one["first"], one["last"] = sorted(frames - 1 - ends if is_reversed else ends)
+    return events
+
+
 def undone(found: pd.DataFrame, variant: str, clip: Path, frames: int) -> pd.DataFrame:
     """Take the positions in a variant back to the clip."""
     if variant == "smaller":
@@ -124,12 +153,15 @@ def main(folder: Path, work: Path, *, variants: Sequence[str] = VARIANTS, count:
                 row = one | {"variant": variant, "method": method, "ids": found["id"].nunique()}
                 if reference.exists():
                     found = undone(found, variant, clip, one["frames"])
-                    row["IDF1"] = round(idf1(found, pd.read_csv(reference)), 1)
+                    row["IDF1"] = round(idf1(found, truth := pd.read_csv(reference)), 1)
+                    listed = uncertain(out, variant == "reverse", one["frames"])
+                    row |= count_swaps(found, truth, listed) if method == "lrtl" else {}
                 rows.append(row)
     (scores := pd.DataFrame(rows)).to_csv(work / "scores.csv", index=False)
     scores["exact"] = scores["ids"] == scores["individuals"]
     for key in ("name", "group"):
         print(scores.pivot_table(["IDF1", "ids", "exact"], key, "method").round(2).to_string())
+    print(scores.groupby("group")[["swaps", "listed", "harmless"]].sum())
 
 
 if __name__ == "__main__":

@@ -60,9 +60,10 @@ def count_individuals(
     at_edge = np.interp(runs["size"], [0.3, 1], [OPEN_DOOR, CLOSED_DOOR])  # a leaver shrinks first
     counts, flows = solve(at_edge, NOWHERE)
     if population := population_of(graph, counts):
-        # Whatever else shows there at times is a reflection if it is dull, or bedding if still.
-        is_real = np.minimum(np.interp(runs["contrast"], DULL, [-1, 1]), 2 * mobility - 1)
-        np.minimum(evidence, is_real, out=evidence, where=(lasting < 0.5) & (runs["size"] < 0.5))
+        # What else shows at times needs contrast and motion, or one of them if it is large.
+        signs = np.sort([np.interp(runs["contrast"], DULL, [-1, 1]), 2 * mobility - 1], 0)
+        is_real = np.where(runs["size"] < 0.5, *signs)
+        np.minimum(evidence, is_real, out=evidence, where=lasting < 0.5)
         # A single individual may be replaced at the edge.
         counts, flows = solve(CLOSED_DOOR if population > 1 else at_edge, NOWHERE)
     more = solve(brief, brief, counts)

@@ -154,6 +154,7 @@ def key_frames_suffice(model: Model, views: Sequence[View], moving: Sequence[np.
     shown = missed = 0.0
     for view, mask in zip(views, moving, strict=True):
         mask = (to_reference(mask, view.motion) > 127) & ~model.background.misleading
+        mask &= ~find_bare(view.frame, model.background)
         near = cv2.dilate(view.changed.view(np.uint8), disc(pixels_of(MARGIN, mask.shape))) > 0
         shown, missed = shown + np.mean(mask & near), missed + np.mean(mask & ~near)
     return bool(missed <= max(shown / 2, MAX_MISSED * len(views)))
