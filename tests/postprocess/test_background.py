@@ -120,9 +120,13 @@ def test_one_clear_object_does_not_prove_that_motion_is_needless(empty, count, m
 
 
 @pytest.mark.parametrize(("box", "suffice"), [(np.s_[:6, :6], True), (BOX, False)])
-def test_a_false_speck_in_a_key_frame_does_not_ask_for_flow(empty, box, suffice):
-    views = [empty.view(painted())] * 2
-    assert key_frames_suffice(empty, views, [mask_of(box), NOTHING]) == suffice
+def test_a_false_speck_in_a_key_frame_does_not_ask_for_flow(box, suffice):
+    model = model_of([scene := painted(*(np.s_[:, x : x + 4] for x in range(0, SIZE[1], 8)))] * 4)
+    assert key_frames_suffice(model, [model.view(scene)] * 2, [mask_of(box), NOTHING]) == suffice
+
+
+def test_a_motion_mask_on_a_plain_bare_floor_does_not_ask_for_flow(empty):
+    assert key_frames_suffice(empty, [empty.view(painted())] * 2, [mask_of(BOX), NOTHING])
 
 
 def test_a_strong_change_between_the_places_of_two_key_frames_is_the_object():

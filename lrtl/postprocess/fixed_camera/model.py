@@ -16,9 +16,10 @@ from lrtl.activity.camera import (
     to_frame,
     to_reference,
 )
-from lrtl.masks.pixels import close, difference, disc, fill_holes, resize_by_halving
+from lrtl.masks.pixels import close, difference, disc, edge_strength, fill_holes, resize_by_halving
 from lrtl.postprocess.fixed_camera.background import (
     MARGIN,
+    MIN_TOLERANCE,
     Background,
     fit_background,
     pixels_of,
@@ -151,10 +152,12 @@ def key_frames_suffice(model: Model, views: Sequence[View], moving: Sequence[np.
     smaller, larger = np.sort([*pairwise(map(np.count_nonzero, moving))]).sum(0)
     if smaller > MIN_AGREEMENT * larger:
         return True
+    # An object that rests in the model equals it too, but is not plain as a floor is.
+    plain = cv2.dilate(edge_strength(model.background.image), disc(2)) < MIN_TOLERANCE / 3
     shown = missed = 0.0
     for view, mask in zip(views, moving, strict=True):
         mask = (to_reference(mask, view.motion) > 127) & ~model.background.misleading
-        mask &= ~find_bare(view.frame, model.background)
+        mask &= ~(plain & find_bare(view.frame, model.background))
         near = cv2.dilate(view.changed.view(np.uint8), disc(pixels_of(MARGIN, mask.shape))) > 0
         shown, missed = shown + np.mean(mask & near), missed + np.mean(mask & ~near)
     return bool(missed <= max(shown / 2, MAX_MISSED * len(views)))
