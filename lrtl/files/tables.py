@@ -44,6 +44,7 @@ LATEX = str.maketrans(
 def write_csv(table: pd.DataFrame, path: Path) -> None:
     """Write a table as CSV. A name that looks like a formula, number or date gets an apostrophe."""
     guarded = _map_text(table, lambda text: text if NUMBER.fullmatch(text) else _guard(text))
+    guarded = guarded.rename(columns={"'true": "true"})  # a column of the landscape, and no name
     for index, (name, column) in enumerate(table.items()):
         if name in (*NAME_COLUMNS, "frame"):
             change = _guard_frame if name == "frame" else _guard
