@@ -77,7 +77,6 @@ TARGETS = {
     "exact_segment": "results/movi/movi/kmeans/0.npz",
     "exact_table": "results/movi_mini_table.csv",
     "feasibility": "results/pictures/movi_mini_feasibility.png",
-    "old_components": "results/components/demo/context_10/seed0/comet",
 }
 COPYING = {"old_figure", "old_foreground"}  # these do not call lrtl
 

@@ -160,4 +160,4 @@ def test_a_checkpoint_of_the_authors_is_scored_without_motion(checkout, comet):
     summary = run.stdout.partition(f"{target} in short")[2]
     assert "79.50" in summary and f"{row.J_as_paper:.2f}" in summary
     made = {path.name for path in (checkout / "results").iterdir()}
-    assert made == {"datasets", "converted", "authors", "defaults.yaml", "defaults.yaml.sha256"}
+    assert made == {"datasets", "converted", "authors"}

@@ -209,7 +209,8 @@ def test_the_default_imports_no_training_code(frames, tmp_path):
     write_video(iter(frames[:2]), tmp_path / "clip.mp4", 25)
     script = """if True:
         import sys
-        from lrtl.commands.command_line import main, parse
+        from lrtl.__main__ import main
+        from lrtl.commands.command_line import parse
         sys.argv[1:] = ["segment", "clip.mp4", "-o", "out", "--threads", "2"]
         parse(sys.argv[1:5])
         assert "torch" not in sys.modules, "--help waits for torch"

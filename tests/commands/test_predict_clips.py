@@ -115,7 +115,7 @@ def test_unrelated_photos_of_one_size_are_segmented_one_by_one():
         scene = cv2.equalizeHist(yard(seed=seed)[..., 0])[..., None].repeat(3, 2)
         frames += [record(1, lambda _: [(rng.integers(40, 280), 90, CAR, RED)], scene)[0][0]]
     result = lrtl.predict_objects(frames)
-    assert np.array_equal(result.masks, [RedNetwork().soft(one, None) for one in frames])
+    assert np.array_equal(result.masks, [RedNetwork(None).soft(one, None) for one in frames])
     assert [one.max() for one in result.objects] == [1, 2, 3, 4, 5, 6]
 
 

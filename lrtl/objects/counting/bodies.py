@@ -83,7 +83,7 @@ class Blobs(NamedTuple):
 
 
 class Bodies(NamedTuple):
-    """What one individual of a clip usually looks like."""
+    """The usual size and contrast of one individual in a clip."""
 
     level: int = 0  # the index into `LEVELS` that gives its body
     area: float = 1.0  # of that body in the top row
