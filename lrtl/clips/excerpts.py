@@ -17,8 +17,8 @@ from lrtl.clips.networks import SETTINGS, run_in
 from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
 from lrtl.masks.pixels import reduce
 from lrtl.media.repeats import mark_repeats
+from lrtl.media.spans import spread_over
 from lrtl.motion.even_excerpts import THUMBNAIL, active_frames, busiest
-from lrtl.postprocess.window import spread_over
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.layers import CONFIG, read_yaml
 from lrtl.settings.pretrained import FINE_TUNED

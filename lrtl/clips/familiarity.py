@@ -18,8 +18,9 @@ from lrtl.datasets.clips import Shot
 from lrtl.machine.device import without_opening_gpu
 from lrtl.masks.pixels import reduce
 from lrtl.media.repeats import mark_repeats
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.probe import Probe
-from lrtl.postprocess.window import SERIAL, spread_over
+from lrtl.postprocess.window import SERIAL
 from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.methods import REFINEMENTS
 from lrtl.settings.pretrained import PRETRAINED_WEIGHTS

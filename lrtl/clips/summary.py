@@ -21,10 +21,11 @@ from lrtl.figures.overlays import object_areas, object_colour
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
+from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_ids, doubts_of_network, find_doubts
-from lrtl.postprocess.scene import BY_NETWORK, frames_of, spans
+from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
 Summary = dict[str, Any]
 

@@ -33,7 +33,7 @@ from lrtl.media.bars import EVERY, NO_BARS, Lit, lit_lines
 from lrtl.media.decoding import Frame, aspect_of, content_of, frame_rate, name_frames, read_frames
 from lrtl.media.paths import name_of
 from lrtl.media.repeats import mark_repeats
-from lrtl.postprocess.scene import spans
+from lrtl.media.spans import spans
 from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
 
 JPEG = (cv2.IMWRITE_JPEG_QUALITY, 97, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, 0x111111)  # full chroma

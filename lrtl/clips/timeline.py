@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.postprocess.scene import spans
+from lrtl.media.spans import spans
 
 NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
 AREA_JUMP = 1.5  # a foreground this many times larger or smaller than usual is doubtful

@@ -38,10 +38,10 @@ from lrtl.machine.device import using_device, without_opening_gpu
 from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import read_frames
+from lrtl.media.spans import spread_over
 from lrtl.objects.tracklets import MAX_OBJECTS
 from lrtl.postprocess.doubts import doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.scene import frames_of
-from lrtl.postprocess.window import spread_over
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
 from lrtl.settings.user import bundled_run, find_mirror, read_refusal

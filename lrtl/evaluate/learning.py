@@ -33,10 +33,10 @@ from lrtl.files.whole import whole_file
 from lrtl.inference.snapshots import SnapshotModels
 from lrtl.masks.foreground import compare_looks, compare_stored
 from lrtl.masks.merge import merge_components
+from lrtl.media.spans import spread_over
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
 from lrtl.models.inputs import network_input
-from lrtl.postprocess.window import spread_over
 from lrtl.settings.methods import DINOV2_AFFINITIES
 
 SCORES = ["J_as_paper", "J_oracle"]

@@ -19,10 +19,11 @@ from lrtl.inference.specks import MAX_AREA, find_specks, propose_closely, shows_
 from lrtl.machine.system import release_memory
 from lrtl.masks.crops import MAX_CROPS, Crop, follow_groups, zoom_weight
 from lrtl.masks.pixels import disc
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.probe import KEY_STRIDE, Probe, refine_by_probe
 from lrtl.postprocess.step import Step
-from lrtl.postprocess.window import Mask, Runner, Window, spread_over
+from lrtl.postprocess.window import Mask, Runner, Window
 from lrtl.proposer.proposals import FlowProposer
 from lrtl.settings.stages import MergeConfig
 

@@ -10,8 +10,9 @@ import numpy as np
 
 from lrtl.masks.pixels import label
 from lrtl.masks.regions import at_border, region_means
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.temporal import downweight_inconsistent, smooth_along_flow
-from lrtl.postprocess.window import Runner, Window, spread_over
+from lrtl.postprocess.window import Runner, Window
 from lrtl.proposer.proposals import FlowProposer
 
 MIN_SPECK = 0.04  # probability

@@ -11,7 +11,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.masks.regions import at_border, region_means
-from lrtl.postprocess.window import spread_over
+from lrtl.media.spans import spread_over
 
 MAX_COMPARED = 60  # key frames in which a patch is looked for
 MAX_ASKED = 96  # patches of a key frame that are looked for

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
+from lrtl.objects.counting.counts import MIN_SEEN
 from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
 
@@ -19,7 +20,6 @@ MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger
 MAX_OVERLOOKED = 0.4  # see `Scene.summary`
 MAX_SPECK, MAX_LASTING = 0.0002, 0.25  # of the frame
 MIN_RESTARTS, RESTARTING = 3, 0.2  # ids that start again, also as a fraction of all ids
-MIN_SEEN = 0.9  # of a stated count
 ADD_VIDEO = "Add this video to the project's dataset, and train the network again."
 
 

@@ -15,10 +15,11 @@ import numpy as np
 
 from lrtl.masks.pixels import difference, disc, extend, largest_channel, shrink
 from lrtl.masks.regions import bounding_box, scaled_box
+from lrtl.media.spans import spread_over
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.motion.planar import fit_planar_flow
 from lrtl.postprocess.step import Step, apply_steps
-from lrtl.postprocess.window import Mask, Proposer, Runner, Window, spread_over
+from lrtl.postprocess.window import Mask, Proposer, Runner, Window
 
 WORKING_AREA = 180 * 320  # pixels at which the field is found
 SAMPLES = 12  # frames that are compared

@@ -1,12 +1,13 @@
 """The findings of the post-processing steps about a clip, for linking and for messages."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import cv2
 import numpy as np
 
 from lrtl.masks.pixels import disc, label, mean_by, resize_by_halving
+from lrtl.media.spans import spans
 from lrtl.motion.chaining import pixel_grid, warp
 from lrtl.postprocess.window import Mask, Window
 
@@ -102,21 +103,6 @@ def misses(soft: np.ndarray, moving: np.ndarray) -> bool | None:
     covered = cv2.dilate(resize_by_halving(soft, moving.shape), disc(1)) > 0.5
     missed = areas[mean_by(regions, count, covered) < MIN_COVERED].sum()
     return bool(missed > MAX_MISSED * areas.sum()) if areas.any() else None
-
-
-def spans(frames: Iterable[int], earlier: Iterable[list[int]] = ()) -> list[list[int]]:
-    """Join rising frame numbers to spans [first, last], which continue earlier ones.
-
-    >>> spans([0, 1, 2, 7])
-    [[0, 2], [7, 7]]
-    """
-    joined = [*earlier]
-    for frame in frames:
-        if joined and joined[-1][1] == frame - 1:
-            joined[-1][1] = frame
-        else:
-            joined.append([frame, frame])
-    return joined
 
 
 def frames_of(scene: Mapping[str, Any], finding: str) -> set[int]:

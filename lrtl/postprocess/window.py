@@ -131,11 +131,6 @@ class Window:
         )
 
 
-def spread_over(count: int, most: int) -> list[int]:
-    """Choose at most `most` evenly spaced frames of `count`, with the first and the last."""
-    return np.unique(np.linspace(0, count - 1, most).round().astype(int)).tolist()
-
-
 def key_frames(count: int, stride: int, start: int) -> list[int]:
     """Choose every `stride`th frame of a clip in a window, and the window's first and last.
 

@@ -12,10 +12,11 @@ from lrtl.datasets.corrections import Correction
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.pixels import disc, label, reduce, resize_by_halving
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene
 from lrtl.postprocess.fixed_camera.learned import working_size
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, Reference, find_stretches
-from lrtl.postprocess.window import WORKING_AREA, spread_over
+from lrtl.postprocess.window import WORKING_AREA
 from lrtl.train.fixed_camera_crops import Example
 from lrtl.train.footage import Footage
 

@@ -6,12 +6,11 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.files.journal import Entries
+from lrtl.media.spans import spans, spread_over
 from lrtl.objects.counting.bodies import Bodies, Patch
 from lrtl.objects.counting.counts import count_individuals, in_view_of
 from lrtl.objects.counting.following import Doubt, Follower
 from lrtl.objects.counting.runs import LONG_PAUSE, Runs
-from lrtl.postprocess.scene import spans
-from lrtl.postprocess.window import spread_over
 from lrtl.settings.stages import ObjectsConfig
 
 SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks

@@ -7,7 +7,6 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from lrtl.objects.counting.runs import NEAR, TOUCHING, Graph, ranks_in
-from lrtl.postprocess.doubts import MIN_SEEN
 
 # The costs of appearing or vanishing: in the first or last frame, at the frame's edge in an open
 # and in a closed arena, anywhere else, and in addition out of or into another blob.
@@ -18,6 +17,7 @@ DRIFT = 0.2, 0.6  # of a part and of a separate object, in square roots of its a
 PASSENGER, CROWDING = 0.25, 1.2  # costs of a small object in another's blob, and of one too many
 DULL = 0.45, 0.7  # contrasts of a reflection and of an object, relative to an individual's
 MIN_RESTING, MIN_WAITED = 0.15, 0.7  # size of an object that rests at the end, and at the start
+MIN_SEEN = 0.9  # of a stated count; with fewer in view, the footage contradicts it
 GROWTHS = 1, 1.15, 1.3, 1.45  # factors on the sizes, which are tried until a count is reached
 MAX_SLOTS = 12  # individuals in a blob whose costs differ
 WINDOW = 6000  # runs that are solved together; the first two thirds keep their result

@@ -7,7 +7,8 @@ import numpy as np
 
 from lrtl.activity.camera import align
 from lrtl.masks.pixels import difference, disc, edge_strength, reduce
-from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch, spread_over
+from lrtl.media.spans import spread_over
+from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
 
 MAX_AREA = 6 * WORKING_AREA  # pixels of a background model
 OBJECT_PIXELS = 80  # that a usual object should have in it

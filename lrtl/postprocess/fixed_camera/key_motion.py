@@ -14,8 +14,9 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import with_aspect
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.fixed_camera.background import find_swaying
-from lrtl.postprocess.window import ProposeAt, Runner, spread_over
+from lrtl.postprocess.window import ProposeAt, Runner
 
 KEY_STRIDE = 10  # frames from one key frame to the next, at most
 MIN_SOFT = 0.25  # probability in a key frame from which any change belongs to an object

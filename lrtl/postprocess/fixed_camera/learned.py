@@ -12,6 +12,7 @@ from lrtl.activity.camera import Stabiliser
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.masks.pixels import boxes_around, difference, disc, label, resize_by_halving
+from lrtl.media.spans import spread_over
 from lrtl.models.fixed_camera_net import MULTIPLE, load_fixed_camera_net
 from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
 from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene
@@ -19,7 +20,7 @@ from lrtl.postprocess.fixed_camera.step import UPDATE_FRAMES, UPDATE_SAMPLES, Ba
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES
 from lrtl.postprocess.scene import CHECK_STRIDE, misses
 from lrtl.postprocess.step import Step
-from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
+from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window
 from lrtl.settings.stages import MergeConfig
 
 CONTEXT = 24  # pixels around a change that the network gets too

@@ -11,6 +11,7 @@ import numpy as np
 
 from lrtl.activity.camera import Stabiliser
 from lrtl.masks.pixels import reduced_size
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.fixed_camera.background import NO_SWAYING, Background, find_swaying
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import (
@@ -23,7 +24,7 @@ from lrtl.postprocess.fixed_camera.model import (
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, find_stretches
 from lrtl.postprocess.fixed_camera.trust import is_overlooked, unmoved_fraction
 from lrtl.postprocess.step import NeedsFlow, Step
-from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window, spread_over
+from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window
 from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 

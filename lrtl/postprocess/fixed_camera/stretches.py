@@ -25,8 +25,9 @@ from lrtl.activity.camera import (
     to_reference,
 )
 from lrtl.masks.pixels import difference, reduce
+from lrtl.media.spans import spread_over
 from lrtl.postprocess.fixed_camera.detail import in_detail
-from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch, spread_over
+from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
 
 SAMPLES = 24  # frames that a background is estimated from
 MIN_FRAMES = 3  # of a shot; fewer have no median
