@@ -26,7 +26,7 @@ from lrtl.files.images import write_mask
 from lrtl.files.journal import Entries
 from lrtl.files.on_demand import OnDemand
 from lrtl.masks.pixels import label
-from lrtl.masks.regions import find_regions, look_up
+from lrtl.masks.regions import find_regions, label_objects, look_up
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
 from lrtl.objects.counting.clip import CUT, Counter
@@ -129,9 +129,9 @@ class ObjectLinker:
             self._link_block(BLOCK - OVERLAP)
 
     def add_photo(self, foreground: np.ndarray) -> None:
-        """Add a mask (H, W) bool that is unrelated to the others. Each region is a new object."""
+        """Add a mask (H, W) bool that is unrelated to the others. All its objects are new."""
         self.cut()
-        self.add(foreground, NO_POINTS, label(foreground)[1] + len(self.tracklets))
+        self.add(foreground, NO_POINTS, label_objects(foreground) + len(self.tracklets))
 
     def wait(self, frames: int, idle: int = 0) -> None:
         """Let `idle` frames repeat the last, and then `frames` be hidden by damage or a pause."""

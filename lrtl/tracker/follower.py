@@ -218,11 +218,13 @@ class Follower:
     def _far_loss(self, match: Match, chain: Source, size: tuple[int, ...]) -> float:
         """Return the certainty that a far match loses for its distance, and for other explanations.
 
-        A lookalike explains the match. The frame's edge explains why there is none at the chain.
+        A lookalike explains the match. The frame's edge explains why there is none at the chain,
+        or one step ahead of a visible point.
         """
         distance, margin = self._distance(match.place, self.place + self.speed), EDGE * self.scale
         confused = LOOKALIKE_WEIGHT * math.log1p(self.lookalikes * (distance / MAX_STEP) ** 2)
-        absent = float(absence(chain.place, SAME_PLACE * self.scale, size, margin))
+        places = [chain.place] if self.missed else [chain.place, self.place + self.speed]
+        absent = float(absence(np.array(places), SAME_PLACE * self.scale, size, margin).max())
         return self._surprise(distance) + confused + absent
 
     def _surprise(self, distance: float) -> float:

@@ -99,14 +99,19 @@ def test_a_video_with_a_cut_has_one_folder_and_new_ids_after_it(caplog):
     assert predict(None, no_cuts=True)[11:13].max() <= 2 and "--no-cuts differs" in caplog.text
 
 
-def test_each_region_of_a_photo_is_an_object():
-    frame = record(1, lambda _: [(x, 90, CAR, RED) for x in (50, 150)] + [(250, 20, (2, 2), RED)])[
-        0
-    ][0]
+def test_each_region_of_a_photo_is_an_object_and_a_speck_joins_the_nearest(caplog):
+    things = [
+        (50, 90, CAR, RED),
+        (150, 90, CAR, RED),
+        (250, 90, (8, 8), RED),
+        (50, 20, (2, 2), RED),
+    ]
+    frame = record(1, lambda _: things)[0][0]
     Image.fromarray(frame).save("a.png")
     command.predict_paths(Path("a.png"), out=OUT)
-    assert sorted(rows()["x"].round(-1)) == [50, 150, 250]
-    assert len(regions_of(lrtl.predict_objects(frame[None]).objects[0])) == 3
+    assert sorted(rows()["x"].round(-1)) == [50, 150, 250] and "3 objects" in caplog.text
+    ids = lrtl.predict_objects(frame[None]).objects[0]
+    assert len(regions_of(ids)) == 3 and ids[20, 50] == ids[90, 50]
 
 
 def test_unrelated_photos_of_one_size_are_segmented_one_by_one():
@@ -202,7 +207,7 @@ def test_the_settings_of_the_project_and_of_the_current_folder_apply():
     Path("config.yaml").write_text("objects: {gap: 5}")
     frames = [frame.copy() for frame in cars(3)[0]]
     for frame in frames:
-        frame[10:14, 10:14] = RED
+        frame[10:16, 10:16] = RED
     write_video(frames, Path("a.mp4"), 25)
     command.predict_paths(run, [Path("a.mp4")], OUT, threads=1)
     used = json.loads((OUT / "pipeline/shots.records/a.json").read_text())["settings"]

@@ -7,6 +7,7 @@ import shutil
 import pytest
 import yaml
 
+from lrtl.files.whole import sha256_of
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
@@ -158,6 +159,7 @@ def test_new_rows_of_a_table_stop_a_call(tmp_path):
     (work / "config.yaml").write_text(yaml.safe_dump(config | {"tables": {}}))
     table = work / "results/demo_table.csv"  # as if that release had had only the other row
     table.write_text(table.read_text().replace("\nlrtl,", "\nproposals,"))
+    table.with_name(f"{table.name}.sha256").write_text(f"{sha256_of(table)}  {table.name}\n")
     for kind in ("runs", "components", "masks", "scores"):
         shutil.rmtree(work / "results" / kind)
     stopped = dry_run(work, "results/demo_table.csv")

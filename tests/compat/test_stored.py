@@ -184,7 +184,7 @@ def test_a_folder_dataset_stays_current_and_its_features_are_read(
         np.testing.assert_allclose(again.enlarged(name, (16, 24)), shares, atol=0.005)
     change_config(work, {"datasets": {"mine": {"training": {"steps": 2}}}})
     run = dry_run(work, FOLDER_TARGET)
-    assert not run.expensive and "would restore" in run.text
+    assert run.expensive <= {"prepare"} and "would restore" in run.text  # it looks for repeats
 
 
 @pytest.mark.long
@@ -207,8 +207,10 @@ def test_a_self_trained_project_opens_and_predicts(release, dinov2_weights, tmp_
     stored = load_file(work / "results/runs/mine/lrtl_self_trained/seed0/weights.safetensors")
     loaded = load_network(work).state_dict()
     assert stored and all(value.equal(loaded[name]) for name, value in stored.items())
-    lrtl("predict", work, work / "videos/JPEGImages/square", "-o", tmp_path / "out", "--every=4")
-    was, now = masks_of(work / "extra/predicted")[::4] > 0, masks_of(tmp_path / "out/square") > 0
+    every = 1 if release == PROMISED else 4  # a network for fixed cameras reads the whole clip
+    out = tmp_path / "out"
+    lrtl("predict", work, work / "videos/JPEGImages/square", "-o", out, f"--every={every}")
+    was, now = masks_of(work / "extra/predicted")[::every] > 0, masks_of(out / "square") > 0
     assert 0.02 < was.mean() < 0.2 and (was & now).sum() > 0.97 * (was | now).sum()
 
 

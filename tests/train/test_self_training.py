@@ -33,9 +33,10 @@ def load(**stated):
 def small_stages(steps=2):
     settings = resolve(load(), "davis", SELF_TRAINED)
     stages = {name: SECTIONS[name](**settings[name]) for name in STAGES}
+    pace = {"steps": steps, "decay_steps": steps, "learning_rate": 0.1}
     return stages | {
         "network": replace(stages["network"], network="unet", width=4, input_size=SIZE),
-        "training": replace(stages["training"], steps=steps, decay_steps=steps, learning_rate=0.1),
+        "training": replace(stages["training"], precision="float32", **pace),
     }
 
 

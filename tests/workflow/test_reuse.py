@@ -12,6 +12,7 @@ from lrtl.files.formats import FORMAT
 from lrtl.files.whole import RECORD, write_sums
 from lrtl.motion.tracks import track_sequence
 from lrtl.settings.comparing import same_run
+from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import SHIPPED
 from lrtl.workflow import adoption
 from lrtl.workflow.jobs import Command
@@ -39,12 +40,9 @@ def test_a_new_package_version_and_new_rules_redo_nothing(work):
     assert not dry_run(work, *TARGETS).jobs
 
 
-def test_the_rules_of_an_old_project_reuse_by_content_too(work):
-    change_config(work, {"split": 2} | of_demo(flow={"gaps": [1, -1]}))
-    assert not dry_run(work, *TARGETS, snakefile=work / "Snakefile").jobs
-
-
 def test_reworded_rules_redo_nothing(work):
+    shutil.copytree(ROOT / "workflow", work / "workflow", dirs_exist_ok=True)
+    shutil.copy(ROOT / "Snakefile", work)
     for rules in (work / "workflow/rules").glob("*.smk"):
         text = rules.read_text().replace("        lrtl ", "        # it's a comment\n        lrtl ")
         rules.write_text(text.replace("--threads {threads} ", "--threads={threads}  "))

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.objects.counting.bodies import Patch
+from lrtl.objects.counting.bodies import Patch, Pixels
 from lrtl.objects.counting.contact import Individual, complete, divide
 from lrtl.objects.counting.counts import population_of
 from lrtl.objects.counting.looks import Metric, colour_of
@@ -101,9 +101,21 @@ class Follower:
                 one.at, one.last = one.at + one.velocity * (index - one.last), index
             chosen = divide(pixels.points[own], patch.colours_at(own, len(owners)), inside)
             owners[own] = np.array([one.number for one in inside])[chosen]
+        self._claim_on_the_way(index, pixels, owners)
         if ending := runs[self.runs["last"][runs] == index].tolist():
             self._pass_on(index, ending)
         return pixels.points, complete(pixels, owners, patch)
+
+    def _claim_on_the_way(self, index: int, pixels: Pixels, owners: np.ndarray) -> None:
+        """Give an individual between two runs the free pieces on its way, which are too small."""
+        for number, inside in self.inside.items():
+            run = self.runs[number]
+            for one in inside if run["first"] > index else ():
+                at = one.at + (run["start"] - one.at) * (index - one.last) / (
+                    run["first"] - one.last
+                )
+                is_near = np.square(np.abs(pixels.points - at)) < one.area / 4
+                owners[is_near & (owners == 0) & (pixels.blobs > 0)] = one.number
 
     def _admit(self, index: int, starting: list[int]) -> None:
         """Fill the runs that start in a frame with lost individuals, or else with new ones."""
