@@ -68,12 +68,16 @@ def collect(out: Path, names: list[str]) -> None:
         names: its videos, each of which has a finished folder in `videos/`.
     """
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
+    doubtful = dict[str, str]()
     with whole_file(out / TABLE, record=False) as path, path.open("wb") as table:
         table.write(f"{COLUMNS}\n".encode())
         for name in names:
             if not (about := read_json((folder := out / VIDEOS / name) / SUMMARY)):
                 raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run this again")
             shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
+            doubtful |= {
+                x["name"]: x["remark"] for x in about["shots"] if x["status"] == "doubtful"
+            }
             finished += [name] * bool(about["shots"])
             if damage := without_folder(about["damage"] or ""):  # 0.10.0 stored whole paths
                 is_named = damage.startswith(f"{name}.")  # else two files may have one name
@@ -82,5 +86,6 @@ def collect(out: Path, names: list[str]) -> None:
                 rows.readline()
                 shutil.copyfileobj(rows, table)
     write_page(out / VIEWER, shots, [*damaged.values()])
-    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished, "damaged": damaged})
+    remarks = {"damaged": damaged, "doubtful": doubtful}
+    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks)
     logger.info(f"{len(finished)} of {len(names)} videos have masks")

@@ -24,7 +24,7 @@ from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.objects.stability import MIN_STABILITY
-from lrtl.postprocess.doubts import ADD_VIDEO, doubts_of_ids, doubts_of_network, find_doubts
+from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
 Summary = dict[str, Any]
@@ -180,10 +180,8 @@ def _remark_on_network(summary: Summary, scene: Summary) -> tuple[str, str]:
     frames, marked = len(summary["frames"]), summary["foreground_frames"]
     empty = f"{frames - marked} of {frames} frames are empty." if marked < frames else ""
     if doubts := doubts_of_network(scene, summary["area"]):
-        return (
-            "doubtful",
-            f"The masks are doubtful: {'; '.join(doubts)}. {ADD_VIDEO} {empty}".strip(),
-        )
+        remark = f"The masks are doubtful: {'; '.join(doubts)}. {advice_on_network(scene)} {empty}"
+        return "doubtful", remark.strip()
     return "" if marked else "empty", empty
 
 

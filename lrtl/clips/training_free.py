@@ -14,6 +14,7 @@ from tqdm import tqdm
 import lrtl
 from lrtl.clips.folder import STREAMING, UNFINISHED
 from lrtl.clips.motion_sheet import MotionSheet
+from lrtl.clips.provenance import provenance
 from lrtl.clips.qualities import Options
 from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
@@ -139,6 +140,8 @@ class TrainingFree:
                 "Only objects that rest through a pause keep their ids."
             )
         scene = linked.scene.summary() | linker.findings()
+        if network := self.options.network:
+            scene |= {BY_NETWORK: True} | provenance(network.run, Path(shot.clip))
         return Segmentation(
             masks := results.masks(),
             results.objects(ids, masks),
@@ -146,7 +149,7 @@ class TrainingFree:
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
             results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
-            scene=scene | ({BY_NETWORK: True} if self.options.network else {}),
+            scene=scene,
             uncertain=lambda names: linker.uncertain([names[t] for t in survey.active]),
             journal=journal,
         )

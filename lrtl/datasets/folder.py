@@ -145,6 +145,19 @@ class Folder:
                 self._warn([f"Not trained on: {and_more(others)}; corrections are {expected}"])
         return found
 
+    def misplaced_corrections(self) -> Iterator[tuple[Path, str]]:
+        """Find masks in a `Corrections` below the root, each with the sequence that is likely."""
+        recordings = {name: self.recording(name) for name in self.SEQUENCES}
+        places = {place for one in recordings.values() for place in (one, *one.parents)}
+        for place in sorted(place for place in places if self.root in place.parents):
+            for folder in (place / CORRECTIONS, *subfolders(place / CORRECTIONS)):
+                for mask in masks_in(folder):
+                    near = {
+                        name: one for name, one in recordings.items() if one.is_relative_to(place)
+                    }
+                    named = [name for name, one in near.items() if one.stem == folder.name] or near
+                    yield mask, min(named) if len(named) == 1 else "SEQUENCE"
+
     def _check_corrections(self, sequence: str, masks: list[Path]) -> None:
         if frames := frames_in(self.frames / sequence):  # else `archive_of` refuses the sequence
             check_masks(masks, frames)

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 
 from lrtl.datasets.annotations import Annotations
+from lrtl.datasets.corrections import NEIGHBOURS
 from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, READER
 from lrtl.datasets.layout import write_sequence
 from lrtl.datasets.listing import and_more, check_masks, frames_in, masks_in
@@ -41,9 +42,28 @@ class Recording:
         """Frames per second, if it is known."""
         return None if self.images else frame_rate(self.path)
 
+    @cached_property
+    def length(self) -> int:
+        """The number of frames, damaged ones included."""
+        return len(self.images) or video_length(self.path)
+
     def name_of(self, number: int) -> str:
         """Name a frame as the whole prepared sequence does."""
         return self.images[number].stem if self.images else f"{number:05d}"
+
+    def number_of(self, name: str) -> int:
+        """Find the frame of a name."""
+        return [image.stem for image in self.images].index(name) if self.images else int(name)
+
+    def intact(self, numbers: Iterable[int]) -> Iterator[Frame]:
+        """Yield in order those of some frames that exist and are not damaged."""
+        left = sorted({number for number in numbers if 0 <= number < self.length})
+        while left:
+            with suppress(ValueError):
+                for frame in self.some([*left]):
+                    left.pop(0)
+                    yield frame
+            left = left[1:]
 
     def frames(self) -> Iterator[Frame]:
         """Yield all frames, and warn of damaged ones."""
@@ -197,22 +217,26 @@ def prepare_video(
 def write_corrected_frames(
     dataset: str, sequence: str, out: Path, recording: Path, frames: list[str]
 ) -> None:
-    """Write the frames of a recording that have corrected masks.
+    """Write the frames of a recording that have corrected masks, and some frames around each.
 
     Args:
         dataset: the name of the user's dataset.
         sequence: the name of the sequence.
         out: the folder to write, `results/datasets/{dataset}/@corrected/{sequence}`.
         recording: its video or folder of frames.
-        frames: their names. The first two frames are added, because a sequence needs two.
+        frames: their names.
     """
     source = Recording(recording)
-    known = {image.stem: number for number, image in enumerate(source.images)}
-    numbers = {known[name] if known else int(name) for name in frames}
-    numbers |= {frame.number for frame in islice(source.frames(), 2)}
-    try:
-        pictures = ((frame.number, frame.picture) for frame in source.some(sorted(numbers)))
-        source.write(out, dataset, sequence, pictures)
-    except ValueError as error:
-        remedy = f"rename or remove its mask in {CORRECTIONS}/{sequence}/"
-        raise ValueError(f"{error}; {remedy}") from error
+    missing = {*map(source.number_of, frames)}
+
+    def pictures() -> Iterator[tuple[int, np.ndarray]]:
+        for frame in source.intact([own + n for own in missing for n in (0, *NEIGHBOURS)]):
+            missing.discard(frame.number)
+            yield frame.number, frame.picture
+        if missing:
+            raise ValueError(
+                f"{recording} has no readable frame {source.name_of(min(missing))}; "
+                f"rename or remove its mask in {CORRECTIONS}/{sequence}/"
+            )
+
+    source.write(out, dataset, sequence, pictures())

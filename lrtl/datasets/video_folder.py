@@ -4,16 +4,12 @@ import hashlib
 import logging
 import os
 import re
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
-from lrtl.datasets.annotations import Annotations
 from lrtl.datasets.folder import Folder
-from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, READER, LayoutError
-from lrtl.datasets.layout import write_sequence
+from lrtl.datasets.folder_rules import ANNOTATIONS, CORRECTIONS, FRAMES, LayoutError
 from lrtl.datasets.listing import (
     and_more,
     check_masks,
@@ -23,10 +19,7 @@ from lrtl.datasets.listing import (
     masks_in,
     subfolders,
 )
-from lrtl.files.images import encode_jpeg
 from lrtl.files.outputs import outputs_in
-from lrtl.files.sources import recorded_sha256
-from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
 from lrtl.media.paths import folded, safe_name
 
 # A folder that has one of these is a dataset of frames, or a project's results.
@@ -115,38 +108,3 @@ class VideoFolder(Folder):
                 )
         others = [p for p in subfolders(self.root) if p != self.annotations and frames_in(p)[1:]]
         self._unread = [f"Left out: the images in {and_more(others)}"] if others else []
-
-
-def prepare_video(
-    dataset: str,
-    sequence: str,
-    out: Path,
-    video: Path,
-    annotations: Path | None = None,
-    *,
-    skip_repeats: bool = False,
-) -> None:
-    """Lay out all frames of a video as a sequence, and report what was read.
-
-    Raises:
-        ValueError: the video is damaged, or an annotation is ambiguous or belongs to no frame.
-    """
-    try:
-        names = [f"{frame.number:05d}" for frame in read_frames(video)]
-    except ValueError as error:
-        remedy = "For this dataset, replace the file or remove it from the folder"
-        raise ValueError(f"{error}\n{remedy}") from error
-    if len(names) < 2:
-        raise ValueError(f"{video} has only one frame; remove it from the folder")
-    frames, masks = [Path(f"{video}:", name) for name in names], masks_in(annotations)
-    check_masks(masks, frames)
-    height, width, _ = next(decode(video, logger.debug)).shape
-    truth = Annotations(masks, frames, (height, width))
-    source: dict[str, Any] = {p.name: recorded_sha256(p) for p in (video, annotations) if p}
-    source[ANNOTATIONS] = {**READER, "warnings": truth.warnings}
-    jpegs = zip(names, map(encode_jpeg, decode(video, logger.warning)), strict=True)
-    timing = frame_rate(video), aspect_of(video)
-    write_sequence(out, dataset, sequence, jpegs, truth.read(), source, *timing, skip_repeats)
-    print(f"{dataset}/{sequence}: {len(names)} frames, {truth.summary()}", file=sys.stderr)
-    for text in truth.warnings:
-        logger.warning(text)

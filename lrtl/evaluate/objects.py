@@ -47,7 +47,7 @@ def score_objects(
         out: or -o, a CSV file for the scores, with one row per object. By default none is written.
         experiment: the experiment's name, which is recorded in the CSV file.
         seed: the run's seed, which is recorded in the CSV file.
-        corrected: SEQUENCE/FRAME of the frames that the run was trained on. They are left out.
+        corrected: SEQUENCE/FRAME of frames that some run was trained on. They are left out.
     """
     data = data or Path("results/datasets") / dataset
     known = scored_sequences(dataset, data)
@@ -65,8 +65,7 @@ def score_objects(
     means = 100 * rows[FIGURES].mean()
     print(f"{len(rows)} objects: " + ", ".join(f"{name} {means[name]:.2f}" for name in FIGURES))
     if out:
-        label = f"{experiment} (not label-free)" if corrected and experiment else experiment
-        about = {"dataset": dataset, "experiment": label, "seed": seed}
+        about = {"dataset": dataset, "experiment": experiment, "seed": seed}
         write_csv(rows.assign(**about)[[*about, *rows]], out)
 
 

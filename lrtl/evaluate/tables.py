@@ -32,6 +32,7 @@ from lrtl.files.tables import read_csv, write_csv
 CHOICES = ("J", "J_gt_choice", "J_oracle", "F", "J_crf")
 BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
 HARM = 5.0  # points of J that a sequence loses
+FRAME_KEYS = ["dataset", "sequence", "frame"]
 ALL_CORRECTED = "all annotated frames are corrected, so none is scored; annotate other frames"
 RUN = ["dataset", "experiment", "network", "seed"]
 TABLE = [
@@ -154,13 +155,20 @@ def join_notes(*notes: str | None) -> str | None:
     return " ".join(filter(None, notes)) or None
 
 
+def corrected_in(scores: list[Path]) -> set[tuple[str, ...]]:
+    """Find the frames that any run was trained on. To be fair, all rows of a table omit them."""
+    tables = (read_csv(path, dtype=_NAMES) for path in scores)
+    marked = (rows.loc[rows["corrected"], FRAME_KEYS] for rows in tables if "corrected" in rows)
+    return {keys for rows in marked for keys in rows.itertuples(index=False, name=None)}
+
+
 def read_runs(scores: list[Path]) -> pd.DataFrame:
     """Figures of every run, a row per sequence, from its scores.
 
     Raises:
         ValueError: runs cover different sequences, or scores lack a column.
     """
-    measured, first = [], {}
+    measured, first, omitted = [], {}, corrected_in(scores)
     for path in scores:
         rows = read_csv(path, dtype=_NAMES)
         if "experiment" not in rows:
@@ -172,6 +180,8 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
             if missing == {"J_oracle"}:
                 remedy = "score its masks again with --components"
             raise ValueError(f"{path} has no columns {', '.join(sorted(missing))}; {remedy}")
+        if omitted:
+            rows["corrected"] = pd.MultiIndex.from_frame(rows[FRAME_KEYS]).isin(omitted)
         figures, run = sequence_figures(rows), rows.loc[0, RUN].fillna("")
         measured.append(figures.assign(**run))
         other, covered = first.setdefault(run["dataset"], (path, set(rows["sequence"])))
@@ -263,7 +273,6 @@ def compared(runs: pd.DataFrame) -> pd.DataFrame:
     }
     rows = []
     for (other, lower), (experiment, higher) in combinations(figures.items(), 2):
-        lower, higher = lower.align(higher, "inner", axis=1)  # corrections may leave one fewer
         gains = higher.mean() - lower.mean()
         interval = difference_interval(higher.to_numpy(), lower.to_numpy())
         counts = (gains > 0).sum(), (gains < -HARM).sum(), len(gains)

@@ -21,6 +21,16 @@ MAX_OVERLOOKED = 0.4  # see `Scene.summary`
 MAX_SPECK, MAX_LASTING = 0.0002, 0.25  # of the frame
 MIN_RESTARTS, RESTARTING = 3, 0.2  # ids that start again, also as a fraction of all ids
 ADD_VIDEO = "Add this video to the project's dataset, and train the network again."
+# Findings about a network: the clip is one of its training videos, or those are only a sample.
+TRAINED_ON, SAMPLED = "trained_on", "sampled"
+
+
+def advice_on_network(scene: Mapping[str, Any]) -> str:
+    """Say how a network can learn a clip whose masks are doubtful."""
+    if scene.get(TRAINED_ON):
+        return "The network was trained on this video, so correct a few of its masks."
+    always = " Also correct one of its masks, or a large dataset's sample may leave it out."
+    return ADD_VIDEO + always * (SAMPLED in scene)
 
 
 def doubts_of_network(scene: Mapping[str, Any], areas: Sequence[float]) -> list[str]:
@@ -28,7 +38,8 @@ def doubts_of_network(scene: Mapping[str, Any], areas: Sequence[float]) -> list[
     doubts, marked = [], [area for area in areas if area]
     if scene.get("overlooked", 0) > MAX_OVERLOOKED:
         doubts.append("something clearly moves outside them")
-    if 2 * len(frames_of(scene, "new_scene")) > len(frames_of(scene, "fixed_camera")):
+    is_new = 2 * len(frames_of(scene, "new_scene")) > len(frames_of(scene, "fixed_camera"))
+    if is_new and not scene.get(TRAINED_ON):
         doubts.append("the network was trained on other scenes")
     if marked and median(marked) < MAX_SPECK:
         doubts.append("they are only specks")

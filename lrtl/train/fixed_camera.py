@@ -28,11 +28,11 @@ def train_fixed_camera(
     footage: Sequence[Footage], decoder: Decoder, steps: int, seed: int, stop: Event
 ) -> nn.Module:
     """Train the network. It is an empty module if no fixed camera shows an object."""
-    area, layouts, taught, corrected = collect_examples(footage, decoder)
+    area, layouts, taught, corrected, count = collect_examples(footage, decoder)
     if not area:
         print("No fixed camera shows an object, so the decoder will segment all footage")
         return nn.Module()
-    print(f"Fixed cameras: {len(taught)} frames and {len(corrected)} corrections of {area} pixels")
+    print(f"Fixed cameras: {len(taught)} frames and {count} corrections of {area} pixels")
     torch.manual_seed(seed)
     network = FixedCameraNet(area, torch.from_numpy(layouts))
     optimise(network, taught, corrected, steps, seed, stop)

@@ -1,6 +1,6 @@
 """Collect the frames of fixed cameras in a run's footage, with their empty scenes and labels."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import cycle, islice
 from typing import NamedTuple
 
@@ -11,18 +11,32 @@ from lrtl.activity.camera import ALIGN_AREA
 from lrtl.datasets.corrections import Correction
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
-from lrtl.masks.pixels import disc, label, reduce, resize_by_halving
+from lrtl.masks.pixels import (
+    close,
+    difference,
+    disc,
+    label,
+    reduce,
+    reduced_size,
+    resize_by_halving,
+)
 from lrtl.media.spans import spread_over
-from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene
+from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene, is_among, layout_of
 from lrtl.postprocess.fixed_camera.learned import working_size
-from lrtl.postprocess.fixed_camera.stretches import SAMPLES, Reference, find_stretches
+from lrtl.postprocess.fixed_camera.stretches import (
+    MIN_FRAMES,
+    MIN_STRETCH,
+    SAMPLES,
+    Reference,
+    find_stretches,
+)
 from lrtl.postprocess.window import WORKING_AREA
 from lrtl.train.fixed_camera_crops import Example
 from lrtl.train.footage import Footage
 
 Decoder = Callable[[np.ndarray], np.ndarray]  # maps a frame (H, W, 3) to probabilities (h, w)
 
-MAX_STRETCHES, MAX_FRAMES = 16, 192  # these bound time and memory
+MAX_STRETCHES, MAX_FRAMES = 16, 192  # these bound time and memory; more scenes get more stretches
 MANY_SCENES = 8  # from which a further scene is no reason for doubt
 MAX_DECODED = 2  # stretches that also get the rougher empty scene of the decoder's key frames
 NEAR = 0.01  # distance from the decoder's masks, as a fraction of the longer side
@@ -30,6 +44,7 @@ CONFIRMED = 0.7, 0.8  # fraction of a teacher's masks so near them, for no trust
 ROUGH_STRIDE = 3  # of their frames, one has that scene
 OBJECT_PIXELS, MIN_AREA = 1200, 240 * 320  # of a typical object and of a frame, at the working size
 MAX_CHANGE = 1.5  # between a corrected frame and a stretch of the same view; see `Change`
+UNCHANGED = 20  # grey levels by which a place may differ while an object still covers it
 
 
 class Part(NamedTuple):
@@ -40,25 +55,33 @@ class Part(NamedTuple):
     corrections: list[Correction]
     area: int = WORKING_AREA  # see `Stretch`
 
+    @property
+    def size(self) -> tuple[int, int]:
+        """The height and width of its labels, which no network exceeds."""
+        return reduced_size(self.footage.clips.size, self.area)
+
+    def middle(self) -> np.ndarray:
+        """Read a thumbnail of its middle frame."""
+        return reduce(self.footage.clips.frame(self.frames[len(self.frames) // 2]), ALIGN_AREA)
+
     def teacher_mask(self, t: int) -> np.ndarray:
-        """Read the teacher's mask (H, W) float32 of a frame."""
+        """Read the teacher's mask (h, w) float32 of a frame."""
         clips = self.footage.clips
-        return (read_mask(self.footage.masks / f"{clips.frames[t]}.png", clips.size) > 0).astype(
-            "f4"
-        )
+        mask = read_mask(self.footage.masks / f"{clips.frames[t]}.png", clips.size) > 0
+        return resize_by_halving(255 * mask.view(np.uint8), self.size) / np.float32(255)
 
     def checked(self) -> dict[int, tuple[np.ndarray, np.ndarray]]:
         """Give the frames that the decoder has segmented its mask, and the teacher's near that."""
         names, decoded, masks = self.footage.clips.frames, self.footage.decoded, {}
         for t in (t for t in self.frames if names[t] in decoded):
-            own, size = decoded[names[t]].view(np.uint8), self.footage.clips.size
+            own, size = decoded[names[t]].view(np.uint8), self.size
             near = cv2.dilate(own, disc(round(NEAR * max(own.shape))))
             own, near = (cv2.resize(one.astype("f4"), size[::-1]) for one in (own, near))
             masks[t] = own, self.teacher_mask(t) * (near > 0.5)
         return masks
 
     def labels(self, most: int) -> Iterator[tuple[int, np.ndarray]]:
-        """Yield about `most` frames with labels (H, W) from 0 to 1.
+        """Yield about `most` frames with labels (h, w) from 0 to 1.
 
         The decoder has learned from all teachers. So its frames take the place of the others, as
         far as this teacher has lost its vote or marks what the decoder rejects, such as spectators.
@@ -79,39 +102,54 @@ class Examples(NamedTuple):
     area: int  # see `FixedCameraNet`; 0 if no frame has an object
     layouts: np.ndarray  # likewise
     taught: list[Example]
-    corrected: list[Example]
+    corrected: list[Example]  # a frame may be there with two empty scenes
+    corrections: int = 0
 
 
 def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
     """Choose the working size, and read the teachers' frames and the corrected ones."""
-    parts = [part for one in footage for part in _parts_of(one)]
-    parts = [parts[n] for n in choose_some(parts, MAX_STRETCHES)]
-    sizes = _object_sizes([one.label for part in parts for one in part.corrections])
-    sizes = sizes or _object_sizes([mask for part in parts for _, mask in part.labels(SAMPLES)])
+    parts = choose_by_scene([part for one in footage for part in _parts_of(one)])
+    corrections = [(one, _like_frames(one)) for video in footage for one in video.corrections]
+    alone = [(one, around) for one, around in corrections if around]
+    used = {one.path: one for part in parts for one in part.corrections}
+    used |= {one.path: one for one, _ in alone}
+    sizes = _object_sizes(one.label() for one in used.values())
+    sizes = sizes or _object_sizes(mask for part in parts for _, mask in part.labels(SAMPLES))
     if not sizes:
         return Examples(0, np.zeros(0), [], [])
-    area = int(np.clip(OBJECT_PIXELS / np.median(sizes), MIN_AREA, max(one.area for one in parts)))
-    most = max(MAX_FRAMES * WORKING_AREA // max(area, WORKING_AREA) // len(parts), 1)
+    largest = max((one.area for one in parts), default=WORKING_AREA)
+    area = int(np.clip(OBJECT_PIXELS / np.median(sizes), MIN_AREA, largest))
+    most = max(MAX_FRAMES * WORKING_AREA // max(area, WORKING_AREA) // max(len(parts), 1), 1)
     taught, corrected, layouts = list[Example](), list[Example](), list[np.ndarray]()
+
+    def note(scene: EmptyScene, own: Sequence[Correction]) -> None:
+        layouts.extend([] if is_among(scene.layout, layouts) else [scene.layout])
+        corrected.extend(Example.of(scene.input_for(x.picture()), x.label(), False) for x in own)
+
     for index, part in enumerate(parts):
         clips = part.footage.clips
         size = working_size(area, clips.size)
         scenes = _scenes_of(part, size, decoder if index < MAX_DECODED else None)
-        layouts += [] if scenes[0].is_among(layouts) else [scenes[0].layout]
         for n, (t, mask) in enumerate(part.labels(most)):
-            scene = scenes[-1 if n % ROUGH_STRIDE == 1 else 0]
-            taught.append(Example.of(scene.input_for(clips.frame(t)), mask, bool(part.corrections)))
-        for one in part.corrections:
-            corrected.append(Example.of(scenes[0].input_for(one.picture), one.label, False))
+            inputs = scenes[-1 if n % ROUGH_STRIDE == 1 else 0].input_for(clips.frame(t))
+            taught.append(Example.of(inputs, mask, bool(part.footage.corrections)))
+        note(scenes[0], part.corrections)
+    for one, around in alone:
+        note(_own_scene(one, around, working_size(area, one.video.size)), [one])
     known = np.stack(layouts)[: len(layouts) * (len(layouts) < MANY_SCENES)]
-    return Examples(area, known, taught or corrected, corrected)
+    return Examples(area, known, taught or corrected, corrected, len(used))
 
 
-def choose_some(items: Sequence[Footage | Part], most: int) -> list[int]:
-    """List the indices of the items with corrections, and of an even sample of the others."""
-    others = [n for n, one in enumerate(items) if not one.corrections]
-    sample = spread_over(len(others), most) if others else ()
-    return [n for n, one in enumerate(items) if one.corrections] + [others[n] for n in sample]
+def choose_by_scene(parts: Sequence[Part]) -> list[Part]:
+    """Keep the stretches with corrections, one of every other scene, and an even sample."""
+    kept = [n for n, part in enumerate(parts) if part.corrections]
+    if len(parts) > MAX_STRETCHES:
+        layouts = [layout_of(part.middle()) for part in parts]
+        for n, layout in enumerate(layouts):
+            kept += [] if n in kept or is_among(layout, (layouts[k] for k in kept)) else [n]
+    others = [n for n in range(len(parts)) if n not in kept]
+    count = min(len(others), max(MAX_STRETCHES - len(kept), 0))
+    return [parts[n] for n in (*kept, *(others[k] for k in spread_over(len(others), count)))]
 
 
 def _parts_of(footage: Footage) -> list[Part]:
@@ -119,19 +157,35 @@ def _parts_of(footage: Footage) -> list[Part]:
     clips = footage.clips
     stretches = find_stretches(OnDemand(clips.frame, range(len(clips.frames))))
     parts = [Part(footage, range(one.first, one.end), [], one.area) for one in stretches]
-    middles = (clips.frame(part.frames[len(part.frames) // 2]) for part in parts)
-    views = [reduce(frame, ALIGN_AREA) for frame in middles]
+    views = [part.middle() for part in parts] if footage.corrections else []
     for one in footage.corrections if parts else ():
-        changes = [Reference(view).compare(reduce(one.picture, ALIGN_AREA)) for view in views]
+        picture = resize_by_halving(one.picture(), views[0].shape[:2])
+        changes = [Reference(view).compare(picture) for view in views]
         if max(best := min(changes, key=max)) <= MAX_CHANGE:
             parts[changes.index(best)].corrections.append(one)
     return parts
 
 
+def _like_frames(one: Correction) -> list[int]:
+    """List the frames around a correction that have its view and light; none in a pan."""
+    reference, around = Reference(reduce(one.picture(), ALIGN_AREA)), one.neighbours()
+    views = (reduce(one.video.frame(t), ALIGN_AREA) for t in around)
+    like = [t for t, view in zip(around, views, strict=True) if max(reference.compare(view)) <= 1]
+    return like if len(like) >= max(min(MIN_STRETCH, len(around)), MIN_FRAMES) else []
+
+
+def _own_scene(one: Correction, around: list[int], size: tuple[int, int]) -> EmptyScene:
+    """Fit an empty scene to the frames around a correction, without its objects where they stay."""
+    picture, inside = resize_by_halving(one.picture(), size), resize_by_halving(one.label(), size)
+    samples = [picture, *(resize_by_halving(one.video.frame(t), size) for t in around)]
+    stay = (close(difference(sample, picture) < UNCHANGED, 2) for sample in samples)
+    return EmptyScene.fit(samples, [mask & (inside > 0.5) for mask in stay], None)
+
+
 def _scenes_of(part: Part, size: tuple[int, int], decoder: Decoder | None) -> list[EmptyScene]:
     """Fit the empty scene of a stretch, and also as inference first estimates it."""
     chosen = [part.frames[n] for n in spread_over(len(part.frames), SAMPLES)]
-    frames = [*map(part.footage.clips.frame, chosen)]
+    frames = OnDemand(lambda n: part.footage.clips.frame(chosen[n]), range(len(chosen)))
     samples = [resize_by_halving(frame, size) for frame in frames]
     # A teacher without a vote may mark what never moves.
     masks = [
@@ -145,7 +199,7 @@ def _scenes_of(part: Part, size: tuple[int, int], decoder: Decoder | None) -> li
     return scenes
 
 
-def _object_sizes(masks: Sequence[np.ndarray]) -> list[float]:
+def _object_sizes(masks: Iterable[np.ndarray]) -> list[float]:
     """List the largest region of each mask (H, W) that has one, as a fraction of the frame."""
     regions = (label(mask > 0.5)[1] for mask in masks)
     return [np.bincount(one[one > 0]).max() / one.size for one in regions if one.any()]

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.datasets.corrections import Correction, read_corrections
+from lrtl.datasets.corrections import Correction, open_corrections_of
 from lrtl.datasets.layout import Sequence
 from lrtl.files.whole import checked
 
@@ -33,7 +33,7 @@ class Footage(NamedTuple):
 def open_corrections(
     trained: list[Sequence], corrections: list[Path], videos: list[Path]
 ) -> list[Corrected]:
-    """Read the corrections of each video that is trained on. The paths are `self_train`'s.
+    """Open the corrections of each video that is trained on. The paths are `self_train`'s.
 
     Raises:
         ValueError: a correction is not valid, or its video is not given or not trained on.
@@ -45,7 +45,7 @@ def open_corrections(
     for video, paths in zip(map(Sequence.open, videos), groups, strict=True):
         if (video.dataset, video.name) not in found:
             raise ValueError(f"{video.folder} has no training frames among --sequences; omit it")
-        found[video.dataset, video.name] = Corrected(video, read_corrections(video, paths))
+        found[video.dataset, video.name] = Corrected(video, open_corrections_of(video, paths))
     return [found[one.dataset, one.name] for one in trained]
 
 

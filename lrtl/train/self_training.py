@@ -39,7 +39,6 @@ from lrtl.models.interface import Batch, Forward
 from lrtl.proposer.proposals import NO_FOREGROUND
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.fixed_camera import train_fixed_camera
-from lrtl.train.fixed_camera_examples import choose_some
 from lrtl.train.footage import open_corrections, open_footage
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.motions import HELD_BYTES
@@ -49,7 +48,6 @@ from lrtl.train.teachers import weigh_teachers
 
 OUTRANKED_WEIGHT = 0.02  # of pseudo-labels beside corrections; it keeps what those do not show
 MIN_CONFIDENCE = 0.1  # so that a label of 0.5 is ignored, whatever `target_confidence` is
-MAX_FIXED_VIDEOS = 64  # without corrections, in which fixed cameras are looked for
 
 
 class LabelledFrame(NamedTuple):
@@ -199,7 +197,7 @@ def self_train(
     if fixed_camera_steps:
         model, applied = load_run(out / WEIGHTS, network.backbone_weights)
         chosen = []
-        for n in choose_some(clips, MAX_FIXED_VIDEOS):
+        for n in range(len(clips)):
             folders, weights = targets[n :: len(trained)], votes[trained[n].name]["weights"]
             vote = weights[folders.index(clips[n].masks)] if clips[n].masks in folders else 1.0
             masks = (_foreground(model, frame.read(network)) for frame in labelled[n])
@@ -257,12 +255,12 @@ def _encode(corrections: list[Correction], network: NetworkConfig) -> list[Batch
     encoder, frames = FeatureEncoder(network.backbone_weights) if is_encoded else None, []
     for one in corrections:
         if encoder:
-            image = network_input([one.picture], network.at_inference.frame_size, "area")
+            image = network_input([one.picture()], network.at_inference.frame_size, "area")
             colours, _, keys, _ = (part[0].cpu().numpy() for part in encoder(image.to(device())))
             inputs = {"frames": colours, "keys": keys}
         else:
-            inputs = {"frames": training_frame(one.picture, network.frame_size, network.resize)}
-        label = np.rint(255 * _resized(one.label, network)).astype(np.uint8)
+            inputs = {"frames": training_frame(one.picture(), network.frame_size, network.resize)}
+        label = np.rint(255 * _resized(one.label(), network)).astype(np.uint8)
         frames.append(inputs | {"targets": label})
     return frames
 

@@ -244,7 +244,7 @@ def _run_changes(record: Record, command: Command, planned: Planned) -> list[str
         found += changed_settings("self_training", record.get("self_training") or {}, flags)
         was = sorted(frame for frames in record.get(CORRECTED, {}).values() for frame in frames)
         if was != sorted(Path(mask).stem for mask in flags.get("corrections", [])):
-            found.append("its corrected frames have changed")
+            found.append("corrections were added or removed")
     if canonical(record["seed"]) != canonical(flags["seed"]):
         found.append(f"the seed was {record['seed']}, is now {command.value('seed')}")
     found += _changed_file(record["network"]["backbone_weights"], command.value("backbone_weights"))

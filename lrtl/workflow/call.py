@@ -14,6 +14,7 @@ from lrtl.settings.overridden import Keys, Use
 from lrtl.settings.resolve import combine, job_layers
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.changed_defaults import ChangedDefaults
+from lrtl.workflow.corrections import describe_corrections
 from lrtl.workflow.imports import warn_of_imports
 from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, SELF_TRAIN, Job
 from lrtl.workflow.lengths import with_lengths
@@ -126,6 +127,7 @@ def before_jobs(
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
     texts = notices(cache, planned, call.dry_run)
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
+    texts += describe_corrections(call.config, cache.verdicts.jobs.values(), jobs)
     texts += advise_corrections(call.config, jobs)
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:

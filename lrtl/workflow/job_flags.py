@@ -84,8 +84,21 @@ class JobFlags(JobSettings):
 
     def corrected(self, wildcards: Any) -> str:
         """Params: the frames that a score leaves out, because their masks were trained on."""
-        found = sorted(self.corrections_behind(wildcards.dataset, wildcards.experiment))
-        own = (f"{name}/{frame}" for dataset, name, frame in found if dataset == wildcards.dataset)
+        return self._corrected(wildcards.dataset, [wildcards.experiment])
+
+    def corrected_in_table(self, wildcards: Any) -> str:
+        """Params: those of all rows, for means from which a table cannot remove frames later."""
+        rows = self.config["tables"].get(wildcards.dataset, [])
+        return self._corrected(wildcards.dataset, [wildcards.experiment, *rows])
+
+    def row_name(self, wildcards: Any) -> str:
+        """Params: the name of an experiment, with a mark if it has learned from corrections."""
+        is_corrected = self.corrections_behind(wildcards.dataset, wildcards.experiment)
+        return wildcards.experiment + " (not label-free)" * bool(is_corrected)
+
+    def _corrected(self, dataset: str, experiments: list[str]) -> str:
+        found = {one for name in experiments for one in self.corrections_behind(dataset, name)}
+        own = (f"{name}/{frame}" for home, name, frame in sorted(found) if home == dataset)
         return each_of("corrected", own)
 
     def mirrored(self, wildcards: Any) -> str:

@@ -24,6 +24,7 @@ from lrtl.settings.resolve import (
     sequence_names,
 )
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
+from lrtl.workflow.corrections import fits_frame
 from lrtl.workflow.training_videos import sample_videos, student_of, with_more_steps
 
 
@@ -122,12 +123,13 @@ class JobSettings:
         if not has_teachers(self.config["experiments"][experiment]):
             return {}
         learnt = self.learnt(SimpleNamespace(dataset=dataset, experiment=experiment))
-        return {
-            (name, sequence): masks
-            for name in filter(folders_of(self.config).__contains__, learnt)
-            for sequence in learnt[name]
-            if (masks := self.datasets[name].corrections.get(sequence))
-        }
+        found = {}
+        for name in filter(folders_of(self.config).__contains__, learnt):
+            folder = self.datasets[name]
+            for sequence in filter(folder.corrections.get, learnt[name]):
+                masks, recording = folder.corrections[sequence], folder.recording(sequence)
+                found[name, sequence] = [mask for mask in masks if fits_frame(mask, recording)]
+        return {place: masks for place, masks in found.items() if masks}
 
     def corrections_behind(self, dataset: str, experiment: str) -> set[tuple[str, str, str]]:
         """Find the dataset, sequence and frame of each correction that shapes some masks.

@@ -14,7 +14,7 @@ from lrtl.workflow.predictions import prediction_settings
 from lrtl.workflow.records import read_json
 
 FOLDER = "results/predicted/{dataset}"
-MAX_NAMED = 10  # damaged videos in a message
+MAX_NAMED = 10  # damaged videos in a message, and doubtful ones
 
 
 @dataclass(frozen=True)
@@ -25,10 +25,15 @@ class Closing:
 
     def __str__(self) -> str:
         folder = Path(FOLDER.format(dataset=self.dataset))
-        damaged = [*(read_json(folder / "videos.json") or {}).get("damaged", {}).values()]
-        lines = [f"Warning: {text}" for text in damaged[:MAX_NAMED]]
-        if more := len(damaged[MAX_NAMED:]):
-            lines.append(f"Warning: {more} more videos are damaged, and the viewer lists them.")
+        about, lines = read_json(folder / "videos.json") or {}, []
+        remarks = {
+            "damaged": [*about.get("damaged", {}).values()],
+            "doubtful": [f"{name}: {text}" for name, text in about.get("doubtful", {}).items()],
+        }
+        for kind, texts in remarks.items():
+            lines += [f"Warning: {text}" for text in texts[:MAX_NAMED]]
+            if more := len(texts[MAX_NAMED:]):
+                lines.append(f"Warning: {more} more videos are {kind}, and the viewer lists them.")
         lines.append(f"To view the results, open {folder / 'index.html'}")
         return "\n".join([*lines, f"{folder / 'objects.csv'} has a row for each object and frame."])
 

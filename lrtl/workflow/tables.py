@@ -168,7 +168,7 @@ class Tables:
         if count := len(self.paths.corrections_behind(dataset, experiment)):
             frames = "1 corrected frame" if count == 1 else f"{count} corrected frames"
             note += f" {experiment} is not label-free: it was trained on {frames}."
-            note += " Its scores leave those out."
+            note += " All rows leave those out."
         return note.strip()
 
     def _notes(self, wildcards: Any) -> str:

@@ -296,8 +296,10 @@ class Verdicts:
         reasons = [
             f"{name} was {was.get(name, 'the default')}, is now {now.get(name, 'the default')}"
             for name in sorted(was.keys() | now.keys())
-            if was.get(name) != now.get(name)
+            if was.get(name) != now.get(name) and name != "corrections"
         ]
+        if was.get("corrections") != now.get("corrections"):
+            return (*reasons, "corrections were added or removed"), ()
         if record.inputs.keys() != inputs.keys():
             return (*reasons, "it reads other files"), ()
         lineage, waits_for = Lineage(dict(record.lineage), record.runs or {}), []

@@ -69,7 +69,7 @@ def test_a_folder_keeps_its_names_and_large_frames_are_reduced(frames, tmp_path,
     assert short.size == (90, 160) and len(short.frames) == WINDOW
     assert {*clips.frames} <= {f"cam {t}" for t in VISITS[0]}
     write_corrected_frames("mine", "yard", tmp_path / "few", tmp_path / "yard", ["cam 99"])
-    assert Sequence.open(tmp_path / "few").frames == ("cam 0", "cam 1", "cam 99")
+    assert Sequence.open(tmp_path / "few").frames[11:14] == ("cam 98", "cam 99", "cam 100")
 
 
 def test_repeated_pictures_are_left_out(frames, tmp_path):
@@ -91,8 +91,8 @@ def test_a_truncated_video_is_condensed_as_far_as_it_goes(frames, tmp_path, capl
 def test_corrected_frames_are_exact_and_a_missing_one_is_named(video, frames, tmp_path):
     write_corrected_frames("mine", "yard", tmp_path / "few", video, ["00540", "00170"])
     few = Sequence.open(tmp_path / "few")
-    assert few.frames == ("00000", "00001", "00170", "00540")
-    errors = [np.abs(np.int_(few.frame(3)) - frames[t]).mean() for t in (539, 540, 541)]
+    assert len(few.frames) == 50 and few.frames[12::25] == ("00170", "00540")
+    errors = [np.abs(np.int_(few.frame(37)) - frames[t]).mean() for t in (539, 540, 541)]
     assert np.argmin(errors) == 1
     with pytest.raises(ValueError, match=r"00700.*Corrections/yard"):
         write_corrected_frames("mine", "yard", tmp_path / "none", video, ["00700"])

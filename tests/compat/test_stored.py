@@ -28,6 +28,7 @@ from tests.compat.fixtures import (
     FIRST,
     FOLDER_TARGET,
     PROJECT_TARGET,
+    PROMISED,
     RUN,
     SEQUENCE,
     TARGETS,

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.datasets.corrections import read_corrections
+from lrtl.datasets.corrections import open_corrections_of
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.layout import VOID, Sequence, write_sequence
 from lrtl.datasets.video_folder import open_folder
@@ -65,26 +65,24 @@ def test_files_that_may_be_meant_as_corrections_are_named(tmp_path, caplog, name
 
 
 @pytest.mark.parametrize("colour", [1, 255, (255, 255, 255), (128, 0, 0), (0, 200, 0, 255)])
-def test_a_correction_has_any_form_of_an_annotation(video, tmp_path, colour):
+def test_any_paint_is_foreground(video, tmp_path, colour):
     Image.fromarray(np.uint8(np.multiply.outer(OBJECT, colour))).save(path := tmp_path / "f2.png")
-    (one,) = read_corrections(video, [path])
-    assert (one.number, one.name) == (2, "f2") and np.array_equal(one.label, OBJECT)
-    assert np.array_equal(one.picture, video.frame(2))
+    (one,) = open_corrections_of(video, [path])
+    assert (one.name, one.neighbours()) == ("f2", [0, 1]) and np.array_equal(one.label(), OBJECT)
+    assert np.array_equal(one.picture(), video.frame(2))
 
 
-def test_an_empty_mask_is_background_and_void_is_unknown(video, tmp_path, caplog):
-    write_mask(path := tmp_path / "f0.png", 0 * OBJECT)
-    assert not read_corrections(video, [path])[0].label.any() and not caplog.text
-    write_mask(path, OBJECT + VOID * np.roll(OBJECT, 8, 1))
-    assert np.array_equal(
-        read_corrections(video, [path])[0].label, OBJECT + np.roll(OBJECT, 8, 1) / 2
-    )
+def test_white_on_an_indexed_mask_is_foreground(video, tmp_path):
+    write_mask(path := tmp_path / "f0.png", OBJECT + VOID * np.roll(OBJECT, 8, 1))
+    label = open_corrections_of(video, [path])[0].label()
+    assert np.array_equal(label, OBJECT + np.roll(OBJECT, 8, 1))
 
 
-@pytest.mark.parametrize(
-    ("name", "rows", "remedy"), [("f1.png", 20, "resize it"), ("f9.png", 24, "has no frame among")]
-)
-def test_a_correction_of_another_size_or_frame_is_refused(video, tmp_path, name, rows, remedy):
-    write_mask(tmp_path / name, OBJECT[:rows])
-    with pytest.raises(ValueError, match=f"{name}.*{remedy}"):
-        read_corrections(video, [tmp_path / name])
+def test_a_mask_that_was_erased_to_transparency_is_empty(video, tmp_path):
+    Image.new("RGBA", (32, 24), (128, 0, 0, 0)).save(path := tmp_path / "f0.png")
+    assert not open_corrections_of(video, [path])[0].label().any()
+
+
+def test_a_correction_of_another_frame_is_refused(video, tmp_path):
+    with pytest.raises(ValueError, match=r"f9\.png.*has no frame among"):
+        open_corrections_of(video, [tmp_path / "f9.png"])

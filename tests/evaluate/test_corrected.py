@@ -30,7 +30,7 @@ def work(tmp_path):
 @pytest.mark.parametrize(
     ("corrected", "frames", "j"), [(["a/0"], 5, 16.67), (["a/0", "a/1", "a/2", "b/1"], 2, 50)]
 )
-def test_a_table_marks_the_run_and_counts_only_its_other_frames(work, corrected, frames, j):
+def test_a_table_marks_the_run_and_omits_its_frames_from_every_row(work, corrected, frames, j):
     scores = {name: work / f"{name}.csv" for name in ("plain", "taught")}
     for name, out in scores.items():
         more = {"experiment": name, "network": "unet", "corrected": corrected * (name == "taught")}
@@ -40,8 +40,8 @@ def test_a_table_marks_the_run_and_counts_only_its_other_frames(work, corrected,
     assert read_csv(scores["taught"])["J"].isna().sum() == len(corrected)
     paths = [work / f"{name}.csv" for name in ("table", "sequences", "differences")]
     write_tables("mine", [*scores.values()], *paths, origins=[f"taught={CORRECTED}"])
-    assert read_csv(paths[0])[["frames", "J"]].to_numpy().tolist() == [[6, 33.33], [frames, j]]
-    assert read_csv(paths[2])["J_difference"][0] == pytest.approx(j - 33.33, abs=0.02)
+    assert read_csv(paths[0])[["frames", "J"]].to_numpy().tolist() == [[frames, j]] * 2
+    assert read_csv(paths[2])["J_difference"][0] == 0
     assert "taught (not label-free)" in (work / "table.md").read_text()
 
 

@@ -15,10 +15,11 @@ from lrtl.files.runs import CONFIG, FIXED_CAMERA
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.postprocess.chain import build_steps
 from lrtl.postprocess.doubts import doubts_of_network
+from lrtl.postprocess.fixed_camera.learned import _moving
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.window import SERIAL, WORKING_AREA, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
-from lrtl.train.fixed_camera_examples import MIN_AREA, collect_examples
+from lrtl.train.fixed_camera_examples import MIN_AREA, Part, choose_by_scene, collect_examples
 from lrtl.train.footage import Footage
 from lrtl.train.runs import save_weights
 from tests.conftest import merge_config
@@ -33,13 +34,23 @@ def traffic(count=24, size=CAR):
     return record(count, lambda t: [(40 + 10 * t, 130, size, RED), (280 - 10 * t, 90, size, GREEN)])
 
 
-def footage(folder, frames, masks, corrections=()):
+def footage(folder, frames, masks):
     jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
     write_sequence(folder / "clip", "mine", "clip", jpegs, [], {})
     (folder / "teacher").mkdir()
     for t, mask in enumerate(masks):
         write_mask(folder / f"teacher/{t:03}.png", mask)
-    return Footage(Sequence.open(folder / "clip"), folder / "teacher", None, [*corrections])
+    return Footage(Sequence.open(folder / "clip"), folder / "teacher", None, [])
+
+
+def with_corrections(one, folder, frames, masks):
+    """Add masks, given by their numbers among the frames of a whole video."""
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "whole", "mine", "clip", jpegs, [], {})
+    video = Sequence.open(folder / "whole")
+    for t, mask in masks.items():
+        write_mask(folder / f"{t:03}.png", mask)
+    return one._replace(corrections=[Correction(video, folder / f"{t:03}.png") for t in masks])
 
 
 def blind(frame):
@@ -118,9 +129,46 @@ def test_a_car_that_stops_stays_through_updates_and_interruptions(weights, monke
 @pytest.mark.long
 def test_corrections_outrank_the_teacher_on_its_other_frames(tmp_path):
     frames, truth = traffic()
-    corrections = [Correction(t, f"{t:03}", frames[t], np.float32(truth[t] > 0)) for t in (4, 18)]
-    weights = trained(tmp_path, footage(tmp_path, frames, truth == 1, corrections))
+    one, masks = footage(tmp_path, frames, truth == 1), {t: truth[t] for t in (4, 18)}
+    weights = trained(tmp_path, with_corrections(one, tmp_path, frames, masks))
     assert jaccard(applied(weights, frames, 0 * truth), truth > 0) > 0.8
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("change", ["grey", "shifted", "larger"])
+def test_a_correction_brings_its_own_empty_scene(tmp_path, change):
+    frames, truth = traffic()
+    one = footage(tmp_path, frames, truth > 0)
+    if change == "grey":
+        frames = frames.mean(3, keepdims=True).repeat(3, 3).astype(np.uint8)
+    elif change == "shifted":
+        frames, truth = np.roll(frames, 30, 2), np.roll(truth, 30, 2)
+    else:
+        frames, truth = (x.repeat(3, 1).repeat(3, 2)[:, :-7] for x in (frames, truth))
+    found = collect_examples([with_corrections(one, tmp_path, frames, {6: truth[6]})], blind)
+    image = found.corrected[-1].image.astype(int)
+    changed = np.abs(image[..., :3] - image[..., 3:6]).max(2) > 12
+    assert found.corrections == 1 and jaccard(changed, image[..., 7] > 128) > 0.5
+
+
+@pytest.mark.long
+def test_every_scene_is_among_the_chosen_stretches(tmp_path):
+    parts = []
+    for seed in (0, 1):
+        frames, truth = record(3, lambda t: [(40, 110, CAR, RED)], yard(seed=seed))
+        (tmp_path / str(seed)).mkdir()
+        parts.append(Part(footage(tmp_path / str(seed), frames, truth), range(3), []))
+    for place in (1, 22):
+        chosen = choose_by_scene([parts[n == place] for n in range(40)])
+        assert len(chosen) == 16 and sum(one is parts[1] for one in chosen) == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("speed", [0, 4])
+def test_only_a_change_that_moves_can_be_missed(speed):
+    frames = record(13, lambda t: [(100 + speed * t, 110, CAR, RED)])[0]
+    seen = np.dstack([frames[6], yard(), np.full(frames.shape[1:3], 15, np.uint8)])
+    assert _moving(seen.astype(np.uint8), frames[::12]).any() == bool(speed)
 
 
 @pytest.mark.long

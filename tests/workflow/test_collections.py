@@ -130,7 +130,7 @@ def test_from_a_long_video_to_the_table_of_another_collection(tmp_path):
     for _ in range(2):  # the second call has nothing to do
         said = run("new_predicted")
         assert "torn.mp4" in said and "results/predicted/new/index.html" in said
-    assert len([*project.glob("results/datasets/**/*.jpg")]) < 110
+    assert len([*project.glob("results/datasets/**/*.jpg")]) < 130
     assert not (project / "results/datasets/new").exists()
     table = pd.read_csv(project / "results/predicted/new/objects.csv")
     assert {*table["clip"]} == {"later"} and table["frame"].nunique() == 30

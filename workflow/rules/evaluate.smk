@@ -81,7 +81,7 @@ rule score_snapshots:
     params:
         device=device_flag,
         settings=learning.flags,
-        corrected=paths.corrected,
+        corrected=paths.corrected_in_table,
         read=given("backbone_weights", "affinity_weights", "features"),
     shell:
         r"""

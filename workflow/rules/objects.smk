@@ -23,12 +23,13 @@ rule score_objects:
         data=lambda wildcards, input: folder_of(input.sequences),
         objects=lambda wildcards, input: folder_of(input.objects),
         names=lambda wildcards: ",".join(paths.sequences(wildcards.dataset, True)),
-        corrected=paths.corrected,
+        corrected=paths.corrected_in_table,
+        row=paths.row_name,
     shell:
         r"""
         lrtl score-objects {params.objects:q} \
             --dataset {wildcards.dataset} \
-            --experiment {wildcards.experiment} \
+            --experiment {params.row:q} \
             --seed {wildcards.seed} \
             --data {params.data:q} \
             --names {params.names:q} \

@@ -13,13 +13,13 @@ import numpy as np
 from scipy import ndimage
 
 from lrtl.clips.clip_masks import OBJECTS, Clip
-from lrtl.clips.export.edited_masks import WHITE, read_edited
 from lrtl.clips.records import read_json
 from lrtl.clips.timeline import lacks_ids
 from lrtl.figures.overlays import object_areas
 from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
 from lrtl.files.whole import SUMS, check_record
 from lrtl.masks.regions import label_objects, region_means
+from lrtl.media.edited_masks import WHITE, read_edited
 from lrtl.objects.labels import OBJECTS_FILE
 
 NAMED = 5  # files that a message lists

@@ -90,18 +90,8 @@ class EmptyScene(NamedTuple):
 
     @property
     def layout(self) -> np.ndarray:
-        """Its coarse structure (*LAYOUT_SIZE) float32, whatever the light."""
-        grey = cv2.cvtColor(self.background.image, cv2.COLOR_RGB2GRAY).astype(np.float32)
-        small = np.log(cv2.resize(grey, LAYOUT_SIZE[::-1], interpolation=cv2.INTER_AREA) + 10)
-        detail = cv2.GaussianBlur(small, (0, 0), 1) - cv2.GaussianBlur(small, (0, 0), 4)
-        detail -= np.median(detail, 1, keepdims=True)  # any two horizons would match
-        return np.sign(detail) * np.sqrt(np.abs(detail))  # so that no single object decides
-
-    def is_among(self, layouts: Iterable[np.ndarray]) -> bool:
-        """Tell whether it shows one of some scenes, perhaps from a slightly moved camera."""
-        middle = self.layout[MAX_SHIFT:-MAX_SHIFT, MAX_SHIFT:-MAX_SHIFT]
-        matches = (cv2.matchTemplate(one, middle, cv2.TM_CCOEFF_NORMED) for one in layouts)
-        return any(one.max() > SAME_SCENE for one in matches)
+        """See `layout_of`."""
+        return layout_of(self.background.image)
 
     def input_for(self, frame: np.ndarray) -> np.ndarray:
         """Resize a frame (H, W, 3) uint8, and add the scene at its viewpoint and exposure."""
@@ -111,6 +101,22 @@ class EmptyScene(NamedTuple):
             to_frame(x, motion) for x in (self.background.image, self.background.tolerance)
         )
         return stack_input(frame, match_exposure(image, frame), noise)
+
+
+def layout_of(image: np.ndarray) -> np.ndarray:
+    """Give the coarse structure (*LAYOUT_SIZE) float32 of a scene (h, w, 3), whatever the light."""
+    grey = cv2.cvtColor(image, cv2.COLOR_RGB2GRAY).astype(np.float32)
+    small = np.log(cv2.resize(grey, LAYOUT_SIZE[::-1], interpolation=cv2.INTER_AREA) + 10)
+    detail = cv2.GaussianBlur(small, (0, 0), 1) - cv2.GaussianBlur(small, (0, 0), 4)
+    detail -= np.median(detail, 1, keepdims=True)  # any two horizons would match
+    return np.sign(detail) * np.sqrt(np.abs(detail))  # so that no single object decides
+
+
+def is_among(layout: np.ndarray, others: Iterable[np.ndarray]) -> bool:
+    """Tell whether a layout is that of one of some scenes, perhaps from a slightly moved camera."""
+    middle = layout[MAX_SHIFT:-MAX_SHIFT, MAX_SHIFT:-MAX_SHIFT]
+    matches = (cv2.matchTemplate(one, middle, cv2.TM_CCOEFF_NORMED) for one in others)
+    return any(one.max() > SAME_SCENE for one in matches)
 
 
 def _rough(samples: Sequence[np.ndarray], hidden: np.ndarray) -> Background:

@@ -8,14 +8,15 @@ import cv2
 import numpy as np
 import torch
 
-from lrtl.activity.camera import Stabiliser
+from lrtl.activity.camera import Stabiliser, match_exposure
 from lrtl.files.images import with_aspect
 from lrtl.machine.device import device
 from lrtl.masks.pixels import boxes_around, difference, disc, label, resize_by_halving
+from lrtl.masks.regions import region_means
 from lrtl.media.spans import spread_over
 from lrtl.models.fixed_camera_net import MULTIPLE, load_fixed_camera_net
 from lrtl.postprocess.fixed_camera.background import MIN_BLOB, Background
-from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene
+from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene, is_among
 from lrtl.postprocess.fixed_camera.step import UPDATE_FRAMES, UPDATE_SAMPLES, BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES
 from lrtl.postprocess.scene import CHECK_STRIDE, misses
@@ -26,6 +27,7 @@ from lrtl.settings.stages import MergeConfig
 CONTEXT = 24  # pixels around a change that the network gets too
 MIN_CHANGE = 0.6  # of a pixel's tolerance; the network runs only around such changes
 MOTION_GAP = 3  # frames between the two that show the proposer a slow object
+REST_GAP, MIN_STIRRED = 6, 0.1  # frames within which this fraction of a moving region changes
 CONFIDENT = 0.8  # probability that `MIN_BLOB` pixels of a region must have
 
 
@@ -84,13 +86,14 @@ class FixedCameraNetwork(BackgroundSubtraction):
             frames = [window.frames[t] for t in spread_over(len(window), UPDATE_SAMPLES)]
             self.scene, self.updated = self._refit(self.scene, frames, runner), span[0]
         scene = self.scene
-        is_new = len(self.layouts) > 0 and not scene.is_among(self.layouts)
+        is_new = len(self.layouts) > 0 and not is_among(scene.layout, self.layouts)
 
         def segment(t: int) -> Mask:
             seen = scene.input_for(window.frames[t])
             soft, missed = predict(seen), None
             if (window.start + t) % CHECK_STRIDE == 0:
-                missed = misses(soft, _solid(_change(seen) > seen[..., 6]))
+                near = (n for n in (t - REST_GAP, t + REST_GAP) if 0 <= n < len(window))
+                missed = misses(soft, _moving(seen, [window.frames[n] for n in near]))
             soft = cv2.resize(soft, whole[::-1])
             return Mask(soft, fixed_camera=True, missed=missed, new_scene=is_new)
 
@@ -159,8 +162,14 @@ def _change(seen: np.ndarray) -> np.ndarray:
     return cv2.blur(difference(frame, scene), (3, 3))
 
 
-def _solid(changed: np.ndarray) -> np.ndarray:
-    return cv2.morphologyEx(changed.view(np.uint8), cv2.MORPH_OPEN, disc(2)).view(bool)
+def _moving(seen: np.ndarray, others: Sequence[np.ndarray]) -> np.ndarray:
+    """Find the solid changes (h, w) of an input that rest in none of some other frames."""
+    frame, noise = np.ascontiguousarray(seen[..., :3]), seen[..., 6]
+    changed = cv2.morphologyEx((_change(seen) > noise).view(np.uint8), cv2.MORPH_OPEN, disc(2))
+    for other in others:
+        other = match_exposure(resize_by_halving(other, noise.shape), frame)
+        changed &= region_means(changed > 0, difference(frame, other) > noise) > MIN_STIRRED
+    return changed.view(bool)
 
 
 def working_size(area: int, frame: tuple[int, ...]) -> tuple[int, int]:
