@@ -1,4 +1,4 @@
-"""Draw the tutorial's videos: three synthetic mice before a fixed camera.
+"""Draw the tutorial's videos: three synthetic mice and a ball before a fixed camera.
 
 python -m bench.arena lrtl/datasets/data/arena
 """
@@ -15,19 +15,29 @@ from lrtl.figures.videos import write_video
 HEIGHT, WIDTH, RATE = 240, 320, 25
 SCALE = 4  # the mice are drawn this much larger, for smooth edges
 VIDEOS = {"first": range(48), "later": range(200, 260)}  # their frames in one recording
-MICE = (  # the centre and radii of a mouse's loop, its turn per frame, and its colour
-    ((80, 120), (42, 76), 0.060, (62, 52, 48)),
-    ((226, 68), (56, 30), -0.075, (112, 78, 52)),
-    ((226, 174), (52, 28), 0.085, (84, 84, 92)),
+COATS = (62, 52, 48), (62, 52, 48), (112, 78, 52)  # only a mark on the tail tells two apart
+TAIL_COLOUR, MARK_COLOUR = (120, 84, 84), (255, 255, 255)
+LOOPS = (  # the centre and radii of each mouse's loop, and its turn per frame
+    ((80, 92), (42, 48), 0.070),
+    ((226, 76), (56, 34), -0.075),
+    ((96, 192), (52, 18), 0.085),
 )
-TAIL_COLOUR = 120, 84, 84
+MEETING, PLACE = 230, np.array([160, 88])  # where the first two meet in `later`, and turn away
+BALL_LOOP, BALL_COLOUR, BALL_RADIUS = ((246, 190), (36, 20), -0.09), (70, 170, 90), 10
+
+
+def on_loop(loop: tuple, time: float, phase: int) -> np.ndarray:
+    centre, radii, turn = loop
+    angle = turn * time + 2 * phase + 0.25 * np.sin(time / 9 + phase)
+    wobble = 1 + 0.1 * np.sin(2.3 * angle)
+    return centre + wobble * np.multiply(radii, (np.cos(angle), np.sin(angle)))
 
 
 def position(mouse: int, time: float) -> np.ndarray:
-    centre, radii, turn, _ = MICE[mouse]
-    angle = turn * time + 2 * mouse + 0.25 * np.sin(time / 9 + mouse)
-    wobble = 1 + 0.1 * np.sin(2.3 * angle)
-    return centre + wobble * np.multiply(radii, (np.cos(angle), np.sin(angle)))
+    if mouse == 2 or time < MEETING / 2:
+        return on_loop(LOOPS[mouse], time, mouse)
+    since = time - MEETING
+    return PLACE + np.array([3.6 * since, (2 * mouse - 1) * 56 * np.tanh(abs(since) / 20)])
 
 
 def texture(random: np.random.Generator, blur: float) -> np.ndarray:
@@ -43,7 +53,10 @@ def draw(times: range) -> Iterator[tuple[np.ndarray, np.ndarray]]:
     fur = 7 * texture(random, 1.2)
     for time in times:
         frame, ids = floor.copy(), np.zeros((HEIGHT, WIDTH), np.uint8)
-        for mouse, (*_, colour) in enumerate(MICE):
+        circle = cv2.ellipse2Poly((0, 0), (BALL_RADIUS,) * 2, 0, 0, 360, 20)
+        ball = cover([circle], np.c_[np.eye(2), on_loop(BALL_LOOP, time, 0)])
+        frame += ball * (BALL_COLOUR - frame)
+        for mouse, colour in enumerate(COATS):
             centre = position(mouse, time)
             x, y = position(mouse, time + 1) - position(mouse, time - 1)
             pose = np.c_[np.array([[x, -y], [y, x]]) / np.hypot(x, y), centre]
@@ -51,9 +64,11 @@ def draw(times: range) -> Iterator[tuple[np.ndarray, np.ndarray]]:
             tail = np.c_[-14 - 26 * along, 4 * along * np.sin(4 * along - time / 3 + mouse)]
             parts = [((0, 0), (16, 9)), ((13, 0), (9, 5)), ((11, 6), (3, 3)), ((11, -6), (3, 3))]
             outlines = [cv2.ellipse2Poly(at, radii, 0, 0, 360, 20) for at, radii in parts]
+            mark = cover([tail[-3:]], pose, thickness=3) * (mouse == 1)
             body, tail = cover(outlines, pose), cover([tail], pose, thickness=3)
             coat = colour + cv2.warpAffine(fur, pose, None, borderMode=cv2.BORDER_WRAP)[..., None]
             frame += tail * (TAIL_COLOUR - frame)
+            frame += mark * (MARK_COLOUR - frame)
             frame += body * (coat - frame)
             ids[body[..., 0] > 0.5] = mouse + 1
         yield np.uint8(frame.clip(0, 255)), ids

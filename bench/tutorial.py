@@ -9,19 +9,28 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-from shutil import which
+from shutil import copy, which
 from typing import NamedTuple
+from urllib.parse import urlsplit
 
-import numpy as np
 from cyclopts import run
-from PIL import Image
-
-from lrtl.media.decoding import decode
+from filelock import FileLock
 
 TUTORIAL = Path(__file__).parents[1] / "docs/tutorial.md"
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 CLUSTER = "\n## Scale up"  # this section needs Slurm
 BROWSERS = "chromium-headless-shell", "chromium", "google-chrome"
+MOVEMENT = "movement==0.15.0"
+
+
+def install_movement() -> Path:
+    """Install movement into a folder of its own, because its dependencies conflict with ours."""
+    site = Path(sys.prefix, "analysis")
+    with FileLock(site.with_suffix(".lock")):
+        if not (site / "movement").exists():
+            pip = sys.executable, "-m", "pip", "install", "--quiet", "--no-compile"
+            subprocess.run([*pip, "--target", site, MOVEMENT], check=True, capture_output=True)
+    return site
 
 
 class Step(NamedTuple):
@@ -41,6 +50,9 @@ def follow(folder: Path, page: str, **variables: str) -> Iterator[Step]:
             config = folder / "config.yaml"
             config.write_text(config.read_text().replace(old, new))
             continue
+        if kind == "console":  # the installation of movement, which the following blocks use
+            environment |= {"PYTHONPATH": str(install_movement())}
+            continue
         script = f"python - <<'END'\n{body}END\n" if kind == "python" else body
         call, before = ["bash", "-euc", f"exec 2>&1\n{script}pwd"], sum(os.times()[2:4])
         done = subprocess.run(call, cwd=folder, env=environment, capture_output=True, text=True)
@@ -52,21 +64,27 @@ def follow(folder: Path, page: str, **variables: str) -> Iterator[Step]:
 
 
 def save_pictures(project: Path, gallery: Path) -> None:
-    """Save the viewer, and frames from before and after the corrections."""
+    """Save the viewer at the uncertain contact, and the picture of the paths."""
     from playwright.sync_api import sync_playwright
 
-    rows = ([*decode(project / f"{out}/later.mp4")][::20][:3] for out in ("out", "corrected"))
-    picture = Image.fromarray(np.vstack([np.hstack(row) for row in rows]))
-    picture.save(gallery / "tutorial_corrected.jpg", quality=80)
+    copy(project / "paths.png", gallery / "tutorial_paths.png")
+    subprocess.run([sys.executable, "-m", "lrtl", "repair", project / "out", "--undo"], check=True)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=next(filter(None, map(which, BROWSERS)))
         )
-        page = browser.new_page(viewport={"width": 900, "height": 640})
-        page.goto((project / "out/index.html").absolute().as_uri())
+        page = browser.new_page(viewport={"width": 950, "height": 720})
+        page.route(
+            "**/*",
+            lambda asked: asked.fulfill(
+                path=project / "out" / urlsplit(asked.request.url).path[1:]
+            ),
+        )
+        page.goto("http://localhost/index.html#clip=later&frame=0")  # so that it shows no path
+        page.get_by_role("button", name="Next doubtful").click()
+        page.get_by_role("button", name="After").click()
         page.wait_for_timeout(2000)
-        shown = {"x": 0, "y": 0, "width": 900, "height": 610}
-        page.screenshot(path=gallery / "tutorial_viewer.jpg", quality=80, clip=shown)
+        page.screenshot(path=gallery / "tutorial_viewer.jpg", quality=80)
 
 
 def main(work: Path, gallery: Path) -> None:

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from bench.arena import VIDEOS, draw
+from bench.arena import VIDEOS, draw, position
 from bench.tutorial import BLOCK, TUTORIAL, follow
 from lrtl.files.images import read_mask
 from tests.dry_runs import dry_run
@@ -20,9 +20,7 @@ SHORTER = f"+datasets: {{mine: {{folder: videos, {BRIEF}}}}}\n+experiments: {{{S
 
 
 @pytest.mark.usefixtures("dinov2_weights")
-def test_the_tutorial_gives_a_row_for_each_mouse_and_gains_from_corrections(
-    mirror, tmp_path, tmp_path_factory
-):
+def test_the_tutorial_ends_with_the_true_paths_of_the_mice(mirror, tmp_path, tmp_path_factory):
     site = str(install_wheel(tmp_path_factory))
     variables = {"PYTHONPATH": site, "LRTL_TEST_COPY": site, "LRTL_FETCH_MIRROR": str(mirror)}
     page = re.sub(r"(?m)^\+datasets: .*\n", SHORTER, TUTORIAL.read_text())
@@ -35,27 +33,24 @@ def test_the_tutorial_gives_a_row_for_each_mouse_and_gains_from_corrections(
             assert len(lines) <= 10, step.printed
 
     project = tmp_path / "project"
-    bodies = np.stack([ids for _, ids in draw(VIDEOS["later"])])
-    before, after = (
-        np.stack([read_mask(path) > 0 for path in sorted(project.glob(f"{out}/later/*.png"))])
-        for out in ("out", "corrected")
-    )
-    scores = [(one & (bodies > 0)).sum() / (one | (bodies > 0)).sum() for one in (before, after)]
-    assert scores[0] > 0.75 and scores[1] > scores[0] + 0.02, scores
-    centres = np.array([[np.argwhere(ids == n).mean(0) for ids in bodies] for n in (1, 2, 3)])
-    tracks = [rows for _, rows in pd.read_csv(project / "objects.csv").groupby("id")]
-    assert [len(rows) for rows in tracks] == [len(bodies)] * 3
-    for rows in tracks:
-        distances = np.linalg.norm(centres - rows[["y", "x"]].to_numpy(), axis=2)
-        assert np.median(distances, axis=1).min() < 5.5  # a body is 38 pixels long
+    masks = np.stack([read_mask(path) > 0 for path in sorted(project.glob("out/later/*.png"))])
+    is_ball = np.stack([(f[..., 1] > 150) & (f[..., 0] < 100) for f, _ in draw(VIDEOS["later"])])
+    assert masks[is_ball].mean() < 0.1
+    table = pd.read_csv(project / "later.csv", header=[0, 1, 2, 3], index_col=0)
+    found = table.to_numpy().reshape(60, 3, 3)[..., :2]
+    true = np.array([[position(mouse, t) for mouse in range(3)] for t in VIDEOS["later"]])
+    assert np.quantile(np.linalg.norm(found - true, axis=2), 0.9) < 10  # a body is 38 pixels long
+    printed = [float(pixels) for pixels in re.findall(r"(\d+) px", step.printed)]
+    lengths = np.linalg.norm(np.diff(true, axis=0), axis=2).sum(0)
+    assert printed == pytest.approx(lengths, rel=0.15) and (project / "paths.png").exists()
 
 
-def test_a_collection_of_the_last_section_reuses_the_network(tmp_path):
-    (config,) = (body for kind, body, _ in BLOCK.findall(TUTORIAL.read_text()) if kind == "yaml")
+def test_a_collection_of_the_manual_reuses_the_network(tmp_path):
+    blocks = BLOCK.findall(TUTORIAL.with_name("datasets.md").read_text())
+    (config,) = (body for _, body, _ in blocks if "archive:" in body)
     arena = TUTORIAL.parents[1] / "lrtl/datasets/data/arena"
-    (tmp_path / "videos").symlink_to(arena)
     (tmp_path / "config.yaml").write_text(
-        "preset: laptop\n" + config.replace("/data/season", str(arena))
+        "preset: laptop\n" + re.sub(r"/data/[\w-]+", str(arena), config)
     )
-    run = dry_run(tmp_path, "season_predicted", "mine_network")
+    run = dry_run(tmp_path, "archive_predicted", "mine_network")
     assert run.jobs["predict"] == 2 and run.jobs["self_train"] == 1, run.text

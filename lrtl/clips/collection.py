@@ -10,13 +10,14 @@ from pathlib import Path
 
 import numpy as np
 
-from lrtl.clips.clip_masks import COLLECTION, VIDEOS
+from lrtl.clips.clip_masks import COLLECTION, MADE_OF, VIDEOS
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.references import without_folder
+from lrtl.clips.staging import ABOVE
 from lrtl.clips.summary import VIEWER, Summary, summarise, write_page
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import whole_file
@@ -48,6 +49,22 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
     return damage
 
 
+def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
+    """Add the tables and pages of any collection around a video to a stage with its new ids."""
+    root, about = out.path.absolute().parent.parent, read_json(out.path / SUMMARY)
+    if not (about and (listed := read_json(root / COLLECTION))):
+        return
+    entry = _compact(summarise(out, name, stage))
+    shots = [
+        {"source": one["source"]} | entry if one["name"] == name else one for one in about["shots"]
+    ]
+    write_json(stage / SUMMARY, about | {"shots": shots})
+    shutil.copy(out.path / MADE_OF, stage / MADE_OF)
+    write_csv(Request(find_videos(stage, [], DEFAULT_SUFFIX, False), stage / TABLE), stage / TABLE)
+    folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
+    _join(folders | {out.path.absolute().name: stage}, stage / ABOVE)
+
+
 def _compact(summary: Summary) -> Summary:
     """Replace numbered frames by their count, and regular times by their step."""
     frames, times = summary["frames"], summary["times"]
@@ -67,12 +84,18 @@ def collect(out: Path, names: list[str]) -> None:
         out: its folder, `results/predicted/{dataset}`.
         names: its videos, each of which has a finished folder in `videos/`.
     """
+    finished = _join({name: out / VIDEOS / name for name in names}, out)
+    logger.info(f"{finished} of {len(names)} videos have masks")
+
+
+def _join(folders: dict[str, Path], out: Path) -> int:
+    """Join the tables and summaries in the folders of some videos, and count those with masks."""
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
     doubtful = dict[str, str]()
     with whole_file(out / TABLE, record=False) as path, path.open("wb") as table:
         table.write(f"{COLUMNS}\n".encode())
-        for name in names:
-            if not (about := read_json((folder := out / VIDEOS / name) / SUMMARY)):
+        for name, folder in folders.items():
+            if not (about := read_json(folder / SUMMARY)):
                 raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run this again")
             shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
             doubtful |= {
@@ -83,9 +106,9 @@ def collect(out: Path, names: list[str]) -> None:
                 is_named = damage.startswith(f"{name}.")  # else two files may have one name
                 damaged[name] = damage if is_named else f"{name}: {damage}"
             with (folder / TABLE).open("rb") as rows:
-                rows.readline()
-                shutil.copyfileobj(rows, table)
+                end = b"," * (COLUMNS.count(",") - rows.readline().count(b",")) + b"\n"
+                table.writelines(row[:-1] + end for row in rows)  # 0.10.0 had fewer columns
     write_page(out / VIEWER, shots, [*damaged.values()])
     remarks = {"damaged": damaged, "doubtful": doubtful}
     write_json(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks)
-    logger.info(f"{len(finished)} of {len(names)} videos have masks")
+    return len(finished)

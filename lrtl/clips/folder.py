@@ -34,6 +34,8 @@ UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before r
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
 RECORDS, TIMELINES = f"{WORK}/shots.records", f"{WORK}/shots.timelines"  # no clip has such a name
+PLACES = TIMELINES + "/{}.js"  # where the viewer writes the numbers of a shot's objects
+REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
 MOTION_SHEET = "_motion.png"
 ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 
@@ -130,6 +132,11 @@ class OutputFolder:
         if (masks / OBJECTS_FILE).exists() or (masks / PREDICTED).exists():
             return [masks, video if video.exists() else sheet]
         return [masks, objects, video, sheet]
+
+    def highest_id(self, names: Iterable[str]) -> int:
+        """Find the highest object id of some finished shots."""
+        listed = (read_json(self.files(name)[1] / OBJECTS_FILE).get("found", ()) for name in names)
+        return max((int(number) for found in listed for number in found), default=0)
 
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the reference to its clip, and its checksum, which may be empty."""
@@ -331,7 +338,8 @@ class OutputFolder:
 
     def _all_files(self, name: str) -> list[Path]:
         records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
-        return [*self.files(name), self.path / UNREFINED / name, *records]
+        others = f"{UNREFINED}/{name}", f"{REPAIRS}/{name}", PLACES.format(name)
+        return [*self.files(name), *(self.path / other for other in others), *records]
 
     def _check_unedited(self, name: str) -> None:
         """Raise ValueError if the user changed a mask of a shot, unless this is a job."""
@@ -346,12 +354,14 @@ class OutputFolder:
         return next((f"{path} is missing" for path, fault in faults if fault == "missing"), None)
 
     def edit_of(self, name: str) -> Path | None:
-        """Find a changed mask of a shot, or a changed overlay of `lrtl predict`."""
+        """Find a changed mask of a shot, its repaired ids, or a changed overlay of `predict`."""
         masks, objects, video, *_ = self.files(name)
         stated = (read_json(masks / PREDICTED) or read_json(self._record_file(name))).get("overlay")
         overlay = video if objects.exists() else self.needed(name)[-1]
         if stated and overlay.exists() and sha256_of(overlay) != stated:
             return overlay
+        if read_json(objects / OBJECTS_FILE).get("repairs"):
+            return objects
         return edited_file([masks, objects], or_removed=not self.name)
 
     def record(self, shot: Shot, record: Record | None) -> None:
@@ -385,7 +395,7 @@ class OutputFolder:
         for clip, names in self.former.items():
             for name in () if clip in unfinished else names:
                 reason = f"{clip} has other shots now"
-                if not self.name and (edited := edited_file(self.files(name)[:2])):
+                if not self.name and (edited := self.edit_of(name)):
                     logger.warning(f"{reason}; {self.path / name} stays, as {edited} was changed")
                     continue
                 self._set_aside(name, clip, reason)

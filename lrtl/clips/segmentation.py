@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from lrtl.files.journal import Journal
+from lrtl.files.on_demand import OnDemand
 
 
 class Segmentation(NamedTuple):
@@ -25,3 +26,20 @@ class Segmentation(NamedTuple):
     uncertain: Callable[[Sequence[str]], Any] = lambda _names: ()  # see `ObjectLinker.uncertain`
     journal: Journal | None = None  # from which the masks are read, until they are delivered
     settings: Mapping[str, Any] = {}  # with which a network was really trained, for the record
+    repeats: Sequence[int] | None = None  # the frames that only repeat a picture, if that is known
+
+    def numbered_after(self, offset: int) -> "Segmentation":
+        """Let the ids follow those of the earlier shots of a clip."""
+        if not offset:
+            return self
+        kind = np.min_scalar_type(offset + max(int(ids.max()) for ids in self.objects))
+
+        def objects(t: int) -> np.ndarray:
+            return ((ids := self.objects[t]).astype(kind) + offset) * (ids > 0)
+
+        def uncertain(names: Sequence[str]) -> list[dict[str, Any]]:
+            listed = self.uncertain(names) or ()
+            return [one | {"ids": [offset + number for number in one["ids"]]} for one in listed]
+
+        shifted = OnDemand(objects, range(len(self.objects)))
+        return self._replace(objects=shifted, uncertain=uncertain)

@@ -11,7 +11,7 @@ from typing import Any
 
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
+from lrtl.clips.folder import PLACES, RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.timeline import BRIEF_HINT, Timeline
@@ -49,14 +49,7 @@ logger = logging.getLogger(__name__)
 
 def report(names: list[str], folder: OutputFolder) -> None:
     """Write the viewer for all shots in the folder, and describe those of this call."""
-    summaries, unreadable = {}, Failures()
-    for name in folder.sources():
-        if all(path.exists() for path in folder.needed(name)[:3]):
-            with unreadable.caught(name):
-                summaries[name] = summarise(folder, name)
-    for error in unreadable:
-        logger.warning(f"The viewer leaves out {error}")
-    page = folder.path / VIEWER
+    summaries, page = _summaries(folder), folder.path / VIEWER
     hint = f"To view the results, open {page}"
     if page.exists() and not _is_viewer(page):
         hint = f"No viewer was written, because {page} is a file of yours; rename it"
@@ -66,17 +59,39 @@ def report(names: list[str], folder: OutputFolder) -> None:
         logger.info("\n".join([*lines, hint]))
 
 
-def summarise(out: OutputFolder, name: str) -> Summary:
+def stage_viewer(folder: OutputFolder, name: str, stage: Path) -> None:
+    """Add the viewer to a stage that has new ids of a shot, unless it is a file of the user's."""
+    if not (page := folder.path / VIEWER).exists() or _is_viewer(page):
+        summaries = _summaries(folder) | {name: summarise(folder, name, stage)}
+        write_viewer(folder, [*summaries.values()], stage)
+
+
+def _summaries(folder: OutputFolder) -> dict[str, Summary]:
+    summaries, unreadable = {}, Failures()
+    for name in folder.sources():
+        if all(path.exists() for path in folder.needed(name)[:3]):
+            with unreadable.caught(name):
+                summaries[name] = summarise(folder, name)
+    for error in unreadable:
+        logger.warning(f"The viewer leaves out {error}")
+    return summaries
+
+
+def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summary:
     """Describe a shot: its timeline, stability, and a remark if the masks deserve one.
+
+    A `stage` has the shot's new ids and timeline.
 
     Raises:
         ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
     """
     masks, objects, video, sheet, motion_sheet = out.files(name)
     objects = objects if (has_ids := objects in out.needed(name)) else masks
-    if not (summary := read_json(stored := out.path / TIMELINES / f"{name}.json")):
+    if not (summary := read_json(stored := (stage or out.path) / TIMELINES / f"{name}.json")):
         write_json(stored, summary := _read_timeline(masks, objects))
-    about = read_json(objects / OBJECTS_FILE)
+    about = read_json((stage / objects.name if stage else objects) / OBJECTS_FILE)
+    summary = {key: value for key, value in summary.items() if key not in ("repeated", "edits")}
+    summary["has_places"] = ((stage or out.path) / PLACES.format(name)).exists()
     summary |= {"name": name, "stability": about.get("stability")}
     summary |= {"sheet": sheet.exists() and has_ids, "motion_sheet": motion_sheet.exists()}
     summary |= {"has_ids": has_ids, "is_photo": not video.exists()}
@@ -92,12 +107,16 @@ def summarise(out: OutputFolder, name: str) -> Summary:
             for finding, note in NOTES.items()
             if (frames := frames_of(scene, finding))
         ]
-    if doubts := doubts_of_ids(scene, len(summary["objects"])):
+    if repairs := about.get("repairs"):
+        notes.append(f"Repairs of the ids: {len(repairs)}.")
+    elif doubts := doubts_of_ids(scene, len(summary["objects"])):
         status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
     if uncertain := about.get("uncertain"):
         index = {frame: t for t, frame in enumerate(summary["frames"])}
         own = [[index[one["first"]], index[one["last"]]] for one in uncertain]
         summary["doubtful"] = sorted(summary["doubtful"] + own)
+        swaps = ((index[one["closest"]], one["ids"]) for one in uncertain)
+        summary["uncertain"] = [[*span, *swap] for span, swap in zip(own, swaps, strict=True)]
         notes.append(UNCERTAIN.format(len(uncertain)))
     record = read_json(out.path / RECORDS / f"{name}.json")
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
@@ -132,12 +151,12 @@ def describe(out: OutputFolder, summary: Summary) -> str:
     return f"{line}\n  {summary['remark']}" if summary["remark"] else line
 
 
-def write_viewer(out: OutputFolder, summaries: list[Summary]) -> None:
+def write_viewer(out: OutputFolder, summaries: list[Summary], to: Path | None = None) -> None:
     """Write the page that plays the shots of a folder. It needs only the files beside it."""
     sources = out.sources()
     shots = [one | {"source": sources[one["name"]][0]} for one in summaries]
     damage = [f"{Path(s['source']).name}: {s['damage']}" for s in shots if "damage" in s]
-    write_page(out.path / VIEWER, shots, [*refusals(out.path).values(), *damage])
+    write_page((to or out.path) / VIEWER, shots, [*refusals(out.path).values(), *damage])
 
 
 def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = ()) -> None:

@@ -150,7 +150,7 @@ class Surveys:
         with closing(Journal(self.file(shot.clip))) as journal:
             active, stretches = journal.get("shot", shot.first)
             pauses = journal.get("pauses", shot.first) or {}
-            repeats = journal.get("repeats", shot.first) or 0
+            repeats = journal.get("repeated", shot.first) or ()
             cuts = journal.get("cuts", shot.first) or ()
         samples = partial(self._samples, shot)
         own = [Stretch(first, end, partial(samples, key)) for first, end, key in stretches]
@@ -262,7 +262,7 @@ class _ShotBuilder:
         if self.surveyor and self.journal:
             self.journal.put("shot", self.first, [self.surveyor.close(), self.stretches])
             self.journal.put("pauses", self.first, find_pauses(self.times))
-            self.journal.put("repeats", self.first, self.surveyor.repeats)
+            self.journal.put("repeated", self.first, self.surveyor.repeats.tolist())
             self.journal.put("cuts", self.first, self.surveyor.cuts)
         self.surveyor = None
 

@@ -84,7 +84,10 @@ class Timeline:
 
     def summary(self, names: list[str]) -> dict[str, Any]:
         """Summarise the shot as JSON for messages and the viewer; spans are [first, last]."""
-        parts = np.array_split(self.foreground, min(MAX_POINTS, len(self.foreground)))
+        count = min(MAX_POINTS, len(self.foreground))
+        parts = np.split(
+            np.array(self.foreground), np.arange(1, count) * len(self.foreground) // count
+        )
         return {
             "frames": names,
             "times": self.times.tolist() or None,

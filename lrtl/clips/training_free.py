@@ -53,6 +53,7 @@ from lrtl.settings.types import require
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
 STATE_FORMAT = 6  # of unfinished work; a call with another format starts the shot again
+FIRST_ESTIMATE = 24  # frames between two updates of the progress bar
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
 logger = logging.getLogger(__name__)
@@ -115,7 +116,7 @@ class TrainingFree:
             title: of the progress bar; without one there is no bar.
         """
         if survey.repeats:
-            logger.info(f"{shot.name}: {describe_repeats(survey.repeats, shot.length)}")
+            logger.info(f"{shot.name}: {describe_repeats(len(survey.repeats), shot.length)}")
         survey = self._in_detail(shot, survey, pictures)
         area = shot.height * shot.width
         # Frames that are much larger than a background model would add only cost.
@@ -152,6 +153,7 @@ class TrainingFree:
             scene=scene,
             uncertain=lambda names: linker.uncertain([names[t] for t in survey.active]),
             journal=journal,
+            repeats=None if self.options.keeps_repeats else survey.repeats,
         )
 
     def _in_detail(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
@@ -203,7 +205,9 @@ class TrainingFree:
             return one, linked.scene.count - before
 
         done, cores = linked.scene.count, self.options.cores
-        bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", initial=done)
+        # The first frame of a window waits for all others, so it gives no estimate of the time.
+        pace = {"initial": done, "miniters": min(FIRST_ESTIMATE, shot.length), "smoothing": 0}
+        bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", **pace)
         with bar, open_pool(cores, self.clock) as runner, open_pool(1, self.clock) as single:
             linking = single if cores > 1 else runner  # one thread, so frames stay in order
             size, begun = 3 * shot.height * shot.width, state and state["segmenter"]

@@ -72,6 +72,8 @@ def run() -> int:
     stated = re.search(r"\s--threads[=\s](\d+)", " ".join(sys.argv))
     cores = int(stated[1]) if stated else _granted_cores()
     os.environ.update(dict.fromkeys(THREADS, str(cores)))  # before what reads them is imported
+    if not sys.stderr.isatty():  # a log gets a line now and then, and not every refresh of a bar
+        os.environ.setdefault("TQDM_MININTERVAL", "30")
     if isinstance(sys.stdout, TextIOWrapper):  # names of files may be in no encoding
         sys.stdout.reconfigure(errors="backslashreplace")
     show_messages()

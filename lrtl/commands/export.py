@@ -3,9 +3,11 @@
 from pathlib import Path
 from typing import Literal
 
+from lrtl.clips.clip_masks import VIDEOS
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
 from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
+from lrtl.clips.staging import finish_staged
 
 JSON = ("coco", "youtube-vis")
 
@@ -13,7 +15,9 @@ JSON = ("coco", "youtube-vis")
 def export(
     masks: Path,
     *,
-    to: Literal["coco", "youtube-vis", "mots", "yolo", "cvat", "colmap", "alpha", "onnx", "csv"],
+    to: Literal[
+        "coco", "youtube-vis", "mots", "yolo", "cvat", "colmap", "alpha", "onnx", "csv", "dlc"
+    ],
     out: Path,
     with_frames: bool = False,
     polygons: bool = False,
@@ -28,10 +32,10 @@ def export(
     Args:
         masks: the output folder of lrtl segment or lrtl predict, or one clip's masks in it, or any
             indexed masks {clip}/{frame}.png. For onnx, the folder of a training run.
-        to: csv (a row per object and frame, with time, centre, box and area), coco or youtube-vis
-            (a JSON file), mots (a text file per clip), yolo (a dataset with frames), cvat (an XML
-            file per shot), colmap (a mask per frame), alpha (a transparent video per shot, and a
-            PNG of a photo), or onnx (the network).
+        to: csv (a row per object and frame, with time, centre, box and area), dlc (DeepLabCut's
+            table of centres, for each clip), coco or youtube-vis (a JSON file), mots (a text file
+            per clip), yolo (a dataset with frames), cvat (an XML file per shot), colmap (a mask per
+            frame), alpha (a transparent video per shot, and a PNG of a photo), or onnx (a network).
         out: or -o, the file or folder to create.
         with_frames: write a dataset folder that also holds the frames.
         polygons: for coco, write polygons instead of run lengths.
@@ -44,7 +48,7 @@ def export(
     for flag, given, formats in (("--polygons", polygons, ["coco"]), ("--results", results, JSON)):
         if given and to not in formats:
             raise ValueError(f"{flag} applies only to --to {' and '.join(formats)}; leave it out")
-    if with_frames and (results or to in ("alpha", "onnx", "csv")):
+    if with_frames and (results or to in ("alpha", "onnx", "csv", "dlc")):
         other = "--results" if results else f"--to {to}"
         raise ValueError(f"--with-frames does not apply to {other}; leave it out")
     if with_frames and out.suffix == ".json":
@@ -60,6 +64,8 @@ def export(
     suffix, reads_frames = f".{images.removeprefix('.')}", with_frames or to in ("yolo", "alpha")
     if "/" in suffix or (with_frames and suffix.lower() not in COMMON_SUFFIXES):
         raise ValueError(f"--images is {images!r}; use one of {' '.join(COMMON_SUFFIXES)}")
+    for folder in (masks, masks.parent, *masks.glob(f"{VIDEOS}/*/")):
+        finish_staged(folder)
     videos = find_videos(masks, clip or [], suffix, reads_frames)
     write_export(Request(videos, out, with_frames, polygons, results), to)
     report_missing(masks, videos)

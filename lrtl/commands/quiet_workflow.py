@@ -133,7 +133,7 @@ class QuietCall(logging.Filter):
         except Exception as error:  # the jobs can run without it
             _say(f"The time of this call could not be estimated: {error!r}")
             return None
-        _say(f"This call needs about {describe_total(plan)}.")
+        _say(f"This call needs {describe_total(plan)}.")
         self.bar = Progress(plan, file=sys.stderr if sys.stderr.isatty() else StringIO())
         self.cleanup.callback(self.bar.close)
         self.bar.leave = False

@@ -29,6 +29,7 @@ from lrtl.clips.qualities import (
 )
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
+from lrtl.clips.staging import finish_staged
 from lrtl.clips.summary import report
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import Timing, at_rate, parse_frames
@@ -160,6 +161,7 @@ def segment_paths(
         alone(folder.work / STREAMING) if surveys.folder else nullcontext(),
         _importing("lrtl.commands.shot_loop", options.cores > 1),
     ):
+        finish_staged(out)
         expect(out, clips if folder.sources() else ())  # a refused call leaves no new folder
         shots = find_all_shots(clips, folder, surveys, options, failures)
         surveys.discard({os.path.abspath(clip) for clip in clips} - {shot.clip for shot in shots})
@@ -196,6 +198,7 @@ def _segment(
 ) -> set[Shot]:
     """Segment and write the shots that are not done yet, and return all that are done then."""
     from lrtl.clips.networks import Networks  # these import torch, which --help need not wait for
+    from lrtl.clips.redrawing import follow_edits
     from lrtl.clips.writer import write_shot
     from lrtl.commands.shot_loop import Source, segment_shots, work_groups
     from lrtl.machine.device import using_device
@@ -204,6 +207,8 @@ def _segment(
     first_pass, second_pass = ShotReader(), ShotReader()
 
     def deliver(shot: Shot, result: Segmentation) -> None:
+        earlier = (one.name for one in done if one.clip == shot.clip and one.first < shot.first)
+        result = result.numbered_after(folder.highest_id(earlier))
         title = f"{numbers[shot]} writing {shot.name}"
         frames, shown = second_pass.frames(shot), shot
         if fps := options.timing.rate_of(Path(shot.clip)):
@@ -219,6 +224,9 @@ def _segment(
     try:
         wanted = records_for(groups.values(), options)
         pending, done = folder.plan(wanted, failures, options.unread_config, forced)
+        for shot in done:
+            with failures.caught(shot.name):
+                follow_edits(folder, shot)
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         accepted = {n: group for n, group in groups.items() if {*group} & (done | {*pending})}
         trains, work = options.experiment, folder.work

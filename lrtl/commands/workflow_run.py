@@ -27,6 +27,7 @@ from lrtl.commands.jobs import ROOT, TOLD, Failed, Stopped, run
 from lrtl.commands.plan import read_dry_run
 from lrtl.commands.progress import Progress
 from lrtl.datasets.clips import EXCERPT_MARK, Shot, archive_of
+from lrtl.datasets.layout import Sequence
 from lrtl.files.images import read_ids
 from lrtl.files.packed import Packed
 from lrtl.files.whole import checked, whole_file
@@ -103,7 +104,7 @@ def announce(trainings: Collection[Training]) -> None:
     """Log one line with the estimate for all networks of a call."""
     if plans := [one.plan for one in trainings if not one.plan.empty]:
         networks = f"{len(trainings)} networks" if len(trainings) > 1 else "one network"
-        logger.info(f"In total: about {describe_total(pd.concat(plans))}, with {networks}")
+        logger.info(f"In total: {describe_total(pd.concat(plans))}, with {networks}")
 
 
 def complete_run(run: Path) -> None:
@@ -220,6 +221,7 @@ def read_result(
         images = (shot.bars.put_back(read_ids(folder / f"{name}.png")) for name in shot.names())
         return Packed(image * visible for image in images)
 
+    frames = results / "datasets/clips" / shot.name
     about = json.loads((objects / OBJECTS_FILE).read_text("utf-8"))
     return Segmentation(
         read(masks).through(lambda mask: mask > 0),
@@ -229,6 +231,7 @@ def read_result(
         notes={path.name: path.read_bytes() for path in masks.glob(MOTION_FILE)},
         scene=about.get("scene", {}),
         uncertain=lambda _names: about.get("uncertain"),
+        repeats=Sequence.distinct(frames).repeats if frames.exists() else None,
     )
 
 

@@ -107,9 +107,17 @@ def draw_segmentation(
     for number in numbers:
         _draw_object(picture, ids, number, boxes[number], line)
     for number in numbers:
-        top = boxes[number][0].start
-        _draw_id(picture, number, int(np.argmax(ids[top] == number)), top)
+        _draw_id(picture, number, *_top_of(ids, number, boxes[number]))
     return picture
+
+
+def label_places(ids: np.ndarray) -> dict[int, tuple[int, int]]:
+    """Give each id in (H, W) the point (x, y) above which its number is written."""
+    return {number: _top_of(ids, number, box) for number, box in object_boxes(ids).items()}
+
+
+def _top_of(ids: np.ndarray, number: int, box: Box) -> tuple[int, int]:
+    return int(np.argmax(ids[box[0].start] == number)), box[0].start
 
 
 def draw_outline(picture: np.ndarray, mask: np.ndarray, colour: Colour, width: int) -> None:
@@ -122,7 +130,7 @@ def _draw_object(picture: np.ndarray, ids: np.ndarray, number: int, box: Box, li
     mask, corner = (ids[box] == number).view(np.uint8), (box[1].start, box[0].start)
     _tint(picture[box], mask, object_colour(number), OBJECT_OPACITY)
     contours, _ = cv2.findContours(mask, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE, offset=corner)
-    cv2.drawContours(picture, contours, -1, WHITE, line, cv2.LINE_AA)
+    cv2.drawContours(picture, contours, -1, object_colour(number), line, cv2.LINE_AA)
 
 
 def _tint(picture: np.ndarray, mask: np.ndarray, colour: Colour, opacity: float) -> None:

@@ -32,7 +32,7 @@ class Survey(NamedTuple):
     active: np.ndarray  # rising indices of frames; any other looks like the last of these before it
     stretches: Sequence[Stretch]
     pauses: Mapping[int, int] = {}  # the frames that were not recorded, by the index that follows
-    repeats: int = 0  # the number of frames that repeat a picture
+    repeats: Sequence[int] = ()  # indices of the frames that repeat a picture
     cuts: Sequence[int] = ()  # indices of the frames after a cut, if cuts do not end the shot
 
     @property
@@ -48,13 +48,14 @@ class Surveyor:
     def __init__(self, found: Callable[[Stretch], object]) -> None:
         self.finder, self.active = StretchFinder(found), array("i")
         self.count = self.changed = 0  # frames so far, and the index of the last that changed
-        self.repeats, self.cuts = 0, list[int]()
+        self.repeats, self.cuts = array("i"), list[int]()
         self.latest: np.ndarray | None = None  # the thumbnail of that frame
 
     def add(self, image: np.ndarray, thumbnail: np.ndarray, is_repeat: bool = False) -> None:
         """Add a frame, reduced to `WORKING_AREA` and to `ALIGN_AREA`."""
         if is_repeat and self.latest is not None:
-            self.count, self.repeats = self.count + 1, self.repeats + 1
+            self.repeats.append(self.count)
+            self.count += 1
             return
         if self.latest is None or differs(thumbnail, self.latest):
             self.latest, self.changed = thumbnail, self.count

@@ -279,11 +279,10 @@ class ObjectLinker:
     def uncertain(self, names: Sequence[str]) -> list[dict[str, Any]]:
         """End the clip, and list its uncertain contacts and gaps, given the names of its frames."""
         ids, listed = dict(enumerate(self.ids()[self.offset :].tolist())), []
-        for kind, (first, last), numbers in sorted(self.counter.doubts, key=attrgetter("frames")):
+        for kind, frames, numbers in sorted(self.counter.doubts, key=attrgetter("frames")):
             if own := sorted({ids.get(number, 0) for number in numbers} - {0}):
-                listed.append(
-                    {"kind": kind, "first": names[first], "last": names[last], "ids": own}
-                )
+                when = zip(("first", "last", "closest"), frames, strict=True)
+                listed.append({"kind": kind, **{key: names[t] for key, t in when}, "ids": own})
         return listed
 
     def state(self) -> dict[str, Any]:

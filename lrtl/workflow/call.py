@@ -131,7 +131,7 @@ def before_jobs(
     texts += advise_corrections(call.config, jobs)
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
-        cost = f"This call needs about {_cost(jobs)}. `lrtl plan` estimates each rule."
+        cost = f"This call needs {_cost(jobs)}. `lrtl plan` estimates each rule."
         POSTPONED.texts = [*texts, cost]
         snakemake_logger.addHandler(POSTPONED)
     elif jobs and not call.dry_run:

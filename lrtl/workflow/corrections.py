@@ -14,7 +14,7 @@ from lrtl.workflow.jobs import SELF_TRAIN, Job
 
 AROUND = -24, -8, 8, 24  # the frames that show what changes in a corrected one
 MISFIT = (
-    "Not used, because nothing in their frames has such a shape in that place. They may be inverted, "
+    "Not used, because their frames show no such shape in that place. They may be inverted, "
     "or of another video or frame; mend or remove them"
 )
 

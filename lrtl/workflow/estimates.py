@@ -142,10 +142,14 @@ def timings_of_this_machine(folder: Path) -> list[Timing]:
 
 def describe_total(table: pd.DataFrame) -> str:
     """Give the time on each kind of device, and the disk space, of a plan."""
-    times = [
-        f"{60 * hours:.0f} {device} minutes" if hours < 2 else f"{hours:.1f} {device} hours"
-        for device, hours in table.groupby("device")["hours"].sum().items()
-    ]
+    times = [_describe_time(*pair) for pair in table.groupby("device")["hours"].sum().items()]
+    disk = [f"{size:.1f} GB on disk"] if (size := table["disk_gb"].sum()) >= 0.05 else []
     unknown = table.loc[table["hours"].isna(), "rule"].unique()
-    without = [f"without the time of {', '.join(unknown)}"] if len(unknown) else []
-    return ", ".join([*times, f"{table['disk_gb'].sum():.1f} GB on disk", *without])
+    more = [f"plus {'downloads' if rule == 'fetch' else f'the rule {rule}'}" for rule in unknown]
+    return ", ".join([*times, *disk, *more])
+
+
+def _describe_time(device: object, hours: float) -> str:
+    if (minutes := round(60 * hours)) < 2:
+        return f"{'under' if 60 * hours < 1 else 'about'} a {device} minute"
+    return f"about {minutes} {device} minutes" if hours < 2 else f"about {hours:.1f} {device} hours"

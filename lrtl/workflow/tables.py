@@ -253,7 +253,10 @@ class Tables:
 
     def usage(self, dataset: str) -> str:
         """Give the command that applies the first of those networks."""
-        run = shlex.quote(str(Path(self._self_trained_runs(dataset)[0]).absolute()))
+        runs, is_here = self._self_trained_runs(dataset), Path("Snakefile").exists()
+        others = {*Path("results/runs").glob(f"*/{SELF_TRAINED}/seed*/")} - {Path(runs[0])}
+        is_only = is_here and not (others or runs[1:])  # so that the project stands for it
+        run = "." if is_only else shlex.quote(str(Path(runs[0]).absolute()))
         return f"The network is ready. Apply it with:\n  lrtl predict {run} VIDEO -o masks"
 
     def _self_trained_runs(self, dataset: str) -> list[str]:

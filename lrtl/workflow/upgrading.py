@@ -31,7 +31,7 @@ def describe_stop(changes: Collection[Change], jobs: Sequence[Job], cost: str) -
     text = [
         "An earlier release made these outputs with other settings than today's defaults:",
         *listed(sorted({one.output for one in changes})),
-        f"This call would compute them again, and needs about {cost}. Nothing was started.",
+        f"This call would compute them again, and needs {cost}. Nothing was started.",
     ]
     for keys, value in {one.keys: one.value for one in changes}.items():
         if not (fault := fault_of(keys, value)):

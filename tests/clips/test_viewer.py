@@ -2,7 +2,10 @@
 
 import json
 import shlex
+import subprocess
+import sys
 from dataclasses import replace
+from io import BytesIO
 from pathlib import Path
 
 import cv2
@@ -226,7 +229,7 @@ def test_outputs_keep_the_times_and_all_ids(crowd):
 def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
     page = visit(crowd[0], reduced_motion="reduce")
     page.wait_for_function("document.querySelector('video').readyState > 1")
-    assert page.locator("#object-rows .track").count() == 1
+    assert page.locator("#object-rows .track").count() == 1  # lanes, in place of 340 rows
     for _ in range(3):
         count = page.locator("tbody tr").count()
         page.locator("tbody tr").last.scroll_into_view_if_needed()
@@ -249,3 +252,58 @@ def test_a_photo_is_shown_without_a_player(visit, tmp_path):
     page.wait_for_function("document.querySelector('#stage img').naturalWidth > 0")
     assert page.locator("#stage img").is_visible() and not page.locator("#play").is_visible()
     assert page.locator("tbody tr").count() == 2
+
+
+@pytest.fixture
+def served(tmp_path, browser):
+    """A page under `python -m http.server`, whose object moves 4 pixels right in each frame."""
+    out, ids = OutputFolder(tmp_path / "out"), np.zeros((FRAMES, *SIZE), np.uint8)
+    for t, one in enumerate(ids):
+        one[40:60, 4 * t :][:, :12] = 1
+    summary = deliver(out, "a", ids) | {"uncertain": [[4, 6, 5, [1, 2]]], "doubtful": [[4, 6]]}
+    write_viewer(out, [summary])
+    call = [sys.executable, "-u", "-m", "http.server", "0", "--bind", "127.0.0.1"]
+    with subprocess.Popen(call, cwd=out.path, stdout=subprocess.PIPE, text=True) as server:
+        page = browser.new_page(reduced_motion="reduce", viewport={"width": 950, "height": 800})
+        page.goto(server.stdout.readline().split("(")[1].split(")")[0])
+        yield page
+        page.close()
+        server.terminate()
+
+
+def shown_frame(page):
+    """Tell the frame from the picture, once the page has settled."""
+    is_ready = "v.className === '' && v.readyState > 1 && !v.seeking && !isLoading"
+    page.wait_for_function(f"(v => {is_ready})(document.querySelector('video'))")
+    page.wait_for_timeout(100)
+    picture = Image.open(BytesIO(page.locator("#picture").screenshot())).convert("RGB")
+    red, green, _ = np.int_(picture.resize(SIZE[::-1]))[50].T
+    return round((np.flatnonzero(red > green + 40).mean() - 5.5) / 4)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("view", ["Overlay", "Object ids"])
+def test_a_server_without_ranges_shows_the_frame_that_is_named(served, view):
+    served.get_by_role("button", name=view).click()
+    for t in range(1, 4):
+        served.keyboard.press("ArrowRight")
+        assert shown_frame(served) == t and served.inner_text("output").endswith(f"-{t}")
+    assert served.locator("#numbers b").all_inner_texts() == ["1"] * (view != "Overlay")
+    served.get_by_label("Go to frame").fill("#a?%20<!--17")
+    served.keyboard.press("Enter")
+    assert shown_frame(served) == 17
+    served.wait_for_function("location.hash.endsWith('17')")
+    served.reload()
+    assert shown_frame(served) == 17
+
+
+@pytest.mark.long
+def test_an_uncertain_contact_shows_its_repair_and_the_keys_work_after_a_click(served):
+    served.get_by_role("button", name="Next doubtful").click()
+    _, given = parse(shlex.split(served.inner_text("#contact code"))[1:])
+    assert given.args == (Path("a"),) and given.kwargs == {"swap": (1, 2), "first": "#a?%20<!--5"}
+    assert shown_frame(served) == 4
+    served.keyboard.press("Space")
+    served.get_by_role("button", name="Pause").wait_for()
+    served.keyboard.press("Space")
+    assert served.evaluate("document.querySelector('video').paused")

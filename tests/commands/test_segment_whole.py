@@ -60,7 +60,7 @@ def delivered(tmp_path_factory):
     assert run.returncode == 0, run.stdout + run.stderr
     cache = folder / "out/pipeline/together/.snakemake/lrtl/cache"
     assert f"XDG_CACHE_HOME is {cache}" in (folder / "said.txt").read_text()
-    assert "CPU minutes" in run.stdout
+    assert "CPU minute" in run.stdout
     return folder / "out"
 
 

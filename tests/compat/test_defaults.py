@@ -106,7 +106,7 @@ def test_a_changed_default_stops_a_call_until_the_user_chooses(tmp_path):
     weights = work / "results/runs/mine/flow_only/seed0/weights.safetensors"
     before, stopped = weights.read_bytes(), dry_run(work, FOLDER_TARGET, really=True)
     assert stopped.status and weights.read_bytes() == before and 'File "' not in stopped.text
-    assert re.search(r"needs about \d+ CPU minutes", stopped.text)
+    assert re.search(r"needs (under a|about \w+) CPU minute", stopped.text)
     network = {"key_noise": 0.0, "logit_range": 0.0}
     assert lines_in(stopped.text) == {"experiments": {"flow_only": {"network": network}}}
     for choice in (("--config", "upgrade=true"), ("--forcerun", "train")):

@@ -57,11 +57,20 @@ class ShotMasks:
     Args:
         clip: the shot, as `find_clips` returns it.
         is_frame: tells whether the source has a frame of a name. It decides about added files.
+        is_quiet: whether nothing is printed about the corrections.
+        ids: a folder that stands in for the shot's folder of ids.
     """
 
-    def __init__(self, clip: Clip, is_frame: Callable[[str], bool]) -> None:
-        self.name, found = clip.name, clip.masks[0].parent
+    def __init__(
+        self,
+        clip: Clip,
+        is_frame: Callable[[str], bool],
+        is_quiet: bool = False,
+        ids: Path | None = None,
+    ) -> None:
+        self.name, found, self.is_quiet = clip.name, clip.masks[0].parent, is_quiet
         pair = [found.absolute().with_name(clip.name + end) for end in ("", OBJECTS)]
+        pair[1] = ids or pair[1]
         paired = all(any(folder.glob("[!.]*.png")) for folder in pair)
         self.folders = [MaskFolder(path) for path in (pair if paired else [found])]
         self.foreground, self.objects = self.folders[0], self.folders[-1]
@@ -74,7 +83,7 @@ class ShotMasks:
         self.is_photo = not paired and len(names) == 1 and (found / OBJECTS_FILE).exists()
         self.is_photo &= not found.name.endswith(OBJECTS)
         self.unlabelled = 0  # frames of the last `read` in which much foreground had no id
-        for folder in self.folders:
+        for folder in () if is_quiet else self.folders:
             used = folder.edited.intersection(self.frames)
             unused = [f.name for f in folder.added if f.suffix != ".png" or f.stem not in used]
             _say(folder.path, "changed masks are exported as they are now", _files(used))
@@ -123,6 +132,8 @@ class ShotMasks:
                 ids = self._label(ids, covered, after if before is None else [before, *after])
             self.unlabelled += lacks_ids(*(int(np.count_nonzero(m)) for m in (foreground, covered)))
             yield (before := ids), foreground
+        if self.is_quiet:
+            return
         folder, other = self.foreground.path, self.objects.path.name
         _say(folder, f"these masks disagree with {other} and take precedence", _files(overruled))
         unknown = f"no {SUMS} shows what was changed, so foreground outside {other} is no object in"
@@ -152,10 +163,10 @@ class ShotMasks:
             ids = np.zeros(self.size(name), np.uint8)
             return ids, ids > 0
         has_ids = folder is self.objects and not self.is_photo
-        if has_ids and not is_edited and self._id_bits > 8 and has_wide_ids(path):
+        if has_ids and not is_edited and self.id_bits > 8 and has_wide_ids(path):
             covered = (ids := read_ids(path)) > 0
         elif is_edited or (len(self.folders) > 1 and not _holds_ids(path)):
-            original = (lambda: self._original_ids, self._id_bits) if has_ids else ()
+            original = (lambda: self._original_ids, self.id_bits) if has_ids else ()
             ids, covered = read_edited(path, *original)
         else:
             covered = (ids := read_mask(path)) > 0
@@ -198,11 +209,16 @@ class ShotMasks:
         return self._listed_ids | {number for mask in masks for number in object_areas(mask)}
 
     @cached_property
+    def lowest_id(self) -> int:
+        """The first id that is listed. It is above 1 in a shot that follows a cut."""
+        return min(self._listed_ids, default=1)
+
+    @cached_property
     def _listed_ids(self) -> set[int]:
         return {*map(int, read_json(self.objects.path / OBJECTS_FILE).get("found", ()))}
 
     @cached_property
-    def _id_bits(self) -> int:
+    def id_bits(self) -> int:
         """The bits with which an id was written, rather than saved by an editor."""
         highest = max(self._listed_ids, default=0)
         needed = next(bits for bits in (8, 16, 24) if highest < 2**bits)

@@ -64,6 +64,24 @@ def regions_of(ids: np.ndarray) -> list[Region]:
     ]
 
 
+def in_contact(regions: list[Region]) -> set[int]:
+    """Find the ids of the objects of a frame that have a pixel beside one of another object."""
+    if len(regions) < 2:
+        return set()
+    starts = np.array([one.corner for one in regions])
+    ends = starts + [one.patch.shape[::-1] for one in regions]
+    is_near = ((starts[:, None] <= ends) & (starts <= ends[:, None])).all(2)
+    found = set[int]()
+    for a, b in np.argwhere(np.triu(is_near, 1)).tolist():
+        low, high = np.minimum(starts[a], starts[b]), np.maximum(ends[a], ends[b])
+        one, other = (
+            np.pad(regions[n].patch, np.c_[starts[n] - low, high - ends[n]][::-1]) for n in (a, b)
+        )
+        if (cv2.dilate(one, np.ones((3, 3), np.uint8)) & other).any():
+            found |= {regions[a].id, regions[b].id}
+    return found
+
+
 def run_lengths(mask: np.ndarray) -> list[int]:
     """Count alternating runs of 0 and 1 in a mask (H, W), row by row, starting with 0."""
     ends = np.flatnonzero(np.diff(mask.ravel(), prepend=np.uint8(0), append=np.uint8(2)))

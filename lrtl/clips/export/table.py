@@ -3,10 +3,11 @@
 import re
 from pathlib import Path
 
+from lrtl.clips.export.regions import in_contact
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import TrackIds
 
-COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id"
+COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id,repeated,contact"
 MONTH = (
     "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
     "|nov(ember)?|dec(ember)?"
@@ -31,13 +32,17 @@ def write_csv(request: Request, path: Path) -> str:
             clip, track_ids = as_text(video.name), TrackIds()
             for shot in video.shots:
                 name, times = as_text(shot.masks.name), video.times(shot)
+                repeated = shot.repeated()
                 untimed += [video.name] * (None in times and video.name not in untimed)
                 for (frame, _, regions), time in zip(shot.objects(), times, strict=True):
                     when = clip, frame.position, "" if time is None else _seconds(time)
+                    is_repeat = "" if repeated is None else int(frame.name in repeated)
+                    touching = in_contact(regions)
                     for region in regions:
                         centre = (f"{value:.2f}" for value in region.centre)
                         where = *centre, *region.box, region.area
                         row = *when, track_ids.of(shot, region), *where, name, region.id
+                        row += is_repeat, int(region.id in touching)
                         file.write(",".join(map(str, row)) + "\n")
     lines, remedy = [], "give the frame rate with --fps of lrtl segment or lrtl predict"
     if untimed:

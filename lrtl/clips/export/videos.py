@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from lrtl.clips.clip_masks import Clip, find_clips
 from lrtl.clips.export.corrections import ShotMasks
@@ -36,7 +36,7 @@ class Frame(NamedTuple):
 
 
 class Shot(NamedTuple):
-    """The frames between two cuts. Object ids count within it."""
+    """The frames between two cuts."""
 
     masks: ShotMasks
     frames: list[Frame]
@@ -46,6 +46,18 @@ class Shot(NamedTuple):
         """Yield each frame with its height and width and its objects."""
         for frame, (ids, _) in zip(self.frames, self.masks.read(), strict=True):
             yield frame, ids.shape, regions_of(ids)
+
+    def repeated(self) -> set[str] | None:
+        """Name the frames that only repeat a picture; None if its release did not record them."""
+        timeline = self.timeline()
+        if (listed := timeline.get("repeated")) is None:
+            return None
+        return {name for first, last in listed for name in timeline["frames"][first : last + 1]}
+
+    def timeline(self) -> dict[str, Any]:
+        """Read what its output folder has recorded about its frames."""
+        root = self.masks.objects.path.absolute().parent
+        return read_json(root / TIMELINES / f"{self.masks.name}.json")
 
 
 @dataclass
@@ -68,8 +80,7 @@ class Video:
         The output folder has them, unless an earlier release wrote it. They are then read from the
         clip. Without either, or if the clip has no times, they are None.
         """
-        root = shot.masks.objects.path.absolute().parent
-        timeline = read_json(root / TIMELINES / f"{shot.masks.name}.json")
+        timeline = shot.timeline()
         stored = dict(zip(timeline.get("frames", ()), timeline.get("times") or (), strict=False))
         if stored and self._first_gap is not None:  # earlier releases counted it as one step
             stored = {
@@ -127,9 +138,9 @@ class TrackIds:
         self._offset = self._highest = 0
 
     def of(self, shot: Shot, region: Region) -> int:
-        """Return an object's id. Those of the first shot keep theirs."""
+        """Return an object's id. It changes only if it could be taken, as by another clip's."""
         if shot is not self._shot:
-            self._shot, self._offset = shot, self._highest
+            self._shot, self._offset = shot, max(self._highest + 1 - shot.masks.lowest_id, 0)
         self._highest = max(self._highest, self._offset + region.id)
         return self._offset + region.id
 

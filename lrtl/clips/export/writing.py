@@ -9,6 +9,7 @@ from tempfile import TemporaryDirectory
 
 from lrtl.clips.clip_masks import COLLECTION
 from lrtl.clips.export.coco import write_coco, write_youtube_vis
+from lrtl.clips.export.dlc import write_dlc
 from lrtl.clips.export.folders import write_alpha, write_colmap, write_cvat, write_mots
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import write_csv
@@ -22,6 +23,7 @@ from lrtl.files.whole import PARTIAL
 
 WRITERS: dict[str, Callable[[Request, Path], str]] = {
     "csv": write_csv,
+    "dlc": write_dlc,
     "coco": write_coco,
     "youtube-vis": write_youtube_vis,
     "mots": write_mots,

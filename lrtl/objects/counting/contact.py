@@ -31,6 +31,10 @@ class Individual:
     alone: int  # the last frame in which it had a blob of its own
     seen: float = 0  # frames that `look` comes from
     trust: float = 1  # in its position, which falls while others hide or crowd it
+    closest: tuple[float, int] = (
+        np.inf,
+        0,
+    )  # its least distance to another since `alone`, and when
 
     @classmethod
     def within(cls, run: Any, number: int, rank: int, count: int) -> Self:
@@ -49,6 +53,7 @@ class Individual:
         self.area += weight * (run["area"] - self.area)
         self.trust += weight * (1 - self.trust)
         self.last = self.alone = run["last"]
+        self.closest = np.inf, 0
 
 
 def divide(points: np.ndarray, colours: np.ndarray, inside: Sequence[Individual]) -> np.ndarray:
@@ -77,9 +82,11 @@ def divide(points: np.ndarray, colours: np.ndarray, inside: Sequence[Individual]
         at = (owned * points[some]).sum(1, keepdims=True)
         moments = (owned * np.square(points[some] - at)).sum(1, keepdims=True)
         axes = np.exp(0.5j * np.angle(moments + 0.5 * (along - across) * axes**2))
-    for one, centre, axis in zip(inside, at[:, 0].tolist(), axes[:, 0].tolist(), strict=True):
-        one.velocity += 0.15 * (centre - one.at)
-        one.at, one.axis = centre, axis
+    gaps = np.sort(np.abs(at - at.T))[:, 1].tolist()
+    for one, centre, axis, gap in zip(inside, at.ravel(), axes.ravel(), gaps, strict=True):
+        one.closest = min(one.closest, (gap, one.last))
+        one.velocity += 0.15 * (complex(centre) - one.at)
+        one.at, one.axis = complex(centre), complex(axis)
     owners = (logits(slice(None)) + unlike).argmax(0)
     owners[np.abs(points - at).argmin(1)] = np.arange(len(inside))  # nobody is left without pixels
     return owners

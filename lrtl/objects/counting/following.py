@@ -29,7 +29,7 @@ class Doubt(NamedTuple):
     """A contact or a gap after which individuals may have been confused."""
 
     kind: str
-    frames: list[int]  # the first and the last
+    frames: list[int]  # the first, the last, and that in which the individuals were closest
     numbers: list[int]
 
 
@@ -207,11 +207,18 @@ class Follower:
     def _doubt(self, kind: str, first: int, last: int, involved: list[Individual]) -> None:
         """Note a doubt, or extend a recent one about the same individuals."""
         numbers = sorted(one.number for one in involved)
+        distance, closest = min(one.closest for one in involved)
+        frames = [
+            int(first),
+            int(last),
+            int(closest if first <= closest and distance < np.inf else last),
+        ]
         for doubt in self.doubts[-MAX_LOST:]:
             if doubt.numbers == numbers and doubt.frames[1] + 1 >= first:
-                doubt.frames[:] = min(doubt.frames[0], int(first)), max(doubt.frames[1], int(last))
+                ends = min(doubt.frames[0], frames[0]), max(doubt.frames[1], frames[1])
+                doubt.frames[:] = *ends, frames[2]
                 return
-        self.doubts.append(Doubt(kind, [int(first), int(last)], numbers))
+        self.doubts.append(Doubt(kind, frames, numbers))
 
 
 def _assign(costs: np.ndarray) -> list[tuple[int, int, list[int]]]:

@@ -1,0 +1,156 @@
+"""`lrtl repair`: find the shot and the frame that a user means, and change its ids."""
+
+import logging
+import re
+import shlex
+from dataclasses import replace
+from pathlib import Path
+from typing import Annotated, NamedTuple
+
+from cyclopts import Parameter
+from pydantic import PositiveInt
+
+from lrtl.clips.clip_masks import COLLECTION, MADE_OF, OBJECTS, VIDEOS, Clip
+from lrtl.clips.export.sources import SourceFinder
+from lrtl.clips.folder import STREAMING, OutputFolder
+from lrtl.clips.repairs import Repair, repair_shot, repairs_of, undo_repair
+from lrtl.clips.staging import finish_staged
+from lrtl.clips.summary import summarise
+from lrtl.commands.jobs import alone
+from lrtl.datasets.clips import Shot
+
+MAX_NAMED = 5  # clips in a message
+
+logger = logging.getLogger(__name__)
+
+
+class Candidate(NamedTuple):
+    """A shot that a command may mean."""
+
+    out: OutputFolder
+    name: str
+
+    def __str__(self) -> str:
+        return shlex.quote(str(self.out.path / self.name))
+
+    def ids(self) -> set[int]:
+        """Read the ids that the viewer shows."""
+        return {one["id"] for one in summarise(self.out, self.name)["objects"]}
+
+
+def repair(
+    masks: Path,
+    *,
+    swap: tuple[PositiveInt, PositiveInt] | None = None,
+    join: tuple[PositiveInt, PositiveInt] | None = None,
+    remove: PositiveInt | None = None,
+    first: Annotated[str | None, Parameter(name="--from")] = None,
+    undo: bool = False,
+    clip: list[Path] | None = None,
+) -> None:
+    """Swap, join or remove object ids in an output folder.
+
+    Example: `lrtl repair out/mice --swap 1 2 --from 350`. The id files, `objects.json`, the
+    overlay, the viewer and later exports all follow. The foreground masks stay as they are.
+
+    Args:
+        masks: one clip in an output folder or a collection, such as out/mice. The folder itself
+            will do if only one of its clips has these ids.
+        swap: two ids, which change places. It needs --from.
+        join: two ids of one individual. The second becomes the first.
+        remove: an id that is no object.
+        first: the first frame that changes, as the viewer names it. By default all do.
+        undo: take back the last repair.
+        clip: the source clip, or a folder that holds it, if it has moved.
+
+    Raises:
+        ValueError: the arguments do not name one change of one shot, or its clip is not found.
+    """
+    asked = {"swap": swap, "join": join, "remove": remove and [remove], "undo": undo}
+    if len(kinds := [kind for kind, given in asked.items() if given]) != 1:
+        raise ValueError("give one of --swap A B, --join A B, --remove A and --undo")
+    ids = [*(swap or join or filter(None, [remove]))]
+    if len({*ids}) < len(ids):
+        raise ValueError(f"--{kinds[0]} needs two different ids")
+    if swap and first is None:
+        raise ValueError("--swap needs the first frame with the wrong ids, as in --from 350")
+    if undo and first is not None:
+        raise ValueError("--undo takes back a whole repair; leave out --from")
+    out, name = chosen = _choose(masks, ids)
+    with alone(out.work / STREAMING):
+        shot, frames = _shot(chosen, clip or []), summarise(out, name)["frames"]
+        if undo:
+            logger.info(f"{name}: took back {undo_repair(out, shot, frames)}")
+            return
+        change = Repair(kinds[0], ids, frames[0] if first is None else _frame(first, frames))
+        count = repair_shot(out, shot, frames, change)
+    logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
+    logger.info(f"Reload the viewer to check it. To take it back: lrtl repair {chosen} --undo")
+
+
+def _candidates(path: Path) -> list[Candidate]:
+    """List the shots with ids in an output folder or a collection, or those of one clip."""
+    name = None
+    if (path / COLLECTION).exists():
+        folders = sorted((path / VIDEOS).glob("*/"))
+    elif (path / MADE_OF).exists():
+        folders = [path]
+    else:
+        path = path if path.name else path.absolute()
+        name, beside = path.name.removesuffix(OBJECTS), path.parent
+        folders = [beside / VIDEOS / name if (beside / COLLECTION).exists() else beside]
+    found = []
+    for folder in (folder for folder in folders if (folder / MADE_OF).exists()):
+        finish_staged(folder)
+        out = OutputFolder(folder)
+        found += [Candidate(out, one) for one in out.sources() if out.files(one)[1].is_dir()]
+    if name:
+        shots = [one for one in found if re.fullmatch(rf"{re.escape(name)}_\d+", one.name)]
+        found = [one for one in found if one.name in (name, path.name)] or shots
+    if not found:
+        remedy = (
+            "name a clip in the output folder of lrtl segment or lrtl predict, such as out/mice"
+        )
+        raise ValueError(f"{path} has no object ids; {remedy}")
+    return found
+
+
+def _choose(path: Path, ids: list[int]) -> Candidate:
+    """Find the one shot that has some ids, or without any, the one that has been repaired."""
+    shots = _candidates(path)
+    fitting = [one for one in shots if ({*ids} <= one.ids() if ids else repairs_of(*one))]
+    if len(fitting) > 1:
+        named = ", ".join(map(str, fitting[:MAX_NAMED])) + ", ..." * bool(fitting[MAX_NAMED:])
+        raise ValueError(f"{len(fitting)} clips in {path} fit; name one of them: {named}")
+    if not (fitting or ids):
+        raise ValueError(f"{path} has no repair to take back")
+    if not fitting and (unknown := {*ids}.difference(*(one.ids() for one in shots))):
+        raise ValueError(f"{path} has no object {min(unknown)}; the viewer lists its ids")
+    if not fitting:
+        raise ValueError(f"the objects {ids[0]} and {ids[1]} are in different shots; choose others")
+    return fitting[0]
+
+
+def _shot(chosen: Candidate, given: list[Path]) -> Shot:
+    """Describe a shot with the present path of its clip, from which the overlay is drawn again."""
+    out, name = chosen
+    clips = [Clip(name, [out.files(name)[0] / "any.png"])]
+    source = SourceFinder(clips, given, verify=True).find(name)
+    if source is None or source.problem:
+        problem = (
+            f"{source.path} {source.problem}" if source else f"the clip of {name} is not known"
+        )
+        raise ValueError(f"{problem}, and the overlay needs it; name the clip with --clip")
+    if not (shots := out.recorded_shots([name])):
+        remedy = "repeat the command that wrote it, which keeps its masks, and then repair it"
+        raise ValueError(f"{chosen} is unfinished or from an early release; {remedy}")
+    return replace(shots[0], name=name, clip=str(source.path))
+
+
+def _frame(text: str, frames: list[str]) -> str:
+    """Find a frame by its name or its file's. Leading zeros may be left out."""
+    text = text if text in frames else text.removesuffix(".png")
+    alike = [name for name in frames if text.isdecimal() and name.lstrip("0") == text.lstrip("0")]
+    if text in frames or len(alike) == 1:
+        return text if text in frames else alike[0]
+    raise ValueError(f"no mask is named {text}; give a frame from {frames[0]} to {frames[-1]}")
