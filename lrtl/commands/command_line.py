@@ -22,7 +22,6 @@ from cyclopts import App, CycloptsError, Group, Parameter
 from pydantic import ValidationError
 
 import lrtl
-from lrtl.commands.descriptions import OVERVIEW, WORKFLOW_STEPS
 from lrtl.commands.messages import show_messages
 from lrtl.files.imported import note_for, passes_user_code
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_REQUIRED, usable_cores
@@ -30,18 +29,21 @@ from lrtl.machine.orphans import end_with_scheduler
 from lrtl.machine.system import require_unix, reuse_memory
 from lrtl.machine.timings import TIMINGS, timed_job
 from lrtl.settings.stages import SECTIONS
-from lrtl.settings.subcommands import RULES, USER_COMMANDS
+from lrtl.settings.subcommands import RULES, STEPS, USER_COMMANDS, step_of
 from lrtl.settings.types import explain
 
-LINUX_ONLY = ("init", "plan", "train", "self-train", "train-synthetic", "adapt")
+OVERVIEW = """Segment moving objects in videos, without labels.
+
+- Masks now: `lrtl segment clip.mp4 -o out/`, then open `out/index.html`.
+- Better masks: add `--refine`.
+- A network for new footage: `lrtl init project`, which prints the next steps.
+- The paper's experiment: `snakemake --cores 8 results/davis_table.csv`.
+
+`lrtl SUBCOMMAND --help` describes a subcommand and its flags. `lrtl --help-all` also lists the
+steps that Snakemake calls.
+"""
+LINUX_ONLY = ("init", "plan", *(name for name, step in STEPS.items() if step.trains))
 WRITTEN = ("out", "overlay", "table", "masks", "rows")  # arguments that name an output
-LESS = {  # the remedy if a subcommand runs out of memory
-    "flow": "lower flow.size",
-    "tracks": "use a larger GPU, which keeps the finished frames, or lower tracks.points_per_call, "
-    "which changes the tracks",
-    **dict.fromkeys(("train", "self-train"), "lower samples.quads or network.input_size"),
-    "components": "lower network.input_size",
-}
 NO_MEMORY = re.compile("out of memory|allocate memory")  # in what torch raises
 THREADS = ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS", "OPENCV_FOR_THREADS_NUM")
 
@@ -53,13 +55,13 @@ app = App(
     version=lrtl.__version__,
     default_parameter=Parameter(consume_multiple=True, negative=()),
 )
-USERS, STEPS = Group("Subcommands", sort_key=0), Group("Steps that Snakemake calls", sort_key=1)
+USERS, CALLED = Group("Subcommands", sort_key=0), Group("Steps that Snakemake calls", sort_key=1)
 OPTIONS = Group("Flags of every subcommand", sort_key=2)
 app["--help"].group = app["--version"].group = OPTIONS
 for place, (name, (function, text)) in enumerate(USER_COMMANDS.items()):
     app.command(function, name=name, help=text, group=USERS, sort_key=place)
 for place, (name, function) in enumerate(RULES.items()):
-    app.command(function, name=name, help=WORKFLOW_STEPS.get(name), group=STEPS, sort_key=place)
+    app.command(function, name=name, help=STEPS[name].summary, group=CALLED, sort_key=place)
 
 
 def run() -> int:
@@ -156,7 +158,9 @@ def _call(words: Sequence[str], threads: int | None) -> int:
         if not isinstance(error, MemoryError) and not NO_MEMORY.search(str(error)):
             raise
         clear_frames(error.__traceback__)
-        less = LESS.get(words[0], "use smaller frames")
+        less = f"lower {step.lower}" if (step := step_of(words[0])).lower else "use smaller frames"
+        if step.output == "store":  # another setting would start it again
+            less = f"use a larger GPU, which keeps the finished frames, or {less}"
         print(f"{name}: out of memory; {less}, or run fewer jobs at once", file=sys.stderr)
         return 1
     return 0

@@ -15,6 +15,7 @@ from typing import IO
 
 from lrtl.files.locks import locked
 from lrtl.settings.layers import FROM_CHECKOUT, PACKAGE, ROOT
+from lrtl.settings.subcommands import step_of
 
 SNAKEMAKE = [sys.executable, "-m", "snakemake"]
 LOCK = ".lrtl"  # in a folder of the workflow: who is at work
@@ -22,26 +23,15 @@ SPARE = ".snakemake/lrtl"  # in it: for what other folders do not take
 ROOM = 2**20  # bytes that a folder of caches or temporary files must take
 TOLD = "snakemake.txt"  # in a folder of the workflow: what Snakemake and its jobs say
 SHOWN = 5  # last lines of a log
-ACTIVITIES = {  # of rules, for users who did not call Snakemake themselves
-    "fetch": "downloading",
-    **dict.fromkeys(("prepare", "condense", "corrected_frames"), "reading frames"),
-    **dict.fromkeys(("teaching_clips", "teaching_frames"), "reading frames"),
-    "excerpts": "choosing excerpts",
-    "flow": "estimating motion",
-    "tracks": "tracking points",
-    "features": "encoding frames",
-    "train": "training",
-    "self_train": "training",
-    "components": "segmenting",
-    "predict": "segmenting",
-    "merge": "drawing masks",
-    "objects": "linking objects",
-}
+CALLS = {
+    "teaching_clips": "teaching-frames",
+    "predict": "predict-video",
+}  # unlike their rules' names
 
 
 def activity_of(rule: str) -> str:
     """Say in plain words what a rule's jobs do."""
-    return ACTIVITIES.get(rule.removesuffix("_part"), "writing results")
+    return step_of(CALLS.get(rule, rule.removesuffix("_part").replace("_", "-"))).activity
 
 
 class Stopped(ValueError):

@@ -21,16 +21,24 @@ from lrtl.workflow.preflight import HEADING
 logger = logging.getLogger(__name__)
 
 
-def plan(targets: list[str], *, config: tuple[str, ...] = (), profile: str | None = None) -> None:
+def plan(
+    targets: list[str],
+    *,
+    config: tuple[str, ...] = (),
+    configfile: tuple[str, ...] = (),
+    profile: str | None = None,
+) -> None:
     """Estimate the hours, disk space and memory of each rule, and run the preflight check.
 
     Args:
         targets: the output files or rule names to plan, as passed to snakemake.
         config: KEY=VALUE settings, as passed to snakemake --config.
+        configfile: further config files, as passed to snakemake --configfile.
         profile: a profile such as slurm, for jobs that run on other machines.
     """
     options = [
         *(["--profile", profile] if profile else []),
+        *(["--configfile", *configfile] if configfile else []),
         *(["--config", *config] if config else []),
     ]
     jobs, notices = read_dry_run([*targets, *options], Path())

@@ -41,7 +41,7 @@ from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
 from lrtl.workflow.imports import refuse_refuted, warn_before_training, warn_of_imports
 from lrtl.workflow.job_states import Watch
-from lrtl.workflow.jobs import EXPENSIVE, SOURCES, Command, Job
+from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.queued import cancel_left_jobs, note_call
 from lrtl.workflow.rules import describe, own_rules
 from lrtl.workflow.submission import Submission, check_submitted, mark_finished
@@ -341,7 +341,7 @@ class Adapter:
         jobs = {
             node: job
             for node, job in self.described.items()
-            if _is_cached(node, job) and job.command.verb != "fetch" and not self._is_part(node)
+            if _is_cached(node, job) and job.step.has_record and not self._is_part(node)
         }
         cache = Cache(Verdicts(jobs.values()))
 
@@ -409,7 +409,7 @@ class Adapter:
         its job finished and Snakemake did not live to record that. Other jobs run again.
         """
         for node, job in self.cached.items():
-            if job.command.verb in (*SOURCES, *EXPENSIVE):
+            if job.step.is_source or job.step.is_expensive:
                 self.dag.forcefiles -= {*node.output} - self.forced_by_user
 
     def _plan(self, wanted: set[str], others: list[Any], running: set[Any]) -> dict[str, Job]:

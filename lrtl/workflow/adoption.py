@@ -29,7 +29,8 @@ from lrtl.files.runs import CORRECTED
 from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
-from lrtl.workflow.jobs import SELF_DESCRIBING, SELF_TRAIN, TRAINING, Command, Job, portable
+from lrtl.settings.subcommands import step_of
+from lrtl.workflow.jobs import SELF_TRAIN, Command, Job, portable
 from lrtl.workflow.records import ignored_flags, read_json, unread_inputs
 
 Record = Mapping[str, Any]  # the description in an output
@@ -74,7 +75,7 @@ def objections(
         LaterFormatError: a later release wrote the output.
     """
     moved = {path: place for path in job.inputs if (place := place_of(path)) != path}
-    if job.command.verb not in SELF_DESCRIBING:
+    if not job.step.describes_itself:
         return [f"{path} has changed" for path in moved] or _command_changes(job, history(job))
     if "folder" in job.command.flags:
         return ["nothing tells which files it was imported from"]
@@ -98,7 +99,7 @@ def objections(
 
 def changed_description(job: Job, planned: Planned) -> list[str]:
     """Name by their config keys the settings that differ from those that an output states."""
-    if job.command.verb in SELF_DESCRIBING:
+    if job.step.describes_itself:
         with suppress(*UNREADABLE):
             return [text for text in changes(job.command, planned) if ", is now " in text]
     return []
@@ -117,7 +118,7 @@ def refuse_later_format(job: Job, home: Path) -> None:
 def states_its_data(job: Job, home: Path) -> bool:
     """Tell whether an output is a run that states the digest of the data that it read."""
     with suppress(*UNREADABLE):
-        return job.command.verb in TRAINING and bool(description("train", home).get("data"))
+        return job.step.trains and bool(description("train", home).get("data"))
     return False
 
 
@@ -135,7 +136,7 @@ def changes(command: Command, planned: Planned) -> list[str]:
         return [f"format version {version} is no longer reused"]
     if _lies_elsewhere(record, command):
         return ["its excerpts are at other frames"]
-    if command.verb in TRAINING:
+    if command.step.trains:
         return [*dict.fromkeys(_run_changes(record, command, planned))]
     compare = {"prepare": _sequence_changes, "features": _feature_changes}
     return compare.get(command.verb, _store_changes)(record, command, planned)
@@ -149,9 +150,9 @@ def is_newer(path: str, other: str) -> bool:
 
 def description(verb: str, out: Path) -> Record:
     """Read what a sequence, store or run states of itself."""
-    if verb in TRAINING:
+    if step_of(verb).trains:
         return dict(yaml.safe_load((out / "config.yaml").read_bytes()))
-    if verb == "prepare":
+    if step_of(verb).writes_frames:
         return json.loads((out / "sequence.json").read_bytes())
     return store_attributes(out)
 
@@ -161,7 +162,7 @@ def _lies_elsewhere(record: Record, command: Command) -> bool:
     files = [read_json(Path(path)) for path in command.flags.get("positions", [])]
     if not (files and "starts" in record):
         return bool(files) != ("starts" in record)
-    stated = record["starts"] if command.verb in TRAINING else [record["starts"]]
+    stated = record["starts"] if command.step.trains else [record["starts"]]
     return any(one and one["starts"] != own for one, own in zip(files, stated, strict=False))
 
 

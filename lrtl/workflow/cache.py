@@ -16,11 +16,6 @@ from lrtl.workflow.curves import is_curve
 from lrtl.workflow.edits import code_of_job
 from lrtl.workflow.imports import motion_label
 from lrtl.workflow.jobs import (
-    EXPENSIVE,
-    PREDICT,
-    RESUMABLE,
-    TRAINING,
-    WRITE_FRAMES,
     Job,
     source_key,
 )
@@ -83,7 +78,7 @@ class Cache:
 
     def is_kept(self, job: Job) -> bool:
         """Tell whether a job's output exists, and is worth keeping when it is replaced."""
-        is_worth = job.command.verb in EXPENSIVE or self.verdicts.of(job).altered
+        is_worth = job.step.is_expensive or self.verdicts.of(job).altered
         return is_worth and Path(job.name).exists()
 
     def settle(self) -> None:
@@ -115,7 +110,7 @@ class Cache:
             for suffix in ("partial", "checkpoint"):
                 remove(Path(f"{job.home}.{suffix}"))
             note_of(job.home).unlink()
-        if job.command.verb not in (*RESUMABLE, PREDICT):
+        if not (job.step.resumes and job.step.has_record):
             return
         key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
         before = read_json(begun_path(job)) or {}
@@ -137,7 +132,7 @@ class Cache:
         verdicts.forced.discard(job.name)
         self.planned.pop(job.name, None)
         verdicts.forget_digests(job.outputs)
-        if job.command.verb != "fetch":
+        if job.step.has_record:
             self._write(job, job.home, self._traced(job, self._new_record(job)))
             note_of(job.home).unlink(missing_ok=True)
             begun_path(job).unlink(missing_ok=True)
@@ -222,10 +217,10 @@ class Cache:
         for path in job.outputs:
             if known := record.outputs.get(output_label(job, path)):
                 lineage[lineage_key(key, path)] = known
-        if job.command.verb in WRITE_FRAMES and (digest := verdicts.digest(job.name)):
+        if job.step.writes_frames and (digest := verdicts.digest(job.name)):
             lineage[lineage_key(key, job.name, frames_only=True)] = digest.frames
         self._lineages[job.name] = Lineage(lineage, runs)
-        if job.command.verb in TRAINING:
+        if job.step.trains:
             self._store_lineage(job, lineage_name(job.name, record.outputs))
         # A deleted store that an earlier release imported is known only by the paths of its files.
         motion = {key: one for key, one in record.lineage.items() if motion_label(key) != key}
@@ -250,7 +245,7 @@ def remove_records(job: Job) -> None:
     left = [sum_of(Path(path)) for path in job.outputs if not Path(path).exists()]
     if not Path(job.name).exists():
         left += [record_path(job.home), begun_path(job)]
-        left += [Path(f"{job.name}.json")] if job.command.verb == "fetch" else []
+        left += [] if job.step.has_record else [Path(f"{job.name}.json")]
     for path in left:
         with suppress(OSError):
             path.unlink()

@@ -12,14 +12,15 @@ from snakemake.logging import logger as snakemake_logger
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.settings.overridden import Keys, Use
 from lrtl.settings.resolve import combine, job_layers
+from lrtl.settings.subcommands import step_of
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.changed_defaults import ChangedDefaults
 from lrtl.workflow.corrections import describe_corrections
 from lrtl.workflow.imports import warn_of_imports
-from lrtl.workflow.jobs import PLAN_FILE, SECTIONS_READ, SELF_TRAIN, Job
+from lrtl.workflow.jobs import PLAN_FILE, SELF_TRAIN, Job
 from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.notices import notices
-from lrtl.workflow.preflight import preflight, report
+from lrtl.workflow.preflight import first_step, preflight, report
 from lrtl.workflow.teaching import advise_corrections
 from lrtl.workflow.upgrading import KEY, describe_stop
 
@@ -90,7 +91,7 @@ def settings_used(
 
     kinds = dict.fromkeys(map(kind, jobs), False) | dict.fromkeys(map(kind, planned), True)
     for (subcommand, dataset, experiment, store), is_planned in sorted(kinds.items()):
-        for section in SECTIONS_READ.get(subcommand, ()):
+        for section in step_of(subcommand).sections:
             layers = job_layers(config, dataset, experiment, section, store)
             unread = ("excerpts",) if subcommand == SELF_TRAIN else ()  # they are its teacher's
             resolved = combine(config, dataset, layers)[section]
@@ -121,7 +122,7 @@ def before_jobs(
     findings = preflight(jobs, call.on_cluster, call.conda, call.config)
     if any(finding.fatal for finding in findings) and call.config["preflight"] and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
-        raise ValueError(f"{report(findings)}\n{ending}")
+        raise ValueError("\n".join([report(findings), ending, *first_step(jobs)]))
     is_local = not (call.dry_run or call.on_cluster)
     if is_local and any(job.uses_gpu for job in jobs) and not any(f.lacks_gpu for f in findings):
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
@@ -130,6 +131,7 @@ def before_jobs(
     texts += describe_corrections(call.config, cache.verdicts.jobs.values(), jobs)
     texts += advise_corrections(call.config, jobs)
     texts += [report(findings)] * bool(findings) + overridden
+    texts += first_step(jobs) if call.dry_run or findings else []
     if is_listed:
         cost = f"This call needs {_cost(jobs)}. `lrtl plan` estimates each rule."
         POSTPONED.texts = [*texts, cost]

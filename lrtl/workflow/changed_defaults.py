@@ -19,8 +19,9 @@ from lrtl.settings.config import converted
 from lrtl.settings.excerpts import GAPS, gaps_in, split_name
 from lrtl.settings.overridden import Keys, keys_of
 from lrtl.settings.resolve import combine, job_layers
+from lrtl.settings.subcommands import step_of
 from lrtl.workflow.adoption import UNREADABLE, description
-from lrtl.workflow.jobs import EXPENSIVE, SELF_TRAIN, TRAINING, Command, Job
+from lrtl.workflow.jobs import SELF_TRAIN, Command, Job
 from lrtl.workflow.lineages import Lineage
 from lrtl.workflow.preview import preview_frames
 from lrtl.workflow.records import ignored_flags, read_record
@@ -48,7 +49,7 @@ def earlier_description(subcommand: str, output: Path) -> Stored | None:
     with suppress(*UNREADABLE):
         stored = dict(description(subcommand, output))
         if stored.get("version") != lrtl.__version__:
-            return migrate_run(stored) if subcommand in TRAINING else stored
+            return migrate_run(stored) if step_of(subcommand).trains else stored
     return None
 
 
@@ -73,18 +74,16 @@ class ChangedDefaults:
         self.planned = {job.name: job for job in planned if not verdicts.of(job).unsettled}
 
     def __iter__(self) -> Iterator[Change]:
-        expensive = [job for job in self.planned.values() if job.command.verb in EXPENSIVE]
+        expensive = [job for job in self.planned.values() if job.step.is_expensive]
         finished = [job for job in expensive if Path(job.name).exists()]
-        new = [
-            job for job in expensive if job.command.verb not in TRAINING and not job.home.exists()
-        ]
+        new = [job for job in expensive if not job.step.trains and not job.home.exists()]
         costly = self._reached(finished, self._producers) | self._reached(new, self._readers)
         for job in self.planned.values():
             output, verb, lines = job.home, job.command.verb, iter(())
-            if verb in EXPENSIVE:
+            if job.step.is_expensive:
                 output = _predecessor(job)
                 if stored := earlier_description(verb, output):
-                    compare = self._of_run if verb in TRAINING else self._of_store
+                    compare = self._of_run if job.step.trains else self._of_store
                     lines = compare(job, stored)
             elif (verb == "table" and expensive) or job.name in costly:
                 lines = self._of_record(job)
@@ -108,7 +107,7 @@ class ChangedDefaults:
     def _readers(self, job: Job) -> Iterable[Job]:
         """List the readers of a job's outputs, except training, which answers for itself."""
         readers = (one for path in job.outputs for one in self.verdicts.readers.get(path, ()))
-        return (reader for reader in readers if reader.command.verb not in TRAINING)
+        return (reader for reader in readers if not reader.step.trains)
 
     def _of_store(self, job: Job, stored: Stored, is_copy: bool = False) -> Lines:
         """Compare a store's job with its description, or with the copy of that in a run."""
@@ -197,7 +196,7 @@ class ChangedDefaults:
 
 def _predecessor(job: Job) -> Path:
     """Find a job's output, or else the store beside it that an earlier default has named."""
-    if job.home.exists() or job.command.verb in TRAINING:
+    if job.home.exists() or job.step.trains:
         return job.home
     name = job.home.stem
     method, excerpts = split_name(name)

@@ -10,7 +10,7 @@ from lrtl.datasets.sparse import split_part
 from lrtl.settings.resolve import SELF_TRAINED, resolve, run_of
 from lrtl.workflow.costs import estimate_job
 from lrtl.workflow.job_settings import JobSettings
-from lrtl.workflow.jobs import SELF_TRAIN, TRAINING, Command, Job
+from lrtl.workflow.jobs import SELF_TRAIN, Command, Job
 from lrtl.workflow.lengths import with_own_footage
 
 
@@ -102,5 +102,9 @@ def _presets(jobs: Sequence[Job], preset: str) -> Iterator[str]:
     on_gpu = {job.command.verb for job in own if job.uses_gpu}
     if preset == "paper" and "tracks" in on_gpu:
         yield "`--config preset=gpu` has the papers' networks, sparser tracks and one seed."
-    if preset in ("paper", "gpu") and on_gpu & {"flow", "tracks"} and on_gpu & {*TRAINING}:
+    if (
+        preset in ("paper", "gpu")
+        and on_gpu & {"flow", "tracks"}
+        and any(j.uses_gpu and j.step.trains for j in own)
+    ):
         yield "`--config preset=laptop` has a small network, and needs no GPU."

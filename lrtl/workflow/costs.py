@@ -22,22 +22,11 @@ import numpy as np
 
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
-from lrtl.workflow.jobs import RESUMABLE, Command, Job
+from lrtl.settings.subcommands import STEPS, step_of
+from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.lengths import USUAL_PIXELS, Footage, count_frames, footage_of, with_own_footage
 from lrtl.workflow.params import PerJob
 
-METHOD_FLAGS = {
-    "fetch": "name",
-    "flow": "estimator",
-    "tracks": "tracker",
-    "train": "network",
-    "train-synthetic": "network",
-    "components": "backbone_weights",
-    "merge": "affinity",
-}
-PER_FRAME = ("components", "merge", "objects", "landscape", "pictures", "prepare", "excerpts")
-PER_FRAME += ("score", "score-objects", "score-selection", "score-snapshots", "foreground")
-PER_FRAME += ("condense", "corrected-frames", "teaching-frames", "predict-video")
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
 FIXED_POINTS, PAPER_POINTS = 1056, 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
@@ -82,9 +71,14 @@ Slowdown = Callable[[Command | None], float]  # see `lrtl.workflow.calibration.s
 
 @cache
 def read_costs() -> Costs:
-    """Read `costs.csv`."""
+    """Read `costs.csv`, and add the steps that state their one cost themselves."""
+    stated = {
+        (name, "any", "CPU"): Cost(*step.cost[:2], None, None, None, step.cost[2])
+        for name, step in STEPS.items()
+        if step.cost
+    }
     with open(Path(__file__).with_name("costs.csv"), newline="") as file:
-        return {
+        return stated | {
             (row["verb"], row["method"], row["device"]): Cost(
                 *(float(row[name]) if row[name] else None for name in Cost._fields[:-1]),
                 source=row["source"],
@@ -141,20 +135,20 @@ def hours_without_gpu(job: Job, gflops_per_core: float, threads: int) -> float:
 def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[float, Cost]]:
     """List the amounts of a job's work with their costs, its main work first."""
     command = job.command._replace(verb=job.command.family)
-    method = Path(command.value(METHOD_FLAGS.get(command.verb, "method"))).name
+    method = Path(command.value(command.step.method)).name
     if "checkpoint" in job.wildcards:  # one network, in place of a run's snapshots
         method = "checkpoint"
     main = costs.get((command.verb, method, device)) or costs.get((command.verb, "any", device))
     if main is None:
         return []
-    if command.verb == "tracks" and main.seconds and main.gflop:
+    if command.step.unit == "point" and main.seconds and main.gflop:
         factor = _tracking_factor(command, count_frames(job, folder))
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
     if method == "long_dis" and main.seconds:  # its time is that of the frames in its windows
         tracked = _stored_frames(job, folder, 2 * command.number("radius") + KEY_FRAME_MARGIN)
         points = _stored_frames(job, folder) * _points(command) * (2 * command.number("radius") + 1)
         main = main._replace(seconds=main.seconds * tracked * _pixels(command, "size") / points)
-    if command.verb == "features" and main.seconds:
+    if command.step.unit == "picture" and main.seconds:
         encoded = float(command.value("encoded_fraction", "1")) + UPDATING_WORK
         main = main._replace(seconds=min(encoded, 1) * main.seconds)
     if method.startswith("raft") and (update := costs.get((command.verb, "update", device))):
@@ -193,33 +187,33 @@ def amount(job: Job, folder: Path = Path()) -> float:
     """Count a job's work in the units of `costs.csv`."""
     command = job.command
     share = 1 / int(command.value("part", "1/1").partition("/")[2])
-    match command.family:
-        case "flow":
+    match command.step.unit:
+        case "pair":
             frames = _stored_frames(job, folder)
             ways = 0.5 if frames < count_frames(job, folder) else 1  # a quad's frame has one
             if ways < 1 and "only_quads" in command.flags:  # two of its frames have each gap
                 ways = 2 / len(Excerpts.parse(command.value("excerpts")).frames)
             return share * frames * ways * len(command.flags["gaps"]) * load(command)
-        case "features":
+        case "picture":
             return _stored_frames(job, folder) * load(command)
-        case "tracks":
+        case "point":
             window = 2 * command.number("radius") + 1
             return share * _stored_frames(job, folder) * _points(command) * window / 1e6
-        case "train":
+        case "batch":
             grows = command.value("network").startswith(("unet", "maskformer_dinov2"))
             wider = max(command.number("width") / 16, 1) ** 2 if grows and not job.uses_gpu else 1
             return command.number("steps") * load(command) * wider
-        case "train-synthetic" | "adapt":
+        case "step":
             return command.number("steps")
-        case verb:
-            return count_frames(job, folder) if verb in PER_FRAME else 1
+        case unit:
+            return count_frames(job, folder) if unit == "frame" else 1
 
 
 def _further_megapixels(job: Job, folder: Path) -> float:
     """Sum by how much the frames that a job works on exceed the usual size; it may be negative."""
     footage = footage_of(job, folder)
     further = sum(frames * (pixels - USUAL_PIXELS) for frames, pixels in footage) / 1e6
-    is_store = job.command.verb in ("flow", "tracks", "features")
+    is_store = job.step.output == "store"
     worked_on = _stored_frames(job, folder) / max(count_frames(job, folder), 1) if is_store else 1
     return further * worked_on / int(job.command.value("part", "1/1").partition("/")[2])
 
@@ -235,12 +229,12 @@ def _stored_frames(job: Job, folder: Path, around: int = 0) -> int:
 
 def load(command: Command) -> float:
     """Measure what a job holds at once: megapixels of a frame or batch, or thousands of points."""
-    match command.family:
-        case "flow" | "features":
+    match command.step.unit:
+        case "pair" | "picture":
             return _pixels(command, "size") / 1e6
-        case "tracks":
+        case "point":
             return min(_points(command), int(command.value("points_per_call", "32768"))) / 1e3
-        case "train":
+        case "batch":
             return 4 * command.number("quads") * _pixels(command, "input_size") / 1e6
         case _:
             return 0.0
@@ -257,10 +251,11 @@ def _points(command: Command) -> float:
 def time_limit(
     verb: str,
     flags: PerJob | None = None,
-    gpu: PerJob | int = 0,
+    gpu: PerJob | int | None = None,
     parts: int = 1,
     *,
     least: PerJob | int = 0,
+    has_gpu: bool = False,
     datasets: Mapping[str, Any] | None = None,
 ) -> Callable[..., int]:
     """Resource: minutes for a job, a multiple of its estimate and of the attempt's number.
@@ -270,11 +265,14 @@ def time_limit(
     Args:
         verb: the job's subcommand.
         flags: the flags of its settings, if its cost depends on any.
-        gpu: whether it asks for a GPU.
+        gpu: whether it asks for a GPU, if that does not follow from its `Step` and `has_gpu`.
         parts: the number of jobs that share its sequence, if it is one of them.
-        least: the shortest limit, and that of a job without an estimate.
+        least: the shortest limit, in place of that of its `Step`.
+        has_gpu: whether the preset uses a GPU.
         datasets: those of the config. Without them, only prepared sequences have a known size.
     """
+    step = step_of(verb)
+    gpu, least = int(has_gpu and step.gpu) if gpu is None else gpu, least or step.minutes
 
     def minutes(wildcards: Any, input: Iterable[str] = (), attempt: int = 1) -> int:
         part = [f"--part=1/{parts}"] if "part" in wildcards.keys() else []  # noqa: SIM118
@@ -291,7 +289,7 @@ def time_limit(
             work = 60 * hours + read * READING_SECONDS_PER_MEGAPIXEL / 60
             limit = max(limit, START_MINUTES + 5 * math.ceil(TIME_MARGIN * work / 5))
         limit = attempt * (limit or MAX_MINUTES)
-        return min(limit, MAX_MINUTES) if verb in (*RESUMABLE, "fetch", "predict-video") else limit
+        return min(limit, MAX_MINUTES) if step.resumes else limit
 
     return minutes
 

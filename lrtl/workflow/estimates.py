@@ -12,7 +12,8 @@ import pandas as pd
 from lrtl.datasets.sparse import PART
 from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
-from lrtl.workflow.costs import amount, estimate_job, read_costs
+from lrtl.settings.subcommands import STEPS
+from lrtl.workflow.costs import amount, estimate_job
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.lengths import footage_of, with_lengths
 
@@ -54,8 +55,7 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
     """
     from lrtl.workflow.calibration import slowdown  # a slow import
 
-    verbs = list(dict.fromkeys(verb for verb, _, _ in read_costs()))
-    places = {verb: place for place, verb in enumerate(verbs)}
+    places = {verb: place for place, verb in enumerate(STEPS)}
     # Snakemake's own order differs from call to call.
     jobs = sorted(
         jobs, key=lambda j: (places.get(j.command.family, -1), j.rule, *j.wildcards.values())

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lrtl.files.whole import WARNINGS
-from lrtl.workflow.jobs import TRAINING, Job
+from lrtl.workflow.jobs import Job
 
 MOTION_PATH = re.compile(
     r"(?P<root>.*/|)(?:(?P<gap>Flows_gap-?\d+)(?:/[^/]+){1,2}|Tracks/(?:[^/]+/)?(?P<file>[^/]+\.pt))"
@@ -67,5 +67,5 @@ def warn_of_imports(jobs: Iterable[Job]) -> None:
 
 def warn_before_training(job: Job, producers: Mapping[str, Job]) -> None:
     """Repeat the warnings of the imported stores that a job reads, if it is a training run."""
-    if job.command.verb in TRAINING:
+    if job.step.trains:
         warn_of_imports(producers[path] for path in job.inputs if path in producers)

@@ -12,6 +12,7 @@ from lrtl.files.digests import hash_values
 from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.comparing import DEFAULTS, canonical
 from lrtl.settings.stages import PACE
+from lrtl.settings.subcommands import Step, step_of
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
 # An output stays current if these change. A recording counts by its content, wherever it lies.
@@ -20,25 +21,7 @@ SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
 
-# Kinds of subcommands.
-SOURCES = ("fetch", "prepare")  # they are expected to give the same data again
-WRITE_FRAMES = ("prepare", "annotated-frames", "teaching-frames", "condense", "corrected-frames")
 SELF_TRAIN, PREDICT = "self-train", "predict-video"
-TRAINING = ("train", SELF_TRAIN, "train-synthetic", "adapt")
-EXPENSIVE = ("flow", "tracks", "features", *TRAINING)  # a replaced output of these is kept
-SELF_DESCRIBING = ("prepare", *EXPENSIVE)  # their outputs state the settings that made them
-RESUMABLE = (*EXPENSIVE, "components")
-# These read only the frames of a sequence.
-IGNORE_ANNOTATIONS = (*RESUMABLE, "excerpts", "teaching-frames", "merge", "objects", "speed")
-SECTIONS_READ = {  # by subcommand
-    **{name: (name,) for name in ("flow", "tracks", "merge", "objects")},
-    "train": ("samples", "network", "losses", "training"),
-    SELF_TRAIN: ("samples", "network", "losses", "training", "self_training"),
-    "train-synthetic": ("network", "training"),
-    "adapt": ("training",),
-    "exact-segment": ("movi",),
-    "feasibility": ("feasibility",),
-}
 
 
 class Command(NamedTuple):
@@ -77,6 +60,11 @@ class Command(NamedTuple):
                 arguments = words[words.index("lrtl") + 1 :]
                 calls.append([*takewhile(lambda w: not END_OF_COMMAND.fullmatch(w), arguments)])
         return cls.from_words(calls[0]) if len(calls) == 1 and calls[0] else None
+
+    @property
+    def step(self) -> Step:
+        """The properties of its subcommand."""
+        return step_of(self.verb)
 
     @property
     def family(self) -> str:
@@ -119,6 +107,11 @@ class Job(NamedTuple):
         return self.outputs[0]
 
     @property
+    def step(self) -> Step:
+        """The properties of its subcommand."""
+        return self.command.step
+
+    @property
     def required(self) -> set[str]:
         """The outputs without which the job is unfinished. Runs of 0.9.0 lack an empty one."""
         has_steps = self.command.value("fixed_camera_steps", "0") != "0"
@@ -127,7 +120,7 @@ class Job(NamedTuple):
     @property
     def home(self) -> Path:
         """The main output, or for a training run the folder of all outputs."""
-        return Path(self.name).parent if self.command.verb in TRAINING else Path(self.name)
+        return Path(self.name).parent if self.step.trains else Path(self.name)
 
     @property
     def uses_gpu(self) -> bool:

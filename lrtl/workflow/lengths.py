@@ -36,8 +36,10 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
     sources: dict[tuple[str, str], Path] = {}
     for job in jobs:
         command, dataset = job.command, job.wildcards.get("dataset", "")
-        source = command.value("archive" if command.verb == "prepare" else "recording")
-        is_copy = dataset == davis.NAME and command.verb == "prepare" and Path(source).is_dir()
+        source = command.value("archive" if command.step.output == "sequence" else "recording")
+        is_copy = (
+            dataset == davis.NAME and command.step.output == "sequence" and Path(source).is_dir()
+        )
         if source and (is_copy or dataset not in DATASETS):
             sources[dataset, job.wildcards["sequence"]] = Path(source)
     return [_with_footage(job, lambda *key: sources.get(key)) for job in jobs]

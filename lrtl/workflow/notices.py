@@ -15,7 +15,7 @@ from lrtl.workflow.cache import Cache
 from lrtl.workflow.conflicts import describe_conflicts
 from lrtl.workflow.curves import is_curve, lost_steps
 from lrtl.workflow.edits import modules_of
-from lrtl.workflow.jobs import TRAINING, Job
+from lrtl.workflow.jobs import Job
 from lrtl.workflow.replacing import REPLACED, RESULTS
 from lrtl.workflow.verdicts import Verdicts
 
@@ -104,7 +104,7 @@ def _lost_snapshots(planned: Collection[Job]) -> Iterator[str]:
 def _left_over(cache: Cache, planned: Collection[Job]) -> Iterator[str]:
     """Name the masks of a replaced network that no job makes again, as of a removed sequence."""
     verdicts = cache.verdicts
-    waiting = [job for job in planned if job.command.verb in TRAINING and cache.is_kept(job)]
+    waiting = [job for job in planned if job.step.trains and cache.is_kept(job)]
     reached: dict[str, Job] = {}
     while waiting:
         if (job := waiting.pop()).name not in reached:

@@ -2,6 +2,8 @@
 
 import math
 import os
+import re
+import shlex
 import shutil
 import time
 from collections.abc import Iterator, Sequence
@@ -11,26 +13,29 @@ from typing import NamedTuple
 import numpy as np
 from threadpoolctl import threadpool_limits
 
+from lrtl.datasets.registry import is_benchmark
 from lrtl.files.sources import recorded, recorded_sha256
 from lrtl.machine import gpu
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
 from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
 from lrtl.settings.custom import KEYS, is_custom, why_missing
+from lrtl.settings.layers import FROM_CHECKOUT, ROOT
 from lrtl.settings.methods import TRACKERS
+from lrtl.settings.subcommands import step_of
 from lrtl.workflow.cheaper import advise
 from lrtl.workflow.costs import estimate_job, hours_without_gpu
-from lrtl.workflow.jobs import TRAINING, Command, Job
+from lrtl.workflow.jobs import Command, Job
 
 HEADING = "The preflight check found:"
+FIRST_STEP = (
+    'Begin with the first of the "Five steps to the table" in docs/cluster.md. It checks the GPU in '
+    "8 minutes:\n  python -m bench.device --minutes 8"
+)
+CUDA_BUILD = re.compile(r"\bcu\d{3}\b")
 MAX_CPU_HOURS = 48
 BFLOAT16_CAPABILITY = 8.0  # Ampere
 NETWORK_EFFICIENCY = 0.5  # the speed of a network relative to a large matrix product
 CUDA_CONTEXT_GB = 1.5  # with workspaces and fragmentation, on top of the traced tensors
-LOWER = {  # the setting that saves the most GPU memory
-    "flow": "flow.size",
-    "tracks": "tracks.points_per_call",
-    **dict.fromkeys(("train", "self-train"), "samples.quads or network.input_size"),
-}
 
 
 class Finding(NamedTuple):
@@ -59,7 +64,28 @@ def preflight(
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
     if advice := config and advise(jobs, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
-    return [*findings, *_check_weights(jobs), *_check_disk(jobs)]
+    return [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs)]
+
+
+def _with_one_remedy(findings: list[Finding]) -> list[Finding]:
+    """In a checkout, name `make paper` in place of the pip commands that it runs."""
+    if not FROM_CHECKOUT:
+        return findings
+    built = (found[0] for one in findings for found in [CUDA_BUILD.findall(one.fix)] if found)
+    where = "" if Path.cwd() == ROOT else f" -C {shlex.quote(str(ROOT))}"
+    make = f"make{where} paper" + next((f" CUDA={build}" for build in built), "")
+
+    def mended(line: str) -> str:
+        is_torch = line.startswith("pip ") and CUDA_BUILD.search(line)
+        return make if is_torch or line == TRACKER_CODE["cotracker"].install else line
+
+    return [one._replace(fix="\n".join(map(mended, one.fix.split("\n")))) for one in findings]
+
+
+def first_step(jobs: Sequence[Job]) -> list[str]:
+    """Say where to begin, if some jobs use a GPU for a benchmark."""
+    own = (job for job in jobs if is_benchmark(job.wildcards.get("dataset", "")))
+    return [FIRST_STEP] * any(job.uses_gpu for job in own)
 
 
 def report(findings: Sequence[Finding]) -> str:
@@ -164,7 +190,7 @@ def _check_gpu_memory(
     for verb, need in needs.items():
         if need > largest:
             problem = f"`{verb}` needs {need:.1f} GB of GPU memory, and the GPU has {largest:.1f}."
-            lower = LOWER.get(verb, "network.input_size")
+            lower = step_of(verb).lower or "network.input_size"
             yield Finding(problem, f"lower {lower} in config.yaml, or use a larger GPU")
     free, need = max((card.free_gb for card in cards), default=0), max(needs.values())
     if 0 < free < need <= largest:
@@ -175,7 +201,9 @@ def _check_gpu_memory(
 def _check_bfloat16(jobs: Sequence[Job], cards: list[gpu.Card]) -> Iterator[Finding]:
     verbs = {job.command.verb for job in jobs if job.command.value("precision") == "bfloat16"}
     if verbs and cards and all(0 < (c.capability or 0) < BFLOAT16_CAPABILITY for c in cards):
-        keys = sorted({f"{'training' if verb in TRAINING else verb}.precision" for verb in verbs})
+        keys = sorted(
+            {f"{'training' if step_of(verb).trains else verb}.precision" for verb in verbs}
+        )
         fix = f"set {' and '.join(keys)} to float32 now; a later change computes the results again"
         yield Finding(f"{cards[0].name} only emulates bfloat16, which is slow.", fix, fatal=False)
 
@@ -206,7 +234,7 @@ def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:
     """Compare the space of new outputs with what is free, per file system."""
     needed: dict[int, tuple[Path, float]] = {}
     for job in jobs:
-        folder = Path("resources" if job.command.verb == "fetch" else "results")
+        folder = Path("results" if job.step.has_record else "resources")
         folder = (folder if folder.exists() else Path()).resolve()
         named, total = needed.get(folder.stat().st_dev, (folder, 0.0))
         needed[folder.stat().st_dev] = named, total + _new_gigabytes(job)
@@ -222,7 +250,7 @@ def _new_gigabytes(job: Job) -> float:
     mirrored = Path(
         command.value("mirror", os.environ.get(FETCH_MIRROR, "")), command.value("name")
     )
-    if command.verb == "fetch" and os.path.isfile(mirrored):
+    if command.step.output == "download" and os.path.isfile(mirrored):
         return mirrored.stat().st_size / 1e9
     is_begun = Path(f"{command.value('out')}.partial").exists()
     if is_begun or "part" in command.flags:  # the job that finishes a split store counts for all

@@ -20,7 +20,7 @@ from lrtl.settings.comparing import canonical, unread_settings
 from lrtl.settings.custom import KEYS, upgraded
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
 from lrtl.workflow.imports import motion_label
-from lrtl.workflow.jobs import SELF_DESCRIBING, TRAINING, Command, Job, portable
+from lrtl.workflow.jobs import Command, Job, portable
 
 Settings = dict[str, str]
 Digests = dict[str, str]
@@ -92,7 +92,7 @@ def settings_of(job: Job) -> Settings:
     An output that describes itself does not depend on paths, so it stays current when it is moved.
     """
     command = job.command
-    if command.verb not in SELF_DESCRIBING:
+    if not command.step.describes_itself:
         return {name: " ".join(words) for name, words in command.meaning().items()}
     inputs, ignored = set(job.inputs), {"out", *ignored_flags(command)}
     flags = {
@@ -103,7 +103,7 @@ def settings_of(job: Job) -> Settings:
     if masks := command.flags.get("corrections"):  # their digests do not tell their frames
         flags["corrections"] = [f"{Path(mask).parent.name}/{Path(mask).stem}" for mask in masks]
     meaning = Command(command.verb, flags).meaning()
-    is_folder = command.verb == "prepare" and command.value("dataset") not in DATASETS
+    is_folder = command.step.output == "sequence" and command.value("dataset") not in DATASETS
     settings = {name: " ".join(words) for name, words in meaning.items()}
     return settings | READER if is_folder else settings
 
@@ -119,7 +119,7 @@ def ignored_flags(command: Command) -> list[str]:
         ignored += ["size", "auxiliary", "points_per_call", "precision"]
     elif command.value("tracker") == "rendered":  # these tracks have the size of their scene
         ignored += ["size"]
-    elif command.verb in TRAINING:
+    elif command.step.trains:
         weights = [name for name in command.flags if name.endswith("_weight")]
         losses = {name: canonical(command.flags[name]) != ("0",) for name in weights}
         losses["custom_reads_tracks"] = command.value("custom_reads_tracks") != "False"

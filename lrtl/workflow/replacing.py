@@ -9,7 +9,7 @@ import shutil
 from pathlib import Path
 
 from lrtl.files.whole import sum_of
-from lrtl.workflow.jobs import EXPENSIVE, Job
+from lrtl.workflow.jobs import Job
 
 RESULTS = Path("results")
 REPLACED = RESULTS / "replaced"
@@ -17,7 +17,7 @@ REPLACED = RESULTS / "replaced"
 
 def kept_copies(job: Job) -> list[Path]:
     """List the kept copies of an expensive job's output, the latest first."""
-    if job.command.verb not in EXPENSIVE or not job.home.is_relative_to(RESULTS):
+    if not job.step.is_expensive or not job.home.is_relative_to(RESULTS):
         return []
     latest = _copy_of(job.home)
     return [latest] * latest.is_dir() + [*_earlier(latest).values()]

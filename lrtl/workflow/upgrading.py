@@ -12,7 +12,7 @@ from lrtl.compat.faults import fault_of
 from lrtl.settings.layers import CONFIG, overlay
 from lrtl.settings.overridden import Keys
 from lrtl.workflow.changed_defaults import Change, earlier_description
-from lrtl.workflow.jobs import EXPENSIVE, TRAINING, Job
+from lrtl.workflow.jobs import Job
 from lrtl.workflow.notices import listed
 from lrtl.workflow.replacing import RESULTS
 
@@ -54,7 +54,7 @@ def describe_stop(changes: Collection[Change], jobs: Sequence[Job], cost: str) -
 
 def _new_work(changes: Collection[Change], jobs: Sequence[Job]) -> list[Job]:
     """List the expensive jobs that were never done, and that the lines would not spare."""
-    runs = (job for job in jobs if job.command.verb in TRAINING)
+    runs = (job for job in jobs if job.step.trains)
     done = {
         (job.wildcards["dataset"], sequence)
         for job in runs
@@ -64,14 +64,14 @@ def _new_work(changes: Collection[Change], jobs: Sequence[Job]) -> list[Job]:
     superseding = {one.job.name for one in changes}
 
     def is_new(job: Job) -> bool:
-        if job.command.verb in TRAINING:
+        if job.step.trains:
             is_dropped = drops_rows and not any(job.home.parent.glob("seed*/config.yaml"))
             return not (Path(job.name).exists() or is_dropped)
         dataset, sequence = job.wildcards["dataset"], re.sub("^.*/", "", job.wildcards["sequence"])
         has_store = any((RESULTS / job.command.verb / dataset / sequence).glob("*.zarr"))
         return not (has_store or (dataset, sequence) in done)
 
-    expensive = (job for job in jobs if job.command.verb in EXPENSIVE)
+    expensive = (job for job in jobs if job.step.is_expensive)
     return [job for job in expensive if job.name not in superseding and is_new(job)]
 
 

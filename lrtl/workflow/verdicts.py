@@ -22,11 +22,6 @@ from lrtl.workflow import adoption
 from lrtl.workflow.curves import has_regained_snapshots, is_curve
 from lrtl.workflow.imports import earlier_labels
 from lrtl.workflow.jobs import (
-    IGNORE_ANNOTATIONS,
-    SELF_DESCRIBING,
-    SOURCES,
-    TRAINING,
-    WRITE_FRAMES,
     Job,
     portable,
     source_key,
@@ -92,7 +87,7 @@ class Verdicts:
             for path in job.inputs:
                 self.readers[path].append(job)
         self.forced, self.history, self.by_dates = set(forced), history, by_dates
-        runs = (job for job in self.jobs.values() if job.command.verb in TRAINING)
+        runs = (job for job in self.jobs.values() if job.step.trains)
         self.converted = {job.name for job in runs if is_converted(job.home)}
         self.changing: set[str] = set()  # the paths that users' own rules are about to write
         self._verdicts: dict[str, Verdict] = {}
@@ -131,7 +126,7 @@ class Verdicts:
                 for lineage in filter(None, self.stored.values()):
                     lineage.keys.pop(job.name, None)
                 were_current |= {job.name: job} if verdict.record else {}
-                is_run = job.command.verb in TRAINING and verdict.usable >= job.required
+                is_run = job.step.trains and verdict.usable >= job.required
                 if is_run and job.name not in changed:
                     runs.append((job, verdict))
                 else:
@@ -144,7 +139,7 @@ class Verdicts:
     def digest(self, path: str) -> Digest | None:
         """Hash a path once per call. Kept copies change their names, so they are not memoised."""
         if path not in self._digests or path.startswith(f"{REPLACED}/"):
-            is_input = any(job.command.verb == "prepare" for job in self.readers.get(path, ()))
+            is_input = any(job.step.output == "sequence" for job in self.readers.get(path, ()))
             digest = digest_of(Path(path), is_input)
             if path.startswith(SHOTS) and (shot := read_json(Path(path))):
                 data = hash_values(shot | {"clip": None})  # a clip that has moved is the same
@@ -155,7 +150,7 @@ class Verdicts:
     def read_by(self, job: Job, path: str) -> str | None:
         """Hash the part of a path that a job reads."""
         digest = self.digest(path)
-        return digest and (digest.frames if job.command.verb in IGNORE_ANNOTATIONS else digest.data)
+        return digest and (digest.data if job.step.reads_annotations else digest.frames)
 
     def place_of(self, path: str) -> str:
         """Find the data that a path is to have: in a kept copy, or else at the path."""
@@ -165,7 +160,7 @@ class Verdicts:
     def is_source(self, path: str) -> bool:
         """Tell whether a path is taken as it is, like a fetched file or a converted run."""
         job = self.producers.get(path)
-        return not job or job.command.verb == "fetch" or job.name in self.converted
+        return not (job and job.step.has_record) or job.name in self.converted
 
     def is_pending(self, path: str) -> bool:
         """Tell whether a path is going to differ from the data that is there, or was there."""
@@ -207,12 +202,12 @@ class Verdicts:
             lineage = self.stored[name] or lineage
         if verdict.unsettled or not (key := self.key_of(job, lineage)):
             return None
-        frames_only = job.command.verb in WRITE_FRAMES and reader.command.verb in IGNORE_ANNOTATIONS
+        frames_only = job.step.writes_frames and not reader.step.reads_annotations
         known = lineage.digests.get(lineage_key(key, path, frames_only))
         if not known and "folder" in job.command.flags:
             return self._imported_earlier(job, lineage)
         return known or (
-            preview_frames(job, key) if frames_only and job.command.verb == "prepare" else None
+            preview_frames(job, key) if frames_only and job.step.output == "sequence" else None
         )
 
     def _imported_earlier(self, job: Job, lineage: Lineage) -> str | None:
@@ -230,7 +225,7 @@ class Verdicts:
         if self.is_source(job.name):
             return Verdict(usable=frozenset(filter(lambda p: Path(p).exists(), job.outputs)))
         here = self._judge_at(job, None)
-        is_forced = job.name in self.forced and job.command.verb not in SOURCES
+        is_forced = job.name in self.forced and not job.step.is_source
         if is_forced or (not here.record and self._was_forced(job)):
             return Verdict(reasons=(FORCED, *here.reasons), altered=here.altered, unsettled=True)
         if not here.usable >= job.required:
@@ -269,7 +264,7 @@ class Verdicts:
             for path, digest in found.items()
             if record and record.outputs.get(output_label(job, path)) != digest.data
         ]
-        if not record or (swapped and job.command.verb in SELF_DESCRIBING):
+        if not record or (swapped and job.step.describes_itself):
             return self._adopt(job, home, outputs, usable)
         if any(digest.intact for digest in swapped):  # one without checksums is a user's edit
             return Verdict(reasons=(f"another file has replaced {home}",), altered=True)

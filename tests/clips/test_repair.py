@@ -115,12 +115,12 @@ def test_an_interrupted_repair_is_absent_or_is_finished(monkeypatch, renames):
 
 def test_an_edit_reaches_the_overlay_and_outlasts_a_repair(clip):
     ids = read_ids(path := OUT / "a_objects/00001.png")
-    ids[ids == 1], ids[2:12, 30:40] = 2, 7
+    ids[ids > 0], ids[2:12, 30:40] = 3 - ids[ids > 0], 7
     write_mask(path, ids)
     segment_clips([clip], out=OUT)
     assert on_the_left()[:3] == [1, 2, 1] and page()[0]["objects"][-1]["id"] == 7
     repair(OUT, join=(1, 7))
-    assert table().query("frame == 1")["area"].tolist() == [100, 2 * 14 * 12]
+    assert table().query("frame == 1")["area"].tolist() == [100 + 14 * 12, 14 * 12]
     write_mask(path, ids)
     with pytest.raises(ValueError, match=r"00001\.png was changed after the repair"):
         repair(OUT, undo=True)

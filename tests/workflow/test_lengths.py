@@ -95,7 +95,7 @@ def test_a_job_on_a_dataset_has_time_for_the_videos_among_its_inputs(mine, place
 
 
 def test_limits_grow_with_each_attempt_and_stop_at_a_day_for_jobs_that_resume(mine):
-    assert [time_limit("exact-video", least=30)({}, attempt=n) for n in (1, 3)] == [30, 90]
+    assert [time_limit("exact-video")({}, attempt=n) for n in (1, 3)] == [30, 90]
     limit = time_limit("features", lambda _: "--size 420 756", datasets=mine)
     assert limit(video("clip"), attempt=2) == 2 * limit(video("clip"))
     assert limit(video("hd"), attempt=2) == 24 * 60

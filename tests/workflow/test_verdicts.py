@@ -13,7 +13,6 @@ from lrtl.files.digests import digest_of
 from lrtl.files.formats import LaterFormatError
 from lrtl.files.verify import verify
 from lrtl.workflow.adoption import LastRun
-from lrtl.workflow.jobs import EXPENSIVE
 from lrtl.workflow.lineages import LINEAGES
 from lrtl.workflow.records import read_record, record_path
 from lrtl.workflow.verdicts import Verdicts
@@ -76,7 +75,7 @@ class History:
         return str(job.home), str(toy.recipe(job))
 
     def check_need(self, job):
-        if job.rule in EXPENSIVE:
+        if job.step.is_expensive:
             assert self.recipe(job) not in self.safe or job.rule in self.forced, job.name
             self.safe.add(self.recipe(job))
 

@@ -6,8 +6,9 @@ from pathlib import Path
 
 from lrtl.files.digests import hash_values
 from lrtl.files.whole import whole_file, whole_folder
+from lrtl.settings.subcommands import step_of
 from lrtl.workflow.cache import Cache
-from lrtl.workflow.jobs import EXPENSIVE, Command, Job
+from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.notices import notices
 from lrtl.workflow.verdicts import Verdicts
 
@@ -153,4 +154,4 @@ class Toy:
         return {one.rule for one in self.make(*arguments, **options)}
 
     def expensive(self, *arguments, **options):
-        return self.rules(*arguments, **options) & {*EXPENSIVE}
+        return {rule for rule in self.rules(*arguments, **options) if step_of(rule).is_expensive}

@@ -34,9 +34,9 @@ rule adapt:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("adapt"),
         mem_mb=memory(4000 if not ON_GPU else 16000),
-        runtime=time_limit("adapt", paths.flags("training"), ON_GPU),
+        runtime=time_limit("adapt", paths.flags("training")),
     params:
         device=device_flag,
         settings=paths.flags("training"),

@@ -49,9 +49,9 @@ rule score_checkpoint:
         "../../envs/lrtl.yaml"
     threads: MAX_THREADS
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("score-snapshots"),
         mem_mb=memory(6000),
-        runtime=time_limit("score-snapshots", gpu=ON_GPU, least=60 if ON_GPU else 720),
+        runtime=time_limit("score-snapshots", least=60 if ON_GPU else 720),
     params:
         device=device_flag,
         read=given("backbone_weights", "affinity_weights"),

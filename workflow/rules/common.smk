@@ -13,6 +13,7 @@ from lrtl.datasets.sparse import PART
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
+from lrtl.settings.subcommands import STEPS
 from lrtl.workflow import adapter, local_jobs
 from lrtl.workflow.costs import frame_memory, time_limit
 from lrtl.workflow.learning import LearningCurves
@@ -49,10 +50,16 @@ teaching = Teaching(paths)
 quiet_call = QuietCall(workflow, paths.datasets)
 SEQUENCES = [*chain(*(data.SEQUENCES for data in paths.datasets.values()))]
 
+time_limit = partial(time_limit, has_gpu=ON_GPU)
 # The resources of all rules follow the user's videos. A node has its resources, and reads no video.
 if workflow.is_main_process:
     time_limit = partial(time_limit, datasets=paths.datasets)
     frame_memory = partial(frame_memory, datasets=paths.datasets)
+
+
+def gpu_of(step):
+    """Count the GPUs that a step asks for."""
+    return int(ON_GPU and STEPS[step].gpu)
 
 
 def cores_per_sequence(job):

@@ -16,7 +16,7 @@ rule fetch:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime=time_limit("fetch", least=720),
+        runtime=time_limit("fetch"),
     params:
         mirror=paths.mirror,
     shell:

@@ -23,7 +23,7 @@ rule score:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=frame_memory(1000),
-        runtime=time_limit("score", least=30),
+        runtime=time_limit("score"),
     params:
         network=paths.architecture,
         corrected=paths.corrected,
@@ -75,9 +75,9 @@ rule score_snapshots:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("score-snapshots"),
         mem_mb=memory(8000 if ON_GPU else 3000),
-        runtime=time_limit("score-snapshots", gpu=ON_GPU, least=180),
+        runtime=time_limit("score-snapshots"),
     params:
         device=device_flag,
         settings=learning.flags,
@@ -120,9 +120,9 @@ rule speed:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("speed"),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=time_limit("speed", gpu=ON_GPU, least=20),
+        runtime=time_limit("speed"),
     params:
         device=device_flag,
         read=given("backbone_weights", "masks"),

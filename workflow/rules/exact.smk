@@ -15,7 +15,7 @@ rule exact_video:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(4000),
-        runtime=time_limit("exact-video", least=30),
+        runtime=time_limit("exact-video"),
     params:
         source=paths.video_source,
     shell:
@@ -92,7 +92,7 @@ rule exact_table:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(4000),
-        runtime=time_limit("exact-table", least=60),
+        runtime=time_limit("exact-table"),
     shell:
         r"""
         lrtl exact-table \
@@ -137,7 +137,7 @@ rule feasibility:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime=time_limit("feasibility", least=60),
+        runtime=time_limit("feasibility"),
     params:
         settings=paths.flags("feasibility"),
     shell:

@@ -16,7 +16,7 @@ rule excerpts:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime=time_limit("excerpts", least=60),
+        runtime=time_limit("excerpts"),
     shell:
         r"""
         lrtl excerpts \
@@ -136,7 +136,7 @@ rule teaching_clips:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(1000),
-        runtime=time_limit("teaching-frames", least=60),
+        runtime=time_limit("teaching-frames"),
     params:
         thin="",
     shell:

@@ -28,9 +28,9 @@ rule features:
         "../../envs/lrtl.yaml"
     threads: cores_per_sequence
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("features"),
         mem_mb=memory(4000 if ON_GPU else 2000),
-        runtime=time_limit("features", feature_flags, gpu=ON_GPU, least=120),
+        runtime=time_limit("features", feature_flags),
     params:
         device=device_flag,
         encoded=encoded_flag,

@@ -37,9 +37,9 @@ rule refinement_sheet:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("refinement-sheet"),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=time_limit("refinement-sheet", gpu=ON_GPU),
+        runtime=time_limit("refinement-sheet"),
     params:
         device=device_flag,
         read=given("backbone_weights", "masks"),

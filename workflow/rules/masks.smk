@@ -31,9 +31,9 @@ rule components:
         "../../envs/lrtl.yaml"
     threads: cores_per_sequence
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("components"),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=time_limit("components", paths.adapt, ON_GPU),
+        runtime=time_limit("components", paths.adapt),
     params:
         device=device_flag,
         read=given("backbone_weights", "features", "flow", "masks"),
@@ -139,7 +139,7 @@ rule foreground:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=frame_memory(1000),
-        runtime=time_limit("foreground", least=30),
+        runtime=time_limit("foreground"),
     shell:
         r"""
         lrtl foreground \
@@ -170,7 +170,7 @@ rule objects:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=frame_memory(2000),
-        runtime=time_limit("objects", least=30),
+        runtime=time_limit("objects"),
     params:
         settings=paths.flags("objects"),
         read=given("components"),

@@ -18,7 +18,7 @@ rule score_objects:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=frame_memory(1000),
-        runtime=time_limit("score-objects", least=60),
+        runtime=time_limit("score-objects"),
     params:
         data=lambda wildcards, input: folder_of(input.sequences),
         objects=lambda wildcards, input: folder_of(input.objects),
@@ -58,9 +58,9 @@ rule score_selection:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("score-selection"),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=time_limit("score-selection", gpu=ON_GPU, least=60),
+        runtime=time_limit("score-selection"),
     params:
         device=device_flag,
         data=lambda wildcards, input: folder_of(input.sequences),

@@ -24,9 +24,9 @@ rule predict:
         "../../envs/lrtl.yaml"
     threads: cores_per_sequence
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("predict-video"),
         mem_mb=frame_memory(4000),
-        runtime=time_limit("predict-video", gpu=ON_GPU),
+        runtime=time_limit("predict-video"),
     params:
         device=device_flag,
         read=given("backbone_weights"),
@@ -61,7 +61,7 @@ rule predicted:
         "../../envs/lrtl.yaml"
     resources:
         mem_mb=memory(2000),
-        runtime=time_limit("collect", least=60),
+        runtime=time_limit("collect"),
     params:
         names=lambda wildcards: paths.sequences(wildcards.dataset),
         out=lambda wildcards, output: folder_of(output),

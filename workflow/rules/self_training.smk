@@ -46,11 +46,9 @@ rule self_train:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("self-train"),
         mem_mb=memory(16000 if ON_GPU else 8000),
-        runtime=time_limit(
-            "self-train", paths.flags("samples", "network", "training"), ON_GPU
-        ),
+        runtime=time_limit("self-train", paths.flags("samples", "network", "training")),
     params:
         device=device_flag,
         settings=paths.flags("samples", "network", "losses", "training"),

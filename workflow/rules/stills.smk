@@ -31,9 +31,9 @@ rule stills:
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("stills"),
         mem_mb=memory(8000 if ON_GPU else 2000),
-        runtime=time_limit("stills", gpu=ON_GPU, least=240),
+        runtime=time_limit("stills"),
     params:
         device=device_flag,
         published=given("backbone_weights"),

@@ -53,11 +53,9 @@ rule train:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("train"),
         mem_mb=memory(16000 if ON_GPU else 8000),
-        runtime=time_limit(
-            "train", paths.flags("samples", "network", "training"), ON_GPU
-        ),
+        runtime=time_limit("train", paths.flags("samples", "network", "training")),
     params:
         device=device_flag,
         settings=paths.flags("samples", "network", "losses", "training"),
@@ -109,11 +107,9 @@ rule train_synthetic:
         "../../envs/lrtl.yaml"
     threads: 1 if not ON_GPU else 4
     resources:
-        gpu=int(ON_GPU),
+        gpu=gpu_of("train-synthetic"),
         mem_mb=memory(5000 if not ON_GPU else 8000),
-        runtime=time_limit(
-            "train-synthetic", paths.flags("network", "training"), ON_GPU
-        ),
+        runtime=time_limit("train-synthetic", paths.flags("network", "training")),
     params:
         device=device_flag,
         settings=paths.flags("network", "training"),
