@@ -13,14 +13,7 @@ from cyclopts import CycloptsError
 
 from lrtl.commands import command_line
 from lrtl.commands.command_line import RULES, THREADS, USER_COMMANDS, _as_path, app, parse
-
-FLOW = ["--estimator", "dis", "--size", "180", "320", "--gaps", "-1", "1"]
-FLOW += ["--updates", "1", "--precision", "float32"]
-
-
-def lrtl(*arguments):
-    command = [sys.executable, "-m", "lrtl", *map(str, arguments), "--threads", "1"]
-    return subprocess.run(command, capture_output=True, text=True)
+from tests.helpers import FLOW, lrtl
 
 
 @pytest.mark.long

@@ -8,127 +8,31 @@ import subprocess
 import pandas as pd
 import pytest
 import torch
-import yaml
 
-from lrtl.datasets import davis
-from lrtl.files.images import encode_jpeg
-from lrtl.machine.packages import TRACKER_CODE
-from lrtl.models.dino import DinoKeys
-from lrtl.motion.estimators.raft import Raft
-from lrtl.motion.store import TrackStore
-from lrtl.workflow.records import read_record
-from tests.conftest import ROOT, command_line, environment, snakemake
-from tests.datasets.images import encoded, write_archive
+from tests.conftest import command_line, environment, snakemake
+from tests.miniature import (
+    FRAMES,
+    HAS_COTRACKER,
+    ROWS,
+    TABLE,
+    TRACKER,
+    assert_whole_table,
+    lay_out_miniature,
+)
 from tests.parity.inputs import random_state
 
 pytestmark = pytest.mark.long
 
-TABLE = "results/davis_table.csv"
 SMALL_CURVE = "results/learning/davis/small/seed0.csv"
 SMALL_SCORES = "results/scores/davis/small_as_paper/seed0.csv"
-FRAMES, STEPS = 5, 2
-HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
-TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
-ROWS = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
 if not HAS_COTRACKER:
     ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
-MINIATURE = {
-    "mirror": "mirror",
-    "sequences": "dog",
-    "seeds": [0],
-    "flow": {"size": [128, 224]},
-    "tracks": {"tracker": TRACKER, "size": [32, 56] if HAS_COTRACKER else [128, 224], "radius": 4},
-    "samples": {
-        **{"quads": 1, "quad_offset": 2, "flow_size": [128, 224], "context": 2},
-        **{"track_count": 100, "track_least": 16, "track_filter": 3},
-    },
-    "network": {"input_size": [32, 64]},
-    "training": {"steps": STEPS, "warmup_steps": 1, "ema_warmup": 1, "checkpoint_every": 1},
-    "objects": {"gap": 4},
-    # RAFT with random weights sees no motion. On real flow the bundled network finds the object.
-    "experiments": {
-        "proposals": {"flow": "dis"},
-        "lrtl_averaged": {"of": "lrtl", "merge": {"affinity": "proposals", "proposed": 0.5}},
-        # MaskFormer's masks stay uniform in two steps. This U-Net learns distinct components.
-        "small": {
-            "flow": "dis",
-            "network": {"network": "unet", "width": 4},
-            "samples": {"flow_size": [32, 64]},
-            "losses": {"trajectory_weight": 0.0, "smoothness_weight": 0.0},
-            "training": {
-                **{"steps": 40, "learning_rate": 0.02, "gradient_clip": 5.0},
-                **{"ema_every": 0, "checkpoint_every": 40, "workers": 0},
-            },
-        },
-    },
-    "tables": {"davis": ROWS},
-    "paper_tables": {"small": {"datasets": ["davis"], "rows": {"U-Net": "small"}}},
-}
-
-
-def lay_out_miniature(folder, comet):
-    """Write the config, and a mirror with a synthetic archive and random checkpoints."""
-    from transformers import Dinov2Config, Dinov2Model
-
-    (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
-    (mirror := folder / "mirror").mkdir()
-    files = {}
-    for t in range(FRAMES):
-        files[f"{davis.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(comet.frame(t))
-        files[f"{davis.MASKS}/dog/{t:05d}.png"] = encoded(255 * (comet.mask(t) > 0), "PNG")
-    write_archive(mirror / davis.ARCHIVE, files)
-    torch.manual_seed(0)
-    torch.save(Raft(small=False).state_dict(), mirror / "raft-things.pth")
-    if HAS_COTRACKER:
-        from cotracker.models.build_cotracker import build_cotracker
-
-        torch.save(build_cotracker(v2=True, window_len=8).state_dict(), mirror / "cotracker2.pth")
-    torch.save(DinoKeys("dino_vitb8").state_dict(), mirror / "dino_vitbase8_pretrain.pth")
-    torch.save(DinoKeys("dino_vits8").state_dict(), mirror / "dino_deitsmall8_pretrain.pth")
-    # This file has a pinned checksum, so it is put in place and not fetched.
-    weights = folder / "resources/weights"
-    small = Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=518, patch_size=14)
-    Dinov2Model(small).save_pretrained(weights)
-    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
-
-
-def assert_the_curve_scores_the_run(folder, row):
-    """The only snapshot is the last one, so the curve repeats the paper's merging of the run.
-
-    These masks are so uniform that rounding decides their cut. So the settings and weights of the
-    two cuts are compared here, and their results for the experiment `small`.
-    """
-    path = folder / "results/learning/davis/lrtl/seed0.csv"
-    (curve,) = pd.read_csv(path).itertuples()
-    assert row["J_as_paper_gt_checkpoint"] == pytest.approx(curve.J_as_paper, abs=0.01)
-    assert row["J_oracle_released"] == pytest.approx(curve.J_oracle, abs=0.5)
-    masks = folder / "results/masks/davis/lrtl_as_paper/seed0/dog"
-    scored, merged = read_record(path), read_record(masks)
-    for key in ("affinity", "affinity_floor"):
-        assert scored.settings[key] == merged.settings[key]
-    assert scored.inputs["--affinity_weights 0"] == merged.inputs["--affinity_weights 0"]
 
 
 def assert_the_curve_ends_with_the_score_of_the_merged_masks(folder):
     last = pd.read_csv(folder / SMALL_CURVE).sort_values("step").iloc[-1]
     merged = 100 * pd.read_csv(folder / SMALL_SCORES).query("released")["J_gt_choice"].mean()
     assert merged > 50 and last["J_as_paper"] == pytest.approx(merged, abs=0.5)
-
-
-def assert_whole_table(folder):
-    table = pd.read_csv(folder / TABLE).query("source == 'measured'")
-    assert table["experiment"].tolist() == ROWS and table["J"].between(0, 100).all()
-    scores = table.set_index("experiment")["J"]
-    averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
-    assert scores["proposals"] > 90 and scores[averaged] > 50, scores
-    assert_the_curve_scores_the_run(folder, table.set_index("experiment").loc["lrtl"])
-    assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
-    tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
-    assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
-    metrics = pd.read_csv(folder / "results/runs/davis/lrtl/seed0/metrics.csv")
-    assert len(metrics) == STEPS and metrics[["flow", "trajectory"]].gt(0).any().all()
-    logs = {*folder.glob("logs/**/*.log")} - {*folder.glob("logs/slurm/**/*.log")}
-    assert logs and all("Device: " in log.read_text() for log in logs)
 
 
 def test_the_default_preset_reaches_its_table(checkout, comet):

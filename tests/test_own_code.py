@@ -17,9 +17,9 @@ from lrtl.files.tables import read_csv
 from lrtl.motion.store import TrackStore
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
-from tests.test_extending import BLOCK, change, follow, run
-from tests.test_wheel import install_wheel
-from tests.workflow.test_laptop import SMALL, save_random_dinov2
+from tests.extending import BLOCK, change, follow, run
+from tests.helpers import install_wheel
+from tests.workflow.helpers import SMALL, save_random_dinov2
 
 pytestmark = pytest.mark.long
 

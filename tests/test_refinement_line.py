@@ -5,8 +5,8 @@ import pytest
 import yaml
 
 from tests.conftest import snakemake
+from tests.helpers import jobs
 from tests.short_dataset import write_short_dataset
-from tests.test_workflow import jobs
 
 pytestmark = pytest.mark.long
 

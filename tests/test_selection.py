@@ -63,11 +63,10 @@ def test_code_selects_the_tests_of_what_it_stores_or_trains(paths, tests):
 
 
 @pytest.mark.long
-def test_an_edited_test_or_benchmark_selects_its_importers():
+def test_an_edited_test_selects_itself_and_a_benchmark_its_importers():
     assert "tests/test_footage.py" in select(["bench/guard.py"])
     added = select(["tests/train/test_loop.py", "tests/test_deleted.py"]) - members("core")
-    assert {"tests/train/test_loop.py", "tests/evaluate/test_learning.py"} <= added < long_files()
-    assert "tests/test_footage.py" not in added
+    assert added == {"tests/train/test_loop.py"}
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="needs git")

@@ -16,9 +16,9 @@ import pytest
 
 from lrtl.files.images import write_mask
 from tests.conftest import command_line, edit, environment, snakemake
+from tests.failing_jobs import assert_failed, lay_out_rest, run_targets
+from tests.miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
 from tests.recordings import write_h264
-from tests.test_failing_jobs import assert_failed, lay_out_rest, run_targets
-from tests.test_miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
 from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"

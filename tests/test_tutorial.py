@@ -10,7 +10,7 @@ from bench.arena import VIDEOS, draw, position
 from bench.tutorial import BLOCK, TUTORIAL, follow
 from lrtl.files.images import read_mask
 from tests.dry_runs import dry_run
-from tests.test_wheel import install_wheel
+from tests.helpers import install_wheel
 
 pytestmark = pytest.mark.long
 

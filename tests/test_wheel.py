@@ -8,19 +8,9 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import ROOT
+from tests.helpers import install_wheel
 
 pytestmark = pytest.mark.long
-
-
-def install_wheel(tmp_path_factory):
-    """Build the wheel, and return the folder that it is installed in."""
-    wheels, site = (tmp_path_factory.mktemp(name) for name in ("wheels", "site"))
-    pip = [sys.executable, "-m", "pip", "--quiet"]
-    build = ["wheel", "--no-deps", "--no-build-isolation", "--wheel-dir", wheels, ROOT]
-    subprocess.run([*pip, *build], check=True)
-    (wheel,) = wheels.glob("lrtl-*.whl")
-    subprocess.run([*pip, "install", "--no-deps", "--target", site, wheel], check=True)
-    return site
 
 
 @pytest.fixture(scope="module")

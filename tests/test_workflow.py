@@ -16,18 +16,12 @@ from lrtl.datasets import fbms59
 from lrtl.datasets.layout import Sequence
 from lrtl.models.components import ComponentStore
 from tests.conftest import command_line, edit, snakemake
+from tests.datasets.helpers import colour, grey
 from tests.datasets.images import box, write_archive
-from tests.datasets.test_fbms59 import colour, grey
+from tests.helpers import jobs
 from tests.small import read_config
 
 ROWS = f"davis: [{', '.join(read_config()['tables']['davis'])}]"
-
-
-def jobs(output: str) -> set[str]:
-    """Rules of the job table of a dry run."""
-    table = output.partition("Job stats:")[2].partition("\n\n")[0]
-    rows = (line.split() for line in table.splitlines())
-    return {row[0] for row in rows if len(row) == 2 and row[1].isdigit()} - {"total"}
 
 
 @pytest.mark.long

@@ -19,19 +19,6 @@ from lrtl.machine.forks import Request, process_traits, serve
 from lrtl.machine.system import reuse_memory
 
 # Training handles signals and has workers of its own, and `speed` measures its process.
-FORKED_ON_CPU = (
-    "flow",
-    "tracks",
-    "features",
-    "components",
-    "merge",
-    "exact-segment",
-    "predict-video",
-)
-FORKED_ALWAYS = (  # these never use a GPU
-    *("prepare", "score", "foreground", "objects", "score-objects", "landscape"),
-    *("annotated-frames", "teaching-frames", "excerpts", "pictures", "motion-sheet", "exact-video"),
-)
 # Functions import these slow libraries when they need them.
 LATE_IMPORTS = (
     *("torch", "torch._dynamo", "torch.fx.experimental.symbolic_shapes"),

@@ -23,6 +23,9 @@ class Step(NamedTuple):
     method: str = "method"
     minutes: int = 0  # the shortest time limit; a job with a cost gets a multiple of its estimate
     gpu: bool = False  # whether it may ask for one
+    is_forked: bool = (
+        False  # whether a local call has so many jobs that a server saves their imports
+    )
     lower: str = ""  # the setting that saves most memory
 
     @property
@@ -90,12 +93,14 @@ STEPS = {
         activity="reading frames",
         output="sequence",
         unit="frame",
+        is_forked=True,
     ),
     "annotated-frames": Step(
         "lrtl.datasets.sparse:write_annotated_frames",
         "Copy the annotated frames of a sequence.",
         output="frames",
         cost=(0.3, 1, "assumed to equal the start of prepare"),
+        is_forked=True,
     ),
     "condense": Step(
         "lrtl.activity.condensing:condense",
@@ -120,6 +125,7 @@ STEPS = {
         reads_annotations=False,
         unit="frame",
         minutes=60,
+        is_forked=True,
     ),
     "excerpts": Step(
         "lrtl.activity.excerpts:write_excerpts",
@@ -128,6 +134,7 @@ STEPS = {
         reads_annotations=False,
         unit="frame",
         minutes=60,
+        is_forked=True,
     ),
     "flow": Step(
         "lrtl.motion.flow:estimate_flow",
@@ -141,6 +148,7 @@ STEPS = {
         method="estimator",
         gpu=True,
         lower="flow.size",
+        is_forked=True,
     ),
     "tracks": Step(
         "lrtl.motion.tracks:track_sequence",
@@ -154,6 +162,7 @@ STEPS = {
         method="tracker",
         gpu=True,
         lower="tracks.points_per_call",
+        is_forked=True,
     ),
     "features": Step(
         "lrtl.models.feature_store:write_features",
@@ -165,6 +174,7 @@ STEPS = {
         unit="picture",
         minutes=120,
         gpu=True,
+        is_forked=True,
     ),
     "train": Step(
         "lrtl.train.segmenter:train_segmenter",
@@ -223,6 +233,7 @@ STEPS = {
         method="backbone_weights",
         gpu=True,
         lower="network.input_size",
+        is_forked=True,
     ),
     "merge": Step(
         "lrtl.inference.sequences:write_foreground",
@@ -233,6 +244,7 @@ STEPS = {
         unit="frame",
         method="affinity",
         gpu=True,
+        is_forked=True,
     ),
     "predict-video": Step(
         "lrtl.commands.collection:predict_video",
@@ -241,6 +253,7 @@ STEPS = {
         resumes=True,
         unit="frame",
         gpu=True,
+        is_forked=True,
     ),
     "collect": Step(
         "lrtl.clips.collection:collect",
@@ -253,6 +266,7 @@ STEPS = {
         "Record which components of a run are foreground.",
         unit="frame",
         minutes=30,
+        is_forked=True,
     ),
     "objects": Step(
         "lrtl.inference.objects:write_objects",
@@ -262,6 +276,7 @@ STEPS = {
         sections=("objects",),
         unit="frame",
         minutes=30,
+        is_forked=True,
     ),
     "speed": Step(
         "lrtl.evaluate.speed:measure_speed",
@@ -271,7 +286,7 @@ STEPS = {
         minutes=20,
         gpu=True,
     ),
-    "score": Step(*USER_COMMANDS["score"], unit="frame", minutes=30),
+    "score": Step(*USER_COMMANDS["score"], unit="frame", minutes=30, is_forked=True),
     "score-snapshots": Step(
         "lrtl.evaluate.learning:score_snapshots",
         "Score the snapshots of a run for its learning curve.",
@@ -284,6 +299,7 @@ STEPS = {
         "Score each object with J and F.",
         unit="frame",
         minutes=60,
+        is_forked=True,
     ),
     "score-selection": Step(
         "lrtl.evaluate.selection:score_selection",
@@ -314,6 +330,7 @@ STEPS = {
         "Compare the trajectory loss of several partitions.",
         unit="frame",
         cost=(0.05, 0, MEASURED),
+        is_forked=True,
     ),
     "table": Step(
         "lrtl.evaluate.tables:write_tables",
@@ -339,6 +356,7 @@ STEPS = {
         "lrtl.figures.segments:write_pictures",
         "Render the overlay and contact sheet of a sequence.",
         unit="frame",
+        is_forked=True,
     ),
     "comparison": Step(
         "lrtl.figures.segments:compare",
@@ -354,17 +372,20 @@ STEPS = {
         "lrtl.figures.motion:write_motion_sheet",
         "Render the flow and tracks of a sequence.",
         cost=(5, 1, MEASURED),
+        is_forked=True,
     ),
     "exact-video": Step(
         "lrtl.exact.movi:write_exact_video",
         "Read or render a video with ground-truth tracks.",
         minutes=30,
+        is_forked=True,
     ),
     "exact-segment": Step(
         "lrtl.exact.segmentation:segment_video",
         "Segment a video from its ground-truth tracks.",
         sections=("movi",),
         gpu=True,
+        is_forked=True,
     ),
     "exact-table": Step(
         "lrtl.exact.table:write_exact_table",

@@ -15,11 +15,8 @@ from lrtl.commands.show import show
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.motion.excerpts import first_frames
-from lrtl.settings.excerpts import Excerpts
+from tests.activity.helpers import BUSH, RATE, THREE, recording
 from tests.recordings import yard
-
-THREE, RATE = Excerpts.parse("3x0-1-5-6"), 25
-SCENE, BUSH = yard(160, 90), yard(40, 40, seed=3)
 
 
 def clock(frame, t):
@@ -47,20 +44,6 @@ def flashes(frame, t):
 def handling(frame, t):
     turn = cv2.getRotationMatrix2D((0, 0), 9 * np.sin(t / 3) * (t < 30), 1)
     return cv2.warpAffine(frame, turn, frame.shape[1::-1], borderMode=cv2.BORDER_REFLECT)
-
-
-def recording(visits, trouble=lambda frame, _: frame, radii=(6,), speed=2.0):
-    """Return a function that draws a frame. A dark disc passes in each range of frames."""
-
-    def draw(t):
-        frame = SCENE.copy()
-        for visit, radius in zip(visits, radii, strict=False):
-            if t in visit:
-                x = round(16 * (20 + speed * (t - visit.start)))
-                cv2.circle(frame, (x, 16 * 50), 16 * radius, (40, 25, 15), -1, cv2.LINE_AA, 4)
-        return trouble(frame, t)
-
-    return draw
 
 
 def measured(draw, count):

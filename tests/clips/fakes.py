@@ -8,7 +8,7 @@ import pytest
 from lrtl.clips.segmentation import Segmentation
 from lrtl.commands import shot_loop
 from lrtl.files.images import write_mask
-from tests.datasets.test_clips import scene, write_video
+from tests.datasets.videos import scene, write_video
 
 
 def clip_at(path, length=3, hue=0, cut=False):

@@ -15,8 +15,8 @@ from lrtl.files.images import write_mask
 from lrtl.media.bars import Bars
 from tests.clips.export.outputs import frames
 from tests.clips.fakes import clip_at
-from tests.clips.test_folder import OUT, segment, shots, stop, warnings
-from tests.datasets.test_clips import scene, write_video
+from tests.clips.helpers import OUT, segment, shots, stop, warnings
+from tests.datasets.videos import scene, write_video
 
 
 def exported(folder=OUT):

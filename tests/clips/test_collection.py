@@ -14,7 +14,7 @@ from lrtl.files.images import read_ids, write_mask
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.jobs import PREDICT, Command, Job
 from lrtl.workflow.verdicts import Verdicts
-from tests.commands.test_predict_clips import RedNetwork, cars
+from tests.commands.helpers import RedNetwork, cars
 from tests.recordings import write_h264
 
 pytestmark = pytest.mark.long

@@ -17,7 +17,7 @@ from lrtl.commands.segment import segment_paths
 from lrtl.commands.workflow_run import snakemake_arguments
 from lrtl.datasets.clips import Shot
 from lrtl.files.images import read_mask
-from tests.datasets.test_clips import write_video
+from tests.datasets.videos import write_video
 from tests.recordings import yard
 
 SHOT = Shot("a", "a.mp4", "", 0, 99, 90, 160, 1.0, 25.0)

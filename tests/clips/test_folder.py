@@ -1,7 +1,6 @@
 """Folders as they come, and later calls into the same output folder."""
 
 import json
-import logging
 import shutil
 from pathlib import Path
 
@@ -18,20 +17,7 @@ from lrtl.commands.segment import segment_clips
 from lrtl.files.images import write_mask
 from lrtl.settings.layers import overlay
 from tests.clips.fakes import clip_at, contents
-
-OUT = Path("out")
-
-
-def segment(*paths, **flags):
-    segment_clips([*map(Path, paths)], out=OUT, threads=1, **flags)
-
-
-def shots():
-    return {path.parent.name.removesuffix("_objects") for path in OUT.glob("*/objects.json")}
-
-
-def warnings(caplog):
-    return "\n".join(one.message for one in caplog.records if one.levelno == logging.WARNING)
+from tests.clips.helpers import OUT, segment, shots, stop, warnings
 
 
 def test_a_call_says_what_it_found_and_where(segmented, caplog):
@@ -143,10 +129,6 @@ def test_a_call_keeps_what_it_replaces_and_says_why(segmented, caplog, monkeypat
     caplog.clear()
     segment(clip_at(clip, 5, hue=1), refine=True)  # another card at the same mount point
     assert "out/a " in warnings(caplog) and segmented == ["a_1", "a_2", *"aaaa"]
-
-
-def stop(*_, **__):
-    raise KeyboardInterrupt
 
 
 def test_an_interrupted_call_leaves_nothing_that_seems_done(segmented, monkeypatch):

@@ -10,7 +10,7 @@ from sklearn.datasets import load_sample_image
 
 from lrtl.clips.ignored import Ignored
 from tests.clips.fakes import clip_at
-from tests.clips.test_folder import segment, warnings
+from tests.clips.helpers import segment, warnings
 
 SIZE = (214, 320)
 REGION = cv2.circle(np.zeros(SIZE, np.uint8), (90, 80), 60, 1, -1) > 0

@@ -13,7 +13,7 @@ from lrtl.files.journal import file_uri
 from lrtl.media.paths import folded, mask_file
 from tests.clips.export.outputs import add_shot, frames
 from tests.clips.fakes import clip_at
-from tests.clips.test_folder import OUT, segment, shots
+from tests.clips.helpers import OUT, segment, shots
 
 
 @pytest.mark.long

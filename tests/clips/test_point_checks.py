@@ -6,7 +6,7 @@ import pandas as pd
 import pytest
 
 from lrtl.clips.tracking import point_checks
-from tests.clips.test_points_file import IN_FRAMES, POINTS, read
+from tests.clips.helpers import IN_FRAMES, POINTS, read
 
 LAYOUTS = {  # a header, and a row; those of SLEAP are as sleap-io 0.9.5 writes them
     "plain": ("frame,x,y,animal,bodypart,likelihood,video", "0,{x},{y},{who},nose,{score},{video}"),

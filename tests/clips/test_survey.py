@@ -10,7 +10,7 @@ from lrtl.files.journal import Journal
 from lrtl.inference.survey import IDLE_AFTER
 from lrtl.media.bars import Bars
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES
-from tests.datasets.test_clips import find_cuts, write_video
+from tests.datasets.videos import find_cuts, write_video
 from tests.recordings import CAR, DARK, RED, at_dusk, record, survey_frames, turned, walk, yard
 
 

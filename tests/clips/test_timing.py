@@ -15,7 +15,7 @@ from lrtl.clips.timing import Timing
 from lrtl.commands.export import export
 from lrtl.media.decoding import frame_rate, frame_times, read_frames
 from tests.clips.export.outputs import frames, picture
-from tests.clips.test_folder import OUT, segment, warnings
+from tests.clips.helpers import OUT, segment, warnings
 
 QUIET = "log-level=none:pools=none:frame-threads=1"
 STREAMS = {  # codec, pixel format and options, by suffix

@@ -30,10 +30,10 @@ from lrtl.media.decoding import decode
 from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.train.segmenter import adapted, train
 from tests.clips.export.outputs import SIZE, exported
-from tests.compat.test_outputs import unpack_outputs
-from tests.datasets.test_clips import scene, write_video
+from tests.compat.helpers import unpack_outputs
+from tests.datasets.videos import scene, write_video
+from tests.helpers import lrtl as command
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
-from tests.test_main import lrtl as command
 
 
 @pytest.fixture

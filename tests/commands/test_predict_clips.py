@@ -22,27 +22,13 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
 from lrtl.files.images import read_ids, write_mask
 from lrtl.files.whole import sha256_of, whole_folder
-from lrtl.inference.applied import Network
 from lrtl.media.decoding import content_of, decode
 from tests.clips.fakes import contents
-from tests.recordings import CAR, DARK, RED, record, turned, yard
+from tests.commands.helpers import RedNetwork, cars
+from tests.recordings import CAR, DARK, RED, record, yard
 
 pytestmark = pytest.mark.long
 OUT = Path("out")
-
-
-class RedNetwork:
-    identity, fixed_camera, calls = "red", None, 0
-
-    def __init__(self, run, *_):
-        self.run = run
-
-    def for_frames(self, *_):
-        return Network(lambda frame: self.soft(frame, None) > 0.5, self.soft, True)
-
-    def soft(self, frame, _guess):
-        RedNetwork.calls += 1
-        return np.float32(cv2.blur(frame[..., 0] - np.float32(frame[..., 1]), (3, 3)) > 85)
 
 
 @pytest.fixture(autouse=True)
@@ -64,12 +50,6 @@ def predict(frames, name="a.mp4", **flags):
 def rows():
     export(OUT, to="csv", out=Path("rows.csv"))
     return pd.read_csv("rows.csv")
-
-
-def cars(count, pan=0):
-    """One car drives, and another is parked."""
-    things = lambda t: [(60 + 3 * t, 130, CAR, RED), (220, 95, CAR, RED)]  # noqa: E731
-    return [turned(one, 0, count, pan) for one in record(count, things, yard(320 + pan * count))]
 
 
 @pytest.mark.parametrize(("count", "pan"), [(2, 0), (60, 0), (60, 2)])

@@ -19,7 +19,7 @@ from lrtl.files.journal import Journal
 from lrtl.inference import streaming
 from lrtl.motion.estimators.dis import DisFlow
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
-from tests.datasets.test_clips import write_video
+from tests.datasets.videos import write_video
 from tests.recordings import (
     CAR,
     DARK,

@@ -16,8 +16,8 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import read_mask
 from lrtl.inference import small_objects, streaming
 from lrtl.postprocess.probe import Probe
-from tests.datasets.test_clips import write_video
-from tests.inference.test_small_objects import Colours, crosses
+from tests.datasets.videos import write_video
+from tests.inference.helpers import Colours, crosses
 from tests.recordings import CAR, GREEN, RED, WALKER, record, turned, yard
 
 SMALL_WINDOWS = {"WINDOW_BYTES": 0, "LOOKAHEAD": 6, "MIN_STEP": 12, "MIN_FLOWLESS_FRAMES": 40}

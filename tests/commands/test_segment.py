@@ -31,26 +31,12 @@ from lrtl.media.bars import NO_BARS, Bars
 from lrtl.media.decoding import decode
 from lrtl.workflow.estimates import COLUMNS
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
-from tests.datasets.test_clips import scene, write_video
+from tests.commands.helpers import pan
+from tests.datasets.videos import scene, write_video
 
 pytestmark = pytest.mark.usefixtures("segmented")
 
-SHORT = {
-    "flow": {"size": [60, 98]},
-    "tracks": {"size": [60, 98]},
-    "network": {"width": 4, "input_size": [48, 80]},
-    "samples": {"flow_size": [48, 80], "track_count": 64},
-    "training": {"steps": 100, "decay_steps": 100},
-}
 OUT, TOGETHER = Path("out"), Path("out/pipeline/together")
-
-
-def pan(hue, length):
-    """A square that moves over a picture that pans."""
-    frames = [scene(hue, t) for t in range(length)]
-    for t, frame in enumerate(frames):
-        frame[20:40, 20 + 2 * t : 40 + 2 * t] = scene(1, 9)[20:40, 20:40]
-    return frames
 
 
 def told(work=TOGETHER):

@@ -25,8 +25,8 @@ from lrtl.evaluate.score import score
 from lrtl.files.images import encode_jpeg, read_mask
 from lrtl.files.verify import verify
 from lrtl.files.whole import STAMP
-from tests.commands.test_segment import SHORT, pan
-from tests.datasets.test_clips import write_video
+from tests.commands.helpers import SHORT, pan
+from tests.datasets.videos import write_video
 
 pytestmark = pytest.mark.long
 
@@ -35,7 +35,7 @@ HOMELESS = BARE | {"HOME": "/proc/home", "TMPDIR": "/proc/tmp"}
 CALL = """
 from pathlib import Path
 import logging, sys
-from tests.commands.test_segment import SHORT, Options, segment_paths
+from tests.commands.helpers import SHORT, Options, segment_paths
 logging.getLogger("lrtl").setLevel(logging.INFO)
 logging.getLogger("lrtl").addHandler(logging.StreamHandler(sys.stdout))
 segment_paths([Path("-a [b]; $c & d.mp4")], Path("out"), Options("fast", SHORT, cores=2))

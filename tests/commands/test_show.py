@@ -18,7 +18,7 @@ from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.tables import write_csv
 from lrtl.files.whole import whole_folder
 from tests.conftest import write_labels
-from tests.figures.test_motion import CELL, LENGTH, SIZE, cell, flow_store, track_store
+from tests.figures.helpers import CELL, LENGTH, SIZE, cell, flow_store, track_store
 
 STEMS = [f"{t:05d}" for t in range(LENGTH)]
 TABLES = {

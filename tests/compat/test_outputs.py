@@ -6,7 +6,6 @@ and its work folders hold only the files that describe the run. See record.py fo
 
 import json
 import shutil
-import tarfile
 from dataclasses import replace
 from pathlib import Path
 
@@ -22,6 +21,7 @@ from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.files.verify import verify
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
 from tests.compat.fixtures import releases_with, unpack
+from tests.compat.helpers import unpack_outputs
 
 pytestmark = pytest.mark.usefixtures("segmented")
 
@@ -37,12 +37,6 @@ SAME_CALL = {
     "v2_trained": Options("fast", TRAINED_WITH),
     "v2_instant": Options(),
 }
-
-
-def unpack_outputs(folder):
-    with tarfile.open(Path(__file__).parent / "data/outputs.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
-    return folder
 
 
 @pytest.fixture(autouse=True)

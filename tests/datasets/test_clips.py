@@ -13,7 +13,6 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from lrtl.activity.cuts import mark_cuts
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_clips
 from lrtl.clips.shots import ShotReader, find_shots
@@ -22,32 +21,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.media.bars import Bars
 from lrtl.media.decoding import aspect_of, decode, frame_rate, read_frames
 from lrtl.media.paths import held_in, name_of
-
-
-def scene(hue, t, height=60, width=98):
-    """A smooth picture that pans; `hue` makes scenes that are nothing alike."""
-    y, x = np.mgrid[:height, :width]
-    wave = np.sin((x + 2 * t) / 9) + np.cos(y / (7 + hue))
-    channels = [127 + 60 * np.roll([1, -1, 0.3], hue)[c] * wave for c in range(3)]
-    return np.clip(np.stack(channels, -1) + 40 * (hue - 1), 0, 255).astype(np.uint8)
-
-
-def find_cuts(frames):
-    """List the indices at which shots begin, and the number of frames."""
-    cuts = (t for t, (_, is_cut) in enumerate(mark_cuts(frames, np.asarray)) if is_cut)
-    return [0, *cuts, len(frames)]
-
-
-def write_video(path, frames, pixels="yuv420p", codec="libx264", times=None, rate=25):
-    with av.open(path, "w") as video:
-        stream = video.add_stream(codec, rate=Fraction(rate))
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
-        for index, frame in enumerate(frames):
-            picture = av.VideoFrame.from_ndarray(frame, format="rgb24")
-            picture.pts = index if times is None else times[index]
-            video.mux(stream.encode(picture))
-        video.mux(stream.encode())
+from tests.datasets.videos import find_cuts, scene, write_video
 
 
 @pytest.mark.parametrize("pixels", ["yuv420p", "yuv420p10le", "gray", "yuv444p"])

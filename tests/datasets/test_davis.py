@@ -12,32 +12,13 @@ from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
 from lrtl.files.archive import Archive
 from lrtl.files.images import PALETTE
+from tests.datasets.helpers import make_archive
+from tests.datasets.images import encoded
 
 PUBLISHED = {
     **{"blackswan": 50, "bmx-trees": 80, "camel": 90, "car-roundabout": 75, "cows": 104},
     **{"dance-twirl": 90, "dog": 60, "drift-chicane": 52, "goat": 90, "kite-surf": 50},
 }
-
-
-def encoded(pixels, kind):
-    buffer = io.BytesIO()
-    Image.fromarray(pixels).save(buffer, kind)
-    return buffer.getvalue()
-
-
-def make_archive(path, frames=3, masks=(0, 1, 2), size=(24, 32), mode="L"):
-    """An archive in the official layout with one sequence, `dog`."""
-    truth = np.zeros(size, np.uint8)
-    truth[4:12, 6:20] = 255
-    if mode == "RGBA":
-        truth = np.stack([truth] * 3 + [np.full(size, 255, np.uint8)], -1)
-    with zipfile.ZipFile(path, "w") as archive:
-        for i in range(frames):
-            jpeg = encoded(np.full((24, 32, 3), 40 * i, np.uint8), "JPEG")
-            archive.writestr(f"{davis.FRAMES}/dog/{i:05d}.jpg", jpeg)
-        for i in masks:
-            archive.writestr(f"{davis.MASKS}/dog/{i:05d}.png", encoded(truth, "PNG"))
-    return path
 
 
 @pytest.mark.parametrize("mode", ["L", "RGBA"])

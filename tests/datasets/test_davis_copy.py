@@ -9,7 +9,7 @@ from lrtl.datasets import davis
 from lrtl.datasets.registry import prepare
 from lrtl.settings.loading import load_config
 from lrtl.workflow.paths import Paths
-from tests.datasets.test_davis import make_archive
+from tests.datasets.helpers import make_archive
 from tests.dry_runs import dry_run
 from tests.motion.own_files import NAMES, write_motion
 

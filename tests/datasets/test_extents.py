@@ -10,10 +10,8 @@ from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import DATASETS, alteration, extent_of, prepare
 from lrtl.evaluate.score import score
 from lrtl.files.archive import Archive
+from tests.datasets.helpers import FIRST, colour, girl, make_archive
 from tests.datasets.images import write_archive
-from tests.datasets.test_davis import make_archive
-from tests.datasets.test_fbms59 import FIRST, colour
-from tests.datasets.test_segtrackv2 import girl
 
 
 def sequence(dataset, name, frames, masks, size):

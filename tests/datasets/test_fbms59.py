@@ -7,33 +7,8 @@ import pytest
 
 from lrtl.datasets import fbms59
 from lrtl.datasets.layout import Sequence
-from tests.datasets.images import SIZE, box, encoded, scene, write_archive
-
-WHITE, RED, BLUE = (255, 255, 255), (255, 0, 0), (0, 0, 255)
-JPEG = encoded(scene(60), "JPEG")
-
-
-def colour(folder="Trainingset/cars3"):
-    """A sequence with masks in colour, lossy grey ones of the same name and what is no mask."""
-    sequence = folder.partition("/")[2]
-    files = {f"{folder}/{sequence}_{i:04d}.jpg": JPEG for i in range(1, 20)}
-    for i in (1, 10, 19):
-        mask = box(2, 4, RED, WHITE)
-        mask[12:18, 20:28] = BLUE if i > 1 else WHITE
-        stem = f"{folder}/GroundTruth/{sequence}_{i:04d}_gt"
-        files[f"{stem}.ppm"] = encoded(mask, "PPM")
-        files[f"{stem}.pgm"] = encoded(box(0, 0), "PPM")
-        files[f"{stem.removesuffix('_gt')}_PROB_gt.ppm"] = encoded(box(0, 0, RED), "PPM")
-    files[f"{folder}/GroundTruth/{sequence}Def.dat"] = b"Ground truth definition file\n"
-    return files
-
-
-def grey(sequence, first, numbers, mask, stem="{}_{:02d}"):
-    """A test sequence with grey masks; its frames begin at `first`."""
-    folder, count = f"Testset/{sequence}", int(fbms59.PUBLISHED[sequence]["frames"])
-    stems = {i: stem.format(sequence, i) for i in range(first, first + count)}
-    files = {f"{folder}/{name}.jpg": JPEG for name in stems.values()}
-    return files | {f"{folder}/GroundTruth/{stems[i]}.pgm": encoded(mask, "PPM") for i in numbers}
+from tests.datasets.helpers import FIRST, JPEG, RED, WHITE, colour, grey
+from tests.datasets.images import SIZE, box, encoded, write_archive
 
 
 def prepared(tmp_path, files, sequence):
@@ -96,7 +71,6 @@ def test_numbers_may_be_padded_differently(tmp_path):
     assert sequence.annotated == ("cars1_01", "cars1_05", "cars1_19")
 
 
-FIRST = "Trainingset/cars3/GroundTruth/cars3_0001_gt.ppm"
 NOISE = np.random.default_rng(0).integers(30, 250, (*SIZE, 3))
 
 

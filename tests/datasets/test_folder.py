@@ -8,7 +8,6 @@ import shutil
 import numpy as np
 import pytest
 import yaml
-from PIL import Image
 
 from lrtl.datasets.folder import Folder, folder_changes
 from lrtl.datasets.folder_rules import annotation_warnings
@@ -21,13 +20,7 @@ from lrtl.files.tables import read_csv
 from lrtl.files.whole import write_sums
 from lrtl.settings.loading import load_config
 from lrtl.settings.resolve import sequence_names
-
-IDS = np.pad(np.tile(np.uint8([1, 2]).repeat(8), (16, 1)), ((4, 4), (0, 16)))
-
-
-def save(path, pixels=IDS):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    Image.fromarray(pixels).save(path)
+from tests.datasets.helpers import IDS, save
 
 
 @pytest.fixture

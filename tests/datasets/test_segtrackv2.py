@@ -7,18 +7,8 @@ import pytest
 
 from lrtl.datasets import segtrackv2
 from lrtl.datasets.layout import Sequence
+from tests.datasets.helpers import FRAMES, MASKS, girl
 from tests.datasets.images import SIZE, box, encoded, scene, write_archive
-
-FRAMES, MASKS = segtrackv2.FRAMES, segtrackv2.MASKS
-
-
-def girl(frames=21):
-    """One object: BMP frames, whose numbers are not padded, PNG masks without a folder."""
-    files = {f"{FRAMES}/CSI_NY.jpg": encoded(scene(9), "JPEG"), f"{FRAMES}/girl/Thumbs.db": b"?"}
-    for i in range(frames):
-        files[f"{FRAMES}/girl/girl_{i + 1}.bmp"] = encoded(scene(10 * i), "BMP")
-        files[f"{MASKS}/girl/girl_{i + 1}.png"] = encoded(box(2, i % 20), "PNG")
-    return files
 
 
 def cheetah():

@@ -5,23 +5,10 @@ import tarfile
 
 import numpy as np
 import pytest
-from PIL import Image
 
 from lrtl.datasets.stills import BENCHMARKS, read_stills
 from tests.datasets.images import write_archive
-
-
-def encoded(pixels, kind="png"):
-    data = io.BytesIO()
-    Image.fromarray(pixels).save(data, kind)
-    return data.getvalue()
-
-
-def half(height, width):
-    """A mask whose left half is foreground."""
-    mask = np.zeros((height, width), np.uint8)
-    mask[:, : width // 2] = 255
-    return mask
+from tests.datasets.photos import encoded, half
 
 
 def write_tar(path, members):

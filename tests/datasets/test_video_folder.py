@@ -11,7 +11,7 @@ from lrtl.datasets.video_folder import open_folder
 from lrtl.files.images import write_mask
 from lrtl.media.decoding import decode
 from tests.conftest import snakemake
-from tests.datasets.test_clips import scene, write_video
+from tests.datasets.videos import scene, write_video
 
 
 def video(path, count=4):

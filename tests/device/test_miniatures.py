@@ -16,9 +16,9 @@ from PIL import Image
 
 from lrtl.files.images import write_mask
 from tests.conftest import command_line
+from tests.miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
 from tests.recordings import walk
 from tests.simulated_cuda import log
-from tests.test_miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
 
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 

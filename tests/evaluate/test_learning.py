@@ -24,7 +24,7 @@ from lrtl.train.runs import network_settings, save_run, save_weights, settings_t
 from lrtl.train.segmenter import train
 from tests.conftest import assert_same_bytes, merge_config, write_exact_flow
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
-from tests.train.test_loop import count_steps, kill
+from tests.train.helpers import count_steps, kill
 
 CUT = {"affinity": "colour", "affinity_floor": 1e-6}
 

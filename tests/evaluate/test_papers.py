@@ -1,7 +1,5 @@
 """The papers' tables: rows by hand, their text, and the config that repeats them."""
 
-from pathlib import Path
-
 import pandas as pd
 import pytest
 from scipy.stats import ttest_rel
@@ -9,10 +7,9 @@ from scipy.stats import ttest_rel
 from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate.papers import COLUMNS, write_paper_table
 from lrtl.workflow.notices import print_new_tables
-from tests.evaluate.test_tables import CAT, DOG, write_scores
+from tests.evaluate.helpers import CAT, DOG, ROOT, write_scores
 from tests.small import read_config
 
-ROOT = Path(__file__).parents[2]
 PUBLISHED = pd.read_csv(ROOT / "lrtl/published/papers.csv")
 
 

@@ -10,7 +10,7 @@ from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers
 from lrtl.workflow.paths import Paths
 from lrtl.workflow.tables import Tables
-from tests.evaluate.test_tables import CAT, DOG, write_scores
+from tests.evaluate.helpers import CAT, DOG, write_scores
 
 RUNS = {"proposals": CAT, "flow_only": DOG, "lrtl": CAT}
 AS_PAPER = {"flow_only_as_paper": CAT, "lrtl_as_paper": DOG}

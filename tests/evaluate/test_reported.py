@@ -12,7 +12,7 @@ from lrtl.evaluate.protocols import BEST_CHECKPOINT, with_best_checkpoint
 from lrtl.evaluate.reported import read_reported
 from lrtl.evaluate.tables import write_tables
 from tests.datasets.images import encoded, scene
-from tests.evaluate.test_tables import CAT, write_scores
+from tests.evaluate.helpers import CAT, write_scores
 
 # The authors' code counts 1 and 3 of these frames.
 TWO = {"cars1": [0.9] * 4, "cars10": [0.6] * 6}

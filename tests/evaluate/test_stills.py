@@ -12,7 +12,7 @@ from lrtl.datasets.stills import BENCHMARKS
 from lrtl.evaluate.stills import f_curve, figures, score_stills, write_stills_table
 from lrtl.files.tables import write_csv
 from tests.datasets.images import write_archive
-from tests.datasets.test_stills import encoded, half
+from tests.datasets.photos import encoded, half
 
 SHAPE = (5, 7)
 soft_masks = arrays(np.float32, SHAPE, elements=st.floats(0, 1, width=32))
@@ -81,7 +81,7 @@ def test_a_network_is_scored_on_images_of_any_size(untrained, tmp_path):
 
 
 def test_every_benchmark_has_published_figures():
-    from tests.evaluate.test_papers import ROOT
+    from tests.evaluate.helpers import ROOT
 
     published = pd.read_csv(ROOT / "lrtl/published/stills.csv")
     assert set(published["benchmark"]) == set(BENCHMARKS)

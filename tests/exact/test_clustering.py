@@ -5,13 +5,7 @@ import pytest
 
 from lrtl.evaluate.metrics import adjusted_rand
 from lrtl.exact.clustering import METHODS, cluster, spectral
-from lrtl.settings.rigid import MoviConfig
-from tests.small import read_config
-
-
-def settings(**changes) -> MoviConfig:
-    """The defaults, changed."""
-    return MoviConfig(**read_config()["movi"] | changes)
+from tests.exact.helpers import settings
 
 
 def moving_patches(size=24, frames=12):

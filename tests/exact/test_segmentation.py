@@ -16,7 +16,7 @@ from lrtl.exact.segmentation import normalised_tracks, optimise, segment_video
 from lrtl.exact.table import write_exact_table
 from lrtl.settings.resolve import resolve
 from lrtl.settings.rigid import FeasibilityConfig
-from tests.exact.test_clustering import settings
+from tests.exact.helpers import settings
 from tests.small import read_config
 
 CONFIG = read_config()

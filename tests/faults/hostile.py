@@ -19,7 +19,7 @@ from lrtl.train.checkpoints import save_checkpoint
 from tests.faults.jobs import Job
 from tests.faults.stages import ARCHIVE, RUN, Stage
 from tests.faults.undisturbed import Outcome, Undisturbed
-from tests.files.test_archive import patch_directory, write
+from tests.files.helpers import patch_directory, write
 
 
 def damaged(

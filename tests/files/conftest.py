@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.files.helpers import hub  # noqa: F401
 from tests.files.server import serve
 
 

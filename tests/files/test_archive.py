@@ -8,24 +8,7 @@ import pytest
 
 from lrtl.files.archive import Archive
 from lrtl.files.limits import TooLarge
-
-
-def write(folder, name, data=b"data", mode=None):
-    info = zipfile.ZipInfo(name)
-    info.compress_type = zipfile.ZIP_DEFLATED
-    if mode is not None:
-        info.external_attr = mode << 16
-    with zipfile.ZipFile(folder / "evil.zip", "w") as archive:
-        archive.writestr(info, data)
-    return folder / "evil.zip"
-
-
-def patch_directory(archive, offset, value):
-    """Overwrite bytes of the first entry of the central directory."""
-    data = bytearray(archive.read_bytes())
-    start = data.index(b"PK\x01\x02") + offset
-    data[start : start + len(value)] = value
-    archive.write_bytes(data)
+from tests.files.helpers import patch_directory, write
 
 
 @pytest.mark.parametrize(

@@ -5,23 +5,24 @@ import os
 import tarfile
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
-from hashlib import sha256
 
 import pytest
 import torch
-from huggingface_hub import constants, file_download
+from huggingface_hub import constants
 from safetensors.torch import save
 
 from lrtl.commands import fetch as command
 from lrtl.files.cache import cached_weights
 from lrtl.files.fetch import fetch_file
 from lrtl.files.sources import DatasetSource, ReplaceableSource, Source, recorded
-
-
-def checkpoint(value=1.0, **options):
-    buffer = io.BytesIO()
-    torch.save({"weight": torch.full((999,), value)}, buffer, **options)
-    return buffer.getvalue()
+from tests.files.helpers import (
+    OTHER,
+    PAGE,
+    REAL,
+    SUM,
+    checkpoint,
+    on_hub,
+)
 
 
 def zipped(**members):
@@ -40,8 +41,6 @@ def tarred(mode):
     return buffer.getvalue()
 
 
-REAL, OTHER, PAGE = checkpoint(), checkpoint(2.0), b"\n<!DOCTYPE html><p>Sign in</p>"
-SUM = sha256(REAL).hexdigest()
 FILES = {
     "a.pth": REAL,
     "legacy.pth": checkpoint(_use_new_zipfile_serialization=False),
@@ -57,26 +56,6 @@ FILES = {
 def folder(tmp_path):
     (tmp_path / "mirror").mkdir()
     return tmp_path / "mirror"
-
-
-@pytest.fixture
-def hub(server, monkeypatch, tmp_path):
-    """The local server as the Hub, with an empty cache. The client reads variables at import."""
-    template = server.url + "/{repo_id}/resolve/{revision}/{filename}"
-    monkeypatch.setattr(constants, "ENDPOINT", server.url)
-    monkeypatch.setattr(constants, "HUGGINGFACE_CO_URL_TEMPLATE", template)
-    monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path / "hub"))
-    monkeypatch.setattr(constants, "HF_HUB_OFFLINE", False)
-    monkeypatch.setattr(constants, "HF_HUB_DISABLE_IMPLICIT_TOKEN", True)
-    monkeypatch.setattr(constants, "HF_HUB_DISABLE_TELEMETRY", True)
-    assert file_download.hf_hub_url("a/b", "c").startswith(server.url)
-    for revision in ("main", server.commit):
-        server.files[f"/lab/net/resolve/{revision}/model.pth"] = REAL
-    return server
-
-
-def on_hub(revision, checksum=None):
-    return Source(f"https://huggingface.co/lab/net/resolve/{revision}/model.pth", checksum)
 
 
 @pytest.mark.parametrize("name", FILES)

@@ -12,7 +12,7 @@ import pytest
 from lrtl.files.cache import cached_weights
 from lrtl.files.locks import locked
 from lrtl.files.sources import Source
-from tests.files.test_cache import REAL, SUM, hub, on_hub  # noqa: F401
+from tests.files.helpers import REAL, SUM, on_hub
 
 KILLED = """
 import fcntl, os, pathlib, sys
@@ -75,7 +75,7 @@ def test_weights_are_cached_without_flock(no_flock, server):
 
 
 @pytest.mark.filterwarnings("ignore:flock not supported")
-def test_the_hub_serves_without_flock(no_flock, hub):  # noqa: F811
+def test_the_hub_serves_without_flock(no_flock, hub):
     hub.files[f"/lab/net/resolve/{'d' * 40}/model.pth"] = None
     path = cached_weights("a.pth", source := on_hub("d" * 40, SUM))
     assert path.read_bytes() == REAL and cached_weights("a.pth", source) == path

@@ -13,7 +13,7 @@ from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
-from lrtl.files.images import encode_jpeg, read_mask
+from lrtl.files.images import encode_jpeg
 from lrtl.inference import sequences
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
@@ -34,7 +34,8 @@ from lrtl.settings.stages import FlowConfig
 from lrtl.settings.steps import flow_readers
 from lrtl.synthetic.render import SIZE
 from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
-from tests.masks.test_merge import parts_of_duet
+from tests.inference.helpers import merged
+from tests.masks.helpers import parts_of_duet
 from tests.recordings import DARK, WALKER, record
 from tests.small import NETWORK
 
@@ -56,12 +57,6 @@ def flow_of_short(tmp_path_factory) -> Path:
     path = tmp_path_factory.mktemp("flow") / "short.zarr"
     write_exact_flow("comet", path, 6)
     return path
-
-
-def merged(store, sequence, flow, config, out, gap=1) -> np.ndarray:
-    """The masks (F, H, W) of a sequence."""
-    write_foreground(store.path, sequence.folder, flow, out, config, gap)
-    return np.stack([read_mask(out / f"{name}.png") for name in sequence.frames])
 
 
 def test_components_are_what_the_network_says(untrained, short, components):

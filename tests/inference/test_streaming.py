@@ -26,7 +26,7 @@ from lrtl.proposer.inference import BUNDLED_RUN, load_bundled_proposer
 from lrtl.settings.resolve import resolve
 from lrtl.settings.stages import FlowConfig
 from tests.conftest import first_frames, merge_config
-from tests.inference.test_sequences import merged
+from tests.inference.helpers import merged
 from tests.recordings import survey_frames
 from tests.small import read_config
 

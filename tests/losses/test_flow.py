@@ -6,10 +6,9 @@ import torch
 
 from lrtl.losses import flow_loss
 from lrtl.losses.flow import MAX_GAIN, MODELS, equalise_flow
+from tests.losses.helpers import CONVENTIONS
 
 TERMS = {"constant": [5], "affine": [0, 1, 5], "quadratic": [0, 1, 2, 3, 4, 5]}  # of the reference
-
-CONVENTIONS = ("released", "paper", "gwm_paper")
 
 
 def reference(masks, flow, model="quadratic", convention="released"):

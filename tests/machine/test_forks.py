@@ -6,7 +6,6 @@ import signal
 import subprocess
 import sys
 import time
-from contextlib import suppress
 from pathlib import Path
 from subprocess import PIPE
 
@@ -17,6 +16,7 @@ if sys.platform != "linux":
     pytest.skip("needs Linux", allow_module_level=True)
 
 from lrtl.machine.forks import listen, remove_socket
+from tests.machine.helpers import assert_ends
 
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 
@@ -72,14 +72,6 @@ def waiting(server):
         while {worker.status(), psutil.Process(client.pid).status()} != {psutil.STATUS_SLEEPING}:
             time.sleep(0.01)
         yield {"client": client, "worker": worker, "supervisor": worker.parent()}
-
-
-def assert_ends(process):
-    deadline = time.monotonic() + 120
-    with suppress(psutil.NoSuchProcess):
-        while process.status() != psutil.STATUS_ZOMBIE:
-            assert time.monotonic() < deadline
-            time.sleep(0.01)
 
 
 def test_a_worker_has_the_state_of_its_client(server, tmp_path):

@@ -8,7 +8,7 @@ import yaml
 
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
-from tests.workflow.test_cluster import resources
+from tests.workflow.helpers import resources
 
 TARGETS = (
     "results/davis_table.csv",

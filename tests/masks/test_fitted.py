@@ -9,19 +9,8 @@ from lrtl.masks.fitted import fit_foreground
 from lrtl.masks.static_regions import weaken_static_pixels
 from lrtl.models.components import ComponentStore
 from tests.conftest import merge_config, write_exact_flow, write_labels
-from tests.inference.test_sequences import merged
-
-
-def scene(contrast, side=12):
-    """An object in two components, water in a third, and proposals of its left two thirds."""
-    labels = torch.zeros(5, 40, 60, dtype=torch.long)
-    labels[:, 30:] = 3
-    labels[:, 6 : 6 + side, 12 : 12 + side] = 1
-    labels[:, 6 : 6 + side // 2, 12 : 12 + side] = 2
-    noise = 0.03 * torch.randn(5, 40, 60, 4, generator=torch.Generator().manual_seed(0))
-    soft = (contrast * (torch.eye(4)[labels] + noise)).softmax(3).movedim(3, 1)
-    truth = (labels == 1) | (labels == 2)
-    return soft, truth * (torch.arange(60) < 12 + 2 * side // 3) + 0.03 * (labels == 3), truth
+from tests.inference.helpers import merged
+from tests.masks.helpers import scene
 
 
 @pytest.mark.parametrize("contrast", [0.3, 3.0, 30.0])

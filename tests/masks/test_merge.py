@@ -21,6 +21,7 @@ from lrtl.masks.merge import (
     normalised_cut,
     overlaps,
 )
+from tests.masks.helpers import parts_of_duet
 
 DECISIONS = ("video", "frame")
 DEFAULT = ("correlation_clustering", "video")
@@ -102,15 +103,6 @@ def test_parts_of_one_motion_are_joined(scene):
 def test_order_of_components_does_not_matter(scene):
     masks, flow = scene
     assert merged(masks[:, [2, 0, 3, 1]], flow) == [False, True, False, False]
-
-
-def parts_of_duet(times: range) -> tuple[torch.Tensor, torch.Tensor]:
-    """Both objects of `duet`, 1 and 2, halves of its background, 0 and 3; and its exact flow."""
-    duet = demo.scene("duet")
-    labels = torch.stack([torch.from_numpy(duet.mask(t)) for t in times]).long()
-    right = torch.arange(labels.shape[-1]) > labels.shape[-1] // 2
-    flow = torch.stack([torch.from_numpy(duet.flow(t, 1)) for t in times])
-    return torch.where((labels == 0) & right, 3, labels), flow
 
 
 def test_objects_that_move_apart_are_both_foreground():

@@ -13,7 +13,7 @@ from lrtl.masks.fitted import fit_foreground
 from lrtl.masks.shares import SHARES, find_shares, read_foreground, read_shares, write_shares
 from lrtl.models.components import ComponentStore
 from tests.conftest import write_labels
-from tests.masks.test_fitted import scene
+from tests.masks.helpers import scene
 
 
 @pytest.fixture

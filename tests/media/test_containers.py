@@ -1,7 +1,6 @@
 """Crops that a container states, and containers that are damaged."""
 
 import random
-import struct
 
 import av
 import numpy as np
@@ -10,19 +9,7 @@ import pytest
 from lrtl.media.containers import read_crop, stated_frames
 from lrtl.media.contents import ends_whole, lacks_index
 from lrtl.media.decoding import decode
-from tests.media.test_videos import FRAMES, set_matrix, write
-
-
-def set_aperture(path, width, height, x=0, y=0):
-    """Add a clean aperture to an MP4 file whose index is at its end."""
-    data = bytearray(path.read_bytes())
-    for name in (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"avc1"):
-        at = data.index(name, data.rindex(b"moov")) - 4
-        struct.pack_into(">I", data, at, struct.unpack_from(">I", data, at)[0] + 40)
-    at = data.rindex(b"avcC") - 4
-    data[at:at] = struct.pack(">I4s8i", 40, b"clap", width, 1, height, 1, x, 1, y, 1)
-    path.write_bytes(data)
-    return path
+from tests.media.helpers import FRAMES, set_aperture, set_matrix, write
 
 
 def remux(path, copy):

@@ -19,7 +19,7 @@ from lrtl.files.limits import MAX_FRAMES, TooLarge
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import decode, frame_rate
 from lrtl.media.paths import held_in
-from tests.media.test_videos import FRAMES, write
+from tests.media.helpers import FRAMES, write
 
 pytestmark = pytest.mark.filterwarnings("error::PIL.Image.DecompressionBombWarning")
 

@@ -12,7 +12,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.images import natural
 from lrtl.media.decoding import decode, frame_names
 from lrtl.media.paths import check_length, frames_of, gaps, name_of
-from tests.datasets.test_clips import scene, write_video
+from tests.datasets.videos import scene, write_video
 
 
 @pytest.fixture(autouse=True)

@@ -8,7 +8,7 @@ from PIL import Image
 from lrtl.clips.finding import find_clips
 from lrtl.media.decoding import decode, frame_names, frame_rate, is_image
 from lrtl.media.videos import UNSEEN
-from tests.datasets.test_clips import scene
+from tests.datasets.videos import scene
 
 FRAMES = np.stack([scene(0, t) for t in range(5)])
 GREY = FRAMES[..., 0]

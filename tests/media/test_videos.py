@@ -1,6 +1,5 @@
 """Videos of kinds that players show in their own way: what is read is what they show."""
 
-import struct
 from fractions import Fraction
 from pathlib import Path
 
@@ -14,34 +13,7 @@ from lrtl.clips.shots import find_shots
 from lrtl.figures.videos import write_video
 from lrtl.media.decoding import aspect_of, decode, frame_rate
 from lrtl.media.videos import UNSEEN
-from tests.datasets.test_clips import scene
-
-FRAMES = [scene(0, t) for t in range(12)]
-
-
-def write(path, frames=FRAMES, codec="libx264", pixels="yuv420p", lengths=None, **options):
-    """Write frames, each shown for so many ms; `options` are of the stream."""
-    with av.open(path, "w", format=options.pop("format", None)) as video:
-        rate = options.pop("rate", 25)
-        stream = video.add_stream(codec, rate=rate, options=options.pop("tuning", {}))
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
-        for name, value in options.items():
-            setattr(stream.codec_context, name, value)
-        if lengths:
-            stream.codec_context.time_base = Fraction(1, 1000)
-            stream.codec_context.flags |= av.codec.context.Flags.frame_duration
-        for index, frame in enumerate(frames):
-            layout = "rgba" if frame.shape[-1] == 4 else "rgb24"
-            picture = av.VideoFrame.from_ndarray(frame, format=layout).reformat(format=pixels)
-            picture.pts, picture.time_base = index, 1 / Fraction(rate)
-            if lengths:
-                picture.pts, picture.time_base = sum(lengths[:index]), Fraction(1, 1000)
-                picture.duration = lengths[index]
-            video.mux(stream.encode(picture))
-        video.mux(stream.encode())
-    return path
-
+from tests.media.helpers import FRAMES, set_matrix, write
 
 HELD = [40] * 11 + [3000]
 WHOLE = {
@@ -177,15 +149,6 @@ def test_sound_alone_is_told(tmp_path):
     for read in (frame_rate, aspect_of, find_shots):
         with pytest.raises(ValueError, match=r"a\.mp4: .*audio"):
             read(tmp_path / "a.mp4")
-
-
-def set_matrix(path, xx, xy, yx, yy):
-    """Set the display matrix of an MP4 file's track."""
-    matrix = [round(65536 * v) for v in (xx, xy, 0, yx, yy, 0)]
-    data = bytearray(path.read_bytes())
-    at = data.index(b"tkhd") + 44
-    data[at : at + 36] = struct.pack(">9i", *matrix, 0, 0, 2**30)
-    path.write_bytes(data)
 
 
 # What a matrix shows of a picture: by what it does to steps in x and in y.

@@ -6,7 +6,7 @@ import torch
 
 from lrtl.motion.independence import MOVING_RATIO, compare_with_background, motion_evidence
 from lrtl.postprocess import probe
-from tests.postprocess.test_probe import BODY, GROUND, LEGS, SMOKE, refined
+from tests.postprocess.helpers import BODY, GROUND, LEGS, SMOKE, refined
 
 
 def test_parallax_is_background_with_one_direction_for_it_and_a_slow_object_is_not():
@@ -51,7 +51,7 @@ def test_the_probe_finds_a_slow_object_that_no_mask_has():
 
 @pytest.mark.parametrize("attention", [(0, 3, 3, -1), (2, 3, 3, 2)], ids=["none", "as the ground"])
 def test_the_probe_ignores_what_moves_without_attention(attention, monkeypatch):
-    monkeypatch.setattr("tests.postprocess.test_probe.ATTENTION", torch.tensor(attention).float())
+    monkeypatch.setattr("tests.postprocess.helpers.ATTENTION", torch.tensor(attention).float())
     kinds = torch.full((13, 40, 72), GROUND)
     kinds[:, 4:12, 4:12], kinds[:, 14:34, 40:60] = BODY, SMOKE
     assert not refined(kinds, kinds == BODY, two_speeds(12))[kinds == SMOKE].any()

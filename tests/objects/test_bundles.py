@@ -8,7 +8,7 @@ from lrtl.objects.bundles import Trajectories, find_bundles
 from lrtl.objects.grouping import group_tracks
 from lrtl.objects.long_tracks import Tracker
 from lrtl.objects.necks import find_pieces
-from tests.objects.test_linking import CONFIG, points_of
+from tests.objects.helpers import CONFIG, points_of
 
 TIME = np.arange(30)
 STILL, ALWAYS = 0 * TIME, np.s_[:]

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from lrtl.postprocess.doubts import doubts_of_ids
-from tests.postprocess.test_fixed_camera import linked, linker_of
+from tests.postprocess.helpers import linked, linker_of
 from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record, yard
 
 

@@ -12,7 +12,7 @@ from lrtl.motion.points import NO_POINTS, track_back
 from lrtl.objects import linking
 from lrtl.objects.bundles import UNSEEN, Trajectories, _linkage
 from lrtl.objects.linking import ObjectLinker
-from tests.objects.test_linking import CONFIG, found, points_of, square
+from tests.objects.helpers import CONFIG, found, points_of, square
 from tests.recordings import CAR, DARK, RED, id_on, record
 
 PARTING = [[(35 - max(t - 12, 0), 30), (50 + max(t - 12, 0), 30)] for t in range(24)]

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from lrtl.objects.linking import ObjectLinker
-from tests.objects.test_linking import CONFIG, SIZE, found, points_of, square
+from tests.objects.helpers import CONFIG, SIZE, found, points_of, square
 
 FRAMES, CHANGE = 16, 8
 

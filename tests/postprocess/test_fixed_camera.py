@@ -10,52 +10,12 @@ from bench.shared import scenes
 from lrtl.activity.camera import match_exposure
 from lrtl.evaluate.metrics import jaccard
 from lrtl.masks.pixels import boxes_around
-from lrtl.motion.points import NO_POINTS
-from lrtl.objects.linking import ObjectLinker
-from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.background import _quantile, fit_background
-from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw
-from lrtl.postprocess.window import SERIAL, Mask, Window
-from lrtl.settings.stages import ObjectsConfig
-from tests.conftest import merge_config
+from lrtl.postprocess.window import SERIAL, Mask
+from tests.postprocess.helpers import linked, no_motion, subtracted, subtraction
 from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
-
-
-def subtracted(frames, moving=None, length=None, **merge):
-    """Masks of the step, given windows of some length; None if the camera never stands."""
-    step, found = subtraction(**merge), []
-    moving = np.zeros(frames.shape[:3]) if moving is None else moving
-    whole = no_motion(frames)
-    if length:
-        whole = replace(whole, numbers=range(len(frames)), stretches=find_stretches(frames))
-    for t in range(0, len(frames), length := length or len(frames)):
-        found += step(
-            replace(whole.crop(t, t + length), masks=map(Mask, moving[t : t + length])), SERIAL
-        ).masks
-    return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
-
-
-def subtraction(**merge):
-    config = merge_config(fixed_camera="detect", **merge)
-    return BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
-
-
-def no_motion(frames, *_):
-    flows = np.zeros((len(frames) - 1, 2, 16, 32), np.float32)
-    return Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows)
-
-
-def linker_of(masks, frames=None, count=0):
-    linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components", count))
-    for t, mask in enumerate(masks):
-        linker.add(mask, NO_POINTS, fixed_camera=True, frame=None if frames is None else frames[t])
-    return linker
-
-
-def linked(masks, frames=None, count=0):
-    return np.asarray(linker_of(masks, frames, count).objects())
 
 
 @pytest.mark.long

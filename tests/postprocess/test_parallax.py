@@ -9,7 +9,7 @@ from bench.parallax import FRAMES, still_scenes
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess.parallax import STATIC, remove_parallax, sampson, vote
 from tests.conftest import merge_config, write_labels
-from tests.inference.test_sequences import merged
+from tests.inference.helpers import merged
 
 SIZE, FOCAL = (64, 112), 120
 

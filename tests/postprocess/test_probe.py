@@ -15,14 +15,13 @@ from lrtl.inference.sequences import read_window
 from lrtl.models import regression
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess import probe
-from lrtl.postprocess.probe import KEY_STRIDE, Patches, Probe, propagate, refine_by_probe
+from lrtl.postprocess.probe import KEY_STRIDE, Probe, propagate, refine_by_probe
 from lrtl.postprocess.window import SERIAL, Window
 from lrtl.settings.methods import REFINEMENTS
 from tests.conftest import fetch_or_skip, first_frames, merge_config, write_labels
-from tests.inference.test_sequences import merged
+from tests.inference.helpers import merged
+from tests.postprocess.helpers import BODY, GROUND, LEGS, SMOKE, STATUE, refined
 
-GROUND, BODY, LEGS, SMOKE, STATUE = range(5)
-ATTENTION = torch.tensor([0.0, 3.0, 3.0, -1.0, 6.0])  # of each, logits
 PUBLISHED = REFINEMENTS["probe"].weights
 
 
@@ -32,20 +31,6 @@ def scene(length: int = 24) -> torch.Tensor:
     kinds[:, 4:10, 10:18], kinds[:, 10:13, 10:18] = BODY, LEGS
     kinds[:, 4:10, 4:10], kinds[:, 4:10, 20:24] = SMOKE, STATUE
     return kinds
-
-
-def refined(kinds, masks, flows=None, objects=None, lasting=False):
-    """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
-    noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
-    noise = noise[:1] if lasting else noise
-    keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
-    patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
-    if objects is not None:
-        patches = {t: one._replace(objectness=10.0 * objects[t] - 5) for t, one in patches.items()}
-    flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
-    soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow)).soft
-    assert soft.min() >= 0 and soft.max() <= 1
-    return torch.from_numpy(soft > 0.5)
 
 
 def walker(kinds: torch.Tensor) -> torch.Tensor:

@@ -9,7 +9,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.postprocess.fixed_camera.stretches import Reference
 from lrtl.postprocess.fixed_camera.trust import drop_untrusted, is_overlooked
 from lrtl.proposer.proposals import FlowProposer
-from tests.postprocess.test_fixed_camera import subtracted
+from tests.postprocess.helpers import subtracted
 from tests.recordings import RED, record, yard
 
 

@@ -17,7 +17,7 @@ from lrtl.settings.config import Config
 from lrtl.settings.stages import SECTIONS, MergeConfig, NetworkConfig
 from lrtl.settings.types import explain
 from tests.conftest import merge_config
-from tests.losses.test_flow import CONVENTIONS
+from tests.losses.helpers import CONVENTIONS
 from tests.small import LOSSES, SAMPLES, TRAINING
 
 

@@ -14,6 +14,7 @@ from lrtl.train.segmenter import train
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.notices import warn_of_collapses
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
+from tests.train.helpers import warn_below_the_table
 
 SCHEDULE = replace(TRAINING, steps=100, warmup_steps=40)
 
@@ -41,10 +42,6 @@ def test_very_faint_masks_may_recover_until_the_run_ends():
     rows = history([0.515, 0.485], [0.485, 0.515], 30, 100)
     assert find_collapse(rows[:-1], SCHEDULE) is None
     assert "uniform" in find_collapse(rows, SCHEDULE)
-
-
-def warn_below_the_table(run):
-    warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
 
 
 def warnings_of(results, capsys, **outcomes):

@@ -23,7 +23,7 @@ from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
 from lrtl.workflow.paths import Paths
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
-from tests.workflow.test_laptop import save_random_dinov2
+from tests.workflow.helpers import save_random_dinov2
 
 THREE = Excerpts.parse("3x0-1-5-6")
 FEW = replace(SAMPLES, excerpts=3, quad_gaps=(1, 2), quad_offset=3, context=3)

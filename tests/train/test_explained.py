@@ -7,7 +7,7 @@ import torch
 from lrtl.train.explained import SIZE, explained_flow, judge_network
 from lrtl.train.loop import fit
 from tests.small import TRAINING
-from tests.train.test_collapse import warn_below_the_table
+from tests.train.helpers import warn_below_the_table
 
 Y, X = np.mgrid[: SIZE[0], : SIZE[1]] / 60
 OBJECT = (X - 0.7) ** 2 + (Y - 0.5) ** 2 < 0.04

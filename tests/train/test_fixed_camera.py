@@ -23,7 +23,7 @@ from lrtl.train.fixed_camera_examples import MIN_AREA, Part, choose_by_scene, co
 from lrtl.train.footage import Footage
 from lrtl.train.runs import save_weights
 from tests.conftest import merge_config
-from tests.postprocess.test_fixed_camera import no_motion
+from tests.postprocess.helpers import no_motion
 from tests.recordings import CAR, GREEN, RED, lit, record, turned, yard
 
 STEPS = 200

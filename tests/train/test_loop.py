@@ -35,6 +35,7 @@ from lrtl.train.runs import settings_text
 from lrtl.train.samples import Motion
 from lrtl.train.segmenter import train
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
+from tests.train.helpers import count_steps, kill
 
 PRODUCTS = ("weights.safetensors", "metrics.csv", "config.yaml")
 
@@ -44,24 +45,6 @@ def undisturbed(motions, tmp_path_factory):
     out = tmp_path_factory.mktemp("run") / "seed0"
     train(motions, SAMPLES, NETWORK, LOSSES, TRAINING, 0, out)
     return out
-
-
-def count_steps(monkeypatch, in_the_eighth) -> list[int]:
-    """Grows by every step that is taken from here on; in the eighth something happens."""
-    original, calls = segmenter.loss_terms, []
-
-    def counted(*arguments):
-        calls.append(1)
-        if len(calls) == 8:
-            in_the_eighth()
-        return original(*arguments)
-
-    monkeypatch.setattr(segmenter, "loss_terms", counted)
-    return calls
-
-
-def kill():
-    raise KeyboardInterrupt
 
 
 def test_what_is_loaded_learns_as_what_is_new(tmp_path):

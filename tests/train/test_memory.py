@@ -11,7 +11,7 @@ from lrtl.train import motions as opening
 from lrtl.train import segmenter, self_training
 from lrtl.train.samples import Motion, Quads
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
-from tests.train.test_self_training import small_stages, two_squares
+from tests.train.helpers import small_stages, two_squares
 
 TAUGHT = replace(LOSSES, target_weight=1.0, target_confidence=0.5)
 

@@ -18,8 +18,8 @@ from lrtl.losses.robust_flow import near_boundaries, robust_flow_loss
 from lrtl.settings.resolve import resolve
 from lrtl.train.objective import loss_terms, smoothness_ramp
 from tests.small import LOSSES, read_config
+from tests.train.helpers import NONE
 
-NONE = {f"{name}_weight": 0.0 for name in ("flow", "trajectory", "smoothness")}
 NAMES = ("flow", "trajectory", "smoothness", "reconstruction", "perspective", "track_flow")
 NAMES += ("robust_track",)
 

@@ -10,7 +10,7 @@ from lrtl.train import segmenter
 from lrtl.train.pseudo_labels import augment, smooth_targets
 from lrtl.train.samples import Quads, read_targets
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
-from tests.train.test_objective import NONE
+from tests.train.helpers import NONE
 
 TAUGHT = replace(LOSSES, **NONE, target_weight=1.0)
 

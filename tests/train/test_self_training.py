@@ -1,57 +1,22 @@
 """The stage `self_train`, and the calls and config keys by which 0.9.0 reached it."""
 
 import shlex
-from dataclasses import asdict, replace
+from dataclasses import asdict
 
 import numpy as np
 import pytest
 import torch
 
 from lrtl.commands.command_line import parse
-from lrtl.datasets.layout import Sequence, write_sequence
-from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.files.images import write_mask
 from lrtl.files.runs import FIXED_CAMERA, WEIGHTS, read_settings
-from lrtl.files.whole import whole_folder
 from lrtl.inference.runs import load_run
 from lrtl.losses.supervised import foreground_of
 from lrtl.settings.config import check
 from lrtl.settings.flags import to_flags
-from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import SELF_TRAINED, has_teachers, resolve
-from lrtl.settings.stages import SECTIONS
 from lrtl.train.self_training import self_train
-
-STAGES = ("samples", "network", "losses", "training")
-SIZE = 32, 64
-
-
-def load(**stated):
-    check(config := layered(ROOT, overrides={"preset": "laptop"} | stated))
-    return config
-
-
-def small_stages(steps=2):
-    settings = resolve(load(), "davis", SELF_TRAINED)
-    stages = {name: SECTIONS[name](**settings[name]) for name in STAGES}
-    pace = {"steps": steps, "decay_steps": steps, "learning_rate": 0.1}
-    return stages | {
-        "network": replace(stages["network"], network="unet", width=4, input_size=SIZE),
-        "training": replace(stages["training"], precision="float32", **pace),
-    }
-
-
-def two_squares(folder, count=6):
-    """Write a video of a red and a blue square, and a teacher's masks of the red one."""
-    frames, red, blue = (np.zeros((count, *SIZE, *more), np.uint8) for more in ([3], [], []))
-    for t in range(count):
-        red[t, 2:14, 6 * t : 6 * t + 12] = blue[t, 18:30, 48 - 6 * t : 60 - 6 * t] = 1
-    frames[red > 0], frames[blue > 0] = (255, 0, 0), (0, 0, 255)
-    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
-    write_sequence(folder / "squares", "mine", "squares", jpegs, [], {})
-    with whole_folder(folder / "teacher") as masks:
-        for t, mask in enumerate(red):
-            write_mask(masks / f"{t:03}.png", mask)
-    return Sequence.open(folder / "squares"), folder / "teacher", red, blue
+from tests.train.helpers import load, small_stages, two_squares
 
 
 @pytest.mark.long

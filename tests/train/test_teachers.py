@@ -8,7 +8,7 @@ from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.train.teachers import weigh_teachers
 from lrtl.workflow.conflicts import describe_conflicts
-from tests.activity.test_choice import RATE, recording
+from tests.activity.helpers import RATE, recording
 
 
 def box(left, right):

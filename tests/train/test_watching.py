@@ -11,7 +11,7 @@ from lrtl.train import loop
 from lrtl.train.segmenter import train
 from lrtl.train.watching import Watcher
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
-from tests.train.test_loop import count_steps, kill
+from tests.train.helpers import count_steps, kill
 
 RUN = "results/runs/demo/lrtl/seed0"
 

@@ -9,7 +9,7 @@ from lrtl.files.images import write_mask
 from lrtl.files.tables import read_csv
 from tests.conftest import snakemake
 from tests.recordings import walk
-from tests.workflow.test_laptop import save_random_dinov2
+from tests.workflow.helpers import save_random_dinov2
 
 pytestmark = pytest.mark.long
 

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from lrtl.workflow import calibration, lengths, preflight
-from tests.datasets.test_clips import scene, write_video
+from tests.datasets.videos import scene, write_video
 from tests.dry_runs import dry_run
 
 pytestmark = pytest.mark.long

@@ -10,14 +10,9 @@ import pytest
 from lrtl.workflow.conda import link
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
+from tests.workflow.helpers import resources
 
 TABLE = "results/davis_table.csv", "--config", "sequences=dog,goat", "seeds=0,1"
-
-
-def resources(text):
-    """The rule and the resources of each job of a dry run."""
-    jobs = re.findall(r"rule (\w+):\n(?:.+\n)*? +resources: (.*)", text)
-    return [(rule, dict(re.findall(r"(\w+)=([^,]+)", line))) for rule, line in jobs]
 
 
 def with_groups(folder):

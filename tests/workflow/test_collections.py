@@ -15,7 +15,7 @@ from lrtl.settings.resolve import resolve
 from tests.conftest import snakemake
 from tests.dry_runs import dry_run
 from tests.recordings import DARK, WALKER, record, write_h264
-from tests.workflow.test_laptop import save_random_dinov2
+from tests.workflow.helpers import save_random_dinov2
 
 TINY = {"network": {"input_size": [48, 80]}, "training": {"steps": 30, "decay_steps": 30}}
 

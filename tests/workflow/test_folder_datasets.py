@@ -11,7 +11,7 @@ from lrtl.files.images import write_mask
 from lrtl.files.whole import RECORD, write_sums
 from lrtl.settings.loading import load_config
 from lrtl.workflow.paths import Paths
-from tests.datasets.test_folder import IDS, save
+from tests.datasets.helpers import IDS, save
 from tests.dry_runs import dry_run
 
 OUT = "results/datasets/mine/a"

@@ -17,22 +17,11 @@ from lrtl.settings.resolve import resolve
 from lrtl.workflow.costs import read_costs
 from lrtl.workflow.paths import Paths
 from tests.conftest import snakemake
-from tests.models.published import dinov2
 from tests.short_dataset import write_short_dataset
 from tests.small import read_config
+from tests.workflow.helpers import SMALL, save_random_dinov2
 
 SIZES = {"Tom's cat (1)": (180, 320), "007": (150, 100)}
-SMALL = {
-    "flow": {"estimator": "dis_fast", "size": [90, 160]},
-    "network": {"width": 4, "input_size": [32, 48]},
-    "training": {"steps": 4},
-}
-
-
-def save_random_dinov2(project):
-    weights = project / "resources/weights"
-    dinov2(channels=384, depth=12).save_pretrained(weights)
-    (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
 
 
 @pytest.mark.long

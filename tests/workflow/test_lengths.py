@@ -12,7 +12,7 @@ from lrtl.workflow.estimates import measured
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.lengths import count_frames, describe_guesses, footage_of, with_lengths
 from tests.conftest import ROOT
-from tests.datasets.test_clips import scene, write_video
+from tests.datasets.videos import scene, write_video
 from tests.workflow.projects import add_sequence
 
 HOUR, SD, HD = 108_000, 854 * 480, 1920 * 1080

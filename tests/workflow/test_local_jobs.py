@@ -21,8 +21,8 @@ from lrtl.commands.job_server import is_forkable
 from lrtl.datasets.layout import write_sequence
 from lrtl.workflow import local_jobs
 from tests.conftest import ROOT, command_line, environment
-from tests.machine.test_forks import assert_ends
-from tests.test_main import FLOW
+from tests.helpers import FLOW
+from tests.machine.helpers import assert_ends
 
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
 

@@ -18,7 +18,7 @@ from tests.compat.fixtures import change_config
 from tests.datasets.images import encoded, write_archive
 from tests.dry_runs import dry_run
 from tests.small import read_config
-from tests.workflow.test_laptop import SMALL, save_random_dinov2
+from tests.workflow.helpers import SMALL, save_random_dinov2
 
 FBMS_EXCERPTS = "3x0-3-5-6-8-11"
 

@@ -11,8 +11,8 @@ from lrtl.machine import threads
 from lrtl.machine.clock import Clock
 from tests.conftest import ROOT
 from tests.dry_runs import forked
+from tests.workflow.helpers import ON_SLURM, call
 from tests.workflow.projects import add_sequence
-from tests.workflow.test_submission import ON_SLURM, call, project  # noqa: F401
 
 
 def test_every_rule_that_may_ask_for_a_gpu_names_its_device():
@@ -46,7 +46,7 @@ def test_a_pool_without_a_network_opens_no_device(monkeypatch):
 
 
 @pytest.mark.long
-def test_a_node_takes_the_threads_that_its_job_asked_for(project):  # noqa: F811
+def test_a_node_takes_the_threads_that_its_job_asked_for(project):
     add_sequence(project, "one")
     assert call(project, "results/datasets/mine/one").status == 0
     job = "--target-jobs flow:dataset=mine,sequence=one,flow=dis_fast --allowed-rules flow"

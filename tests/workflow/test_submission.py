@@ -17,35 +17,15 @@ from snakemake_interface_executor_plugins.executors import real
 from lrtl.workflow import quoting
 from lrtl.workflow.submission import SUBMISSION
 from tests.conftest import edit
-from tests.dry_runs import dry_run, forked
-from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
+from tests.dry_runs import forked
+from tests.workflow.helpers import (
+    ON_SLURM,
+    call,
+)
+from tests.workflow.projects import NAME, RUN, add_sequence
 
 TEXTS = [NAME, "a\\b\\", "'quoted' $HOME", "a,b=c:d", "%41 & more; !*", "two\nlines"]
 SEQUENCE, WEIGHTS = f"results/datasets/mine/{NAME}", f"{RUN.format('first')}/weights.safetensors"
-ON_SLURM = "--profile=slurm", "--retries=0", "--slurm-init-seconds-before-status-checks=1"
-SLURM = {
-    "sbatch": """for word; do case $word in --wrap=*) printf %s "${word#--wrap=}" > job;; esac; done
-        printf '%s\\n' "$@" > arguments; cp -r "$(dirname "$LRTL_SUBMISSION")" submitted
-        printf %s "$LRTL_FETCH_MIRROR" > ../mirror; exit 1""",
-    "scontrol": "echo 'MinJobAge = 300 sec'",
-    "sinfo": "echo 'main*'",
-    "squeue": "true",
-    "sacct": "false",
-}
-
-
-@pytest.fixture
-def project(tmp_path, monkeypatch):
-    (tmp_path / "bin").mkdir()
-    for name, text in SLURM.items():
-        (tmp_path / "bin" / name).write_text(f"#!/bin/sh\n{text}\n")
-        (tmp_path / "bin" / name).chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path / 'bin'}:{os.environ['PATH']}")
-    return lay_out_project(tmp_path / "project")
-
-
-def call(project, *arguments):
-    return dry_run(project, *arguments, snakefile=project / "Snakefile", really=True)
 
 
 @pytest.mark.parametrize("text", TEXTS)

@@ -18,7 +18,7 @@ from lrtl.clips.export.writing import new_path
 from lrtl.commands.export import export
 from lrtl.files.images import write_mask
 from tests.clips.export.outputs import SIZE, add_shot, frames, ids, number_of, picture, video
-from tests.media.test_containers import set_aperture
+from tests.media.helpers import set_aperture
 
 USED = [2, 4, 6, 8, 10]  # --frames 2: --every 2, with a cut before 8
 PHOTOS = ["IMG.1 é.JPG", "IMG.2 é.JPG"]

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 import torch
 
-from bench.shared.cotracker import SEEN, released_queries, small_model
+from bench.shared.cotracker import SEEN, released_queries
 from bench.shared.frames import POINTS, SIZE, Frames, counted, moving_texture
 from lrtl.motion.grids import AUXILIARY
 from lrtl.motion.trackers.cotracker import (
@@ -17,6 +17,7 @@ from lrtl.motion.trackers.cotracker import (
     wanted_windows,
 )
 from tests.conftest import tracks_config
+from tests.motion.trackers.helpers import real_model
 
 
 class StandIn(torch.nn.Module):
@@ -264,12 +265,6 @@ def test_settings_out_of_range_are_named(config):
         config("cotracker2", precision="half")
     with pytest.raises(ValueError, match=r"auxiliary\n.*should be 'paper'"):
         config("cotracker2", auxiliary="all")
-
-
-def real_model(tracker):
-    reason = "cotracker is not installed: see docs/reproduce.md"
-    pytest.importorskip("cotracker.models.core.cotracker.cotracker3_offline", reason=reason)
-    return small_model(tracker)
 
 
 def predict(model, images, queries, both_ways):

@@ -10,7 +10,7 @@ from bench.device.tracing import GIB
 from lrtl.motion.trackers import cotracker_blocks
 from lrtl.motion.trackers.cotracker import VARIANTS
 from lrtl.motion.trackers.cotracker_blocks import BlockedCorrelations, in_blocks
-from tests.motion.trackers.test_cotracker import real_model
+from tests.motion.trackers.helpers import real_model
 
 published = pytest.importorskip(
     "cotracker.models.core.cotracker.blocks",

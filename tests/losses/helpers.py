@@ -1,0 +1,3 @@
+"""What several files of tests share."""
+
+CONVENTIONS = ("released", "paper", "gwm_paper")

@@ -1,0 +1,56 @@
+"""What several files of tests share."""
+
+import struct
+from fractions import Fraction
+
+import av
+
+from tests.datasets.videos import scene
+
+
+def set_aperture(path, width, height, x=0, y=0):
+    """Add a clean aperture to an MP4 file whose index is at its end."""
+    data = bytearray(path.read_bytes())
+    for name in (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", b"avc1"):
+        at = data.index(name, data.rindex(b"moov")) - 4
+        struct.pack_into(">I", data, at, struct.unpack_from(">I", data, at)[0] + 40)
+    at = data.rindex(b"avcC") - 4
+    data[at:at] = struct.pack(">I4s8i", 40, b"clap", width, 1, height, 1, x, 1, y, 1)
+    path.write_bytes(data)
+    return path
+
+
+FRAMES = [scene(0, t) for t in range(12)]
+
+
+def write(path, frames=FRAMES, codec="libx264", pixels="yuv420p", lengths=None, **options):
+    """Write frames, each shown for so many ms; `options` are of the stream."""
+    with av.open(path, "w", format=options.pop("format", None)) as video:
+        rate = options.pop("rate", 25)
+        stream = video.add_stream(codec, rate=rate, options=options.pop("tuning", {}))
+        stream.height, stream.width = frames[0].shape[:2]
+        stream.pix_fmt = pixels
+        for name, value in options.items():
+            setattr(stream.codec_context, name, value)
+        if lengths:
+            stream.codec_context.time_base = Fraction(1, 1000)
+            stream.codec_context.flags |= av.codec.context.Flags.frame_duration
+        for index, frame in enumerate(frames):
+            layout = "rgba" if frame.shape[-1] == 4 else "rgb24"
+            picture = av.VideoFrame.from_ndarray(frame, format=layout).reformat(format=pixels)
+            picture.pts, picture.time_base = index, 1 / Fraction(rate)
+            if lengths:
+                picture.pts, picture.time_base = sum(lengths[:index]), Fraction(1, 1000)
+                picture.duration = lengths[index]
+            video.mux(stream.encode(picture))
+        video.mux(stream.encode())
+    return path
+
+
+def set_matrix(path, xx, xy, yx, yy):
+    """Set the display matrix of an MP4 file's track."""
+    matrix = [round(65536 * v) for v in (xx, xy, 0, yx, yy, 0)]
+    data = bytearray(path.read_bytes())
+    at = data.index(b"tkhd") + 44
+    data[at : at + 36] = struct.pack(">9i", *matrix, 0, 0, 2**30)
+    path.write_bytes(data)

@@ -1,0 +1,70 @@
+"""What several files of tests share."""
+
+from dataclasses import replace
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+
+from lrtl.motion.points import NO_POINTS
+from lrtl.objects.linking import ObjectLinker
+from lrtl.postprocess.boundaries import BilinearBoundaries
+from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
+from lrtl.postprocess.fixed_camera.stretches import find_stretches
+from lrtl.postprocess.probe import KEY_STRIDE, Patches, refine_by_probe
+from lrtl.postprocess.window import SERIAL, Mask, Window
+from lrtl.settings.stages import ObjectsConfig
+from tests.conftest import merge_config
+
+
+def subtracted(frames, moving=None, length=None, **merge):
+    """Masks of the step, given windows of some length; None if the camera never stands."""
+    step, found = subtraction(**merge), []
+    moving = np.zeros(frames.shape[:3]) if moving is None else moving
+    whole = no_motion(frames)
+    if length:
+        whole = replace(whole, numbers=range(len(frames)), stretches=find_stretches(frames))
+    for t in range(0, len(frames), length := length or len(frames)):
+        found += step(
+            replace(whole.crop(t, t + length), masks=map(Mask, moving[t : t + length])), SERIAL
+        ).masks
+    return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
+
+
+def subtraction(**merge):
+    config = merge_config(fixed_camera="detect", **merge)
+    return BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
+
+
+def no_motion(frames, *_):
+    flows = np.zeros((len(frames) - 1, 2, 16, 32), np.float32)
+    return Window(frames, np.zeros((len(frames), 16, 32), np.float32), flows, flows)
+
+
+def linker_of(masks, frames=None, count=0):
+    linker = ObjectLinker(ObjectsConfig(0.002, 10, 0.1, 8, "components", count))
+    for t, mask in enumerate(masks):
+        linker.add(mask, NO_POINTS, fixed_camera=True, frame=None if frames is None else frames[t])
+    return linker
+
+
+def linked(masks, frames=None, count=0):
+    return np.asarray(linker_of(masks, frames, count).objects())
+
+
+GROUND, BODY, LEGS, SMOKE, STATUE = range(5)
+ATTENTION = torch.tensor([0.0, 3.0, 3.0, -1.0, 6.0])  # of each, logits
+
+
+def refined(kinds, masks, flows=None, objects=None, lasting=False):
+    """The masks (F, h, w) bool of a scene in which each kind has a key of its own, with noise."""
+    noise = torch.randn(*kinds.shape, 48, generator=torch.Generator().manual_seed(0))
+    noise = noise[:1] if lasting else noise
+    keys = F.normalize(F.one_hot(kinds, 48) + 0.03 * noise, dim=3).half()
+    patches = {t: Patches(keys[t], ATTENTION[kinds[t]]) for t in range(0, len(kinds), KEY_STRIDE)}
+    if objects is not None:
+        patches = {t: one._replace(objectness=10.0 * objects[t] - 5) for t, one in patches.items()}
+    flow = [np.zeros((2, *kinds.shape[1:]), np.float32)] * (len(kinds) - 1)
+    soft = refine_by_probe(masks.float().numpy(), patches, *flows or (flow, flow)).soft
+    assert soft.min() >= 0 and soft.max() <= 1
+    return torch.from_numpy(soft > 0.5)

@@ -1,0 +1,72 @@
+"""What several files of tests share."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.files.images import encode_jpeg, write_mask
+from lrtl.files.whole import whole_folder
+from lrtl.settings.config import check
+from lrtl.settings.layers import ROOT, layered
+from lrtl.settings.resolve import SELF_TRAINED, resolve
+from lrtl.settings.stages import SECTIONS
+from lrtl.train import segmenter
+from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.notices import warn_of_collapses
+
+
+def warn_below_the_table(run):
+    warn_of_collapses([Job("train", {}, {}, Command("train", {}), (), (f"{run}/weights",))])
+
+
+def count_steps(monkeypatch, in_the_eighth) -> list[int]:
+    """Grows by every step that is taken from here on; in the eighth something happens."""
+    original, calls = segmenter.loss_terms, []
+
+    def counted(*arguments):
+        calls.append(1)
+        if len(calls) == 8:
+            in_the_eighth()
+        return original(*arguments)
+
+    monkeypatch.setattr(segmenter, "loss_terms", counted)
+    return calls
+
+
+def kill():
+    raise KeyboardInterrupt
+
+
+NONE = {f"{name}_weight": 0.0 for name in ("flow", "trajectory", "smoothness")}
+STAGES = ("samples", "network", "losses", "training")
+SIZE = 32, 64
+
+
+def load(**stated):
+    check(config := layered(ROOT, overrides={"preset": "laptop"} | stated))
+    return config
+
+
+def small_stages(steps=2):
+    settings = resolve(load(), "davis", SELF_TRAINED)
+    stages = {name: SECTIONS[name](**settings[name]) for name in STAGES}
+    pace = {"steps": steps, "decay_steps": steps, "learning_rate": 0.1}
+    return stages | {
+        "network": replace(stages["network"], network="unet", width=4, input_size=SIZE),
+        "training": replace(stages["training"], precision="float32", **pace),
+    }
+
+
+def two_squares(folder, count=6):
+    """Write a video of a red and a blue square, and a teacher's masks of the red one."""
+    frames, red, blue = (np.zeros((count, *SIZE, *more), np.uint8) for more in ([3], [], []))
+    for t in range(count):
+        red[t, 2:14, 6 * t : 6 * t + 12] = blue[t, 18:30, 48 - 6 * t : 60 - 6 * t] = 1
+    frames[red > 0], frames[blue > 0] = (255, 0, 0), (0, 0, 255)
+    jpegs = [(f"{t:03}", encode_jpeg(frame)) for t, frame in enumerate(frames)]
+    write_sequence(folder / "squares", "mine", "squares", jpegs, [], {})
+    with whole_folder(folder / "teacher") as masks:
+        for t, mask in enumerate(red):
+            write_mask(masks / f"{t:03}.png", mask)
+    return Sequence.open(folder / "squares"), folder / "teacher", red, blue

@@ -1,0 +1,1 @@
+from tests.workflow.helpers import project  # noqa: F401
