@@ -15,14 +15,15 @@ from lrtl.figures.videos import write_video
 HEIGHT, WIDTH, RATE = 240, 320, 25
 SCALE = 4  # the mice are drawn this much larger, for smooth edges
 VIDEOS = {"first": range(48), "later": range(200, 260)}  # their frames in one recording
-COATS = (62, 52, 48), (62, 52, 48), (112, 78, 52)  # only a mark on the tail tells two apart
-TAIL_COLOUR, MARK_COLOUR = (120, 84, 84), (255, 255, 255)
+COATS = (62, 52, 48), (62, 52, 48), (112, 78, 52)
+TAIL_COLOUR = 120, 84, 84
+SHEEN = 0.018  # grey levels by which a coat brightens from row to row, which misleads the linker
 LOOPS = (  # the centre and radii of each mouse's loop, and its turn per frame
     ((80, 92), (42, 48), 0.070),
     ((226, 76), (56, 34), -0.075),
     ((96, 192), (52, 18), 0.085),
 )
-MEETING, PLACE = 230, np.array([160, 88])  # where the first two meet in `later`, and turn away
+MEETING, PLACE = 230, np.array([160, 88])  # where the first two cross in `later`
 BALL_LOOP, BALL_COLOUR, BALL_RADIUS = ((246, 190), (36, 20), -0.09), (70, 170, 90), 10
 
 
@@ -37,7 +38,7 @@ def position(mouse: int, time: float) -> np.ndarray:
     if mouse == 2 or time < MEETING / 2:
         return on_loop(LOOPS[mouse], time, mouse)
     since = time - MEETING
-    return PLACE + np.array([3.6 * since, (2 * mouse - 1) * 56 * np.tanh(abs(since) / 20)])
+    return PLACE + np.array([3.6 * since, (2 * mouse - 1) * 56 * np.tanh(-since / 20)])
 
 
 def texture(random: np.random.Generator, blur: float) -> np.ndarray:
@@ -64,12 +65,10 @@ def draw(times: range) -> Iterator[tuple[np.ndarray, np.ndarray]]:
             tail = np.c_[-14 - 26 * along, 4 * along * np.sin(4 * along - time / 3 + mouse)]
             parts = [((0, 0), (16, 9)), ((13, 0), (9, 5)), ((11, 6), (3, 3)), ((11, -6), (3, 3))]
             outlines = [cv2.ellipse2Poly(at, radii, 0, 0, 360, 20) for at, radii in parts]
-            mark = cover([tail[-3:]], pose, thickness=3) * (mouse == 1)
             body, tail = cover(outlines, pose), cover([tail], pose, thickness=3)
             coat = colour + cv2.warpAffine(fur, pose, None, borderMode=cv2.BORDER_WRAP)[..., None]
             frame += tail * (TAIL_COLOUR - frame)
-            frame += mark * (MARK_COLOUR - frame)
-            frame += body * (coat - frame)
+            frame += body * (coat + SHEEN * (centre[1] - PLACE[1]) - frame)
             ids[body[..., 0] > 0.5] = mouse + 1
         yield np.uint8(frame.clip(0, 255)), ids
 

@@ -56,3 +56,9 @@ def test_a_post_processing_step(checkout):
     masks = [read_mask(path) > 0 for path in folder.glob("*.png")]
     assert len(masks) == 12 and np.any(masks)
     assert all(np.array_equal(mask, binary_fill_holes(mask)) for mask in masks)
+
+
+def test_a_rule(checkout):
+    assert follow(checkout, "A rule") == 14
+    assert (checkout / "results/counts/demo/comet.txt").read_text() == "12\n"
+    assert (checkout / "results/counts/demo/.comet.txt.record.json").exists()

@@ -128,11 +128,12 @@ def test_a_loop_reads_the_batches(project, site):
     assert follow(project, "Your own training loop", site) == 0
 
 
-def test_the_example_of_the_readme_learns_the_box(mirror, dinov2_weights, monkeypatch):
+def test_the_example_of_the_losses_learns_the_box(mirror, dinov2_weights, monkeypatch):
     monkeypatch.setattr(track, "_weights", lambda _: [mirror / "raft-small.pth", dinov2_weights])
     monkeypatch.chdir(ROOT)
     torch.manual_seed(0)
-    exec(dict(BLOCK.findall((ROOT / "README.md").read_text()))["python"], names := {})
+    section = (ROOT / "docs/extending.md").read_text().partition("\n## The losses alone")[2]
+    exec(BLOCK.findall(section)[0][1], names := {})
     for masks in (names["masks"], names["later"]):  # only tracks lead to the later frame
         box, table = masks[0, 0, 4:9, 15:26].mean(), masks[0, 0, 15:].mean()
         assert abs(box - table) > 0.8

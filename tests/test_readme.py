@@ -23,7 +23,6 @@ TEXT = "\n".join((ROOT / name).read_text() for name in GUIDES).replace("\\\n", "
 TEXT += (ROOT / "docs/cluster.md").read_text().partition("## One machine")[0]
 BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```$", TEXT, re.MULTILINE | re.DOTALL)
 LINES = [line.split("  #")[0].strip() for _, block in BLOCKS for line in block.splitlines()]
-LINES += re.findall(r"\| `((?:lrtl|snakemake) [^`]+)` \|", (ROOT / "README.md").read_text())
 HEADER = "table,row,column,value,seeds,hardware,commit,command\n"
 
 
@@ -77,20 +76,17 @@ def test_the_readme_has_only_generated_scores():
     assert scores == [one["value"].split()[0] for one in figures if one["column"].startswith("J")]
 
 
-def test_each_method_of_the_readme_has_its_current_cost():
+def test_the_readme_is_short_and_current():
     figures = results.headline(results.read_figures(ROOT / "docs/results.csv"))
-    for column in (results.TRAINING, results.PER_FRAME):
-        with_cost = {figure["row"] for figure in figures if figure["column"] == column}
-        assert with_cost == {figure["row"] for figure in figures if figure["table"] == "choice"}
     readme = (ROOT / "README.md").read_text()
-    assert results.fill(readme, figures) == readme
+    assert results.fill(readme, figures) == readme and len(readme.split()) <= 900
 
 
 def test_each_trained_row_of_the_main_results_has_the_first_three_seeds():
     figures = results.read_figures(ROOT / "docs/results.csv")
     rows = [one for one in figures if one["table"] == "main" and " minus " not in one["row"]]
     trained = [one for one in rows if one["column"] != "J in the paper"]
-    assert {one["row"] for one in trained} >= results.TRAINED.keys()
+    assert {one["row"] for one in trained} >= {row for *_, row in results.HEADLINE.values()}
     assert [one for one in trained if not one["seeds"].startswith("0, 1, 2")] == []
 
 
@@ -122,13 +118,11 @@ def test_a_table_from_different_processors_names_that_of_each_row(tmp_path):
 
 def test_the_pages_say_where_rows_come_from_a_xeon_and_from_an_epyc():
     figures = results.read_figures(ROOT / "docs/results.csv")
-    figures += results.headline(figures)
     text = "".join((ROOT / name).read_text() for name in WITH_FIGURES)
     for place in results.PLACE.finditer(text):
         hardware = " ".join(one["hardware"] for one in figures if one["table"] == place[2])
-        assert results.MIXED in place[0] or not ("Xeon" in hardware and "EPYC" in hardware), place[
-            2
-        ]
+        is_marked = results.MIXED in place[0] or "| Processor |" in place[0]
+        assert is_marked or not ("Xeon" in hardware and "EPYC" in hardware), place[2]
 
 
 def test_a_measured_figure_has_a_command_or_says_that_it_has_none():

@@ -11,64 +11,20 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
-CITATION = re.compile(r"\{.*?\}")
 NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
 FOOTNOTE = "† No command of this project repeats this figure."
-AS_PAPER, IN_PAPER, LABEL_FREE = "J, paper's protocol", "J in the paper", "J, label-free"
-RUN, TRAINING, PER_FRAME = "Run", "Training", "A new frame"
-REFINE, NETWORK = "J of `--refine`", "J of the network"
+AS_PAPER, IN_PAPER = "J, paper's protocol", "J in the paper"
+COSTS = "cost"  # a table whose rows are named "COMMAND; FOOTAGE"
 PROCESSOR = re.compile(r"(?:Intel|AMD|Apple|NVIDIA) \w+")
 NOT_MEASURED = ("the authors'", "Not measured", "none")  # start the `hardware` of other figures
 MIXED, MARKS = "The rows come from different processors:", "ᵃᵇᶜᵈᵉᶠᵍʰ"
-TRAINED = {
-    "`lrtl`": "`lrtl`: the paper's method",
-    "`flow_only`": "`flow_only`: flow alone",
-    "`tracks_only`": "`tracks_only`: tracks alone",
-    "`lrtl_self_trained`": "`lrtl_self_trained`: our self-training",
+# The rows of the README's table. Each names the table, row and column of our figure, and the row of
+# the table `main` that has the paper's.
+HEADLINE = {
+    "Flow alone": ("main", "`flow_only`", AS_PAPER, "`flow_only`"),
+    "Tracks alone": ("main", "`tracks_only`", AS_PAPER, "`tracks_only`"),
+    "LRTL, with both": ("main", "`lrtl`", AS_PAPER, "`lrtl`"),
 }
-# The README's tables in their order, whose cells name a figure as {table|row|column}.
-README = {
-    "headline": {
-        label: {name: f"{{main|{row}|{name}}}" for name in (AS_PAPER, IN_PAPER, LABEL_FREE)}
-        for row, label in TRAINED.items()
-    },
-    "choice": {
-        "Masks now": {
-            RUN: "`lrtl segment clip.mp4 -o out/`",
-            LABEL_FREE: "{segment|`lrtl segment`|J}",
-            TRAINING: "None",
-            PER_FRAME: "{frame_cost|`lrtl segment`|CPU ms a frame} ms",
-        },
-        "Better masks": {
-            RUN: "`lrtl segment clip.mp4 -o out/ --refine`",
-            LABEL_FREE: "{segment|`lrtl segment --refine`|J}",
-            TRAINING: "None",
-            PER_FRAME: "{frame_cost|`lrtl segment --refine`|CPU ms a frame} ms",
-        },
-        "A network for your scenes": {
-            RUN: "`lrtl init project`, then `snakemake --cores 2 mine_network`",
-            LABEL_FREE: "{main|`lrtl_self_trained`|J, label-free} on its own training videos",
-            TRAINING: "{frame_cost|`lrtl predict`|Training, CPU seconds} s for a video",
-            PER_FRAME: "{frame_cost|`lrtl predict`|CPU ms a frame} ms",
-        },
-    },
-    "unseen": {
-        "Six later clips of fixed cameras": {
-            NETWORK: "{fixed|Six later clips|The network}",
-            REFINE: "{fixed|Six later clips|`--refine`}",
-        },
-        "Eight later clips of moving cameras": {
-            NETWORK: "{moving|`lrtl predict`|J}",
-            REFINE: "{moving|`lrtl segment --refine`|J}",
-        },
-        "Other scenes: DAVIS's 20 validation videos, after training on the 30 others": {
-            NETWORK: "{other_scenes|`lrtl predict` on 20 unseen videos|J}",
-            REFINE: "{segment|`lrtl segment --refine`|J}",
-        },
-    },
-}
-for column in (AS_PAPER, IN_PAPER):  # self-training is ours, and chooses its own foreground
-    del README["headline"][TRAINED["`lrtl_self_trained`"]][column]
 
 
 def read_figures(path: Path) -> list[Figure]:
@@ -91,19 +47,12 @@ def read_figures(path: Path) -> list[Figure]:
 
 
 def headline(figures: list[Figure]) -> list[Figure]:
-    """Copy the figures of the README's tables from the tables that explain them."""
-    cited = {f"{{{one['table']}|{one['row']}|{one['column']}}}": one for one in figures}
-
-    def copy(text: str, is_score: bool) -> Figure:
-        sources = [cited[name] for name in CITATION.findall(text)]
-        value = CITATION.sub(lambda name: cited[name[0]]["value"].partition(" (")[0], text)
-        return {"value": value, "hardware": sources[0]["hardware"] if is_score else ""}
-
+    """Copy the means of the README's table from the tables that explain them."""
+    values = {(one["table"], one["row"], one["column"]): one["value"] for one in figures}
     return [
-        {"table": name, "row": row, "column": column} | copy(text, column.startswith("J"))
-        for name, rows in README.items()
-        for row, cells in rows.items()
-        for column, text in cells.items()
+        {"table": "headline", "row": label, "column": column, "value": values[cell].split()[0]}
+        for label, (*ours, theirs) in HEADLINE.items()
+        for column, cell in (("J on a CPU", (*ours,)), (IN_PAPER, ("main", theirs, IN_PAPER)))
     ]
 
 
@@ -119,7 +68,7 @@ def fill(page: str, figures: list[Figure]) -> str:
         chosen = [figure for figure in figures if figure["table"] == name]
         if not chosen:
             raise ValueError(f"results.csv has no figures for the table {name}")
-        return f"{start}\n{_values(chosen)}\n\n{end}"
+        return f"{start}\n{(_costs if name == COSTS else _values)(chosen)}\n\n{end}"
 
     return PLACE.sub(replace, page)
 
@@ -138,6 +87,18 @@ def _values(figures: list[Figure]) -> str:
     labels, notes = _mark_processors(figures)
     rows = ([label, *(cells.get((r, c), "") for c in columns)] for r, label in labels.items())
     return "\n\n".join([table(["", *columns], rows), *notes, *[FOOTNOTE] * bool(unrepeatable)])
+
+
+def _costs(figures: list[Figure]) -> str:
+    """Lay costs out with their command, footage and processor."""
+    cells = {(figure["row"], figure["column"]): figure["value"] for figure in figures}
+    hardware = {figure["row"]: processors_of(figure["hardware"])[0] for figure in figures}
+    columns = _distinct(figures, "column")
+    rows = (
+        [*row.split("; "), processor, *(cells.get((row, column), "") for column in columns)]
+        for row, processor in hardware.items()
+    )
+    return table(["Command", "Footage", "Processor", *columns], rows)
 
 
 def processors_of(hardware: str) -> list[str]:

@@ -115,7 +115,7 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         index = {frame: t for t, frame in enumerate(summary["frames"])}
         own = [[index[one["first"]], index[one["last"]]] for one in uncertain]
         summary["doubtful"] = sorted(summary["doubtful"] + own)
-        swaps = ((index[one["closest"]], one["ids"]) for one in uncertain)
+        swaps = ((index[one["swap_from"]], one["ids"]) for one in uncertain)
         summary["uncertain"] = [[*span, *swap] for span, swap in zip(own, swaps, strict=True)]
         notes.append(UNCERTAIN.format(len(uncertain)))
     record = read_json(out.path / RECORDS / f"{name}.json")

@@ -17,8 +17,8 @@ from pkgutil import resolve_name
 import lrtl
 from lrtl.machine.forks import Request, process_traits, serve
 from lrtl.machine.system import reuse_memory
+from lrtl.settings.subcommands import step_of
 
-# Training handles signals and has workers of its own, and `speed` measures its process.
 # Functions import these slow libraries when they need them.
 LATE_IMPORTS = (
     *("torch", "torch._dynamo", "torch.fx.experimental.symbolic_shapes"),
@@ -96,7 +96,7 @@ def is_forkable(words: list[str]) -> bool:
         return False
     if any(part.startswith(("/dev/fd/", "/proc/")) for part in parts):  # open only in the client
         return False
-    return words[0] in FORKED_ALWAYS or (words[0] in FORKED_ON_CPU and bool(devices))
+    return (step := step_of(words[0])).is_forked and (bool(devices) or not step.gpu)
 
 
 def _fixed(environment: Mapping[str, str]) -> dict[str, str]:

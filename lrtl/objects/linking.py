@@ -281,7 +281,7 @@ class ObjectLinker:
         ids, listed = dict(enumerate(self.ids()[self.offset :].tolist())), []
         for kind, frames, numbers in sorted(self.counter.doubts, key=attrgetter("frames")):
             if own := sorted({ids.get(number, 0) for number in numbers} - {0}):
-                when = zip(("first", "last", "closest"), frames, strict=True)
+                when = zip(("first", "last", "swap_from"), frames, strict=True)
                 listed.append({"kind": kind, **{key: names[t] for key, t in when}, "ids": own})
         return listed
 

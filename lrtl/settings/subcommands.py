@@ -23,9 +23,9 @@ class Step(NamedTuple):
     method: str = "method"
     minutes: int = 0  # the shortest time limit; a job with a cost gets a multiple of its estimate
     gpu: bool = False  # whether it may ask for one
-    is_forked: bool = (
-        False  # whether a local call has so many jobs that a server saves their imports
-    )
+    # Whether a server saves the imports of its local jobs on a CPU. Training handles signals, and
+    # has workers of its own, and `speed` measures its process.
+    is_forked: bool = False
     lower: str = ""  # the setting that saves most memory
 
     @property

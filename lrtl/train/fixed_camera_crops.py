@@ -6,10 +6,11 @@ from typing import NamedTuple, Self
 import cv2
 import numpy as np
 
-from lrtl.masks.pixels import resize_by_halving
+from lrtl.masks.pixels import difference, disc, resize_by_halving
 
 CROP = 96  # pixels
 NEAR_OBJECT = 0.65  # probability that a crop is centred near an object
+MAX_REPEATS = 8  # of the points of an erased object
 MAX_ZOOM = 0.35  # log of the largest change of scale
 # The probabilities that a crop's objects get other colours, and that it gets a further object.
 RECOLOURED, PASTED, INVENTED = 0.3, 0.2, 0.12
@@ -30,6 +31,17 @@ class Example(NamedTuple):
         """Make it from an input (h, w, 7), and a label (H, W) float32 from 0 to 1."""
         mask = np.rint(255 * resize_by_halving(label, inputs.shape[:2])).astype(np.uint8)
         return cls(np.dstack([inputs, mask]), 2 * np.argwhere(mask[::2, ::2] > 128), is_outranked)
+
+    def with_erased(self) -> Self:
+        """Let crops also lie at the solid changes that the label leaves out, as a user has."""
+        frame, scene = (np.ascontiguousarray(self.image[part]) for part in (FRAME, SCENE))
+        changed = difference(frame, scene) > self.image[NOISE]
+        changed &= cv2.dilate(self.image[LABEL], disc(2)) == 0
+        erased = cv2.morphologyEx(changed.view(np.uint8), cv2.MORPH_OPEN, disc(2))
+        points = 2 * np.argwhere(erased[::2, ::2])
+        # Even one small thing gets up to as many crops as all objects together.
+        points = points.repeat(np.clip(len(self.points) // max(len(points), 1), 1, MAX_REPEATS), 0)
+        return self._replace(points=np.vstack([self.points, points]))
 
 
 def draw_crop(rng: np.random.Generator, example: Example, others: Sequence[Example]) -> np.ndarray:

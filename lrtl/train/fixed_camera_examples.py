@@ -124,7 +124,8 @@ def collect_examples(footage: Sequence[Footage], decoder: Decoder) -> Examples:
 
     def note(scene: EmptyScene, own: Sequence[Correction]) -> None:
         layouts.extend([] if is_among(scene.layout, layouts) else [scene.layout])
-        corrected.extend(Example.of(scene.input_for(x.picture()), x.label(), False) for x in own)
+        examples = (Example.of(scene.input_for(x.picture()), x.label(), False) for x in own)
+        corrected.extend(one.with_erased() for one in examples)
 
     for index, part in enumerate(parts):
         clips = part.footage.clips

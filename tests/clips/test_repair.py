@@ -30,7 +30,7 @@ def three_objects(shot, *_):
     ids[3, 20, 14:30] = 2
 
     def uncertain(names):
-        frames = {"first": names[2], "last": names[4], "closest": names[3]}
+        frames = {"first": names[2], "last": names[4], "swap_from": names[3]}
         return [{"kind": "contact", **frames, "ids": [1, 2]}]
 
     more = {"uncertain": uncertain, "repeats": [5]}

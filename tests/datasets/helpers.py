@@ -1,6 +1,5 @@
 """What several files of tests share."""
 
-import io
 import zipfile
 
 import numpy as np

@@ -29,7 +29,7 @@ class Doubt(NamedTuple):
     """A contact or a gap after which individuals may have been confused."""
 
     kind: str
-    frames: list[int]  # the first, the last, and that in which the individuals were closest
+    frames: list[int]  # the first, the last, and the one from which a wrong outcome would hold
     numbers: list[int]
 
 
@@ -128,7 +128,7 @@ class Follower:
                 if row < len(lost):
                     one, others = lost[row], [lost[n] for n in rivals if n < len(lost)]
                     if others or costs[row, column] > MARGIN:
-                        self._doubt("gap", one.last, index, [one, *others])
+                        self._doubt("gap", [one.last, index, index], [one, *others])
                     self.inner_ends -= self.is_inner_end[self.lost.pop(one)]
                     one.at, one.last, one.velocity = self.runs["start"][places[column]], index, 0
                     self.inside[places[column]].append(one)
@@ -186,7 +186,12 @@ class Follower:
             if rivals:
                 involved = [one, *(rows[n][0] for n in rivals)]
                 last = self.runs["first"][target] if target >= 0 else index
-                self._doubt("contact", min(other.alone for other in involved), last, involved)
+                first, start = min(other.alone for other in involved), self.runs["start"][target]
+                # Ids that followed the bodies changed where those were closest. Others jump now.
+                has_followed = min(involved, key=lambda other: abs(other.at - start)) is one
+                distance, closest = min(other.closest for other in involved)
+                change = closest if has_followed and target >= 0 and distance < np.inf else last
+                self._doubt("contact", [first, last, max(change, first)], involved)
             if target >= 0:
                 self.inside[target].append(one)
             else:
@@ -204,17 +209,12 @@ class Follower:
         distance = np.clip((offset - 1.5 * room) / one.area**0.5, 0, MAX_DISTANCE)
         return POSITION * one.trust * distance + self._look_cost(one, number)
 
-    def _doubt(self, kind: str, first: int, last: int, involved: list[Individual]) -> None:
+    def _doubt(self, kind: str, frames: list[int], involved: list[Individual]) -> None:
         """Note a doubt, or extend a recent one about the same individuals."""
         numbers = sorted(one.number for one in involved)
-        distance, closest = min(one.closest for one in involved)
-        frames = [
-            int(first),
-            int(last),
-            int(closest if first <= closest and distance < np.inf else last),
-        ]
+        frames = [*map(int, frames)]
         for doubt in self.doubts[-MAX_LOST:]:
-            if doubt.numbers == numbers and doubt.frames[1] + 1 >= first:
+            if doubt.numbers == numbers and doubt.frames[1] + 1 >= frames[0]:
                 ends = min(doubt.frames[0], frames[0]), max(doubt.frames[1], frames[1])
                 doubt.frames[:] = *ends, frames[2]
                 return
