@@ -326,9 +326,10 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
         offset = highest
         for t, ids in enumerate(result.objects):
             highest = max(highest, offset + int(ids.max()))
+            ids = ids.astype(np.min_scalar_type(highest), copy=False)  # bytes are quick to pack
             require(highest <= MAX_OBJECTS, "number of objects", highest, "at most 65,535")
             masks.append(result.soft[t] if result.soft else result.masks[t].astype(np.uint8) * 255)
-            objects.append((ids.astype(np.uint16) + offset) * (ids > 0))
+            objects.append((ids + offset) * (ids > 0) if offset else ids)
         for doubt in doubts_of_ids(result.scene, highest - offset):
             logger.warning(f"The ids of {shot.name} are doubtful: {doubt}")
         measured.extend([] if result.stability is None else [result.stability])
@@ -341,7 +342,8 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
         raise failures[0]
     soft = None if options.experiment else masks.through(_as_share)
     stability = min(measured, default=None)
-    return Segmented(masks.through(_is_foreground), objects, soft, stability, clock.seconds)
+    ids = objects.through(_as_ids)
+    return Segmented(masks.through(_is_foreground), ids, soft, stability, clock.seconds)
 
 
 # Pickled results refer to these functions by name.
@@ -349,6 +351,10 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
 
 def _is_foreground(soft: np.ndarray) -> np.ndarray:
     return soft > 127
+
+
+def _as_ids(ids: np.ndarray) -> np.ndarray:
+    return ids.astype(np.uint16)
 
 
 def _as_share(soft: np.ndarray) -> np.ndarray:

@@ -22,7 +22,7 @@ from lrtl.postprocess.fixed_camera.model import (
     motion_matters,
 )
 from lrtl.postprocess.fixed_camera.stretches import SAMPLES, find_stretches
-from lrtl.postprocess.fixed_camera.trust import is_overlooked, unmoved_fraction
+from lrtl.postprocess.fixed_camera.trust import find_bare, is_overlooked, unmoved_fraction
 from lrtl.postprocess.step import NeedsFlow, Step
 from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window
 from lrtl.settings.methods import BY_LABELS
@@ -125,8 +125,13 @@ class BackgroundSubtraction(Step):
         plain = cv2.resize(model.background.misleading.view(np.uint8), keys.size[::-1]) == 0
         # Shadows and lines that the proposer has seen in a key frame need no second look.
         seen = np.any([v.changed & (mask == 0) for v, mask in zip(*in_keys, strict=True)], 0)
+
+        def given(t: int) -> np.ndarray:  # bare floor between animals is no missed motion
+            bare = find_bare(views[t].frame, model.background).view(np.uint8)
+            return keys.soft[t] * plain * (cv2.resize(bare, keys.size[::-1]) == 0)
+
         return (
-            mask._replace(given=keys.soft[t] * plain if t in keys.soft else None)
+            mask._replace(given=given(t) if t in keys.soft else None)
             for t, mask in enumerate(self._subtract(window, views, moving, runner, seen))
         )
 
