@@ -18,7 +18,7 @@ def provenance(run: Path, clip: Path) -> dict[str, bool]:
 
     A clip is compared with the videos of the run's project. A copied run has only their names.
     """
-    names = read_settings(run).get("sequences") or ()
+    names = read_settings(run).get("sequences") or []
     is_trained_on = clip.stem in names
     with suppress(OSError, ValueError, LookupError):
         is_trained_on = any(_is_same(clip, one) for one in _recordings(run.resolve(), names))

@@ -73,6 +73,7 @@ TRAINED_SECTIONS = (*STREAMING_SECTIONS, "tracks", "samples", "network", "losses
 class Applied(Protocol):
     """A trained network; see `lrtl.clips.prediction.Predictor`."""
 
+    run: Path
     fixed_camera: Path | None  # its weights for fixed cameras, if it has any
 
     @property

@@ -43,9 +43,10 @@ def follow_edits(out: OutputFolder, shot: Shot) -> None:
     Raises:
         ValueError: a mask cannot be read, or the overlay is no longer the one that lrtl wrote.
     """
-    drawn = read_json(out.path / TIMELINES / f"{shot.name}.json")
-    masks = drawn and open_masks(out, shot.name, drawn["frames"])
-    if masks and edits_of(masks) != drawn.get("edits", ""):
+    if not (drawn := read_json(out.path / TIMELINES / f"{shot.name}.json")):
+        return  # of an early release; its timeline is then read from the masks as they are
+    masks = open_masks(out, shot.name, drawn["frames"])
+    if edits_of(masks) != drawn.get("edits", ""):
         with staged(out.path) as stage:
             redraw(out, shot, masks, stage)
         logger.info(f"{shot.name}: the overlay and the viewer now show your edited masks")

@@ -159,7 +159,7 @@ def _call(words: Sequence[str], threads: int | None) -> int:
             raise
         clear_frames(error.__traceback__)
         less = f"lower {step.lower}" if (step := step_of(words[0])).lower else "use smaller frames"
-        if step.output == "store":  # another setting would start it again
+        if step.unit == "point":  # fewer points at once start the tracks again
             less = f"use a larger GPU, which keeps the finished frames, or {less}"
         print(f"{name}: out of memory; {less}, or run fewer jobs at once", file=sys.stderr)
         return 1

@@ -134,7 +134,7 @@ def test_a_call_keeps_what_it_replaces_and_says_why(segmented, caplog, monkeypat
 def test_an_interrupted_call_leaves_nothing_that_seems_done(segmented, monkeypatch):
     segment(clip := clip_at(Path("a.mp4"), 4))
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
-        patch.setattr(writer, "write_sheet", stop)
+        patch.setattr("lrtl.clips.overlay.write_sheet", stop)
         segment(clip, frames="0:2")
     assert len([*OUT.glob("a/*.png")]) == 2
     segment(clip)

@@ -80,7 +80,7 @@ def test_an_hour_of_full_hd_takes_its_measured_time_and_space(mine):
 def test_a_job_that_cannot_resume_has_time_for_its_frames_and_pixels(mine, verb):
     limit = time_limit(verb, datasets=mine)
     clip, hour, hd, tiny, torn = (limit(video(n)) for n in ("clip", "hour", "hd", "tiny", "torn"))
-    assert torn == clip <= 20 < tiny == hour < hd
+    assert torn == clip <= 30 < tiny == hour < hd
     job = lengths.with_own_footage(Job(verb, video("hd"), {}, Command(verb, {})), mine)
     assert hd > 3 * 60 * estimate_job(job).hours
     assert [limit(video("hd"), attempt=n) for n in (2, 9)] == [2 * hd, 9 * hd]

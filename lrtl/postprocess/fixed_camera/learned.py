@@ -166,10 +166,11 @@ def _moving(seen: np.ndarray, others: Sequence[np.ndarray]) -> np.ndarray:
     """Find the solid changes (h, w) of an input that rest in none of some other frames."""
     frame, noise = np.ascontiguousarray(seen[..., :3]), seen[..., 6]
     changed = cv2.morphologyEx((_change(seen) > noise).view(np.uint8), cv2.MORPH_OPEN, disc(2))
+    changed = changed.view(bool)
     for other in others:
         other = match_exposure(resize_by_halving(other, noise.shape), frame)
-        changed &= region_means(changed > 0, difference(frame, other) > noise) > MIN_STIRRED
-    return changed.view(bool)
+        changed &= region_means(changed, difference(frame, other) > noise) > MIN_STIRRED
+    return changed
 
 
 def working_size(area: int, frame: tuple[int, ...]) -> tuple[int, int]:
