@@ -130,8 +130,8 @@ def before_jobs(
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
     texts += describe_corrections(call.config, cache.verdicts.jobs.values(), jobs)
     texts += advise_corrections(call.config, jobs)
-    texts += [report(findings)] * bool(findings) + overridden
     texts += first_step(jobs) if call.dry_run or findings else []
+    texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
         cost = f"This call needs {_cost(jobs)}. `lrtl plan` estimates each rule."
         POSTPONED.texts = [*texts, cost]

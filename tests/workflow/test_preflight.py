@@ -63,12 +63,8 @@ def test_one_message_lists_all_that_is_missing_before_any_job(
     run = dry_run(tmp_path, TABLE, *FEW, really=True)
     assert run.status and "jobs would start" not in run.text
     assert run.text.count("The preflight check") == 1
-    fixes = (
-        TRACKER_CODE["cotracker"].install,
-        "preset=laptop",
-        "--profile slurm",
-        "LRTL_DEVICE=cpu",
-    )
+    assert "pip install" not in run.text and "python -m bench.device" in run.text
+    fixes = (" paper\n", "preset=laptop", "--profile slurm", "LRTL_DEVICE=cpu")
     for text in (*fixes, "not for commercial use", "--directory"):
         assert text in run.text
     for flags in ([], ["preflight=false"]):
@@ -114,8 +110,10 @@ def test_nothing_is_said_where_nothing_is_missing(machine, no_jobs, tmp_path, mo
 
 
 @pytest.mark.long
-def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path):
+def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path, monkeypatch):
     machine(A100.replace("580.65.06", "550.54"), error="The NVIDIA driver is too old")
+    assert "paper CUDA=cu126" in dry_run(tmp_path, TRACKS).text
+    monkeypatch.setattr(preflight, "FROM_CHECKOUT", False)  # a wheel has no Makefile
     text = dry_run(tmp_path, TRACKS).text
     assert "driver is too old" in text and "torch==2.13.0+cu126" in text
 
@@ -137,7 +135,7 @@ def test_a_login_node_checks_packages_and_the_build_alone(machine, tmp_path):
     assert "preflight check" not in dry_run(tmp_path, *on_cluster).text
     machine(cuda=False, installed=False)
     text = dry_run(tmp_path, *on_cluster).text
-    assert "+cu126" in text and "co-tracker@" in text and "On this CPU" not in text
+    assert "paper CUDA=cu126" in text and "cotracker" in text and "On this CPU" not in text
 
 
 @pytest.mark.parametrize(
