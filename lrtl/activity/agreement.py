@@ -33,11 +33,6 @@ class Evidence(NamedTuple):
     confirmed: int
     refuted: int
 
-    @property
-    def is_against(self) -> bool:
-        """Whether the motion fails to explain the pair of frames."""
-        return self.refuted > self.confirmed + MARGIN_POINTS
-
 
 def weigh_motion(
     first: np.ndarray,

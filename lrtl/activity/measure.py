@@ -100,20 +100,6 @@ def stream_activity(
     return _measure(_spaced(counted, rate), lambda: next(counter), [] if cuts is None else cuts)
 
 
-def measure_activity(
-    read: Callable[[range], Iterable[np.ndarray]], count: int, rate: float | None, cuts: list[int]
-) -> Activity:
-    """Measure a video without repeated pictures.
-
-    Args:
-        read: yields some frames (H, W, 3) uint8, by their indices.
-        count, rate: the number of frames, and how many there are a second.
-        cuts: see `Activity`.
-    """
-    compared = range(0, count, _step(rate))
-    return _measure(zip(compared, read(compared), strict=False), lambda: count, cuts)
-
-
 def _step(rate: float | None) -> int:
     return int(np.clip(STEP_SECONDS * (rate or USUAL_RATE), 1, MAX_STEP))
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from lrtl.activity.agreement import weigh_motion
+from lrtl.activity.agreement import MARGIN_POINTS, weigh_motion
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.files.verify import verify
@@ -32,7 +32,8 @@ def is_against(pair, shift):
     starts, ends = pixel_grid(SIZE), pixel_grid(SIZE)
     ends[0] += shift
     pair = pair.clip(0, 255).astype(np.uint8)
-    return weigh_motion(*pair, starts.reshape(2, -1), ends.reshape(2, -1), SIZE).is_against
+    evidence = weigh_motion(*pair, starts.reshape(2, -1), ends.reshape(2, -1), SIZE)
+    return evidence.refuted > evidence.confirmed + MARGIN_POINTS
 
 
 @pytest.mark.parametrize("condition", CONDITIONS)

@@ -9,7 +9,7 @@ import pytest
 
 from lrtl.activity.cuts import find_cuts, mark_cuts
 from lrtl.activity.excerpts import write_excerpts
-from lrtl.activity.measure import Activity, measure_activity
+from lrtl.activity.measure import Activity, stream_activity
 from lrtl.activity.placing import place_excerpts
 from lrtl.commands.show import show
 from lrtl.datasets.layout import Sequence, write_sequence
@@ -47,7 +47,7 @@ def handling(frame, t):
 
 
 def measured(draw, count):
-    return measure_activity(lambda indices: map(draw, indices), count, RATE, find_cuts(draw, count))
+    return stream_activity(enumerate(map(draw, range(count))), RATE, find_cuts(draw, count))
 
 
 def is_on(start, visit):

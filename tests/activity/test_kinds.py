@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from lrtl.activity.measure import Activity, measure_activity
+from lrtl.activity.measure import Activity, stream_activity
 from lrtl.activity.placing import place_excerpts
 from lrtl.settings.excerpts import Excerpts
 from tests.recordings import yard
@@ -38,7 +38,7 @@ def subjects_shown(seed, length, number=3):
             cv2.circle(frame, (20 + 8 * (t - visit.start), row), radius, colour, -1)
         return frame
 
-    activity = measure_activity(lambda indices: map(draw, indices), length + 22, 5, [])
+    activity = stream_activity(enumerate(map(draw, range(length + 22))), 5)
     starts = place_excerpts(activity, THREE._replace(number=number))
     spans = {"animal": animal, "visitor": visit}
     pairs = [({t, t + 1}, {t + 5, t + 6}) for t in starts]
