@@ -23,10 +23,8 @@ SPARE = ".snakemake/lrtl"  # in it: for what other folders do not take
 ROOM = 2**20  # bytes that a folder of caches or temporary files must take
 TOLD = "snakemake.txt"  # in a folder of the workflow: what Snakemake and its jobs say
 SHOWN = 5  # last lines of a log
-CALLS = {
-    "teaching_clips": "teaching-frames",
-    "predict": "predict-video",
-}  # unlike their rules' names
+# The subcommands that are not named after their rules.
+CALLS = {"teaching_clips": "teaching-frames", "predict": "predict-video"}
 
 
 def activity_of(rule: str) -> str:

@@ -8,19 +8,9 @@ from typing import Any
 
 import pandas as pd
 
+from lrtl.files.cells import NOT_TEXT, guard
 from lrtl.files.whole import checked, whole_file
 
-MONTH = (
-    "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
-    "|nov(ember)?|dec(ember)?"
-)
-VALUES = (  # whole cells that a spreadsheet, pandas or R does not read as text
-    r"[\d\s.,:/%+-]+(e[+-]?\d+)?|inf(inity)?|true|false",
-    rf"\d{{1,2}}[ /-]?({MONTH})([ /-]?\d{{2,4}})?|({MONTH})[ /-]?\d{{1,4}}(,? \d{{4}})?",
-    r"\d{1,2}(:\d\d){0,2} [ap]m?",
-    r"(?-i:NA|N/A|n/a|NaN|nan|NULL|null|None|<NA>|#NA|#N/A( N/A)?|1\.#IND|1\.#QNAN)",  # missing
-)
-NOT_TEXT = re.compile(rf"'*(\s*[=+\-@]|[\t\r\n]|({'|'.join(VALUES)})\Z)", re.I)
 NAME_COLUMNS = ("dataset", "sequence", "image", "experiment", "compared_with")
 NUMBER = re.compile(r"[+-]?[\d.]*(?:[eE][+-]?\d+)?")  # outside those columns, it is no name
 CELL = re.compile(r'"(?:[^"]|"")*"|[^,"\r\n]+')
@@ -43,11 +33,11 @@ LATEX = str.maketrans(
 
 def write_csv(table: pd.DataFrame, path: Path) -> None:
     """Write a table as CSV. A name that looks like a formula, number or date gets an apostrophe."""
-    guarded = _map_text(table, lambda text: text if NUMBER.fullmatch(text) else _guard(text))
+    guarded = _map_text(table, lambda text: text if NUMBER.fullmatch(text) else guard(text))
     guarded = guarded.rename(columns={"'true": "true"})  # a column of the landscape, and no name
     for index, (name, column) in enumerate(table.items()):
         if name in (*NAME_COLUMNS, "frame"):
-            change = _guard_frame if name == "frame" else _guard
+            change = _guard_frame if name == "frame" else guard
             guarded.isetitem(index, _map_text(column.to_frame(), change).iloc[:, 0])
     with whole_file(path) as temporary:
         temporary.write_text(CELL.sub(_quote, guarded.to_csv(index=False)), "utf-8", newline="")
@@ -95,12 +85,8 @@ def _map_text(table: pd.DataFrame, change: Callable[[str], str]) -> pd.DataFrame
     return table
 
 
-def _guard(text: str) -> str:
-    return f"'{text}" if NOT_TEXT.match(text) else text
-
-
 def _guard_frame(name: str) -> str:
-    return name if name.isdecimal() else _guard(name)
+    return name if name.isdecimal() else guard(name)
 
 
 def _unguard(text: str) -> str:
@@ -114,7 +100,7 @@ def _quote(cell: re.Match[str]) -> str:
 
 def _keep_apostrophe(cell: re.Match[str]) -> str:
     """Guard an unquoted name such as `'007`, in which an earlier release meant the apostrophe."""
-    return _guard(cell[0]) if cell[0][0] == "'" and not FORMULA.match(cell[0]) else cell[0]
+    return guard(cell[0]) if cell[0][0] == "'" and not FORMULA.match(cell[0]) else cell[0]
 
 
 def _as_markdown(text: str) -> str:

@@ -15,10 +15,7 @@ from lrtl.files.whole import sum_of
 from lrtl.workflow.curves import is_curve
 from lrtl.workflow.edits import code_of_job
 from lrtl.workflow.imports import motion_label
-from lrtl.workflow.jobs import (
-    Job,
-    source_key,
-)
+from lrtl.workflow.jobs import Job, source_key
 from lrtl.workflow.lineages import Lineage, lineage_name, store_lineage, without_paths
 from lrtl.workflow.predictions import changed_masks
 from lrtl.workflow.records import (

@@ -28,8 +28,8 @@ from lrtl.workflow.jobs import Command, Job
 
 HEADING = "The preflight check found:"
 FIRST_STEP = (
-    'Begin with the first of the "Five steps to the table" in docs/cluster.md. It checks the GPU '
-    "in 8 minutes:\n  python -m bench.device --minutes 8"
+    'Begin with the first of the "Five steps to the table" in docs/cluster.md. In a checkout, '
+    "this checks the GPU in 8 minutes:\n  python -m bench.device --minutes 8"
 )
 CUDA_BUILD = re.compile(r"\bcu\d{3}\b")
 MAX_CPU_HOURS = 48

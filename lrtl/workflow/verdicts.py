@@ -21,11 +21,7 @@ from lrtl.files.runs import is_converted
 from lrtl.workflow import adoption
 from lrtl.workflow.curves import has_regained_snapshots, is_curve
 from lrtl.workflow.imports import earlier_labels
-from lrtl.workflow.jobs import (
-    Job,
-    portable,
-    source_key,
-)
+from lrtl.workflow.jobs import Job, portable, source_key
 from lrtl.workflow.lineages import Lineage, read_lineage
 from lrtl.workflow.predictions import MASKS, changed_masks
 from lrtl.workflow.preview import preview_frames

@@ -1,24 +1,13 @@
 """Write a CSV table with a row per object and frame."""
 
-import re
 from pathlib import Path
 
 from lrtl.clips.export.regions import in_contact
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import TrackIds
+from lrtl.files.cells import as_text
 
 COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id,repeated,contact"
-MONTH = (
-    "jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?|oct(ober)?"
-    "|nov(ember)?|dec(ember)?"
-)
-VALUES = (  # whole cells that a spreadsheet, pandas or R does not read as text
-    r"[\d\s.,:/%+-]+(e[+-]?\d+)?|inf(inity)?|true|false",
-    rf"\d{{1,2}}[ /-]?({MONTH})([ /-]?\d{{2,4}})?|({MONTH})[ /-]?\d{{1,4}}(,? \d{{4}})?",
-    r"\d{1,2}(:\d\d){0,2} [ap]m?",
-    r"(?-i:NA|N/A|n/a|NaN|nan|NULL|null|None|<NA>|#NA|#N/A( N/A)?|1\.#IND|1\.#QNAN)",  # missing
-)
-NOT_TEXT = re.compile(rf"'*(\s*[=+\-@]|[\t\r\n]|({'|'.join(VALUES)})\Z)", re.I)
 EXCEL = "For Excel to show the names, use Data > From Text/CSV and choose UTF-8."
 
 
@@ -59,13 +48,3 @@ def write_csv(request: Request, path: Path) -> str:
 def _seconds(time: float) -> str:
     """Write a time to the microsecond, or with three decimals if these are exact."""
     return f"{time:.6f}".removesuffix("000")
-
-
-def as_text(text: str) -> str:
-    """Make a CSV cell that a spreadsheet shows as text, with an apostrophe in front if needed.
-
-    >>> print(*map(as_text, ["cam_1", "=1+1", "007", "a;b"]))
-    cam_1 "'=1+1" "'007" "a;b"
-    """
-    text = f"'{text}" if NOT_TEXT.match(text) else text
-    return text if re.fullmatch(r"[\w.-]*", text) else '"{}"'.format(text.replace('"', '""'))

@@ -10,11 +10,11 @@ from typing import Any
 import cv2
 import numpy as np
 
-from lrtl.clips.export.table import as_text
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.set_aside import free_place, move_outputs
 from lrtl.clips.tracking.shots import Tracks
 from lrtl.figures.videos import OPAQUE, write_video
+from lrtl.files.cells import as_text
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_file
 from lrtl.media.decoding import Frame

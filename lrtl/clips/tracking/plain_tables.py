@@ -3,7 +3,6 @@
 import re
 from collections.abc import Iterator
 
-from lrtl.clips.export.table import NOT_TEXT
 from lrtl.clips.tracking.entries import (
     MIN_LIKELIHOOD,
     MIN_SLEAP_SCORE,
@@ -23,6 +22,7 @@ from lrtl.clips.tracking.text_tables import (
     required_number,
     to_number,
 )
+from lrtl.files.cells import NOT_TEXT
 
 _AXIS = r"(pos(ition)?|point|pixel|cent(er|re|roid))?{}(pos(ition)?|coord(inate)?)?(px|pixels?)?"
 PART = r"bodypart|node"

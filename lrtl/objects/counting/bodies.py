@@ -124,9 +124,8 @@ class Bodies(NamedTuple):
         best = np.unravel_index(counts.argmax(), counts.shape)
         fit = cls(level, float(np.exp(usual[best])), slopes[best[0]], contrast, is_upright)
         numerous = 0.1 * np.log(near[best].sum() / frames)
-        return np.average(near[best], weights=weights) + numerous + TIGHT * level * (
-            not is_upright
-        ), fit
+        tight = 0 if is_upright else TIGHT * level
+        return np.average(near[best], weights=weights) + numerous + tight, fit
 
     def expected(self, points: np.ndarray) -> np.ndarray:
         """Give the area of one individual at the lowest row of each set of points (B, n)."""

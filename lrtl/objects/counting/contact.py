@@ -31,10 +31,7 @@ class Individual:
     alone: int  # the last frame in which it had a blob of its own
     seen: float = 0  # frames that `look` comes from
     trust: float = 1  # in its position, which falls while others hide or crowd it
-    closest: tuple[float, int] = (
-        np.inf,
-        0,
-    )  # its least distance to another since `alone`, and when
+    closest: tuple[float, int] = np.inf, 0  # its least distance to another since `alone`, and when
 
     @classmethod
     def within(cls, run: Any, number: int, rank: int, count: int) -> Self:

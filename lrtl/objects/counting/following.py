@@ -85,10 +85,8 @@ class Follower:
         self, index: int, patch: Patch, level: int, blobs: np.ndarray, runs: np.ndarray
     ) -> tuple[np.ndarray, np.ndarray]:
         """Return the points (N,) of a frame and their individuals, given the runs of its blobs."""
-        pixels, blobs, runs = (
-            patch.pixels(level),
-            *(x[self.counts[runs] > 0] for x in (blobs, runs)),
-        )
+        pixels, is_held = patch.pixels(level), self.counts[runs] > 0
+        blobs, runs = blobs[is_held], runs[is_held]
         self._admit(index, runs[self.runs["first"][runs] == index].tolist())
         table = np.zeros(pixels.blobs.max(initial=0) + 1, np.int32)
         table[blobs] = [self.inside[run][0].number for run in runs.tolist()]
@@ -111,9 +109,8 @@ class Follower:
         for number, inside in self.inside.items():
             run = self.runs[number]
             for one in inside if run["first"] > index else ():
-                at = one.at + (run["start"] - one.at) * (index - one.last) / (
-                    run["first"] - one.last
-                )
+                progress = (index - one.last) / (run["first"] - one.last)
+                at = one.at + progress * (run["start"] - one.at)
                 is_near = np.square(np.abs(pixels.points - at)) < one.area / 4
                 owners[is_near & (owners == 0) & (pixels.blobs > 0)] = one.number
 
@@ -203,9 +200,8 @@ class Follower:
         """Rate an individual for a run that follows its own."""
         run = self.runs[number]
         offset = abs(one.at + one.velocity * (run["first"] - index) - run["start"])
-        room = max(run["variances"][0] ** 0.5 - one.variances[0] ** 0.5, 0) * (
-            self.counts[number] > 1
-        )
+        longer = max(run["variances"][0] ** 0.5 - one.variances[0] ** 0.5, 0)
+        room = longer if self.counts[number] > 1 else 0
         distance = np.clip((offset - 1.5 * room) / one.area**0.5, 0, MAX_DISTANCE)
         return POSITION * one.trust * distance + self._look_cost(one, number)
 

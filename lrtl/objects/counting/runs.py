@@ -251,6 +251,5 @@ def _evidence(blobs: Blobs, sizes: np.ndarray, contrast: float) -> tuple[np.ndar
         if len(hosts) and sizes[one] > MIN_COMPANION and strengths[one] > 0.5:
             neighbours[one] = hosts[(gaps / reaches).argmin()]
     faint = max(MIN_CONTRAST, MAX_REFLECTION * contrast)
-    return np.minimum(
-        evidence, np.interp(blobs.contrasts / faint, [0.6, 1, 1.4], [-1, 0, 1])
-    ), neighbours
+    distinct = np.interp(blobs.contrasts / faint, [0.6, 1, 1.4], [-1, 0, 1])
+    return np.minimum(evidence, distinct), neighbours
