@@ -80,6 +80,8 @@ def _unused(
     config: dict[str, Any], name: str, home: str, used: Collection[str]
 ) -> Iterator[tuple[str, Path]]:
     """Explain why the network of the dataset `home` does not read some corrections of another."""
+    from lrtl.datasets.recording import is_readable  # a slow import
+
     folder = datasets_of(config)[name]
     try:
         found = folder.corrections
@@ -92,7 +94,7 @@ def _unused(
         recording = folder.recording(sequence)
         for mask in (mask for mask in masks if str(mask) not in used):
             if name == home:
-                is_misfit = recording.exists() and not fits_frame(mask, recording)
+                is_misfit = is_readable(recording) and not fits_frame(mask, recording)
                 yield MISFIT if is_misfit else f"Not used, as {sequence} is not trained on", mask
             elif home in folders_of(config):
                 target = datasets_of(config)[home]

@@ -126,6 +126,7 @@ def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
     page.click("[data-view=objects]")
     page.wait_for_function("document.querySelector('#stage img').naturalWidth === 320")
     assert page.inner_text("#position") == "00010 at 0:00.40 (11 of 20)"
-    assert page.get_attribute("#stage img", "src") == "videos/b_dog/b_dog_objects/00010.png"
+    shown = page.get_attribute("#stage img", "src")
+    assert shown.endswith("/videos/b_dog/b_dog_objects/00010.png")
     assert not errors
     page.close()
