@@ -49,7 +49,7 @@ app = App()
 
 def kept(path: Path, compute: Callable[[], dict]) -> dict:
     if not path.exists():
-        path.parent.mkdir(exist_ok=True)
+        path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(json.dumps(compute()))
     return json.loads(path.read_text())
 

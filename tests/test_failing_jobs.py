@@ -14,7 +14,7 @@ from tests.failing_jobs import (
 
 pytestmark = pytest.mark.long
 
-COPYING = {"old_figure", "old_foreground"}  # these do not call lrtl
+COPYING = {"run_foreground"}  # it does not call lrtl
 
 
 def rules(folder: Path) -> set[str]:

@@ -27,7 +27,7 @@ SIZES = {"Tom's cat (1)": (180, 320), "007": (150, 100)}
 @pytest.mark.long
 def test_a_folder_gets_masks_and_later_scores_from_one_training_run(comet, tmp_path):
     def table():
-        targets = "results/mine_table.csv", "results/foreground/mine/lrtl/seed0.csv"
+        targets = "results/mine_table.csv", "results/runs/mine/lrtl/seed0/foreground.csv"
         run = snakemake(project, *targets, config=["preset=laptop"])
         assert run.returncode == 0, run.stdout + run.stderr
         return read_csv(project / targets[0]).set_index("experiment")

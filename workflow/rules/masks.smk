@@ -150,6 +150,21 @@ rule foreground:
         """
 
 
+rule run_foreground:
+    """Copy that table into the folder of its run, which can then predict on another machine."""
+    input:
+        "results/foreground/{dataset}/{experiment}/seed{seed}.csv",
+    output:
+        "results/runs/{dataset}/{experiment}/seed{seed}/foreground.csv",
+    log:
+        "logs/run_foreground/{dataset}/{experiment}/seed{seed}.log",
+    localrule: True
+    conda:
+        "../../envs/lrtl.yaml"
+    shell:
+        "cp {input:q} {output:q} 2> {log:q} && rm -f {output:q}.sha256"
+
+
 rule objects:
     """Part the foreground of one sequence into objects whose ids stay the same."""
     input:
