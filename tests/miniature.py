@@ -20,6 +20,8 @@ FRAMES, STEPS = 5, 2
 HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
 TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
 ROWS = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
+if not HAS_COTRACKER:
+    ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
 MINIATURE = {
     "mirror": "mirror",
     "sequences": "dog",

@@ -13,7 +13,6 @@ from tests.conftest import command_line, environment, snakemake
 from tests.miniature import (
     FRAMES,
     HAS_COTRACKER,
-    ROWS,
     TABLE,
     TRACKER,
     assert_whole_table,
@@ -25,8 +24,6 @@ pytestmark = pytest.mark.long
 
 SMALL_CURVE = "results/learning/davis/small/seed0.csv"
 SMALL_SCORES = "results/scores/davis/small_as_paper/seed0.csv"
-if not HAS_COTRACKER:
-    ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
 
 
 def assert_the_curve_ends_with_the_score_of_the_merged_masks(folder):

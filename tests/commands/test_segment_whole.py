@@ -35,7 +35,9 @@ HOMELESS = BARE | {"HOME": "/proc/home", "TMPDIR": "/proc/tmp"}
 CALL = """
 from pathlib import Path
 import logging, sys
-from tests.commands.helpers import SHORT, Options, segment_paths
+from lrtl.clips.qualities import Options
+from lrtl.commands.segment import segment_paths
+from tests.commands.helpers import SHORT
 logging.getLogger("lrtl").setLevel(logging.INFO)
 logging.getLogger("lrtl").addHandler(logging.StreamHandler(sys.stdout))
 segment_paths([Path("-a [b]; $c & d.mp4")], Path("out"), Options("fast", SHORT, cores=2))
