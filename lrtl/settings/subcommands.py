@@ -68,7 +68,7 @@ USER_COMMANDS = {
     "predict": ("lrtl.commands.predict:predict_paths", "Mark what can move in photos or videos."),
     "track": ("lrtl.commands.track:track_clip", "Track points through a video."),
     "show": ("lrtl.commands.show:show", "Render any output file as a picture."),
-    "repair": ("lrtl.commands.repair:repair", "Swap, join or remove object ids."),
+    "repair": ("lrtl.commands.repair:repair", "Repair object ids: swap, join or remove."),
     "export": ("lrtl.commands.export:export", "Export to CSV, DeepLabCut, COCO and more."),
     "plan": ("lrtl.commands.plan:plan", "Estimate the time and memory of a target."),
     "init": ("lrtl.commands.init:init", "Create a project folder for the workflow."),
