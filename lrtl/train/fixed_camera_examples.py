@@ -170,8 +170,11 @@ def _parts_of(footage: Footage) -> list[Part]:
 def _like_frames(one: Correction) -> list[int]:
     """List the frames around a correction that have its view and light; none in a pan."""
     reference, around = Reference(reduce(one.picture(), ALIGN_AREA)), one.neighbours()
-    views = (reduce(one.video.frame(t), ALIGN_AREA) for t in around)
-    like = [t for t, view in zip(around, views, strict=True) if max(reference.compare(view)) <= 1]
+    views = {t: reduce(one.video.frame(t), ALIGN_AREA) for t in around}
+    changes = {t: reference.compare(view) for t, view in views.items()}
+    like = [t for t in around if max(changes[t]) <= 1]
+    if any(changes[t].shift for t in like) and not find_stretches([views[t] for t in like]):
+        return []
     return like if len(like) >= max(min(MIN_STRETCH, len(around)), MIN_FRAMES) else []
 
 

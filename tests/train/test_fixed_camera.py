@@ -152,6 +152,20 @@ def test_a_correction_brings_its_own_empty_scene(tmp_path, change):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize(("camera", "used"), [("shakes", 1), ("pans", 0)])
+def test_a_correction_in_a_slow_pan_has_no_empty_scene(tmp_path, camera, used):
+    frames, truth = traffic()
+    one = footage(tmp_path, frames, truth > 0)
+    lefts = [t if camera == "pans" else 2 * (t % 2) for t in range(len(frames))]
+    frames, truth = (
+        np.stack([x[t, ::-1, left : left + 280] for t, left in enumerate(lefts)])
+        for x in (frames, truth)
+    )
+    found = collect_examples([with_corrections(one, tmp_path, frames, {12: truth[12]})], blind)
+    assert found.corrections == used
+
+
+@pytest.mark.long
 def test_every_scene_is_among_the_chosen_stretches(tmp_path):
     parts = []
     for seed in (0, 1):

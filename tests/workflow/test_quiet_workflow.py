@@ -50,7 +50,8 @@ def test_the_terminal_has_the_estimate_warnings_and_advice_and_the_log_has_all(p
     lines = [line for line in text.splitlines() if "% |" not in line]
     assert len(lines) <= 6, text  # Snakemake prints two lines of its own first
     *_, estimate, log, warning, advice = lines
-    assert status == 0 and "needs about" in estimate and "wall: nothing moves" in warning
+    assert status == 0 and re.search("needs (about|under) .*CPU minute", estimate)
+    assert "wall: nothing moves" in warning
     assert "results/pictures/mine/" in advice
     full = (project / log.split()[-1]).read_text()
     assert "rule excerpts:" in full and "mine/wall: 40 frames" in full and warning in full
