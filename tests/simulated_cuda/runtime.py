@@ -1,7 +1,9 @@
 """Mocks of the functions of `torch.cuda` that call CUDA's runtime."""
 
+import atexit
 import ctypes
 import os
+import time
 from types import SimpleNamespace
 
 import torch
@@ -65,6 +67,9 @@ class Runtime:
             if not device_count():
                 raise RuntimeError("No CUDA GPUs are available")
             self.kernels = Kernels(self.current_device, self.generator)
+            # Autograd's threads need the GIL to free the tensors of a backward pass that has
+            # returned. A thread that asks for it during Python's shutdown aborts the process.
+            atexit.register(time.sleep, 0.25)
 
     def current_device(self) -> int:
         self.initialise()

@@ -52,9 +52,12 @@ def test_one_target_gives_masks_pictures_and_a_network_that_predicts(tmp_path):
         project := tmp_path / "project", pretrained_lrtl=False, experiments=brief
     )
     save_random_dinov2(project)
-    for _ in range(2):  # the second call has nothing to do
+    other = project / "results/runs/other/lrtl_self_trained/seed0"
+    for run in (".", project / RUN):  # the second call has nothing to do, but sees two networks
         done = snakemake(project, "mine_network", config=["preset=laptop"])
-        assert done.stderr.endswith(f"lrtl predict {project / RUN} VIDEO -o masks\n"), done.stderr
+        assert done.stderr.endswith(f"lrtl predict {run} VIDEO -o masks\n"), done.stderr
+        other.mkdir(parents=True, exist_ok=True)
+    other.rmdir()
     assert not (project / "results/masks/mine/lrtl_self_trained").exists()
     done = snakemake(project, "mine_self_trained", config=["preset=laptop"])
     assert done.returncode == 0, done.stdout + done.stderr
@@ -92,8 +95,11 @@ def check_corrections(project, truth):
     assert weights.read_bytes() != before and not plan(project, scores).jobs
     assert read_csv(project / scores)["J"].isna().tolist() == [True, False]
     mask = mask.rename(mask.with_stem("006"))
+    misfit = plan(project, "mine_network")
+    assert not misfit.expensive and "Training uses 0 of 1 corrections" in misfit.text
+    write_mask(mask, np.uint8(truth[6]))
     assert plan(project, "mine_network").expensive == {"self_train"}
-    write_mask(mask := mask.rename(mask.with_stem("004")), np.uint8(truth[5]))
+    write_mask(mask := mask.rename(mask.with_stem("004")), np.uint8(np.roll(truth[4], 1, 0)))
     assert plan(project, "mine_network").expensive == {"self_train"}
     mask.unlink()
     done = snakemake(project, "mine_network", config=["preset=laptop"])
