@@ -59,7 +59,7 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(re.sub("(?<=dinov2)_.*", "", run), key) for key in keys}
-    assert changed == {("davis maskformer_dinov2", "samples.excerpts")}
+    assert changed == set()
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():
@@ -117,7 +117,7 @@ def test_a_changed_default_stops_a_call_until_the_user_chooses(tmp_path):
 
 @pytest.mark.long
 def test_a_setting_that_a_preset_used_to_override_stops_a_call(tmp_path):
-    work = unpack(PROMISED, tmp_path, "project")
+    work = unpack("9b3e7d0", tmp_path, "project")
     change_config(work, {"training": {"gradient_clip": 1.0}})
     assert "gradient_clip: 5.0" in dry_run(work, PROJECT_TARGET).text
     assert not dry_run_keeping(work, PROJECT_TARGET).jobs

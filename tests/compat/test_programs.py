@@ -1,4 +1,4 @@
-"""A researcher's programs give the values and gradients that they gave with 0.10.0."""
+"""A researcher's programs give the values and gradients that they gave with 0.11.0."""
 
 import numpy as np
 import pytest

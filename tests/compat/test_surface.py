@@ -1,4 +1,4 @@
-"""The public surface of 0.10.0 is still there, and asks for nothing more."""
+"""The public surface of 0.11.0 is still there, and asks for nothing more."""
 
 import re
 
@@ -10,8 +10,6 @@ from tests.dry_runs import dry_run
 
 REQUIRED = "must give "
 RELEASED = set((RELEASES / PROMISED / "surface.txt").read_text().splitlines())
-# The changelog gives the upgrade step. Without this flag, `lrtl train` stood for `lrtl self-train`.
-NEWLY_REQUIRED = {"lrtl train --flow"}
 
 
 @pytest.fixture(scope="module")
@@ -28,4 +26,4 @@ def test_no_name_is_gone(now):
 def test_no_further_flag_argument_or_key_is_required(now):
     owners = {line.removeprefix("python ").rpartition(" ")[0] for line in RELEASED}
     added = {line.removeprefix(REQUIRED) for line in now - RELEASED if line.startswith(REQUIRED)}
-    assert {line for line in added if line.rpartition(" ")[0] in owners} == NEWLY_REQUIRED
+    assert {line for line in added if line.rpartition(" ")[0] in owners} == set()
