@@ -6,7 +6,6 @@ from collections.abc import Hashable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
-import charset_normalizer
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate, without_effect
@@ -22,7 +21,7 @@ SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  
 WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
 MAIN_PRESETS = ("paper", "gpu", "cpu", "laptop", "fast", "short")  # lists name them first
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-ENCODINGS = ["utf_8", "utf_16", "cp1252"]
+ENCODINGS = ["utf-8", "windows-1252"]  # tried in this order, after a byte order mark
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
 logger = logging.getLogger(__name__)
@@ -86,11 +85,14 @@ def _read_text(path: Path) -> str:
 
 
 def decode_text(data: bytes) -> str:
-    """Decode UTF-8, UTF-16 or Windows-1252."""
-    found = charset_normalizer.from_bytes(data, cp_isolation=ENCODINGS, threshold=1).best()
-    if found is None:
+    """Decode UTF-8, UTF-16 with a byte order mark, or Windows-1252, without guessing."""
+    from bs4.dammit import UnicodeDammit  # a slow import
+
+    decoded = UnicodeDammit(data, user_encodings=ENCODINGS)
+    is_known = decoded.original_encoding in (decoded.detector.sniffed_encoding, *ENCODINGS)
+    if decoded.unicode_markup is None or not is_known:  # the library would go on to guess
         raise ValueError("it is not text; save it as UTF-8")
-    return str(found)
+    return decoded.unicode_markup
 
 
 def _check_size(text: str) -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from lrtl.settings.config import check
-from lrtl.settings.layers import ROOT, layered
+from lrtl.settings.layers import ROOT, decode_text, layered
 from lrtl.settings.loading import load_config
 from lrtl.settings.resolve import resolve, sequence_names
 
@@ -105,3 +105,14 @@ def nested_aliases(levels, width):
 def test_a_file_past_a_limit_is_refused(tmp_path, text):
     with pytest.raises(ValueError, match=r"config\.yaml.*limit of"):
         load(tmp_path, text)
+
+
+@pytest.mark.parametrize("name", ["β1", "Δorco", "训练视频", "déjà_vu", "długości", "нос", "\n"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_names_keep_their_letters(name, encoding):
+    assert decode_text(name.encode(encoding)) == name
+
+
+def test_bytes_in_no_known_encoding_are_refused():
+    with pytest.raises(ValueError, match="UTF-8"):
+        decode_text("点の名前、".encode("shift_jis"))
