@@ -79,3 +79,14 @@ def test_the_hub_serves_without_flock(no_flock, hub):
     hub.files[f"/lab/net/resolve/{'d' * 40}/model.pth"] = None
     path = cached_weights("a.pth", source := on_hub("d" * 40, SUM))
     assert path.read_bytes() == REAL and cached_weights("a.pth", source) == path
+
+
+@pytest.mark.long
+def test_a_marker_is_taken_over_where_names_cannot_be_exchanged(no_flock, tmp_path, monkeypatch):
+    monkeypatch.setattr("filelock.SoftFileLock._try_break_stale_lock", lambda _: None)
+    subprocess.run([sys.executable, "-c", KILLED, tmp_path / "lock", str(no_flock)], check=True)
+    dead = (marker := tmp_path / "lock.held").read_text()
+    assert take(tmp_path / "lock") and [path.name for path in tmp_path.iterdir()] == ["lock"]
+    marker.write_text(dead.replace("\n", "\nanother-", 1))
+    with pytest.raises(ValueError, match="any machine"):
+        take(tmp_path / "lock")
