@@ -7,7 +7,9 @@ from pathlib import Path
 
 import av
 import numpy as np
+import pandas as pd
 import pytest
+from PIL import Image
 
 import lrtl
 from lrtl.clips.folder import TIMELINES
@@ -183,3 +185,15 @@ def test_frames_that_look_like_a_time_stay_frames_and_get_a_warning(segmented, c
     for flags in ({"frames": "0:10-0:20"}, {"frames": "0:5", "times": "0-1"}):
         with pytest.raises(ValueError, match=r"--frames.*times"):
             segment(clip, **flags)
+
+
+@pytest.mark.parametrize("lost", ["*", "IMG_0.png"])
+def test_frames_keep_their_numbers_when_their_folder_loses_files(segmented, lost):
+    Path("card").mkdir()
+    for t in range(8):
+        Image.new("RGB", (48, 32), (90 + t, 90, 90)).save(f"card/IMG_{t}.png")
+    segment("card", frames="2:", every=2)
+    for path in Path("card").glob(lost):
+        path.unlink()
+    export(OUT, to="csv", out=Path("rows.csv"))
+    assert pd.read_csv("rows.csv")["frame"].tolist() == [2, 4, 6]

@@ -1,15 +1,33 @@
-"""Write the centres of objects as DeepLabCut's multi-animal table, which analysis tools read."""
+"""Write the centres of objects as DeepLabCut's multi-animal table, which analysis tools read.
+
+Those tools divide a row's number by one rate to get its time, so the rows are evenly spaced.
+"""
 
 from array import array
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
 from lrtl.clips.export.request import Request
+from lrtl.clips.export.spacing import Spacing, space_rows
 from lrtl.clips.export.videos import TrackIds, Video
 
 SCORER, BODY_PART, COORDS = "lrtl", "centre", ("x", "y", "likelihood")
 MAX_CELLS = 500_000_000  # of a table; those of absent objects count too
+MEASURED, INTERPOLATED = 1.0, 0.5  # the likelihoods of a row that has a frame, and that has none
+
+
+class Centres(NamedTuple):
+    """The centres of n objects in frames or in rows, in the order of those."""
+
+    places: np.ndarray  # (n,) the index of a frame in the video's frames, or the number of a row
+    ids: np.ndarray  # (n,)
+    values: np.ndarray  # (n, 3) of `COORDS`
+
+    def take(self, index: np.ndarray | slice) -> "Centres":
+        """Select some centres."""
+        return Centres(*(column[index] for column in self))
 
 
 def write_dlc(request: Request, path: Path) -> str:
@@ -18,55 +36,102 @@ def write_dlc(request: Request, path: Path) -> str:
     Raises:
         ValueError: a file cannot hold the clips, or a clip has no objects or too many.
     """
-    is_file, written = path.suffix.lower() == ".csv", []
+    is_file, lines = path.suffix.lower() == ".csv", []
+    use_folder = f"use -o {request.out.with_suffix('')} for a folder"
     if is_file and len(request.videos) > 1:
-        remedy = f"use -o {request.out.with_suffix('')} for a folder, or export one clip"
-        raise ValueError(f"a DeepLabCut table holds one clip, not {len(request.videos)}; {remedy}")
+        count = len(request.videos)
+        raise ValueError(
+            f"a DeepLabCut table holds one clip, not {count}; {use_folder}, or export one clip"
+        )
     if not is_file:
         path.mkdir()
     for video in request.videos:
-        parts = () if is_file else (f"{video.name}.csv",)
-        if len(centres := _centres(video)):
-            _write_table(video, centres, path.joinpath(*parts))
-            written.append(parts)
-        else:
+        in_frames = _centres(video)
+        if not len(in_frames.ids):
             print(f"{video.name} has no objects, so it gets no table")
-    if not written:
+            continue
+        spacing = space_rows(video)
+        if is_file and spacing.parts[-1].start:
+            problem = f"{video.name} has long pauses, after which a table's name gives its time"
+            raise ValueError(f"{problem}; {use_folder}")
+        in_rows = _in_rows(in_frames, spacing)
+        _explain(video.name, spacing)
+        for rows in spacing.parts:
+            parts = () if is_file else (f"{video.name}{_ending(rows, spacing)}.csv",)
+            _write_table(video.name, in_rows, rows, path.joinpath(*parts))
+            lines.append(f"load_poses.from_dlc_file({request.python(*parts)}, fps={spacing.fps})")
+    if not lines:
         raise ValueError("there are no objects to export; look at the viewer")
-    return (
-        f"Load it with movement: load_poses.from_dlc_file({request.python(*written[0])}, fps=FPS)"
-    )
+    return "Load it with movement:" + (" " if len(lines) == 1 else "\n") + "\n".join(lines)
 
 
-def _centres(video: Video) -> np.ndarray:
-    """List the frame, id, x and y (n, 4) of every object in every frame."""
-    values, track_ids = array("d"), TrackIds()
-    for shot in video.shots:
-        for frame, _, regions in shot.objects():
-            for region in regions:
-                values.extend([frame.position, track_ids.of(shot, region), *region.centre])
-    return np.array(values).reshape(-1, 4)
+def _explain(name: str, spacing: Spacing) -> None:
+    if spacing.rate is None:
+        print(f"{name} has no times, so replace FPS by the frames per second of its camera")
+    if spacing.is_resampled:
+        print(f"{name}: the frames do not fall on evenly spaced rows, so centres are interpolated")
+    if spacing.parts[-1].start:
+        print(f"{name} has long pauses; a table that follows one has its first time in its name")
 
 
-def _write_table(video: Video, centres: np.ndarray, path: Path) -> None:
-    """Write a row for each frame from 0 on, because readers take a row's number for its time."""
-    ids, columns = np.unique(centres[:, 1].astype(int), return_inverse=True)
-    count = video.frames[-1].position + 1
-    if count * len(ids) * len(COORDS) > MAX_CELLS:
-        size = f"{len(ids):,} objects in {count:,} frames"
-        raise ValueError(f"{video.name} has {size}, too many for this table; use --to csv")
+def _ending(rows: range, spacing: Spacing) -> str:
+    """Give the end of a table's name, which has the time of its first row."""
+    if not rows.start or spacing.rate is None:
+        return ""
+    return f"_from_{rows.start / spacing.rate:.3f}s"
+
+
+def _centres(video: Video) -> Centres:
+    """List every object in every frame."""
+    found, track_ids = array("d"), TrackIds()
+    frames = ((shot, regions) for shot in video.shots for _, _, regions in shot.objects())
+    for index, (shot, regions) in enumerate(frames):
+        for region in regions:
+            found.extend([index, track_ids.of(shot, region), *region.centre, MEASURED])
+    table = np.array(found).reshape(-1, 5)
+    return Centres(table[:, 0].astype(int), table[:, 1].astype(int), table[:, 2:])
+
+
+def _in_rows(in_frames: Centres, spacing: Spacing) -> Centres:
+    """Put centres into the rows of their frames, and interpolate the rows between two frames."""
+    frames, ids, values = in_frames.take(np.lexsort((in_frames.places, in_frames.ids)))
+    places = spacing.places[frames]
+    exact = Centres(places.astype(int), ids, values).take(places % 1 == 0)
+    goes_on = (np.diff(ids) == 0) & (np.diff(frames) == 1) & spacing.is_bridged[frames[:-1]]
+    first_rows = np.floor(places[:-1]).astype(int) + 1
+    counts = (np.ceil(places[1:]).astype(int) - first_rows).clip(0) * goes_on
+    before = np.arange(len(counts)).repeat(counts)  # for each row between, the centre before it
+    rows = first_rows[before] + np.arange(len(before)) - (counts.cumsum() - counts)[before]
+    since, until = rows - places[before], places[before + 1] - rows
+    weights = (since / (since + until))[:, None]
+    between = (1 - weights) * values[before] + weights * values[before + 1]
+    between[:, 2] = np.where(np.minimum(since, until) < 1, MEASURED, INTERPOLATED)
+    both = Centres(*map(np.concatenate, zip(exact, (rows, ids[before], between), strict=True)))
+    return both.take(np.argsort(both.places, kind="stable"))
+
+
+def _write_table(name: str, in_rows: Centres, rows: range, path: Path) -> None:
+    """Write some rows, numbered from 0."""
+    centres = in_rows.take(slice(*in_rows.places.searchsorted([rows.start, rows.stop])))
+    ids = np.unique(centres.ids if len(centres.ids) else in_rows.ids[:1])
+    if len(rows) * len(ids) * len(COORDS) > MAX_CELLS:
+        size = f"{len(ids):,} objects in {len(rows):,} rows"
+        raise ValueError(f"{name} has {size}, too many for this table; use --to csv")
     header = {
         "scorer": [SCORER] * len(COORDS) * len(ids),
         "individuals": [f"id_{number}" for number in ids for _ in COORDS],
         "bodyparts": [BODY_PART] * len(COORDS) * len(ids),
         "coords": COORDS * len(ids),
     }
-    starts = centres[:, 0].searchsorted(np.arange(count + 1))
-    with path.open("w", newline="") as file:
+    columns = ids.searchsorted(centres.ids)
+    starts = centres.places.searchsorted(np.arange(rows.start, rows.stop + 1)).tolist()
+    with path.open("w", encoding="utf-8", newline="") as file:
         for level, names in header.items():
             print(level, *names, sep=",", file=file)
-        for frame in range(count):
-            cells = [",,"] * len(ids)
-            for row in range(*starts[frame : frame + 2]):
-                cells[columns[row]] = "{:.2f},{:.2f},1.0".format(*centres[row, 2:])
-            print(frame, *cells, sep=",", file=file)
+        for row in range(len(rows)):
+            own = slice(starts[row], starts[row + 1])
+            # pandas takes a first row without any value for a part of the header.
+            cells = [",,0.0" if row == 0 else ",,"] * len(ids)
+            for column, values in zip(columns[own], centres.values[own].tolist(), strict=True):
+                cells[column] = "{:.2f},{:.2f},{:.1f}".format(*values)
+            file.write(f"{row},{','.join(cells)}\n")

@@ -16,6 +16,7 @@ from lrtl.clips.export.regions import Region, regions_of
 from lrtl.clips.export.sources import Source, SourceFinder
 from lrtl.clips.folder import RECORDS, TIMELINES
 from lrtl.clips.records import read_json
+from lrtl.datasets.clips import Shot as RecordedShot
 from lrtl.files.images import natural
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source
 from lrtl.media.paths import folded, frames_of, gaps
@@ -178,6 +179,11 @@ def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bo
     numbered = source is not None and (source.by_index or not (source.is_folder or images))
     positions = {image.stem: position for position, image in enumerate(images)}
 
+    if not (numbered or (written and images)):  # the folder may have lost or gained frames
+        for clip in clips:
+            positions |= _recorded_positions(clip)
+    files = {image.stem: image for image in images}
+
     def position_of(name: str) -> int | None:
         return (int(name) if name.isdecimal() else None) if numbered else positions.get(name)
 
@@ -186,7 +192,8 @@ def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bo
         masks, frames = ShotMasks(clip, lambda name: position_of(name) is not None), []
         for name in masks.frames:
             position = position_of(name)
-            original = images[position] if position is not None and position < len(images) else None
+            is_indexed = numbered and position is not None and position < len(images)
+            original = images[position] if is_indexed else files.get(name)
             file = _file_name(original, suffix, written) if original else name + suffix
             known = position is not None
             frames.append(
@@ -195,6 +202,15 @@ def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bo
             count += 1
         shots += [Shot(masks, frames, clip.folder)] if frames else []
     return sorted(shots, key=lambda shot: shot.frames[0].position)
+
+
+def _recorded_positions(clip: Clip) -> dict[str, int]:
+    """Map the frames of a shot to the positions that they had in its source."""
+    root = clip.masks[0].absolute().parents[1]
+    names = read_json(root / TIMELINES / f"{clip.name}.json").get("frames", ())
+    record = read_json(root / RECORDS / f"{clip.name}.json")
+    numbers = RecordedShot.from_json(record["shot"]).numbers if "shot" in record else ()
+    return dict(zip(names, numbers, strict=True)) if len(names) == len(numbers) else {}
 
 
 def _images_of(source: Source | None) -> list[Path]:
