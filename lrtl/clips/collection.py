@@ -8,22 +8,20 @@ import logging
 import shutil
 from pathlib import Path
 
-import numpy as np
-
 from lrtl.clips.clip_masks import COLLECTION, MADE_OF, VIDEOS
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
 from lrtl.clips.folder import OutputFolder
+from lrtl.clips.page import VIEWER, Summary, compact, write_page
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.references import without_folder
 from lrtl.clips.staging import ABOVE
-from lrtl.clips.summary import VIEWER, Summary, summarise, write_page
+from lrtl.clips.summary import summarise
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import whole_file
 
 TABLE, SUMMARY = "objects.csv", "summary.json"
-MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those of the frames
 
 logger = logging.getLogger(__name__)
 
@@ -38,7 +36,7 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
         error: why it has none.
     """
     out = OutputFolder(folder, predicts=True)
-    entries = [_compact(summarise(out, name)) | {"source": clip.name} for name in shots]
+    entries = [compact(summarise(out, name)) | {"source": clip.name} for name in shots]
     damage = next((f"{clip.name}: {one['damage']}" for one in entries if "damage" in one), error)
     with whole_file(folder / TABLE, record=False) as path:
         if shots:
@@ -54,7 +52,7 @@ def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     root, about = out.path.absolute().parent.parent, read_json(out.path / SUMMARY)
     if not (about and (listed := read_json(root / COLLECTION))):
         return
-    entry = _compact(summarise(out, name, stage))
+    entry = compact(summarise(out, name, stage))
     shots = [
         {"source": one["source"]} | entry if one["name"] == name else one for one in about["shots"]
     ]
@@ -63,18 +61,6 @@ def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     write_csv(Request(find_videos(stage, [], DEFAULT_SUFFIX, False), stage / TABLE), stage / TABLE)
     folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
     _join(folders | {out.path.absolute().name: stage}, stage / ABOVE)
-
-
-def _compact(summary: Summary) -> Summary:
-    """Replace numbered frames by their count, and regular times by their step."""
-    frames, times = summary["frames"], summary["times"]
-    if frames == [f"{number:05d}" for number in range(len(frames))]:
-        summary = summary | {"frames": len(frames)}
-    if times and len(times) > 1:
-        step = times[-1] / (len(times) - 1)
-        if np.abs(times - step * np.arange(len(times))).max() <= MAX_JITTER:
-            summary = summary | {"times": step}
-    return summary
 
 
 def collect(out: Path, names: list[str]) -> None:

@@ -133,6 +133,11 @@ class OutputFolder:
             return [masks, video if video.exists() else sheet]
         return [masks, objects, video, sheet]
 
+    def is_photo(self, name: str) -> bool:
+        """Tell whether a finished shot is an image, whose overlay is one too."""
+        _, objects, video, *_ = self.files(name)
+        return not objects.exists() and not video.exists()
+
     def highest_id(self, names: Iterable[str]) -> int:
         """Find the highest object id of some finished shots."""
         listed = (read_json(self.files(name)[1] / OBJECTS_FILE).get("found", ()) for name in names)

@@ -1,42 +1,111 @@
-"""Replace several files of an output folder together.
+"""Let one process at a time read or change the results in an output folder.
 
-The new files are first written to a stage, which has the folder's layout. Renaming the stage
-commits them. If a process dies while they move, the next one that opens the folder moves the rest.
+New files are first written to a stage, which has the folder's layout. Renaming the stage commits
+them. If a process dies while they move, the next one that holds the folder moves the rest.
 """
 
+import os
 import shutil
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
 from pathlib import Path
 
-from lrtl.clips.clip_masks import OBJECTS, WORK
-from lrtl.files.whole import whole_folder
+from lrtl.clips.clip_masks import COLLECTION, MADE_OF, VIDEOS, WORK
+from lrtl.files.locks import locked
+from lrtl.files.whole import SUMS, whole_folder
 
 STAGE = f"{WORK}/shots.staged"
+LOCK, COLLECTION_LOCK = f"{WORK}/shots.lock", ".lock"
 ABOVE = "collection.staged"  # in a stage: the files of the collection around the output folder
-REPLACED = ".replaced"  # likewise: a folder of ids that has been taken out
+REMOVED = ".removed"  # in a stage, behind the name of a file that is to be deleted
+REPLACED = ".replaced"  # in a stage of 0.11.0: a folder of ids that has been taken out
+
+_held = ContextVar("held", default=frozenset[Path]())
+
+
+def collection_around(out: Path) -> Path | None:
+    """Find the collection that an output folder is a video of."""
+    videos = out.resolve().parent
+    is_collected = videos.name == VIDEOS and (videos.parent / COLLECTION).exists()
+    return videos.parent if is_collected else None
+
+
+@contextmanager
+def holding(out: Path, with_collection: bool = False) -> Generator[None]:
+    """Wait until no other process reads or changes an output folder's results, and hold them.
+
+    A collection is always held before its videos, so that no two processes wait for each other.
+    """
+    root = collection_around(out) if with_collection or (out / STAGE).is_dir() else None
+    with ExitStack() as stack:
+        if root:
+            stack.enter_context(holding_collection(root))
+        if (out / MADE_OF).exists():
+            stack.enter_context(_lock(out / LOCK))
+            _move_staged(out)
+        yield
+
+
+@contextmanager
+def holding_collection(root: Path) -> Generator[None]:
+    """Do what `holding` does for the table and the viewer of a collection."""
+    with _lock(root / COLLECTION_LOCK):
+        for stage in root.glob(f"{VIDEOS}/*/{STAGE}/"):
+            with _lock(stage.parents[1] / LOCK):
+                _move_staged(stage.parents[1])
+        yield
+
+
+def finish_staged(out: Path) -> None:
+    """Finish a change that a killed process has committed, if there is one."""
+    with holding(out):
+        pass
 
 
 @contextmanager
 def staged(out: Path) -> Generator[Path]:
-    """Give an empty stage, whose files take their places when the block succeeds."""
+    """Give an empty stage in a folder that is held. Its files take their places on success."""
     with whole_folder(out / STAGE, record=False) as stage:
         yield stage
-    finish_staged(out)
+    _move_staged(out)
 
 
-def finish_staged(out: Path) -> None:
-    """Move the files of a committed stage, if there is one."""
+def stage_removal(stage: Path, name: str) -> None:
+    """Have a file of the output folder deleted together with a stage's changes."""
+    (stage / name).parent.mkdir(parents=True, exist_ok=True)
+    (stage / f"{name}{REMOVED}").touch()
+
+
+@contextmanager
+def _lock(path: Path) -> Generator[None]:
+    """Hold a lock, unless this thread has it already, or may not write to its folder."""
+    real = path.resolve()
+    if real in _held.get() or not os.access(path if path.exists() else path.parent, os.W_OK):
+        yield
+        return
+    with locked(path, wait=True):
+        token = _held.set(_held.get() | {real})
+        try:
+            yield
+        finally:
+            _held.reset(token)
+
+
+def _move_staged(out: Path) -> None:
     if not (stage := out / STAGE).is_dir():
         return
-    for folder in stage.glob(f"*{OBJECTS}/"):
-        if (old := out / folder.name).exists():
-            old.rename(stage / REPLACED)
-        folder.rename(old)
-    for part in (part for part in stage.iterdir() if part.name != REPLACED):
-        for path in [*filter(Path.is_file, (part, *part.rglob("*")))]:
-            above = out.absolute().parent.parent / path.name
-            target = above if part.name == ABOVE else out / path.relative_to(stage)
+    files = [path for path in stage.rglob("*") if path.is_file()]
+    for path in sorted(files, key=lambda path: (path.suffix != REMOVED, path.name == SUMS)):
+        top, *below = path.relative_to(stage).parts
+        if top == REPLACED:
+            continue
+        target = (
+            out.resolve().parent.parent / path.name if top == ABOVE else out.joinpath(top, *below)
+        )
+        if path.suffix == REMOVED:
+            target.with_suffix("").unlink(missing_ok=True)
+        else:
             target.parent.mkdir(parents=True, exist_ok=True)
             path.replace(target)
     shutil.rmtree(stage)

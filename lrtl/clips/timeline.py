@@ -2,11 +2,14 @@
 
 from array import array
 from dataclasses import dataclass, field
+from pathlib import Path
 from statistics import median_low
 from typing import Any
 
 import numpy as np
 
+from lrtl.figures.overlays import object_areas
+from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.media.spans import spans
 
 NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
@@ -101,3 +104,19 @@ class Timeline:
                 for number, about in self.found(names).items()
             ],
         }
+
+
+def timeline_of_masks(masks: Path, objects: Path) -> dict[str, Any]:
+    """Summarise the folders of a shot whose release stored no timeline.
+
+    Raises:
+        ValueError: there are no masks, or one is damaged.
+    """
+    names = sorted((path.stem for path in objects.glob("[!.]*.png")), key=natural)
+    if not names:
+        raise ValueError(f"{objects} has no masks; remove it to have it made again")
+    timeline = Timeline()
+    for file in (f"{name}.png" for name in names):
+        ids = read_ids(objects / file)
+        timeline.add(read_mask(masks / file) if (masks / file).exists() else ids, object_areas(ids))
+    return timeline.summary(names)

@@ -1,13 +1,14 @@
 """`lrtl export`: check the arguments and call the writer of a format."""
 
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Literal
 
-from lrtl.clips.clip_masks import VIDEOS
+from lrtl.clips.clip_masks import COLLECTION, MADE_OF
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
 from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
-from lrtl.clips.staging import finish_staged
+from lrtl.clips.staging import holding, holding_collection
 
 JSON = ("coco", "youtube-vis")
 
@@ -64,8 +65,14 @@ def export(
     suffix, reads_frames = f".{images.removeprefix('.')}", with_frames or to in ("yolo", "alpha")
     if "/" in suffix or (with_frames and suffix.lower() not in COMMON_SUFFIXES):
         raise ValueError(f"--images is {images!r}; use one of {' '.join(COMMON_SUFFIXES)}")
-    for folder in (masks, masks.parent, *masks.glob(f"{VIDEOS}/*/")):
-        finish_staged(folder)
-    videos = find_videos(masks, clip or [], suffix, reads_frames)
-    write_export(Request(videos, out, with_frames, polygons, results), to)
-    report_missing(masks, videos)
+    with _holding(masks):
+        videos = find_videos(masks, clip or [], suffix, reads_frames)
+        write_export(Request(videos, out, with_frames, polygons, results), to)
+        report_missing(masks, videos)
+
+
+def _holding(masks: Path) -> AbstractContextManager[None]:
+    """Hold a collection, an output folder, or the one around a shot's masks."""
+    if (masks / COLLECTION).exists():
+        return holding_collection(masks)
+    return holding(masks if (masks / MADE_OF).exists() else masks.absolute().parent)

@@ -12,11 +12,10 @@ from pydantic import PositiveInt
 
 from lrtl.clips.clip_masks import COLLECTION, MADE_OF, OBJECTS, VIDEOS, Clip
 from lrtl.clips.export.sources import SourceFinder
-from lrtl.clips.folder import STREAMING, OutputFolder
+from lrtl.clips.folder import OutputFolder
 from lrtl.clips.repairs import Repair, repair_shot, repairs_of, undo_repair
-from lrtl.clips.staging import finish_staged
+from lrtl.clips.staging import finish_staged, holding
 from lrtl.clips.summary import summarise
-from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 
 MAX_NAMED = 5  # clips in a message
@@ -77,7 +76,7 @@ def repair(
     if undo and first is not None:
         raise ValueError("--undo takes back a whole repair; leave out --from")
     out, name = chosen = _choose(masks, ids)
-    with alone(out.work / STREAMING):
+    with holding(out.path, with_collection=True):
         shot, frames = _shot(chosen, clip or []), summarise(out, name)["frames"]
         if undo:
             logger.info(f"{name}: took back {undo_repair(out, shot, frames)}")
