@@ -7,9 +7,9 @@ from typing import NamedTuple
 import numpy as np
 import torch
 import torch.nn.functional as F
-from torch import Tensor
+from torch import Tensor, nn
 
-from lrtl.machine.precision import autocast, cpu_features
+from lrtl.machine.precision import autocast, cpu_features, resolve_precision
 from lrtl.models.dino import ARCHITECTURES, DinoKeys, load_dino
 from lrtl.models.token_merging import attend_to
 from lrtl.settings.stages import CELL, PATCH
@@ -39,10 +39,21 @@ class FeatureEncoder:
         """Load the backbone, which a job that reads stored features never needs."""
         return load_dino(BACKBONE, self.weights, stride=PATCH)
 
+    def dino_on(self, device: torch.device) -> DinoKeys:
+        """Move the backbone to a device, with its linear layers in the precision of `autocast`.
+
+        Autocast would convert these frozen weights in every pass, with the same results.
+        """
+        dtype = getattr(torch, resolve_precision("auto", device))
+        for layer in self.dino.to(device).modules():
+            if isinstance(layer, nn.Linear):
+                layer.to(dtype)
+        return self.dino
+
     def __call__(self, frames: Tensor) -> Features:
         """Encode RGB frames (B, 3, 14h, 14w) in 0..255."""
         with autocast(frames.device, "auto"):
-            tokens, keys, attention = self.dino.to(frames.device).describe(frames, attend)
+            tokens, keys, attention = self.dino_on(frames.device).describe(frames, attend)
         return pack_features(frames, tokens, keys, attention)
 
     def colours_and_keys(
@@ -52,7 +63,7 @@ class FeatureEncoder:
 
         With probabilities `near` (h, w) of one frame, similar patches elsewhere share their tokens.
         """
-        dino = self.dino.to(frames.device)
+        dino = self.dino_on(frames.device)
         with autocast(frames.device, "auto"):
             keys, _ = (
                 dino.attended(frames, attend) if near is None else attend_to(dino, frames, near)

@@ -11,7 +11,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.machine.precision import autocast
+from lrtl.machine.precision import autocast, resolve_precision
 from lrtl.models.dino import Attend, Block
 from lrtl.models.feature_encoder import FeatureEncoder, Features, attend, pack_features
 from lrtl.models.feature_schedule import PatchSchedule
@@ -33,7 +33,8 @@ class UpdatingEncoder:
 
     def __call__(self, frames: Tensor) -> Features:
         """Encode the next RGB frame (1, 3, 14h, 14w) in 0..255."""
-        dino, image = self.encoder.dino.to(frames.device), frames[0].permute(1, 2, 0).cpu().numpy()
+        dino = self.encoder.dino_on(frames.device)
+        image = frames[0].permute(1, 2, 0).cpu().numpy()
         if self.memory:
             steps = self.schedule.step(image, self.attention.cpu().numpy() * len(self.attention))
             sources, chosen = (torch.from_numpy(step).to(frames.device) for step in steps)
@@ -42,7 +43,10 @@ class UpdatingEncoder:
             sources = chosen = torch.arange(len(self.schedule.centres), device=frames.device)
             heads = cast(Block, dino.blocks[0]).heads
             shape = 2, heads, 1 + len(sources), dino.channels // heads
-            self.memory = [frames.new_zeros(shape, dtype=torch.float16) for _ in dino.blocks]
+            # In bfloat16, attention reads the memory without converting it.
+            is_reduced = resolve_precision("auto", frames.device) == "bfloat16"
+            dtype = torch.bfloat16 if is_reduced else torch.float16
+            self.memory = [frames.new_zeros(shape, dtype=dtype) for _ in dino.blocks]
             self.tokens = frames.new_zeros(len(sources), dino.channels)
             self.positions = dino.positions(*self.schedule.grid)
         rows = [F.pad(patches + 1, (1, 0)) for patches in (sources, chosen)]  # the class token is 0
@@ -59,7 +63,7 @@ class UpdatingEncoder:
     ) -> Tensor:
         """Move and update a block's keys and values, and let the queries attend to all of them."""
         memory = self.memory[block].index_select(2, sources)
-        self.memory[block] = memory.index_copy_(2, chosen, torch.cat(updated).half())
+        self.memory[block] = memory.index_copy_(2, chosen, torch.cat(updated).to(memory.dtype))
         keys, values = memory.to(queries.dtype).split(1)
         if block == len(self.memory) - 1:
             logits = keys[0, :, 1:] @ queries[0, :, 0, :, None] / queries.shape[3] ** 0.5

@@ -98,7 +98,7 @@ class LiveSource:
         ]
         self.zoomed = RaftFlow(FlowConfig("raft_small", ZOOMED, (1,), ZOOM_UPDATES, "auto", raft))
         self.encoder = FeatureEncoder(dino)
-        self.encoder.dino.to(device())  # once, before the threads need it
+        self.encoder.dino_on(device())  # once, before the threads need it
 
         # These do not refer to `self`, so that the caches are freed together with it.
         @lru_cache(3 + threads // 8)
