@@ -369,10 +369,10 @@ experiments: {}
 
 # results/{dataset}_table.csv has a row for each of these experiments, in this order.
 tables:
-  davis: [proposals, probed, flow_only, with_proposals, with_proposals_probed, tracks_only, flow_and_tracks, lrtl]
+  davis: [flow_only, tracks_only, flow_and_tracks, lrtl]
   demo: [proposals, lrtl]
-  segtrackv2: [proposals, probed, flow_only, lrtl]
-  fbms59: [proposals, probed, flow_only, lrtl]
+  segtrackv2: [flow_only, lrtl]
+  fbms59: [flow_only, lrtl]
   davis17m: [proposals, layered, refined, lrtl, segment, segment_refined, segment_ar]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]

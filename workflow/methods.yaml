@@ -167,6 +167,18 @@ experiments:
   self_trained_on_lrtl: {<<: *self_trained, teachers: [lrtl_rescaled], self_training: {}}
 
 paper_tables:
+  # Our additions beside the paper's method.
+  additions:
+    datasets: [davis]
+    rows:
+      LRTL: lrtl
+      with our second look: lrtl_second_look
+      with our rescaled losses: lrtl_rescaled
+      self-trained: lrtl_self_trained
+      proposals: proposals
+      proposals with the probe: probed
+      flow alone with proposals: with_proposals
+      flow alone with proposals and the probe: with_proposals_probed
   self_training:
     datasets: [davis]
     rows:

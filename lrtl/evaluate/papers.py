@@ -17,6 +17,7 @@ from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.evaluate.protocols import BEST_UNION, is_pooled
 from lrtl.evaluate.summary import without_empty_columns
 from lrtl.evaluate.tables import (
+    COMPARABLE,
     by_experiment_name,
     join_notes,
     over_seeds,
@@ -30,15 +31,14 @@ from lrtl.settings.labels import OF_ALL
 from lrtl.settings.resolve import AS_PAPER
 
 COLUMNS = [
-    *("row", "dataset", "experiment", "network"),
-    *("J", "J_std", "J_low", "J_high", "J_frames", "F"),
-    *("J_as_paper", "as_paper", "J_paper", "J_oracle", "J_oracle_paper"),
-    *("seeds", "sequences", "frames", "source"),
+    *("row", "dataset", *COMPARABLE, "as_paper", "network"),
+    *("J", "J_std", "J_low", "J_high", "J_frames", "F", "J_oracle", "J_oracle_paper"),
+    *("seeds", "sequences", "frames"),
 ]
 PROTOCOL_COLUMNS = [
-    *("row", "dataset", "experiment", "network"),
-    *("J_as_paper", "J_as_paper_std", "J_as_paper_low", "J_as_paper_high", "J_oracle", "J_paper"),
-    *("seeds", "sequences", "frames", "source"),
+    *("row", "dataset", *COMPARABLE, "network"),
+    *("J_as_paper_std", "J_as_paper_low", "J_as_paper_high", "J_oracle"),
+    *("seeds", "sequences", "frames"),
 ]
 PUBLISHED = {"J": "J_paper", "J_oracle": "J_oracle_paper"}  # the papers' figures beside ours
 

@@ -35,22 +35,23 @@ HARM = 5.0  # points of J that a sequence loses
 FRAME_KEYS = ["dataset", "sequence", "frame"]
 ALL_CORRECTED = "all annotated frames are corrected, so none is scored; annotate other frames"
 RUN = ["dataset", "experiment", "network", "seed"]
+COMPARABLE = ["experiment", "source", "J_as_paper", "J_paper"]  # a table begins with these
 TABLE = [
-    *("experiment", "network", "seeds"),
+    *(*COMPARABLE, "network", "seeds"),
     *("J", "J_std", "J_gt_choice", "J_oracle", "J_recall", "J_decay"),
     *("J_released", "J_gt_choice_released", "J_oracle_released"),
     *("J_frames", "F", "F_recall", "F_decay"),
-    *("sequences", "frames", "source", "origin"),
+    *("sequences", "frames", "origin"),
 ]
 SEQUENCES = [
-    *("experiment", "sequence", "network", "seeds"),
+    *("experiment", "sequence", *COMPARABLE[1:], "network", "seeds"),
     *("J", "J_std", "J_gt_choice", "J_oracle", "J_recall", "J_decay"),
     *("J_released", "J_gt_choice_released", "J_oracle_released"),
     *("J_headroom", "F", "F_recall", "F_decay"),
-    *("frames", "source"),
+    "frames",
 ]
 OPTIONAL = [  # columns that follow those, where a table has them
-    *("J_crf", "J_as_paper", "J_paper", BEST_CHECKPOINT, BEST_UNION, f"J_as_paper{BY_SEQUENCE}"),
+    *("J_crf", BEST_CHECKPOINT, BEST_UNION, f"J_as_paper{BY_SEQUENCE}"),
     *(*REPORTED[1:], "note"),
 ]
 DIFFERENCES = [
@@ -289,7 +290,7 @@ def whole_numbers(table: pd.DataFrame) -> pd.DataFrame:
 def _with_published(ours: pd.DataFrame, theirs: pd.DataFrame, columns: list[str]) -> pd.DataFrame:
     """Append the papers' rows, and select the columns to write."""
     table = whole_numbers(pd.concat([ours, in_both_columns(theirs)], ignore_index=True))
-    return table[[*columns, *(column for column in OPTIONAL if column in table)]]
+    return table.reindex(columns=[*columns, *(name for name in OPTIONAL if name in table)])
 
 
 def write_landscape_table(rows: list[Path], out: Path) -> None:

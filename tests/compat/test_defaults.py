@@ -26,6 +26,7 @@ from tests.compat.fixtures import (
 from tests.dry_runs import dry_run
 
 STUDIES = ROOT / "examples/studies.yaml"
+PAPERS_ROWS_ONLY = ("davis", "segtrackv2", "fbms59")
 
 
 def load(*files, **stated):
@@ -55,7 +56,9 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
     changed = set()
     for preset, was in recorded("defaults").items():
         config = load(preset=preset)
-        assert {dataset: config["tables"][dataset] for dataset in was["tables"]} == was["tables"]
+        for dataset, rows in was["tables"].items():  # a new row would cost a finished project time
+            own = config["tables"][dataset]
+            assert {*own} < {*rows} if dataset in PAPERS_ROWS_ONLY else own == rows
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(re.sub("(?<=dinov2)_.*", "", run), key) for key in keys}

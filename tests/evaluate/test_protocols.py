@@ -50,7 +50,7 @@ def test_scores_of_other_sequences_are_refused(tmp_path, other_count):
 
 @pytest.mark.parametrize(
     ("settings", "runs"),
-    [({}, 12), ({"preset": "laptop"}, 6), ({"preset": "cpu"}, 0), ({"paper_merge": None}, 0)],
+    [({}, 12), ({"preset": "laptop"}, 4), ({"preset": "cpu"}, 0), ({"paper_merge": None}, 0)],
 )
 def test_the_protocol_is_scored_where_the_network_has_a_like_backbone(settings, runs):
     config = layered(ROOT, overrides=settings)

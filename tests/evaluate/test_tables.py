@@ -19,7 +19,8 @@ def tables(folder, runs, dataset="demo"):
     out = [folder / f"{name}.csv" for name in ("table", "sequences", "differences")]
     write_tables(dataset, scores, *out)
     table, per_sequence = (pd.read_csv(path, dtype={"sequence": str}) for path in out[:2])
-    reported = ["J_paper", "J_paper_recall", "J_paper_decay"] * (dataset == "davis")
+    reported = ["J_paper_recall", "J_paper_decay"] * (dataset == "davis")
+    assert table.columns[:4].tolist() == ["experiment", "source", "J_as_paper", "J_paper"]
     assert table.columns.tolist() == TABLE + reported + ["note"] * (dataset == "davis")
     assert per_sequence.columns.tolist() == SEQUENCES + reported
     return table, per_sequence
@@ -67,7 +68,7 @@ def test_one_seed_has_no_deviation(tmp_path):
 def test_sequences_by_hand(tmp_path):
     runs = {("lrtl", seed): {"cat": CAT, "01": DOG} for seed in (0, 1)}
     _, sequences = tables(tmp_path, runs)
-    assert sequences.columns[:3].tolist() == ["experiment", "sequence", "network"]
+    assert sequences.columns[:3].tolist() == ["experiment", "sequence", "source"]
     assert sequences["sequence"].tolist() == ["cat", "'01"]  # a spreadsheet would read 1
     cat, dog = sequences.to_dict("records")
     assert (cat["J"], dog["J"]) == (60, 65)

@@ -70,17 +70,5 @@ experiments:
   lrtl_self_trained: {teachers: [segment_refined, lrtl_rescaled]}
 
 tables:
-  davis: [
-    proposals, probed, flow_only, with_proposals, with_proposals_probed, tracks_only, flow_and_tracks,
-    lrtl, lrtl_second_look, lrtl_rescaled, lrtl_self_trained,
-  ]
-  segtrackv2: [proposals, probed, flow_only, lrtl, lrtl_self_trained]
-  fbms59: [proposals, probed, flow_only, lrtl, lrtl_self_trained]
   davis17m: [proposals, layered, refined, lrtl, segment, segment_refined, segment_ar, lrtl_self_trained]
   ytvos18m: [proposals, layered, refined, lrtl_self_trained]
-
-paper_tables:
-  # The main table scores these rows under the paper's protocol too.
-  additions:
-    datasets: [davis]
-    rows: {LRTL: lrtl, with our second look: lrtl_second_look, with our rescaled losses: lrtl_rescaled}
