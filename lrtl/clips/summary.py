@@ -1,36 +1,27 @@
 """Tell what was found in the shots of an output folder: in words, and as a page to look at."""
 
-import hashlib
-import json
 import logging
-from collections.abc import Sequence
-from importlib.resources import files
 from pathlib import Path
 from statistics import median
 from typing import Any
 
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import PLACES, RECORDS, TIMELINES, OutputFolder
+from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
+from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.records import read_json, write_json
-from lrtl.clips.timeline import BRIEF_HINT, Timeline
+from lrtl.clips.staging import holding
+from lrtl.clips.timeline import BRIEF_HINT, timeline_of_masks
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
-from lrtl.figures.overlays import object_areas, object_colour
-from lrtl.files.images import natural, read_ids, read_mask
-from lrtl.files.whole import whole_file
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
-from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
+from lrtl.postprocess.notes import describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
-Summary = dict[str, Any]
-
-VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
-CHECKSUM_MARK = b"<!-- sha256 "  # begins the last line of a viewer, and tells whether it was edited
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
@@ -38,30 +29,27 @@ HINTS = (
 )
 EARLIER_PREDICTION = "An earlier release made these masks without ids; remove them to get ids."
 UNCERTAIN = 'Contacts or gaps with uncertain ids: {}; "Next doubtful" in the viewer visits them.'
-NOTES = {  # on the findings of `lrtl.postprocess.scene`
-    "fixed_camera": "The camera is fixed in {}, so a background model was used.",
-    "masked_view": "A still surround hides a part of the scene in {}, and was ignored.",
-    "fell_back": "In {} SAM 2.1 did not hold an object, which has its motion mask there.",
-}
 
 logger = logging.getLogger(__name__)
 
 
 def report(names: list[str], folder: OutputFolder) -> None:
     """Write the viewer for all shots in the folder, and describe those of this call."""
-    summaries, page = _summaries(folder), folder.path / VIEWER
+    page = folder.path / VIEWER
     hint = f"To view the results, open {page}"
-    if page.exists() and not _is_viewer(page):
-        hint = f"No viewer was written, because {page} is a file of yours; rename it"
-    elif summaries:
-        write_viewer(folder, [*summaries.values()])
+    with holding(folder.path):
+        summaries = _summaries(folder)
+        if page.exists() and not is_viewer(page):
+            hint = f"No viewer was written, because {page} is a file of yours; rename it"
+        elif summaries:
+            write_viewer(folder, [*summaries.values()])
     if lines := [describe(folder, summaries[name]) for name in names if name in summaries]:
         logger.info("\n".join([*lines, hint]))
 
 
 def stage_viewer(folder: OutputFolder, name: str, stage: Path) -> None:
     """Add the viewer to a stage that has new ids of a shot, unless it is a file of the user's."""
-    if not (page := folder.path / VIEWER).exists() or _is_viewer(page):
+    if not (page := folder.path / VIEWER).exists() or is_viewer(page):
         summaries = _summaries(folder) | {name: summarise(folder, name, stage)}
         write_viewer(folder, [*summaries.values()], stage)
 
@@ -85,16 +73,15 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     Raises:
         ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
     """
-    masks, objects, video, sheet, motion_sheet = out.files(name)
+    masks, objects, _, sheet, motion_sheet = out.files(name)
     objects = objects if (has_ids := objects in out.needed(name)) else masks
     if not (summary := read_json(stored := (stage or out.path) / TIMELINES / f"{name}.json")):
-        write_json(stored, summary := _read_timeline(masks, objects))
+        write_json(stored, summary := timeline_of_masks(masks, objects))
     about = read_json((stage / objects.name if stage else objects) / OBJECTS_FILE)
     summary = {key: value for key, value in summary.items() if key not in ("repeated", "edits")}
-    summary["has_places"] = ((stage or out.path) / PLACES.format(name)).exists()
     summary |= {"name": name, "stability": about.get("stability")}
     summary |= {"sheet": sheet.exists() and has_ids, "motion_sheet": motion_sheet.exists()}
-    summary |= {"has_ids": has_ids, "is_photo": not video.exists()}
+    summary |= {"has_ids": has_ids, "is_photo": out.is_photo(name)}
     if (scene := about.get("scene", {})).get(BY_NETWORK) or not has_ids:
         doubtful = frames_of(summary, "doubtful") | frames_of(scene, "missed")
         summary["doubtful"] = spans(sorted(doubtful))
@@ -102,12 +89,9 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         notes = [EARLIER_PREDICTION] if (masks / PREDICTED).exists() else []
     else:
         status, remark = _remark(summary, scene, read_json(masks / "motion.json"))
-        notes = [
-            note.format(f"{len(frames)} of {len(summary['frames'])} frames")
-            for finding, note in NOTES.items()
-            if (frames := frames_of(scene, finding))
-        ]
+        notes = describe_methods(scene, len(summary["frames"]))
     if repairs := about.get("repairs"):
+        summary["repairs"] = repairs
         notes.append(f"Repairs of the ids: {len(repairs)}.")
     elif doubts := doubts_of_ids(scene, len(summary["objects"])):
         status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
@@ -146,8 +130,10 @@ def describe(out: OutputFolder, summary: Summary) -> str:
     frames = len(summary["frames"])
     found = f"{count} object{'s' * (count != 1)} in {frames} frame{'s' * (frames != 1)}"
     found += f", usually {usual} in view" if count > 1 and (usual := summary.get("in_view")) else ""
-    line = f"{summary['name']}: {found}. Masks are in {masks}/"
-    line += f", object ids in {objects}/" if summary["has_ids"] else ""
+    line = f"{summary['name']}: {found}."
+    if not summary.get("no_masks"):
+        line += f" Masks are in {masks}/"
+        line += f", object ids in {objects}/" if summary["has_ids"] else ""
     return f"{line}\n  {summary['remark']}" if summary["remark"] else line
 
 
@@ -157,41 +143,6 @@ def write_viewer(out: OutputFolder, summaries: list[Summary], to: Path | None = 
     shots = [one | {"source": sources[one["name"]][0]} for one in summaries]
     damage = [f"{Path(s['source']).name}: {s['damage']}" for s in shots if "damage" in s]
     write_page((to or out.path) / VIEWER, shots, [*refusals(out.path).values(), *damage])
-
-
-def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = ()) -> None:
-    """Write a viewer, given shots with their `source`, and remarks on damaged videos."""
-    shots = [one | {"source": Path(one["source"]).name} for one in summaries]
-    shots.sort(key=lambda one: natural(one["name"]))
-    colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
-    data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
-    text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
-    page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
-    content = page.replace("{{data}}", text).encode("utf-8", "backslashreplace")
-    with whole_file(viewer, record=False) as path:
-        path.write_bytes(_with_checksum(content))
-
-
-def _with_checksum(content: bytes) -> bytes:
-    return content + CHECKSUM_MARK + f"{hashlib.sha256(content).hexdigest()} -->\n".encode()
-
-
-def _is_viewer(page: Path) -> bool:
-    """Tell whether a page is as lrtl wrote it. Those of earlier releases have no checksum."""
-    whole = page.read_bytes().replace(b"\r\n", b"\n") if page.is_file() else b""
-    content, mark, _ = whole.rpartition(CHECKSUM_MARK)
-    return whole == _with_checksum(content) if mark else VIEWER_MARK in whole
-
-
-def _read_timeline(masks: Path, objects: Path) -> Summary:
-    names = sorted((path.stem for path in objects.glob("[!.]*.png")), key=natural)
-    if not names:
-        raise ValueError(f"{objects} has no masks; remove it to have it made again")
-    timeline = Timeline()
-    for file in (f"{name}.png" for name in names):
-        ids = read_ids(objects / file)
-        timeline.add(read_mask(masks / file) if (masks / file).exists() else ids, object_areas(ids))
-    return timeline.summary(names)
 
 
 def _remark_on_network(summary: Summary, scene: Summary) -> tuple[str, str]:

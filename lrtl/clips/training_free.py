@@ -31,8 +31,7 @@ from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
 from lrtl.models.backbones import TRANSFORMERS
 from lrtl.models.sam2 import INSTALL
-from lrtl.objects.counting.runs import LONG_PAUSE
-from lrtl.objects.linking import ObjectLinker
+from lrtl.objects.linking import LONG_PAUSE, ObjectLinker
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.detail import in_detail
 from lrtl.postprocess.scene import BY_NETWORK, Scene

@@ -23,7 +23,7 @@ from lrtl.clips.finding import find_one_clip
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality, stated_count
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
-from lrtl.clips.summary import NOTES, describe_bars
+from lrtl.clips.summary import describe_bars
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import NO_TIMING, Timing, parse_frames
 from lrtl.clips.training_free import Pictures
@@ -41,6 +41,7 @@ from lrtl.media.decoding import read_frames
 from lrtl.media.spans import spread_over
 from lrtl.objects.tracklets import MAX_OBJECTS
 from lrtl.postprocess.doubts import doubts_of_ids, doubts_of_network, find_doubts
+from lrtl.postprocess.notes import NOTES
 from lrtl.postprocess.scene import frames_of
 from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
