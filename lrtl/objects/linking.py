@@ -30,7 +30,7 @@ from lrtl.masks.regions import find_regions, label_objects, look_up
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
 from lrtl.objects.counting.clip import CUT, Counter
-from lrtl.objects.counting.runs import LONG_PAUSE
+from lrtl.objects.counting.tracklets import LONG_PAUSE
 from lrtl.objects.held import Held
 from lrtl.objects.labels import OBJECTS_FILE, Labels
 from lrtl.objects.long_tracks import Tracker, on_grid

@@ -224,7 +224,7 @@ def test_windows_of_the_flow_give_the_ids_of_one_solution(monkeypatch):
         return [(160 + round(90 * np.sin(t / 9 + n)), 80 + 8 * n, CAR, DARK) for n in range(3)]
 
     whole, _ = ids_of(240, things)
-    monkeypatch.setattr("lrtl.objects.counting.counts.WINDOW", 24)
+    monkeypatch.setattr("lrtl.objects.counting.flow.WINDOW", 24)
     assert whole.max() == 3
     np.testing.assert_array_equal(ids_of(240, things)[0], whole)
 

@@ -3,68 +3,35 @@
 from collections.abc import Sequence
 from typing import NamedTuple, Self
 
-import cv2
 import numpy as np
 
-from lrtl.masks.pixels import difference, disc, extend, label
-from lrtl.masks.regions import bounding_box, min_area
+from lrtl.masks.regions import min_area
+from lrtl.objects.counting.patches import LEVELS, Patch, Pixels
 
-LEVELS = np.array([0, 0.2, 0.35, 0.5, 0.65], np.float32)  # fractions of a region's contrast
-SCENE_CELLS = 5000  # at which the surroundings are continued behind the foreground
-MAX_COLOURS = 2500  # stored for a frame; beyond that, neighbouring pixels share one
 SAMPLES = 48  # points that stand for a blob
-SIZE_SPREAD = 0.25  # of the logarithm of one individual's area
-TIGHT = 0.03  # preference for each higher level, whose blobs touch less often; people would break
-MIN_PIECE = 1 / 6  # of an individual, for a body that is not the largest in its region
-SLOPES = np.arange(0, 2.6, 0.25)  # growth of that logarithm from the far rows to the near ones
+GOLDEN_RATIO = 0.618  # spaces those points unevenly, so that they miss no column
+EDGE = 2  # pixels from the frame's edge within which a region touches it
+# A body that is not the largest in its region needs this size and these pixels.
+# Raising them drops more legs, and then the young beside their mother.
+MIN_PIECE, MIN_PIECE_PIXELS = 1 / 6, 4
 
-
-class Patch(NamedTuple):
-    """The foreground of a frame with its contrast and colours, in a few kilobytes."""
-
-    size: tuple[int, ...]  # of the frame
-    corner: tuple[int, int]  # the top left pixel (y, x) of a box around the foreground
-    levels: np.ndarray  # a PNG of that box: the number of `LEVELS` that each pixel reaches
-    contrasts: np.ndarray  # (R + 1,) of each region with its surroundings, in grey levels
-    colours: np.ndarray  # (n, 3) uint8
-
-    @classmethod
-    def of(cls, foreground: np.ndarray, frame: np.ndarray | None) -> Self:
-        """Describe a mask (H, W) bool of a frame (H, W, 3) uint8."""
-        box = tuple(slice(max(s.start - 8, 0), s.stop + 8) for s in bounding_box(foreground))
-        mask = np.ascontiguousarray(foreground[box])
-        picture = np.dstack([255 * mask.view(np.uint8)] * 3) if frame is None else frame[box]
-        pixels, (count, regions) = np.flatnonzero(mask), label(mask)
-        regions, contrast = regions.take(pixels), _contrast(picture, mask).take(pixels) + 1.0
-        cubes, squares = (np.bincount(regions, contrast**power, count) for power in (3, 2))
-        high = cubes / squares.clip(1)
-        levels = np.zeros(mask.shape, np.uint8)
-        levels.put(pixels, LEVELS.searchsorted(contrast / high[regions]))
-        colours = picture[np.divmod(pixels[:: 1 + len(pixels) // MAX_COLOURS], mask.shape[1])]
-        corner = box[0].start, box[1].start
-        return cls(foreground.shape, corner, cv2.imencode(".png", levels)[1], high, colours)
-
-    def pixels(self, level: int) -> "Pixels":
-        """List the pixels of the foreground, with their blobs at one of the `LEVELS`."""
-        levels = np.asarray(cv2.imdecode(self.levels, cv2.IMREAD_UNCHANGED))
-        pixels = np.flatnonzero(mask := levels > 0)
-        y, x = np.divmod(pixels.astype(np.int32), np.int32(mask.shape[1]))
-        points = np.empty(len(pixels), np.complex64)
-        points.real, points.imag = x + self.corner[1], y + self.corner[0]
-        regions = label(mask)[1].take(pixels)
-        return Pixels(points, regions, label(levels > level)[1].take(pixels) if level else regions)
-
-    def colours_at(self, indices: np.ndarray, count: int) -> np.ndarray:
-        """Look up the colours (..., 3) float32 at indices into the `count` pixels."""
-        return self.colours.take(indices // (1 + count // MAX_COLOURS), 0).astype(np.float32)
-
-
-class Pixels(NamedTuple):
-    """The N pixels of a foreground."""
-
-    points: np.ndarray  # (N,)
-    regions: np.ndarray  # (N,) from 1
-    blobs: np.ndarray  # (N,) from 1, and 0 outside the bodies
+# Deviation of the logarithm of one individual's area. Raising it takes pairs for individuals.
+SIZE_SPREAD = 0.25
+SIZE_OFFSETS = np.arange(-0.6, 0.3, 0.1)  # from the median of that logarithm, which are tried
+SLOPES = np.arange(0, 2.6, 0.25)  # growths of it from the far rows to the near ones, likewise
+# Share of the blobs that a slope must explain in addition. Raising it denies more perspective.
+SLOPE_COST = 0.08
+# Sides that the rows must span for lying bodies to have a slope. Raising it does the same.
+MIN_DEPTH = 5
+# Preferences for each higher level, and for e times as many blobs of one size.
+# Raising them parts more animals that touch, and breaks more bodies in two.
+LEVEL_BONUS, NUMBER_BONUS = 0.03, 0.1
+# Bodies are upright if this share of them is so much higher than wide.
+# Raising them takes more people for animals seen from above.
+MIN_UPRIGHT, MIN_TALLNESS = 0.55, 1.3
+# Share of the frames that must show a stated count for only those to give the size.
+# Raising it takes more lasting pairs for one individual.
+MIN_COMPLETE = 1 / 12
 
 
 class Blobs(NamedTuple):
@@ -77,9 +44,10 @@ class Blobs(NamedTuple):
     colours: np.ndarray  # (B, SAMPLES, 3)
     edges: np.ndarray  # the outward direction of the frame's edge that it touches, or 0
 
-    def weights(self) -> np.ndarray:
-        """Weigh their areas (B,) by their contrasts, so that reflections count for little."""
-        return self.areas * self.contrasts**2
+    def count_distinct(self) -> int:
+        """Count those that are neither specks nor faint beside the others."""
+        weights = self.areas * self.contrasts**2
+        return int(np.sum(weights > MIN_PIECE * weights.max()))
 
 
 class Bodies(NamedTuple):
@@ -91,76 +59,99 @@ class Bodies(NamedTuple):
     contrast: float = 1.0
     is_upright: bool = False
 
-    @classmethod
-    def fit(cls, patches: Sequence[Patch], count: int) -> Self:
-        """Choose the level at which most pixels of some frames lie in blobs of one size.
-
-        If there are `count` individuals, the frames that show as many blobs give that size.
-        """
-        fits = [(-np.inf, cls())]
-        for level in range(len(LEVELS)) if patches else ():
-            found = [cls(level).blobs(one, 0) for one in patches]
-            numbers = [np.sum(6 * one.weights() > one.weights().max()) for one in found]
-            complete = [one for one, number in zip(found, numbers, strict=True) if number == count]
-            found = complete if len(complete) > len(found) / 12 else found
-            blobs = Blobs(*map(np.concatenate, zip(*found, strict=True)))
-            fits.append(cls._fit_size(level, blobs, len(found)))
-        return max(fits, key=lambda fit: fit[0])[1]
-
-    @classmethod
-    def _fit_size(cls, level: int, blobs: Blobs, frames: int) -> tuple[float, Self]:
-        contrast = _quantile(blobs.contrasts, blobs.areas * blobs.contrasts, 0.5)
-        weights = blobs.areas * (blobs.contrasts / contrast).clip(max=1) ** 2
-        kept = weights > _quantile(weights, weights, 0.25) / 3
-        sizes, rows = np.log(blobs.areas), blobs.points.imag.max(1)
-        tall = blobs.points.imag.std(1) > 1.3 * blobs.points.real.std(1)
-        is_upright = bool(np.average(tall, weights=weights) > 0.55)
-        depth, side = np.ptp(np.percentile(rows[kept], [5, 95])), np.exp(np.median(sizes[kept]) / 2)
-        slopes = (SLOPES if is_upright or depth > 5 * side else SLOPES[:1]) / (depth + side)
-        rests = sizes - slopes[:, None] * rows
-        usual = np.median(rests[:, kept], 1)[:, None] + np.arange(-0.6, 0.3, 0.1)
-        near = np.exp(-0.5 * np.square((rests[:, None] - usual[..., None]) / SIZE_SPREAD))
-        counts = near[..., kept].mean(2) * (1 - 0.08 * (slopes > 0))[:, None]
-        best = np.unravel_index(counts.argmax(), counts.shape)
-        fit = cls(level, float(np.exp(usual[best])), slopes[best[0]], contrast, is_upright)
-        numerous = 0.1 * np.log(near[best].sum() / frames)
-        tight = 0 if is_upright else TIGHT * level
-        return np.average(near[best], weights=weights) + numerous + tight, fit
-
     def expected(self, points: np.ndarray) -> np.ndarray:
         """Give the area of one individual at the lowest row of each set of points (B, n)."""
         return self.area * np.exp(self.slope * points.imag.max(1))
 
     def blobs(self, patch: Patch, smallest: float) -> Blobs:
         """Find the bodies of a frame, in the regions that `min_area` admits."""
-        points, regions, blobs = patch.pixels(self.level)
-        order, areas = np.argsort(blobs, kind="stable"), np.bincount(blobs, minlength=1)
-        starts, sizes = areas.cumsum() - areas, np.bincount(regions, minlength=1)
-        areas, starts = areas[1:], starts[1:]
-        within, largest = regions[order[starts]], np.zeros(len(sizes))
-        np.maximum.at(largest, within, areas)
-        one = self.expected(points[order[starts + areas - 1], None])
-        kept = areas >= np.minimum(largest[within], np.maximum(MIN_PIECE * one, 4))
-        kept &= sizes[within] >= min_area(smallest, sizes, patch.size[0] * patch.size[1])
+        pixels = patch.pixels(self.level)
+        order = np.argsort(pixels.blobs, kind="stable")
+        areas = np.bincount(pixels.blobs, minlength=1)
+        starts = areas.cumsum()[:-1]  # of each blob in `order`
+        areas = areas[1:]
+        regions = pixels.regions[order[starts]]
+        region_areas = np.bincount(pixels.regions, minlength=1)
+
+        largest = np.zeros(len(region_areas))
+        np.maximum.at(largest, regions, areas)
+        lowest = pixels.points[order[starts + areas - 1], None]
+        least = np.maximum(MIN_PIECE * self.expected(lowest), MIN_PIECE_PIXELS)
+        kept = areas >= np.minimum(largest[regions], least)
+        frame_area = patch.size[0] * patch.size[1]
+        kept &= region_areas[regions] >= min_area(smallest, region_areas, frame_area)
+
         steps = np.arange(SAMPLES)
-        steps = (steps + steps * 0.618 % 1) / SAMPLES  # uneven, so that they miss no column
-        chosen = order[starts[kept, None] + (steps * areas[kept, None]).astype(int)]
-        edges, (height, width) = np.zeros(len(sizes), np.complex64), patch.size
-        x, y = points.real, points.imag
-        for at, side in ((x < 2, -1), (x > width - 3, 1), (y < 2, -1j), (y > height - 3, 1j)):
-            edges[regions[at]] += side
-        colours, within = patch.colours_at(chosen, len(points)), within[kept]
-        about = areas[kept], patch.contrasts[within], points[chosen], colours, edges[within]
-        return Blobs(np.flatnonzero(kept) + 1, *about)
+        fractions = (steps + steps * GOLDEN_RATIO % 1) / SAMPLES
+        samples = order[starts[kept, None] + (fractions * areas[kept, None]).astype(int)]
+        return Blobs(
+            numbers=np.flatnonzero(kept) + 1,
+            areas=areas[kept],
+            contrasts=patch.contrasts[regions[kept]],
+            points=pixels.points[samples],
+            colours=patch.colours_at(samples, len(order)),
+            edges=_edges(pixels, patch)[regions[kept]],
+        )
+
+    @classmethod
+    def fit(cls, patches: Sequence[Patch], count: int) -> Self:
+        """Choose the level at which most pixels of some frames lie in blobs of one size.
+
+        If there are `count` individuals, the frames that show as many blobs give that size.
+        """
+        if not patches:
+            return cls()
+        fits = []
+        for level in range(len(LEVELS)):
+            frames = [cls(level).blobs(patch, 0) for patch in patches]
+            complete = [blobs for blobs in frames if blobs.count_distinct() == count]
+            if len(complete) > MIN_COMPLETE * len(frames):
+                frames = complete
+            fits.append(cls._fit_level(level, frames))
+        return max(fits, key=lambda fit: fit[0])[1]
+
+    @classmethod
+    def _fit_level(cls, level: int, frames: Sequence[Blobs]) -> tuple[float, Self]:
+        """Fit the size to the blobs of some frames, and score how well it explains them."""
+        blobs = Blobs(*map(np.concatenate, zip(*frames, strict=True)))
+        contrast = _quantile(blobs.contrasts, blobs.areas * blobs.contrasts, 0.5)
+        weights = blobs.areas * (blobs.contrasts / contrast).clip(max=1) ** 2
+        is_large = weights > _quantile(weights, weights, 0.25) / 3
+        is_tall = blobs.points.imag.std(1) > MIN_TALLNESS * blobs.points.real.std(1)
+        is_upright = bool(np.average(is_tall, weights=weights) > MIN_UPRIGHT)
+
+        log_areas = np.log(blobs.areas)
+        rows = blobs.points.imag.max(1)
+        depth = np.ptp(np.percentile(rows[is_large], [5, 95]))
+        side = np.exp(np.median(log_areas[is_large]) / 2)
+        has_depth = is_upright or depth > MIN_DEPTH * side
+        slopes = (SLOPES if has_depth else SLOPES[:1]) / (depth + side)
+        at_top = log_areas - slopes[:, None] * rows  # (slopes, B)
+        candidates = np.median(at_top[:, is_large], 1)[:, None] + SIZE_OFFSETS
+        deviations = (at_top[:, None] - candidates[..., None]) / SIZE_SPREAD
+        matches = np.exp(-0.5 * np.square(deviations))  # (slopes, offsets, B)
+        shares = matches[..., is_large].mean(2) * (1 - SLOPE_COST * (slopes > 0))[:, None]
+        best = np.unravel_index(shares.argmax(), shares.shape)
+
+        score = np.average(matches[best], weights=weights)
+        score += NUMBER_BONUS * np.log(matches[best].sum() / len(frames))
+        if not is_upright:  # a person's clothes differ in contrast
+            score += LEVEL_BONUS * level
+        area = float(np.exp(candidates[best]))
+        return score, cls(level, area, slopes[best[0]], contrast, is_upright)
 
 
-def _contrast(picture: np.ndarray, mask: np.ndarray) -> np.ndarray:
-    """Measure how far (h, w) a picture differs from its surroundings, continued behind a mask."""
-    step = 1 + int((mask.size / SCENE_CELLS) ** 0.5)
-    shown = cv2.dilate(mask.view(np.uint8), disc(1))[::step, ::step] == 0
-    scene = extend(picture[::step, ::step].astype(np.float32), shown.astype(np.float32))
-    scene = cv2.resize(cv2.convertScaleAbs(scene), mask.shape[::-1])
-    return cv2.blur(difference(picture, scene), (3, 3))
+def _edges(pixels: Pixels, patch: Patch) -> np.ndarray:
+    """Give the outward direction (R + 1,) of the frame's edges that each region touches."""
+    height, width = patch.size
+    x = pixels.points.real
+    y = pixels.points.imag
+    edges = np.zeros(len(patch.contrasts), np.complex64)
+    edges[pixels.regions[x < EDGE]] -= 1
+    edges[pixels.regions[x >= width - EDGE]] += 1
+    edges[pixels.regions[y < EDGE]] -= 1j
+    edges[pixels.regions[y >= height - EDGE]] += 1j
+    return edges
 
 
 def _quantile(values: np.ndarray, weights: np.ndarray, level: float) -> float:

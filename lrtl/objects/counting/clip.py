@@ -7,22 +7,34 @@ import numpy as np
 
 from lrtl.files.journal import Entries
 from lrtl.media.spans import spans, spread_over
-from lrtl.objects.counting.bodies import Bodies, Patch
-from lrtl.objects.counting.counts import count_individuals, in_view_of
+from lrtl.objects.counting.bodies import Bodies
+from lrtl.objects.counting.counts import count_individuals
 from lrtl.objects.counting.following import Doubt, Follower
-from lrtl.objects.counting.runs import LONG_PAUSE, Runs
+from lrtl.objects.counting.graph import Graph
+from lrtl.objects.counting.patches import Patch
+from lrtl.objects.counting.tracklets import LONG_PAUSE, GraphBuilder
 from lrtl.settings.stages import ObjectsConfig
 
 SMALLEST = 0.1  # factor on `objects.smallest`; a background model has fewer specks
 SAMPLES = 48  # frames that show what an individual looks like
+SEARCHED = SAMPLES * 8 ** np.arange(4)  # frames among which they are sought, if many are empty
 CUT = 10**6  # hidden frames that stand for a cut
+
+
+class Stored(NamedTuple):
+    """A frame in the store."""
+
+    frame: int
+    patch: Patch
+    hidden: int  # frames before it
+    is_fixed: bool  # whether the camera stands
 
 
 class Counted(NamedTuple):
     """The individuals of a frame."""
 
     frame: int
-    is_fixed: bool  # whether the camera stands
+    is_fixed: bool
     is_resumed: bool  # whether a pause or a cut precedes it
     individuals: np.ndarray  # (H, W) int32, from 1 in the order of their appearance
 
@@ -35,15 +47,22 @@ class Counter:
     """
 
     def __init__(self, config: ObjectsConfig, keep_all: bool, store: Entries) -> None:
-        self.config, self.keep_all, self.store = config, keep_all, store
-        self.count, self.hidden, self.wanted = 0, 0, list[list[int]]()
-        self.doubts, self.findings = list[Doubt](), dict[str, int]()
+        self.config = config
+        self.keep_all = keep_all
+        self.store = store
+        self.count = 0  # frames so far
+        self.hidden = 0  # frames since the last one
+        self.wanted: list[list[int]] = []  # spans of the frames that are to be linked
+        self.doubts: list[Doubt] = []
+        self.findings: dict[str, int] = {}
 
     def add(self, foreground: np.ndarray, frame: np.ndarray | None, is_fixed: bool) -> None:
         """Add the next mask (H, W) bool, with its frame (H, W, 3) uint8."""
         self.store.put("patch", self.count, [Patch.of(foreground, frame), self.hidden, is_fixed])
-        self.wanted = spans([self.count], self.wanted) if is_fixed else self.wanted
-        self.count, self.hidden = self.count + 1, 0
+        if is_fixed:
+            self.wanted = spans([self.count], self.wanted)
+        self.count += 1
+        self.hidden = 0
 
     def wait(self, frames: int, idle: int) -> None:
         """Let `idle` frames repeat the last, and then `frames` pass unseen, as in a pause."""
@@ -63,50 +82,65 @@ class Counter:
 
     def link(self) -> Iterator[Counted]:
         """Yield the frames that are linked."""
-        config, is_linked = self.config, np.zeros(self.count, bool)
+        is_linked = np.zeros(self.count, bool)
         for first, last in self.wanted:
-            is_linked[max(first - config.gap, 0) : last + config.gap + 1] = True
+            is_linked[max(first - self.config.gap, 0) : last + self.config.gap + 1] = True
         indices = np.flatnonzero(is_linked)
         if not len(indices):
             return
-        bodies = Bodies.fit(self._samples(indices), config.count)
-        runs, time = Runs(bodies, config.gap), 0
-        for index, patch, hidden, _ in self._frames(indices):
-            blobs, time = bodies.blobs(patch, SMALLEST * config.smallest), time + 1 + hidden
-            numbers = runs.add(time, self.store.get("idle", index) or 0, blobs)
-            self.store.put("blobs", index, [blobs.numbers, numbers])
-        if not runs.count:
+        bodies = Bodies.fit(self._samples(indices), self.config.count)
+        graph = self._graph(indices, bodies)
+        if not len(graph.tracklets):
             return
-        graph, shortest = runs.finish(), 1 if self.keep_all else config.shortest
-        counted = count_individuals(graph, shortest, 0, self.keep_all)
-        if config.count:
-            in_view = in_view_of(graph, counted[0])
-            self.findings = {"usual": int(np.median(in_view)), "most": int(in_view.max())}
-            counted = count_individuals(graph, shortest, config.count, self.keep_all)
-        follower = Follower(graph, *counted, config.count)
+        follower = self._follower(graph)
         for n, (index, patch, hidden, is_fixed) in enumerate(self._frames(indices)):
             if hidden >= LONG_PAUSE:
                 follower.pause(n, is_cut=hidden >= CUT)
-            points, owners = follower.label(n, patch, bodies.level, *self.store.get("blobs", index))
+            pixels = patch.pixels(bodies.level)
+            owners = follower.label(n, patch, pixels, *self.store.get("blobs", index))
             image = np.zeros(patch.size, np.int32)
-            image[points.imag.astype(np.intp), points.real.astype(np.intp)] = owners
+            image[pixels.points.imag.astype(np.intp), pixels.points.real.astype(np.intp)] = owners
             yield Counted(index, is_fixed, hidden >= LONG_PAUSE, image)
-        self.doubts = [d._replace(frames=indices[d.frames].tolist()) for d in follower.doubts]
-        self.findings |= {"restarts": restarts} if (restarts := follower.restarts()) else {}
+        self.doubts = [one._replace(frames=indices[one.frames].tolist()) for one in follower.doubts]
+        if restarts := follower.restarts():
+            self.findings["restarts"] = restarts
+
+    def _graph(self, indices: np.ndarray, bodies: Bodies) -> Graph:
+        """Find the tracklets of some frames, and store the tracklet of each blob."""
+        builder = GraphBuilder(bodies, self.config.gap)
+        time = 0
+        for index, patch, hidden, _ in self._frames(indices):
+            time += 1 + hidden
+            blobs = bodies.blobs(patch, SMALLEST * self.config.smallest)
+            numbers = builder.add(time, self.store.get("idle", index) or 0, blobs)
+            self.store.put("blobs", index, [blobs.numbers, numbers])
+        return builder.finish()
+
+    def _follower(self, graph: Graph) -> Follower:
+        """Count the individuals. Beside a stated count, note how many the footage shows."""
+        shortest = 1 if self.keep_all else self.config.shortest
+        flow = count_individuals(graph, shortest, 0, self.keep_all)
+        if self.config.count:
+            in_view = graph.in_view(flow.counts)
+            self.findings = {"usual": int(np.median(in_view)), "most": int(in_view.max())}
+            flow = count_individuals(graph, shortest, self.config.count, self.keep_all)
+        return Follower(graph, flow, self.config.count)
 
     def _samples(self, indices: np.ndarray) -> list[Patch]:
         """Read some frames with a foreground, from as many more as it takes to find them."""
-        for most in SAMPLES * 8 ** np.arange(4):
+        for most in SEARCHED:
             frames = self._frames(indices[spread_over(len(indices), most)])
-            found = [patch for _, patch, *_ in frames if len(patch.colours)]
+            found = [one.patch for one in frames if len(one.patch.colours)]
             if 2 * len(found) >= SAMPLES or most >= len(indices):
                 break
         return found and [found[n] for n in spread_over(len(found), SAMPLES)]
 
-    def _frames(self, indices: np.ndarray) -> Iterator[tuple[int, Patch, int, bool]]:
-        """Read frames, each with the number of frames that were hidden or skipped before it."""
-        for index, step in zip(
-            indices.tolist(), np.diff(indices, prepend=-1).tolist(), strict=True
-        ):
+    def _frames(self, indices: np.ndarray) -> Iterator[Stored]:
+        """Read some frames. Those that are left out between them count as a cut."""
+        previous = -1
+        for index in indices.tolist():
             patch, hidden, is_fixed = self.store.get("patch", index)
-            yield index, Patch(*patch), hidden + (step > 1) * CUT, is_fixed
+            if index > previous + 1:
+                hidden += CUT
+            yield Stored(index, Patch(*patch), hidden, is_fixed)
+            previous = index

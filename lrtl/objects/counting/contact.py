@@ -2,18 +2,39 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 import numpy as np
 
-from lrtl.objects.counting.bodies import Patch, Pixels
-from lrtl.objects.counting.looks import colour_of
+from lrtl.objects.counting.appearance import colour_of
+from lrtl.objects.counting.patches import Patch, Pixels
 
 FITTED_POINTS = 60  # for each individual in a shared blob
-ROUNDS = 4  # of expectation and maximisation
-COLOUR_SPREAD = 40  # grey levels
-PART_REACH, FAINT_REACH = 1.0, 0.4  # gap of a part, in square roots of its owner's area
-MAX_FAINT = 0.15  # of that area; a larger faint region is a reflection
+ROUNDS, BALANCING_ROUNDS = 4, 3  # of expectation and maximisation, and of evening out the shares
+# Grey levels by which a pixel may differ from its owner. Raising it lets position decide more.
+COLOUR_SPREAD = 40
+# The weight of a frame's step in the velocity. Raising it carries ellipses through each other.
+VELOCITY_GAIN = 0.15
+# Frames alone that replace an individual's shape. Raising it keeps the shape from before longer.
+SHAPE_FRAMES = 8
+# A region without a body belongs to one within these sides, or the second if it is faint.
+# Raising them gives ids to more tails, and to more specks.
+PART_REACH, FAINT_REACH = 1.0, 0.4
+# A region is faint below this share of the body's contrast, and then a part only below this share
+# of its area. Raising the second joins more reflections to their animals.
+FAINT, MAX_FAINT_AREA = 0.5, 0.15
+BODY_POINTS, PART_POINTS = 1000, 300  # that are compared, of each body and of all parts
+FAR = 1e4  # pixels, which keep the points of different regions apart
+
+
+class Approach(NamedTuple):
+    """How close an individual came to another, and when."""
+
+    distance: float
+    frame: int
+
+
+NO_APPROACH = Approach(np.inf, 0)
 
 
 @dataclass(eq=False)
@@ -26,97 +47,139 @@ class Individual:
     variances: np.ndarray  # (2,) along and across its axis
     axis: complex
     area: float
-    look: np.ndarray  # see `describe`
+    appearance: np.ndarray  # see `describe`
     last: int  # the frame of `at`
     alone: int  # the last frame in which it had a blob of its own
-    seen: float = 0  # frames that `look` comes from
+    seen: float = 0  # frames that `appearance` comes from
     trust: float = 1  # in its position, which falls while others hide or crowd it
-    closest: tuple[float, int] = np.inf, 0  # its least distance to another since `alone`, and when
+    closest: Approach = NO_APPROACH  # since `alone`
 
     @classmethod
-    def within(cls, run: Any, number: int, rank: int, count: int) -> Self:
-        """Place one of `count` individuals along the first blob of a run."""
-        offset = ((2 * rank + 1) / count - 1) * (3 * run["variances"][0]) ** 0.5 * run["axis"]
-        shape = run["variances"] / count, run["axis"], run["area"] / count
+    def within(cls, tracklet: Any, number: int, rank: int, count: int) -> Self:
+        """Place one of `count` individuals along the first blob of a tracklet."""
+        half_length = (3 * tracklet["variances"][0]) ** 0.5
+        offset = ((2 * rank + 1) / count - 1) * half_length * tracklet["axis"]
         return cls(
-            number, run["start"] + offset, 0, *shape, run["look"], run["first"], run["first"]
+            number=number,
+            at=tracklet["start"] + offset,
+            velocity=0,
+            variances=tracklet["variances"] / count,
+            axis=tracklet["axis"],
+            area=tracklet["area"] / count,
+            appearance=tracklet["appearance"],
+            last=tracklet["first"],
+            alone=tracklet["first"],
         )
 
-    def observe(self, run: Any) -> None:
-        """Move it to the end of a run that it had to itself."""
-        weight = min(1, (run["last"] - run["first"] + 1) / 8 * run["evidence"].clip(0.1))
-        self.at, self.velocity, self.axis = run["end"], run["velocity"], run["axis"]
-        self.variances = self.variances + weight * (run["variances"] - self.variances)
-        self.area += weight * (run["area"] - self.area)
+    def observe(self, tracklet: Any) -> None:
+        """Move it to the end of a tracklet that it had to itself."""
+        frames = tracklet["last"] - tracklet["first"] + 1
+        weight = min(1, frames / SHAPE_FRAMES * tracklet["evidence"].clip(0.1))
+        self.at = tracklet["end"]
+        self.velocity = tracklet["velocity"]
+        self.axis = tracklet["axis"]
+        self.variances = self.variances + weight * (tracklet["variances"] - self.variances)
+        self.area += weight * (tracklet["area"] - self.area)
         self.trust += weight * (1 - self.trust)
-        self.last = self.alone = run["last"]
-        self.closest = np.inf, 0
+        self.last = self.alone = tracklet["last"]
+        self.closest = NO_APPROACH
 
 
 def divide(points: np.ndarray, colours: np.ndarray, inside: Sequence[Individual]) -> np.ndarray:
-    """Move individuals to the points (N,) that they share, and return the index of each owner."""
-    at = np.array([one.at for one in inside])[:, None]
+    """Move K individuals to the points (N,) that they share, and return the index of each owner.
+
+    This fits a mixture of Gaussians whose shapes and colours are known.
+    """
+    centres = np.array([one.at for one in inside])[:, None]
     axes = np.array([one.axis for one in inside])[:, None]
     along, across = np.array([one.variances for one in inside]).T[..., None]
-    shares = np.array([one.area for one in inside])[:, None]
-    known = colour_of(np.array([one.look for one in inside]))[:, None]
+    areas = np.array([one.area for one in inside])[:, None]
+    known = colour_of(np.array([one.appearance for one in inside]))[:, None]
+    by_colour = -2 * np.log1p(np.square(colours - known).mean(2) / COLOUR_SPREAD**2)  # (K, N)
+    by_spread = -0.5 * np.log(along * across)
 
-    def logits(part: slice) -> np.ndarray:
-        offsets = (points[part] - at) * axes.conj()
-        return -0.5 * (offsets.real**2 / along + offsets.imag**2 / across) + weights
+    def log_likelihoods(part: slice) -> np.ndarray:
+        offsets = (points[part] - centres) * axes.conj()
+        by_position = -0.5 * (offsets.real**2 / along + offsets.imag**2 / across)
+        return by_position + by_spread + by_colour[:, part]
 
     some = slice(None, None, 1 + len(points) // (FITTED_POINTS * len(inside)))
-    unlike = -np.log1p(np.square(colours - known).mean(2) / COLOUR_SPREAD**2) * 2
-    weights = -0.5 * np.log(along * across)
     for _ in range(ROUNDS):
-        owned = logits(some) + unlike[:, some]
-        owned = np.exp(owned - owned.max(0)) + 1e-12
-        for _ in range(3):  # each keeps about its share of the area
-            owned /= owned.sum(0)
-            owned *= np.sqrt(shares / owned.sum(1, keepdims=True))
-        owned /= owned.sum(0)
-        owned /= owned.sum(1, keepdims=True)
-        at = (owned * points[some]).sum(1, keepdims=True)
-        moments = (owned * np.square(points[some] - at)).sum(1, keepdims=True)
-        axes = np.exp(0.5j * np.angle(moments + 0.5 * (along - across) * axes**2))
-    gaps = np.sort(np.abs(at - at.T))[:, 1].tolist()
-    for one, centre, axis, gap in zip(inside, at.ravel(), axes.ravel(), gaps, strict=True):
-        one.closest = min(one.closest, (gap, one.last))
-        one.velocity += 0.15 * (complex(centre) - one.at)
-        one.at, one.axis = complex(centre), complex(axis)
-    owners = (logits(slice(None)) + unlike).argmax(0)
-    owners[np.abs(points - at).argmin(1)] = np.arange(len(inside))  # nobody is left without pixels
+        weights = _balanced(log_likelihoods(some), areas)
+        centres = (weights * points[some]).sum(1, keepdims=True)
+        moments = (weights * np.square(points[some] - centres)).sum(1, keepdims=True)
+        inertia = 0.5 * (along - across) * axes**2
+        axes = np.exp(0.5j * np.angle(moments + inertia))
+
+    distances = np.sort(np.abs(centres - centres.T))[:, 1].tolist()
+    for index, one in enumerate(inside):
+        centre = complex(centres[index, 0])
+        one.closest = min(one.closest, Approach(distances[index], one.last))
+        one.velocity += VELOCITY_GAIN * (centre - one.at)
+        one.at = centre
+        one.axis = complex(axes[index, 0])
+    owners = log_likelihoods(slice(None)).argmax(0)
+    owners[np.abs(points - centres).argmin(1)] = np.arange(len(inside))  # everybody has a pixel
     return owners
+
+
+def _balanced(log_likelihoods: np.ndarray, areas: np.ndarray) -> np.ndarray:
+    """Weigh N points for K owners (K, N), so that each has about its share of the areas (K, 1)."""
+    weights = np.exp(log_likelihoods - log_likelihoods.max(0)) + 1e-12
+    for _ in range(BALANCING_ROUNDS):
+        weights /= weights.sum(0)
+        weights *= np.sqrt(areas / weights.sum(1, keepdims=True))
+    weights /= weights.sum(0)
+    return weights / weights.sum(1, keepdims=True)
 
 
 def complete(pixels: Pixels, owners: np.ndarray, patch: Patch) -> np.ndarray:
     """Extend the owners (N,) of bodies over their regions, and over parts that lie beside them."""
-    from scipy.spatial import KDTree
+    owned = np.flatnonzero(owners)
+    if len(owned) in (0, len(owners)):
+        return owners
+    regions = pixels.regions
+    region_owners = np.zeros(len(patch.contrasts), owners.dtype)
+    region_owners[regions[owned]] = owners[owned]
+    has_other = region_owners[regions[owned]] != owners[owned]
+    is_shared = (np.bincount(regions[owned], has_other, len(region_owners)) > 0)[regions]
+    owners = np.where(is_shared, owners, region_owners[regions])
 
-    points, regions, _ = pixels
-    if not len(owned := np.flatnonzero(owners)) or len(owned) == len(owners):
-        return owners
-    only, sizes = np.zeros(len(patch.contrasts), owners.dtype), np.bincount(regions)
-    only[regions[owned]] = owners[owned]
-    is_shared = np.bincount(regions[owned], only[regions[owned]] != owners[owned], len(only)) > 0
-    owners = np.where(is_shared[regions], owners, only[regions])
-    if not len(rest := np.flatnonzero(owners == 0)):
-        return owners
-    owned = owned[:: 1 + len(owned) // 1000 // np.count_nonzero(only)]
-    far = 1e4 * regions * is_shared[regions]  # keeps a pixel of a shared region within it
-    places = np.column_stack([points.real, points.imag, far])
-    shared, loose = rest[is_shared[regions[rest]]], rest[~is_shared[regions[rest]]]
-    if len(shared):
-        near = owned[is_shared[regions[owned]]]
-        owners[shared] = owners[near[KDTree(places[near]).query(places[shared])[1]]]
+    owned = owned[:: 1 + len(owned) // BODY_POINTS // np.count_nonzero(region_owners)]
+    limbs = np.flatnonzero((owners == 0) & is_shared)
+    loose = np.flatnonzero((owners == 0) & ~is_shared)
+    if len(limbs):
+        places = np.column_stack([pixels.points.real, pixels.points.imag, FAR * regions])
+        bodies = owned[is_shared[owned]]
+        owners[limbs] = owners[bodies[_nearest(places[bodies], places[limbs])[1]]]
     if len(loose):
-        some = loose[:: 1 + len(loose) // 300]
-        gaps, nearest = KDTree(places[owned, :2]).query(places[some, :2])
-        closest = gaps.argsort()[np.unique(regions[some[gaps.argsort()]], return_index=True)[1]]
-        parts, hosts = regions[some[closest]], owned[nearest[closest]]
-        sides, shares = np.sqrt(sizes[regions[hosts]]), sizes[parts] / sizes[regions[hosts]]
-        is_faint = 2 * patch.contrasts[parts] < patch.contrasts[regions[hosts]]
-        reaches = np.where(is_faint, FAINT_REACH * (shares < MAX_FAINT), PART_REACH)
-        only[parts] = owners[hosts] * (gaps[closest] < reaches * sides)
-        owners[loose] = only[regions[loose]]
+        parts, hosts = _parts(pixels, patch, owned, loose[:: 1 + len(loose) // PART_POINTS])
+        region_owners[parts] = owners[hosts]
+        owners[loose] = region_owners[regions[loose]]
     return owners
+
+
+def _parts(
+    pixels: Pixels, patch: Patch, owned: np.ndarray, loose: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """List the regions of some loose pixels that are parts of a body, and an owned pixel of it."""
+    places = np.column_stack([pixels.points.real, pixels.points.imag])
+    distances, nearest = _nearest(places[owned], places[loose])
+    order = distances.argsort()
+    parts, firsts = np.unique(pixels.regions[loose[order]], return_index=True)
+    closest = order[firsts]
+    hosts = owned[nearest[closest]]
+    host_regions = pixels.regions[hosts]
+    areas = np.bincount(pixels.regions)
+    is_faint = patch.contrasts[parts] < FAINT * patch.contrasts[host_regions]
+    is_small = areas[parts] / areas[host_regions] < MAX_FAINT_AREA
+    reaches = np.where(is_faint, FAINT_REACH * is_small, PART_REACH)
+    is_part = distances[closest] < reaches * np.sqrt(areas[host_regions])
+    return parts[is_part], hosts[is_part]
+
+
+def _nearest(known: np.ndarray, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Give for each of some places (n, D) the distance and index of the nearest known one."""
+    from scipy.spatial import KDTree  # a slow import, which a moving camera does not need
+
+    return KDTree(known).query(places)
