@@ -1,6 +1,6 @@
 # The profile of `snakemake --profile slurm`. Edit it for your site; docs/cluster.md explains it.
 executor: slurm
-# At most this many jobs are queued at once, each with at most this many cores.
+# About this many submissions are queued at once, each with at most this many cores. Short jobs share one.
 jobs: 100
 cores: 4
 default-resources:
@@ -53,16 +53,6 @@ set-resources:
   self_train: *training
   train_synthetic: *training
   adapt: *training
-
-# Each job has its own submission, so no failure reaches another job. If your site asks for fewer
-# short jobs, remove the # below. Then a failed job deletes the outputs of the nine others in its
-# group, and planning takes minutes for a network that was trained on hundreds of videos.
-# groups:
-#   components: components_{experiment}
-#   merge: merge_{experiment}
-# group-components:
-#   components_{experiment}: 10
-#   merge_{experiment}: 10
 
 resources: {gpu: 1}
 set-resource-scopes: {gpu: local}

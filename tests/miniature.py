@@ -12,16 +12,15 @@ from lrtl.models.dino import DinoKeys
 from lrtl.motion.estimators.raft import Raft
 from lrtl.motion.store import TrackStore
 from lrtl.workflow.records import read_record
-from tests.conftest import ROOT
 from tests.datasets.images import encoded, write_archive
 
 TABLE = "results/davis_table.csv"
 FRAMES, STEPS = 5, 2
 HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
 TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
-ROWS = yaml.safe_load((ROOT / "workflow/defaults.yaml").read_text())["tables"]["davis"]
-if not HAS_COTRACKER:
-    ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
+ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
+if HAS_COTRACKER:
+    ROWS += ["flow_only", "tracks_only", "flow_and_tracks"]
 MINIATURE = {
     "mirror": "mirror",
     "sequences": "dog",
@@ -103,8 +102,7 @@ def assert_whole_table(folder):
     table = pd.read_csv(folder / TABLE).query("source == 'measured'")
     assert table["experiment"].tolist() == ROWS and table["J"].between(0, 100).all()
     scores = table.set_index("experiment")["J"]
-    averaged = "with_proposals" if HAS_COTRACKER else "lrtl_averaged"  # two networks' masks
-    assert scores["proposals"] > 90 and scores[averaged] > 50, scores
+    assert scores["proposals"] > 90 and scores["lrtl_averaged"] > 50, scores
     assert_the_curve_scores_the_run(folder, table.set_index("experiment").loc["lrtl"])
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
     tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")

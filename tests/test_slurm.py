@@ -8,6 +8,7 @@ import signal
 import socket
 import subprocess
 import time
+from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -17,7 +18,7 @@ import pytest
 from lrtl.files.images import write_mask
 from tests.conftest import command_line, edit, environment, snakemake
 from tests.failing_jobs import assert_failed, lay_out_rest, run_targets
-from tests.miniature import HAS_COTRACKER, TABLE, assert_whole_table, lay_out_miniature
+from tests.miniature import TABLE, assert_whole_table, lay_out_miniature
 from tests.recordings import write_h264
 from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
@@ -92,6 +93,18 @@ SLOW_EXPERIMENTS = """experiments:
   slow_loss:
     losses: {trajectory_weight: 0, smoothness_weight: 0, custom_loss: 'own:loss', custom_weight: 1}
     network: {input_size: [64, 96]}
+"""
+# Notes the experiment of each merge. The first merge of one experiment fails.
+FAIL_ONCE = """
+import os, pathlib, sys
+
+if sys.argv[0].endswith("/lrtl") and sys.argv[1] == "merge":
+    experiment = sys.argv[sys.argv.index("--out") + 1].split("/")[3]
+    with open("merges", "a") as file:
+        print(experiment, file=file)
+    if pathlib.Path("merges").read_text().split().count("lrtl_averaged") == 1:
+        if experiment == "lrtl_averaged":
+            os._exit(1)
 """
 SUBMITTED = "has been submitted with SLURM jobid"
 
@@ -217,7 +230,7 @@ def test_a_damaged_video_blocks_no_sound_one(tmp_path, slurm):
     run = snakemake(project, *THROUGH_SLURM, "--retries=1", *targets, config=["preset=short"])
     assert run.returncode and "torn.mp4" in (project / "logs/prepare/mine/torn.log").read_text()
     assert [(project / target).exists() for target in targets] == [True, True, False]
-    assert run.stderr.count(SUBMITTED) == 4  # only the damaged video is tried again
+    assert run.stderr.count(SUBMITTED) == 2  # a bundle, and the damaged video again
 
 
 def run_out_of_time(folder: Path, rule: str, target: str, seconds: int) -> tuple[str, list[int]]:
@@ -265,7 +278,8 @@ def test_after_a_killed_snakemake_finished_jobs_count_and_queued_ones_are_cancel
     targets = [f"results/datasets/mine/@clips2/{name}" for name in (NAME, "other")]
     assert snakemake(project, *targets, "--until=prepare", config=config).returncode == 0
     output_of("scontrol", "update", f"nodename={NODE}", "state=drain", "reason=test")
-    command = command_line(*THROUGH_SLURM, *targets, config=config)
+    apart = "--groups=teaching_clips=own"  # so that they share no bundle
+    command = command_line(apart, *THROUGH_SLURM, *targets, config=config)
     with subprocess.Popen(command, cwd=project, env=environment()) as killed:
         try:
             wait_for(lambda: len((job_id() or "").split()) == 2)
@@ -353,13 +367,21 @@ def test_a_job_that_slurm_has_forgotten_counts_if_it_has_finished(
     assert read(tmp_path / "project/said").count("'no longer listed'") == 1
 
 
-@pytest.mark.skipif(not HAS_COTRACKER, reason="needs CoTracker's code; see docs/cluster.md")
 def test_the_miniature_of_the_default_preset_through_slurm(checkout, slurm, comet, monkeypatch):
+    """One job of a bundle fails once, and only that job is submitted again."""
     lay_out_miniature(checkout, comet)
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
+    (site := checkout / "site").mkdir()
+    (site / "sitecustomize.py").write_text(FAIL_ONCE)
+    monkeypatch.setenv("PYTHONPATH", str(site), prepend=os.pathsep)
     run = snakemake(checkout, *THROUGH_SLURM, TABLE, config=["preset=paper"])
     assert run.returncode == 0, run.stdout + run.stderr
     assert_whole_table(checkout)
+    merges = Counter(read(checkout / "merges").split())
+    assert merges.pop("lrtl_averaged") == 2 and set(merges.values()) == {1}
+    submissions, jobs = run.stderr.count(SUBMITTED), run.stderr.count("Finished jobid")
+    print(f"{jobs} jobs took {submissions} submissions")
+    assert submissions < jobs
 
 
 def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkeypatch):

@@ -13,6 +13,7 @@ import pandas as pd
 
 from lrtl.commands.jobs import SNAKEMAKE, environment
 from lrtl.machine.timings import processor
+from lrtl.workflow.bundles import describe_submissions
 from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
 from lrtl.workflow.lengths import describe_guesses
@@ -28,7 +29,9 @@ def plan(
     configfile: tuple[str, ...] = (),
     profile: str | None = None,
 ) -> None:
-    """Estimate the hours, disk space and memory of each rule, and run the preflight check.
+    """Estimate the hours, disk space and memory of each rule, and the submissions on Slurm.
+
+    The preflight check runs too.
 
     Args:
         targets: the output files or rule names to plan, as passed to snakemake.
@@ -43,6 +46,8 @@ def plan(
     ]
     jobs, notices = read_dry_run([*targets, *options], Path())
     print(as_text(tabulate(jobs, Path())), *describe_guesses(jobs, Path()), sep="\n")
+    if jobs:
+        print(f"\n{describe_submissions(jobs)}")
     if not any(HEADING in notice for notice in notices):
         notices.append("The preflight check found nothing missing.")
     print("", *notices, sep="\n")

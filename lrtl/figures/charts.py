@@ -83,7 +83,7 @@ def table(table: pd.DataFrame, title: str) -> Figure:
         "ground-truth choice": table["J_gt_choice"].where(measured),
         "oracle": table["J_oracle"],
     }
-    if "J_as_paper" in table:
+    if "J_as_paper" in table and table["J_as_paper"].notna().any():
         marks["paper's protocol"] = table["J_as_paper"]
     table = table.assign(J=table["J"].where(measured, _reported(table)))
     names = table["experiment"] + ", " + table["network"]

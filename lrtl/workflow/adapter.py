@@ -37,14 +37,16 @@ from lrtl.settings.overridden import Keys, describe_overridden
 from lrtl.settings.types import TargetError
 from lrtl.workflow import quoting
 from lrtl.workflow.adoption import LastRun
+from lrtl.workflow.bundles import Bundler
 from lrtl.workflow.cache import Cache, remove_records
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
 from lrtl.workflow.imports import refuse_refuted, warn_before_training, warn_of_imports
 from lrtl.workflow.job_states import Watch
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.lengths import with_lengths
 from lrtl.workflow.queued import cancel_left_jobs, note_call
 from lrtl.workflow.rules import describe, own_rules
-from lrtl.workflow.submission import Submission, check_submitted, mark_finished
+from lrtl.workflow.submission import SUBMISSION, Submission, check_submitted, mark_finished
 from lrtl.workflow.verdicts import Verdicts
 
 TESTED_VERSION = "9.27"
@@ -155,6 +157,7 @@ class Adapter:
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
+        self.bundler = Bundler()
         self.running: set[Any] = set()
         self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.stated: dict[Keys, Any] = {}  # the user's own settings
@@ -171,6 +174,18 @@ class Adapter:
         """Whether this call really runs jobs."""
         workflow = self.workflow
         return workflow.executor_plugin is not None and not (workflow.dryrun or workflow.touch)
+
+    @property
+    def follows_slurm(self) -> bool:
+        """Whether this call submits its jobs to Slurm, and waits for them."""
+        submits_only = self.workflow.remote_execution_settings.immediate_submit
+        return self.writes and self.workflow.executor_plugin.name == "slurm" and not submits_only
+
+    @property
+    def bundles(self) -> bool:
+        """Whether short jobs share submissions. They need a shared folder, and no job arrays."""
+        is_possible = self.follows_slurm and SUBMISSION in os.environ
+        return is_possible and not self.workflow.executor_settings.array_jobs
 
     def prepare_dag(self, prepare: Callable[..., None], *arguments: Any, **options: Any) -> None:
         """Resume interrupted jobs, and decode a job's wildcards."""
@@ -252,6 +267,8 @@ class Adapter:
                 if self.writes and workflow.non_local_exec:
                     quoting.check_executor(workflow)
                     self.submission.share(self.described[node] for node in self.cached)
+                if self.bundles:
+                    self.bundler.plan(dict(zip(nodes, with_lengths(jobs), strict=True)))
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -363,11 +380,12 @@ class Adapter:
     def _follow_slurm_call(self) -> None:
         """Watch this call's jobs and let a later call find them, unless they are to outlive it."""
         workflow, self.has_submitted = self.workflow, True
-        submits_only = workflow.remote_execution_settings.immediate_submit
-        if workflow.executor_plugin.name == "slurm" and not submits_only:
+        if self.follows_slurm:
             _require(workflow, ["scheduler._executor.run_uuid", "scheduler.running"])
             executor = workflow.scheduler._executor
             note_call(executor.run_uuid, workflow.scheduler.running)
+            if self.bundles:
+                self.bundler.attach(executor)
             watch = Watch(executor)
             executor.check_active_jobs = watch.check_active_jobs
             _wrap(executor, "run_jobs", watch.run_jobs)

@@ -13,6 +13,7 @@ from lrtl.machine.cores import GPU_FOUND
 from lrtl.settings.overridden import Keys, Use
 from lrtl.settings.resolve import combine, job_layers
 from lrtl.settings.subcommands import step_of
+from lrtl.workflow.bundles import describe_submissions
 from lrtl.workflow.cache import Cache
 from lrtl.workflow.changed_defaults import ChangedDefaults
 from lrtl.workflow.corrections import describe_corrections
@@ -134,6 +135,8 @@ def before_jobs(
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:
         cost = f"This call needs {_cost(jobs)}. `lrtl plan` estimates each rule."
+        if call.on_cluster:
+            cost += f"\n{describe_submissions(jobs)}"
         POSTPONED.texts = [*texts, cost]
         snakemake_logger.addHandler(POSTPONED)
     elif jobs and not call.dry_run:

@@ -90,7 +90,7 @@ def _cancel(name: str) -> None:
 def _queued(name: str) -> list[str]:
     """List the ids of the jobs with a name that wait, run or are still ending."""
     states = queue_states(name)
-    return [number for number in states if states[number] not in (*ENDED, REVOKED)]
+    return [number for number in states if states[number].state not in (*ENDED, REVOKED)]
 
 
 def _is_alive(note: Path, owner: dict[str, Any]) -> bool:

@@ -95,10 +95,15 @@ def _map_wildcards(function: Callable[[str], str], targets: Iterable[Any]) -> li
 
 
 def _format_command(executor: Any, original: Callable[..., str], job: Any) -> str:
-    """Quote the path of Python, and encode a command that `--wrap="..."` would change."""
+    """Quote the path of Python, and protect the command from the shell of `sbatch`."""
     python = sys.executable
     command = original(executor, job).replace(f"{python} -m ", f"{shlex.quote(python)} -m ")
-    if type(executor).__module__ != SLURM or not ACTIVE_IN_WRAP.search(command):
+    return for_sbatch(command) if type(executor).__module__ == SLURM else command
+
+
+def for_sbatch(command: str) -> str:
+    """Encode a command that `--wrap="..."` would change."""
+    if not ACTIVE_IN_WRAP.search(command):
         return command
     # Escaping would not do: the plugin also uses the command unquoted, and appends arguments.
     script = base64.b64encode(os.fsencode(f'{command} "$@"')).decode()

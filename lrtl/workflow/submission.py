@@ -83,23 +83,31 @@ def check_submitted(jobs: Iterable[Job]) -> None:
 
 
 def mark_finished(node: Any) -> None:
-    """Tell the call that one of Snakemake's jobs has succeeded, in case Slurm forgets the job."""
+    """Tell the call that one of Snakemake's jobs has succeeded, which Slurm may not know."""
     with suppress(KeyError, OSError):  # the call may share no folder, or may have ended
-        _mark(node).touch()
+        mark_of(node).touch()
 
 
-def take_finished(batch: Any) -> bool:
-    """Remove the marks of a job or of a group's jobs, and tell whether all were there."""
-    if SUBMISSION not in os.environ:
-        return False
-    marks = [*map(_mark, batch.jobs if batch.is_group() else [batch])]
-    is_finished = all(map(Path.exists, marks))
-    for mark in marks:
+def has_finished(batch: Any) -> bool:
+    """Tell whether a job, or all jobs of a group, are marked."""
+    marks = _marks(batch)
+    return bool(marks) and all(map(Path.exists, marks))
+
+
+def remove_marks(batch: Any) -> None:
+    """Remove the marks of a job or of a group's jobs, which must not count for another attempt."""
+    for mark in _marks(batch):
         mark.unlink(missing_ok=True)
-    return is_finished
 
 
-def _mark(node: Any) -> Path:
+def _marks(batch: Any) -> list[Path]:
+    if SUBMISSION not in os.environ:
+        return []
+    return [*map(mark_of, batch.jobs if batch.is_group() else [batch])]
+
+
+def mark_of(node: Any) -> Path:
+    """Name the file that marks one of Snakemake's jobs as finished."""
     name = hash_values([node.rule.name, node.wildcards_dict])
     return Path(os.environ[SUBMISSION]).with_name(f"{name}.finished")
 

@@ -9,7 +9,8 @@ import pytest
 from snakemake.exceptions import WorkflowError
 
 from lrtl.workflow import job_states
-from lrtl.workflow.job_states import MAX_UNLISTED_CHECKS, Watch
+from lrtl.workflow.bundles import IS_BUNDLED
+from lrtl.workflow.job_states import MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
 from lrtl.workflow.submission import SUBMISSION, mark_finished
 
 # Each prints a file, and fails without it.
@@ -17,6 +18,8 @@ SLURM = {
     "squeue": 'case "$*" in *--clusters=far*) cat far;; *) cat queue;; esac',
     "sacct": "cat accounts",
     "sinfo": "cat queue",
+    "scancel": 'echo scancel "$@" >> acts; test ! -e refusal || { cat refusal >&2; exit 1; }',
+    "scontrol": 'echo "$@" >> acts',
 }
 
 
@@ -28,6 +31,7 @@ class Executor:
         self.workflow, self.run_uuid, self.ends = Namespace(executor_settings=settings), "ours", []
         self.job = Namespace(rule=Namespace(name="flow"), wildcards_dict={}, resources={})
         self.job.is_group = lambda: False
+        self.aux = {"slurm_logfile": Path("log")}
         self.watch = Watch(self)
 
     def report_job_success(self, _submitted):
@@ -40,7 +44,7 @@ class Executor:
         """Return the job's end, or None if it is still active after some checks."""
 
         async def active():
-            one = Namespace(job=self.job, external_jobid="7", aux={"slurm_logfile": Path("log")})
+            one = Namespace(job=self.job, external_jobid="7", aux=self.aux)
             return [one async for one in self.watch.check_active_jobs([one])]
 
         for _ in range(times):
@@ -86,7 +90,60 @@ def test_a_forgotten_job_has_succeeded_only_if_its_node_says_so(executor, accoun
         Path("accounts").write_text(accounts)
     mark_finished(executor.job)
     assert executor.check(MAX_UNLISTED_CHECKS) == "success"
-    assert executor.check(MAX_UNLISTED_CHECKS) == "error"  # the mark counts once
+    assert not Path("acts").exists()
+    executor.watch = Watch(executor)
+    assert executor.check(MAX_UNLISTED_CHECKS) is None  # the mark counts once
+    assert Path("acts").read_text() == "scancel 7\n"
+    assert executor.check() == "error"
+
+
+def test_a_job_that_may_still_run_fails_only_once_it_is_cancelled(executor, caplog):
+    Path("queue").touch()
+    Path("accounts").write_text("7|RUNNING")
+    Path("refusal").write_text("Socket timed out")
+    assert executor.check(3 * MAX_UNLISTED_CHECKS) is None
+    assert caplog.text.count("Socket timed out") == 1
+    Path("refusal").write_text("Kill job error on job id 7: Invalid job id specified")
+    assert executor.check(2) == "error"
+
+
+def test_a_failed_job_is_cancelled_so_that_slurm_does_not_requeue_it(executor):
+    Path("queue").write_text("7|NODE_FAIL|NodeDown")
+    assert executor.check() == "error" and Path("acts").read_text() == "scancel 7\n"
+
+
+def test_a_failed_launch_is_released_but_not_for_ever(executor):
+    Path("queue").write_text("7|PENDING|launch failed requeued held")
+    assert executor.check(MAX_RELEASES + 2) == "error"
+    assert Path("acts").read_text().startswith(MAX_RELEASES * "release 7\n" + "scancel 7\n")
+
+
+@pytest.mark.parametrize(
+    ("status", "named"),
+    [
+        ("PENDING|JobHeldAdmin", "scontrol release 7"),
+        ("REQUEUE_HOLD|None", "scontrol release 7"),
+        ("PENDING|PartitionTimeLimit", "PartitionTimeLimit"),
+        ("PENDING|ReqNodeNotAvail, UnavailableNodes:a", "UnavailableNodes:a"),
+        ("SUSPENDED|None", "SUSPENDED"),
+        ("PENDING|Priority", None),
+        ("RUNNING|Prolog", None),
+    ],
+)
+def test_an_unusual_reason_to_wait_is_named_once(executor, caplog, status, named):
+    Path("queue").write_text(f"7|{status}")
+    assert executor.check(3) is None and not Path("acts").exists()
+    assert [named in text for text in caplog.messages] == [True] * bool(named)
+
+
+@pytest.mark.parametrize(("is_marked", "end"), [(True, "success"), (False, "error")])
+def test_a_job_of_a_failed_bundle_counts_by_its_mark_which_may_come_late(executor, is_marked, end):
+    executor.aux[IS_BUNDLED] = True
+    Path("queue").write_text("7|TIMEOUT|TimeLimit")
+    assert executor.check(MAX_UNLISTED_CHECKS - 1) is None
+    if is_marked:
+        mark_finished(executor.job)
+    assert executor.check() == end
 
 
 def test_a_job_on_another_cluster_is_not_forgotten(executor):
