@@ -31,6 +31,9 @@ def follow(checkout: Path, title: str, site: Path | None = None) -> int:
             (checkout / names[-1]).write_text(body)
         elif kind == "yaml":
             (checkout / names[-1]).write_text(body)
+        elif kind == "snakemake":
+            with open(checkout / "Snakefile", "a") as file:
+                file.write(f"\n\n{body}")
         elif kind == "diff":
             lines = body.splitlines(keepends=True)
             sides = ["".join(line[1:] for line in lines if line[0] in (" ", s)) for s in "-+"]

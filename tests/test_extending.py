@@ -60,5 +60,6 @@ def test_a_post_processing_step(checkout):
 
 def test_a_rule(checkout):
     assert follow(checkout, "A rule") == 14
+    assert len((checkout / "results/lists/demo/comet.txt").read_text().split()) == 12
     assert (checkout / "results/counts/demo/comet.txt").read_text() == "12\n"
     assert (checkout / "results/counts/demo/.comet.txt.record.json").exists()
