@@ -11,7 +11,7 @@ from pathlib import Path
 
 import numpy as np
 
-from lrtl.files import code
+from lrtl.files import code, yaml_files
 from lrtl.settings import layers
 
 FOLDER = "LRTL_TEST_MEMOS"  # the variable that names the folder of shared results
@@ -52,7 +52,8 @@ def share_parsing():
     """
     folder = Path(os.environ[FOLDER])
     code._read = shared(code._read, folder, lambda path: (path, path.read_bytes()))
-    layers._parse = by_length(layers._parse, shared(layers._parse, folder))
+    parse = yaml_files.parse_yaml
+    yaml_files.parse_yaml = layers.parse_yaml = by_length(parse, shared(parse, folder))
 
 
 def fingerprint(value):

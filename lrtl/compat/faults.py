@@ -8,10 +8,14 @@ FAULTS = {
     ("decoder", "paper"): "MaskFormer's masks are up to two pixels off",
     ("windows", "reflected"): "tracks are reflected at a video's ends, not shifted",
     ("excerpt_choice", "even"): "the moving object may be in no excerpt",
-    ("track_count", 1024): "tracks alone learn poor masks on most seeds",
+}
+# These values are wrong only for one experiment.
+FAULTS_OF = {
+    "tracks_only": {("track_count", 1024): "tracks alone learn poor masks on most seeds"},
 }
 
 
 def fault_of(keys: tuple[str, ...], value: Any) -> str | None:
     """Describe what is wrong with the earlier value of a setting whose default has changed."""
-    return next((text for fault, text in FAULTS.items() if fault == (keys[-1], value)), None)
+    faults = FAULTS | (FAULTS_OF.get(keys[1], {}) if keys[0] == "experiments" else {})
+    return next((text for fault, text in faults.items() if fault == (keys[-1], value)), None)

@@ -17,6 +17,8 @@ import numpy as np
 import yaml
 from PIL import Image
 
+from lrtl.files.yaml_files import load_yaml
+
 SUMS = "SHA256SUMS"
 UNREADABLE = (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError)
 FLAG_DEFAULTS = {"merge.refinement": "none", "merge.parallax": "kept"}
@@ -113,9 +115,7 @@ def _first_release(out: Path, folder: Path, shot: Any) -> OldRecord | None:
         return None
     flow = [path.stem for path in (folder / "results/flow/clips" / shot.name).glob("*.zarr")]
     quality = "paper" if "raft_large" in flow else "fast" if flow == ["dis"] else "cpu"
-    network = yaml.safe_load((folder / "clips.yaml").read_text("utf-8"))["datasets"]["clips"][
-        "network"
-    ]
+    network = load_yaml(folder / "clips.yaml")["datasets"]["clips"]["network"]
     given = _flat({"network": network})
     if "input_size" in network:
         given["samples.flow_size"] = network["input_size"]

@@ -4,7 +4,8 @@ import re
 from pathlib import Path
 
 import pandas as pd
-import yaml
+
+from lrtl.files.yaml_files import load_yaml
 
 SCORES_OF_RUN = re.compile(r"(.*)/scores/([^/]+)/([^/]+)/seed(\d+)\.csv")
 
@@ -16,5 +17,5 @@ def migrate_scores(rows: pd.DataFrame, path: Path) -> pd.DataFrame:
         return rows
     results, dataset, experiment, seed = named.groups()
     run = Path(results, "runs", dataset, experiment.partition(".")[0], f"seed{seed}/config.yaml")
-    network = yaml.safe_load(run.read_text())["network"]["network"] if run.exists() else None
+    network = load_yaml(run)["network"]["network"] if run.exists() else None
     return rows.assign(dataset=dataset, experiment=experiment, network=network, seed=int(seed))

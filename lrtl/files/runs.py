@@ -7,6 +7,7 @@ from typing import Any
 import yaml
 
 from lrtl.files.digests import digest_of
+from lrtl.files.yaml_files import load_yaml
 
 WEIGHTS, CONFIG = "weights.safetensors", "config.yaml"
 FIXED_CAMERA = "fixed_camera.safetensors"  # of a self-trained run; it may hold no tensors
@@ -30,7 +31,7 @@ def snapshot_name(step: int) -> str:
 def read_settings(run: Path) -> dict[str, Any]:
     """Read a run's settings. They are empty if the file is missing or unreadable."""
     with suppress(OSError, ValueError, yaml.YAMLError):
-        settings = yaml.safe_load((run / CONFIG).read_text("utf-8"))
+        settings = load_yaml(run / CONFIG)
         return settings if isinstance(settings, dict) else {}
     return {}
 

@@ -5,11 +5,11 @@ from itertools import pairwise
 from pathlib import Path
 
 import torch
-import yaml
 from safetensors.torch import load_file
 from torch import nn
 from torch.nn.utils import fuse_conv_bn_eval
 
+from lrtl.files.yaml_files import load_yaml
 from lrtl.machine.device import device
 from lrtl.machine.guest import private_random
 from lrtl.settings.methods import NETWORKS
@@ -19,7 +19,7 @@ from lrtl.settings.stages import NetworkConfig
 @cache
 def bundled_config(run: Path) -> NetworkConfig:
     """Read the settings of a run's network."""
-    return NetworkConfig(**yaml.safe_load((run / "config.yaml").read_text("utf-8"))["network"])
+    return NetworkConfig(**load_yaml(run / "config.yaml")["network"])
 
 
 @private_random()

@@ -2,14 +2,15 @@
 
 import logging
 import re
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate, without_effect
-from lrtl.files.limits import MAX_YAML_BYTES, MAX_YAML_DEPTH, MAX_YAML_VALUES, check_bytes
+from lrtl.files.limits import MAX_YAML_BYTES, check_bytes
+from lrtl.files.yaml_files import load_yaml, parse_yaml
 from lrtl.settings.precedence import over_presets
 
 PACKAGE = Path(__file__).resolve().parents[1]
@@ -20,22 +21,10 @@ SHIPPED = ("papers/*.yaml", "methods.yaml", "studies/*.yaml", "defaults.yaml")  
 # In a preset's file, these are top-level keys of the config. They apply if that preset is chosen.
 WHEN_CHOSEN = ("paper_merge", "tables", "paper_tables", "datasets", "experiments")
 MAIN_PRESETS = ("paper", "gpu", "cpu", "laptop", "fast", "short")  # lists name them first
-LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 ENCODINGS = ["utf-8", "windows-1252"]  # tried in this order, after a byte order mark
 ODD_SPACE = re.compile(r"^(?:[ -]*|[^#'\"]*:\s*)[\u00a0\u2000-\u200b\u202f\u3000]")
 
 logger = logging.getLogger(__name__)
-
-
-def _refuse_doubled_keys(mapping: yaml.MappingNode) -> None:
-    lines: dict[Hashable, int] = {}
-    for key, _ in mapping.value:
-        line = key.start_mark.line + 1
-        if isinstance(key, yaml.ScalarNode) and key.value != "<<":
-            if key.value in lines:
-                where = f"lines {lines[key.value]} and {line}"
-                raise ValueError(f"the key {key.value} is given twice, in {where}; join the two")
-            lines[key.value] = line
 
 
 def read_yaml(path: Path) -> dict[str, Any]:
@@ -49,7 +38,7 @@ def read_yaml(path: Path) -> dict[str, Any]:
         if ODD_SPACE.match(line):
             raise ValueError(f"{path}, line {number}: replace the special space by a plain one")
     try:
-        content = _parse(text)
+        content = parse_yaml(text)
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
         line = f", line {mark.line + 1}" if mark else ""
@@ -70,7 +59,7 @@ def read_yaml(path: Path) -> dict[str, Any]:
 def is_template(path: Path) -> bool:
     """Tell whether `read_yaml` would run code of a file, as Snakemake does for a YTE template."""
     try:
-        content = _parse(_read_text(path))
+        content = parse_yaml(_read_text(path))
     except (ValueError, OSError, yaml.YAMLError):
         return False
     return isinstance(content, dict) and "__use_yte__" in content
@@ -93,50 +82,6 @@ def decode_text(data: bytes) -> str:
     if decoded.unicode_markup is None or not is_known:  # the library would go on to guess
         raise ValueError("it is not text; save it as UTF-8")
     return decoded.unicode_markup
-
-
-def _check_size(text: str) -> None:
-    """Refuse a document that is too deep or too large with its aliases, before it is built."""
-    anchors: dict[str | None, tuple[int, int]] = {}  # the number of values and the depth of each
-    opened: list[tuple[str | None, int, int]] = []  # an anchor, the count before it, its depth
-    count = 0
-    for event in yaml.parse(text, LOADER):
-        values, depth = int(isinstance(event, yaml.NodeEvent)), 0
-        if isinstance(event, yaml.CollectionStartEvent):
-            opened.append((event.anchor, count, 1))
-            anchors[event.anchor] = MAX_YAML_VALUES, 0  # an alias inside it has no end
-        elif isinstance(event, yaml.CollectionEndEvent):
-            anchor, before, depth = opened.pop()
-            anchors[anchor] = count - before, depth
-        elif isinstance(event, yaml.AliasEvent):
-            values, depth = anchors.get(event.anchor, (1, 0))
-        count += values
-        if opened:
-            opened[-1] = *opened[-1][:2], max(opened[-1][2], depth + 1)
-        if count > MAX_YAML_VALUES or len(opened) + depth > MAX_YAML_DEPTH:
-            raise ValueError(
-                f"with its aliases, it is past the limit of {MAX_YAML_VALUES:,} values or "
-                f"{MAX_YAML_DEPTH} levels; state only the settings that differ, without aliases"
-            )
-
-
-def _parse(text: str) -> Any:
-    """Parse YAML safely, and refuse a mapping that has a key twice."""
-    _check_size(text)
-    loader = LOADER(text)
-    document = loader.get_single_node()
-    pending, seen = [document], set()
-    while pending:
-        node = pending.pop()
-        if id(node) in seen or not isinstance(node, yaml.CollectionNode):
-            continue
-        seen.add(id(node))
-        if isinstance(node, yaml.MappingNode):
-            _refuse_doubled_keys(node)
-            pending += [value for _, value in node.value]
-        else:
-            pending += node.value
-    return document and loader.construct_document(document)
 
 
 def overlay(below: Any, above: Any) -> Any:
@@ -164,7 +109,7 @@ def layered(
     config: dict[str, Any] = {}
     for pattern in SHIPPED:
         for path in sorted((root / "workflow").glob(pattern)):
-            config = overlay(config, read_yaml(path))
+            config = overlay(config, load_yaml(path))
     layers = [(str(path), read_yaml(path)) for path in files]
     layers.append(("--config", overlay({}, overrides or {})))
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)

@@ -7,6 +7,8 @@ from lrtl.settings.stages import SECTIONS
 
 Layer = dict[str, Any]
 
+STEPS, DECAY_STEPS = ("training", "steps"), ("training", "decay_steps")
+
 
 def over_presets(below: Layer, layer: Layer) -> Layer:
     """Write the settings of a user's layer into the presets below it that state them too.
@@ -19,11 +21,21 @@ def over_presets(below: Layer, layer: Layer) -> Layer:
     own, usual = _settings(layer), _settings(below)
     edited = {keys: value for keys, value in own.items() if value != usual.get(keys)}
     own = edited if len(own) - len(edited) > len(usual) / 2 else own
-    experiments, stated = dict(below["experiments"]), layer.get("experiments")
+    experiments = {name: _with_steps(one, own) for name, one in below["experiments"].items()}
+    stated = layer.get("experiments")
     for name, experiment in stated.items() if isinstance(stated, dict) else ():
         if name in experiments:
             experiments[name] = _with_settings(experiments[name], _settings(experiment))
     return _with_settings(below, own) | {"experiments": experiments}
+
+
+def _with_steps(experiment: Any, settings: dict[tuple[str, str], Any]) -> Any:
+    """Replace the steps that an experiment states only for single presets."""
+    is_pretrained = isinstance(experiment, dict) and experiment.get("trained_on")
+    if is_pretrained or STEPS in _settings(experiment):
+        return experiment
+    schedule = {keys: settings[keys] for keys in (STEPS, DECAY_STEPS) if keys in settings}
+    return _with_settings(experiment, schedule)
 
 
 def _settings(layer: Any) -> dict[tuple[str, str], Any]:
@@ -44,9 +56,9 @@ def _with_settings(owner: Any, settings: dict[tuple[str, str], Any]) -> Any:
     for name in presets:
         usual = _settings(presets[name])
         new = {keys: value for keys, value in settings.items() if keys in usual}
-        steps, decay = settings.get(("training", "steps")), ("training", "decay_steps")
-        if isinstance(steps, int) and isinstance(usual.get(decay), int):
-            new.setdefault(decay, max(steps, usual[decay]))  # the learning rate lasts to the end
+        steps, decay = settings.get(STEPS), usual.get(DECAY_STEPS)
+        if isinstance(steps, int) and isinstance(decay, int):
+            new.setdefault(DECAY_STEPS, max(steps, decay))  # the learning rate lasts to the end
         for (section, key), value in new.items():
             presets[name] = presets[name] | {section: presets[name][section] | {key: value}}
     return owner | {"presets": presets}

@@ -9,9 +9,8 @@ from pathlib import Path
 from typing import Any
 from unicodedata import normalize
 
-import yaml
-
 from lrtl.datasets.registry import DATASETS, datasets_of
+from lrtl.files.yaml_files import load_yaml
 from lrtl.settings.custom import KEYS, NO_OPTIONS, OPTIONS, is_custom, store_name
 from lrtl.settings.excerpts import split_name
 from lrtl.settings.methods import (
@@ -165,7 +164,7 @@ def shipped_run(config: dict, experiment: str, seed: str) -> Path | None:
     run, stated = SHIPPED / experiment / f"seed{seed}", _look_up(config, "experiments", experiment)
     if not run.exists():
         return None
-    made = yaml.safe_load((run / "config.yaml").read_text("utf-8"))
+    made = load_yaml(run / "config.yaml")
     parts = ((made[part], stated[part]) for part in ("network", "training"))
     alike = all(was.get(k, own[k]) == own[k] for was, own in parts for k in own if k not in PACE)
     return run if alike else None

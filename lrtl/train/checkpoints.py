@@ -11,11 +11,11 @@ import pickle
 from pathlib import Path
 
 import torch
-import yaml
 
 from lrtl.files.code import Code, edited_files
 from lrtl.files.formats import check_format
 from lrtl.files.whole import sha256_of, whole_file
+from lrtl.files.yaml_files import parse_yaml
 from lrtl.settings.comparing import same_run
 
 
@@ -67,7 +67,7 @@ def _read(path: Path) -> dict | None:
 
 def _same_settings(stored: str, wanted: str, path: Path) -> bool:
     """Compare the settings of a checkpoint by value, so that it survives an upgrade."""
-    records = [yaml.safe_load(text) for text in (stored, wanted)]
+    records = [parse_yaml(text) for text in (stored, wanted)]
     if stored == wanted or not all(isinstance(record, dict) for record in records):
         return stored == wanted
     check_format(records[0], path)

@@ -9,7 +9,6 @@ from tempfile import TemporaryDirectory
 from threading import Event
 
 import torch
-import yaml
 from safetensors.torch import load_file
 from torch import nn
 
@@ -18,6 +17,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
 from lrtl.files.runs import TEACHERS
 from lrtl.files.whole import checked, sha256_of, sha256_of_folder
+from lrtl.files.yaml_files import load_yaml
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
 from lrtl.models.building import build_network
@@ -189,7 +189,7 @@ def adapted(
     Raises:
         ValueError: the run was not trained on motion here, and does not say how to go on.
     """
-    settings = migrate_run(yaml.safe_load((weights.parent / CONFIG).read_text()))
+    settings = migrate_run(load_yaml(weights.parent / CONFIG))
     if "losses" not in settings:
         remedy = "omit `adapt`, or use a run that lrtl trained on motion"
         raise ValueError(f"{weights.parent} has no training settings; {remedy}")

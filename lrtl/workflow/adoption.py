@@ -28,6 +28,7 @@ from lrtl.files.formats import (
 from lrtl.files.runs import CORRECTED
 from lrtl.files.sources import recorded_sha256
 from lrtl.files.whole import STAMP, sha256_of_folder
+from lrtl.files.yaml_files import load_yaml
 from lrtl.settings.comparing import TRAINED_BY, canonical, changed_settings, unread_settings
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.jobs import SELF_TRAIN, Command, Job, portable
@@ -151,7 +152,7 @@ def is_newer(path: str, other: str) -> bool:
 def description(verb: str, out: Path) -> Record:
     """Read what a sequence, store or run states of itself."""
     if step_of(verb).trains:
-        return dict(yaml.safe_load((out / "config.yaml").read_bytes()))
+        return dict(load_yaml(out / "config.yaml"))
     if step_of(verb).writes_frames:
         return json.loads((out / "sequence.json").read_bytes())
     return store_attributes(out)

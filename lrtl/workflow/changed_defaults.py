@@ -141,7 +141,10 @@ class ChangedDefaults:
             store = self.verdicts.producers.get(job.command.value(kind))
             if store and store.name in self.planned and isinstance(stored.get(kind), dict):
                 yield from self._of_store(store, stored[kind], is_copy=True)
-        if job.command.verb == SELF_TRAIN and "self_training" not in stored:
+        if job.command.verb == SELF_TRAIN and "self_training" in stored:
+            for key, value in differing("self_training", stored["self_training"], flags).items():
+                yield from self._line(job, "self_training", key, value)
+        elif job.command.verb == SELF_TRAIN:
             lines = [*self._line(job, "self_training", "fixed_camera_steps", 0)]
             yield from lines
             if lines:  # the same release sampled videos, and replaced a teacher

@@ -41,6 +41,7 @@ from lrtl.workflow.replacing import REPLACED, kept_copies
 
 FORCED = "the call forces it, or it was left incomplete"
 UNKNOWN = "unknown"  # the digest of an input that was deleted before its reader had a record
+SKIP_REPEATS = "skip_repeats"  # a flag of `lrtl prepare`
 SHOTS = "resources/clips/"
 
 
@@ -246,6 +247,8 @@ class Verdicts:
         record = read_record(home)
         if record and record.settings.get("reader") != self.settings[job.name].get("reader"):
             record = None  # adoption compares the sequence with today's reading of its folder
+        if record and self._has_no_repeats(job, record, found[job.name]):
+            record = None
         if damaged := [path for path, digest in found.items() if digest.intact is False]:
             adoption.refuse_later_format(job, home)
             if job.name in damaged or not record:
@@ -275,6 +278,14 @@ class Verdicts:
         if reasons or waits_for:
             return Verdict(reasons=reasons, waits_for=waits_for, altered=bool(swapped))
         return Verdict(record._replace(outputs=record.outputs | outputs), usable, kept)
+
+    def _has_no_repeats(self, job: Job, record: Record, digest: Digest) -> bool:
+        """Tell whether a sequence kept all frames, and is the same now that repeats are skipped."""
+        if job.step.output != "sequence" or SKIP_REPEATS in record.settings:
+            return False
+        if SKIP_REPEATS not in job.command.flags or not (key := self.key_of(job, Lineage())):
+            return False
+        return preview_frames(job, key) == digest.frames
 
     def _outputs(self, job: Job, kept: Path | None) -> dict[str, Digest]:
         paths = (path for path in job.outputs if not path.endswith(".sha256"))

@@ -156,6 +156,33 @@ def test_even_excerpts_are_not_offered_for_a_new_video(tmp_path):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize("release", ["9614b3d", "7ab4b7b"])
+def test_frames_without_repeats_are_not_prepared_again(release, tmp_path):
+    work = unpack(release, tmp_path, "folder")
+    run = dry_run_keeping(work, FOLDER_TARGET, "results/datasets/mine/square")
+    assert not run.status and not run.jobs
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("file", "key", "was", "now"),
+    [
+        ("methods.yaml", "fixed_camera_steps", 900, 800),
+        ("defaults.yaml", "clips", 8, 6),
+        ("presets/laptop.yaml", "track_count", 1024, 512),
+    ],
+)
+def test_a_later_default_stops_a_call_and_calls_todays_no_fault(file, key, was, now, tmp_path):
+    work, later = unpack(PROMISED, tmp_path / "project", "project"), tmp_path / "later"
+    shutil.copytree(ROOT / "workflow", later / "workflow")
+    snakefile, changed = shutil.copy(ROOT / "Snakefile", later), later / "workflow" / file
+    changed.write_text(changed.read_text().replace(f"{key}: {was}", f"{key}: {now}"))
+    stopped = dry_run(work, "mine_network", snakefile=snakefile)
+    assert stopped.status and f": {was}" in stopped.text and "known fault" not in stopped.text
+    assert not dry_run_keeping(work, "mine_network", snakefile=snakefile).expensive
+
+
+@pytest.mark.long
 def test_new_rows_of_a_table_stop_a_call(tmp_path):
     work = unpack("7ab4b7b", tmp_path)
     config = yaml.safe_load((work / "config.yaml").read_text())

@@ -2,6 +2,8 @@
 
 import pytest
 
+from lrtl.files.runs import read_settings
+from lrtl.files.yaml_files import load_yaml
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, decode_text, layered
 from lrtl.settings.loading import load_config
@@ -111,6 +113,13 @@ def test_a_file_past_a_limit_is_refused(tmp_path, text):
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_names_keep_their_letters(name, encoding):
     assert decode_text(name.encode(encoding)) == name
+
+
+def test_the_config_of_a_run_has_the_limits(tmp_path):
+    (tmp_path / "config.yaml").write_text("x: " + "[" * 900 + "]" * 900)
+    assert read_settings(tmp_path) == {}
+    with pytest.raises(ValueError, match=r"config\.yaml.*limit"):
+        load_yaml(tmp_path / "config.yaml")
 
 
 def test_bytes_in_no_known_encoding_are_refused():

@@ -24,6 +24,15 @@ def test_stated_steps_are_trained_to_their_end(tmp_path, steps, decay):
     assert training["optimizer"] == "muon"  # the rest of the preset applies
 
 
+@pytest.mark.parametrize("preset", ["laptop", "cpu", "gpu", "paper"])
+def test_stated_steps_reach_self_training_at_every_preset_but_no_pretraining(tmp_path, preset):
+    (tmp_path / "config.yaml").write_text(f"preset: {preset}\ntraining: {{steps: 3000}}")
+    config = load_config(tmp_path)
+    training = resolve(config, "davis", "lrtl_self_trained")["training"]
+    assert (training["steps"], training["decay_steps"]) == (3000, 3000)
+    assert resolve(config, "synthetic", "proposals")["training"]["steps"] == 2500
+
+
 def test_an_experiment_keeps_what_it_varies(tmp_path):
     ranks = [settings(tmp_path, {"losses": {"rank": 2}}, name) for name in ("lrtl", "rank_3")]
     assert [one["losses"]["rank"] for one in ranks] == [2, 3]
