@@ -1,6 +1,5 @@
 """The contact sheet of a few frames, their flow, and where their points were before."""
 
-from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -10,9 +9,12 @@ from lrtl.datasets.clips import Shot
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
 from lrtl.figures.trails import draw_tracks, track_legend
 from lrtl.figures.wheel import colour_flows
-from lrtl.files.images import resize_frame
+from lrtl.files.images import resize_frame, with_aspect
 from lrtl.inference.streaming import FrameResult
-from lrtl.proposer.proposals import Proposal
+from lrtl.motion.estimators.dis import DisFlow
+from lrtl.motion.points import Points, track_back
+
+FLOW_SIZE, FLOW_MULTIPLE = (160, 288), 16  # the area of a flow that only the sheet shows
 
 
 class MotionSheet:
@@ -23,14 +25,13 @@ class MotionSheet:
         self.columns: dict[int, list[Any]] = {}  # frame, flow, points and the size of their frame
         self.previous: np.ndarray | None = None
 
-    def add(self, one: FrameResult, propose: Callable[[Iterator], Iterator[Proposal]]) -> None:
-        """Add the next frame. If the sheet shows it and it has no flow, `propose` computes that."""
+    def add(self, one: FrameResult) -> None:
+        """Add the next frame. If the sheet shows it and it has no flow, that is computed."""
         if one.index in self.chosen:
             flows, points, (height, width) = one.flows, one.points, one.frame.shape[:2]
             if flows is None:
-                pair = one.frame if self.previous is None else self.previous, one.frame
-                *_, (_, flows, _, points) = propose(iter(pair))
-            assert flows is not None
+                previous = one.frame if self.previous is None else self.previous
+                flows, points = _last_step(previous, one.frame)
             small = resize_frame(one.frame, (max(1, SHEET_WIDTH * height // width), SHEET_WIDTH))
             self.columns[one.index] = [small, flows[0], points, (height, width)]
         self.previous = one.frame if one.flows is None else None
@@ -60,3 +61,12 @@ class MotionSheet:
         write_sheet(
             shot.name, [names[t] for t in self.columns], rows, legend, path, shot.aspect, False
         )
+
+
+def _last_step(previous: np.ndarray, frame: np.ndarray) -> tuple[np.ndarray, Points]:
+    """Estimate the flow (1, 2, h, w) by which a frame's pixels have arrived, and their points."""
+    size = with_aspect(FLOW_SIZE, frame.shape[:2], FLOW_MULTIPLE)
+    estimator = DisFlow()
+    before, now = (estimator.encode(resize_frame(one, size)) for one in (previous, frame))
+    forward, backward = estimator.flow([before, now], [now, before])
+    return -backward[None], track_back([backward], [forward], size, frame.shape[:2])

@@ -18,7 +18,7 @@ from lrtl.figures.overlays import draw_segmentation, label_places, object_areas
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
 from lrtl.figures.videos import PREVIEW, Picture, VideoKind, fits, matrix_of, write_video
 from lrtl.files.images import resize_frame
-from lrtl.machine.threads import in_order
+from lrtl.machine.runner import in_order
 from lrtl.media.decoding import Frame, is_image
 from lrtl.media.videos import VideoPixels
 

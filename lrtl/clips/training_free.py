@@ -1,12 +1,13 @@
 """Segment a shot window by window without training, and keep each window on disk."""
 
 import logging
-import math
+import os
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 from tqdm import tqdm
@@ -20,20 +21,18 @@ from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal, decode, encode
-from lrtl.inference.applied import NetworkChain
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
-from lrtl.machine.device import device
-from lrtl.machine.packages import optional
-from lrtl.machine.threads import open_pool
+from lrtl.machine.cores import CHOSEN_DEVICE
+from lrtl.machine.packages import TRANSFORMERS, optional
+from lrtl.machine.runner import open_threads
 from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
-from lrtl.models.backbones import TRANSFORMERS
-from lrtl.models.sam2 import INSTALL
 from lrtl.objects.linking import LONG_PAUSE, ObjectLinker
+from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.fixed_camera.detail import in_detail
+from lrtl.postprocess.fixed_camera.stretches import look_closer
 from lrtl.postprocess.scene import BY_NETWORK, Scene
 from lrtl.settings.methods import (
     ESTIMATORS,
@@ -49,9 +48,12 @@ from lrtl.settings.stages import FlowConfig, MergeConfig, ObjectsConfig
 from lrtl.settings.steps import looks_again
 from lrtl.settings.types import require
 
+if TYPE_CHECKING:
+    from lrtl.inference.applied import NetworkChain
+
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 6  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 7  # of unfinished work; a call with another format starts the shot again
 FIRST_ESTIMATE = 24  # frames between two updates of the progress bar
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
@@ -67,10 +69,16 @@ class TrainingFree:
             weights there.
         clock: counts the CPU time of the stages.
         keep_soft: whether results have probabilities.
+        stack: keeps the device open, from the first shot that needs one.
     """
 
-    def __init__(self, options: Options, work: Path, clock: Clock, keep_soft: bool) -> None:
+    def __init__(
+        self, options: Options, work: Path, clock: Clock, keep_soft: bool, stack: ExitStack
+    ) -> None:
         self.options, self.work, self.clock, self.keep_soft = options, work, clock, keep_soft
+        self.stack, self.device = stack, ""
+        if options.network or os.environ.get(CHOSEN_DEVICE, "cpu") != "cpu":
+            self._open_device()  # a device that does not work stops the whole call
         self.objects = ObjectsConfig(**options.settings["objects"])
         if options.network and "objects.smallest" not in options.chosen:
             self.objects = replace(self.objects, smallest=0.0)
@@ -81,8 +89,10 @@ class TrainingFree:
         expected = "an estimator, because only the workflow imports flow"
         require(flow.estimator != IMPORTED["flow"], "flow.estimator", flow.estimator, expected)
         if OUTLINES[merge.outlines].weights:  # fail before a large download
-            optional("transformers", TRANSFORMERS)
+            optional("transformers", TRANSFORMERS.install)
         if TRACKING[merge.tracking].weights:
+            from lrtl.models.sam2 import INSTALL
+
             optional("transformers", INSTALL)
         weights = partial(find_weights, work=work, mirror=options.mirror)
         flow = replace(flow, weights=weights(ESTIMATORS[flow.estimator]))
@@ -97,12 +107,22 @@ class TrainingFree:
             merge = replace(merge, prior_weights=PRETRAINED_WEIGHTS)
         if options.network and (small := options.network.fixed_camera):
             merge = replace(merge, fixed_camera="detect", fixed_camera_weights=small)
-        chain = NetworkChain if options.network else Chain
+        chain, self.search = Chain, ArenaSearch.for_settings(merge, self.objects.count)
+        if options.network:
+            from lrtl.inference.applied import NetworkChain
+
+            chain, self.search = NetworkChain, NO_ARENAS
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap, chain)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
         self.may_reduce = merge.fixed_camera == "detect" and not (
             has_networks or looks_again(merge)
         )
+
+    def _open_device(self) -> None:
+        """Choose the device of the networks, which imports torch."""
+        from lrtl.machine.device import using_device
+
+        self.device = self.device or self.stack.enter_context(using_device()).type
 
     def segment(
         self, shot: Shot, survey: Survey, pictures: Pictures, title: str | None = None
@@ -116,7 +136,7 @@ class TrainingFree:
         """
         if survey.repeats:
             logger.info(f"{shot.name}: {describe_repeats(len(survey.repeats), shot.length)}")
-        survey = self._in_detail(shot, survey, pictures)
+        survey = self._look_closer(shot, survey, pictures)
         area = shot.height * shot.width
         # Frames that are much larger than a background model would add only cost.
         needed = max((one.area for one in survey.stretches), default=area)
@@ -148,25 +168,25 @@ class TrainingFree:
             linker.stability.value,
             partial(linked.sheet.write, shot),
             results.soft() if self.keep_soft else None,
-            results.masks("unrefined") if self.segmenter.chain.unrefined_steps else (),
+            results.masks("unrefined") if self.segmenter.merge.refinement != "none" else (),
             scene=scene,
             uncertain=lambda names: linker.uncertain([names[t] for t in survey.active]),
             journal=journal,
             repeats=None if self.options.keeps_repeats else survey.repeats,
         )
 
-    def _in_detail(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
-        """Give the stretches with small objects a larger model."""
-        area, numbers = math.prod(shot.picture_size), shot.numbers
-        view = View(shot, area, self.options.ignored)
+    def _look_closer(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
+        """Find the arenas among the stretches, and give small objects a larger model."""
+        size, numbers = shot.picture_size, shot.numbers
+        view = View(shot, size[0] * size[1], self.options.ignored)
 
         def read(indices: list[int]) -> Iterator[np.ndarray]:
             return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
 
-        stretches = [
-            in_detail(one, area, survey.active[slice(*survey.active.searchsorted(one[:2]))], read)
-            for one in survey.stretches
-        ]
+        look, stretches = self.clock.timed("background", look_closer), []
+        for one in survey.stretches:
+            active = survey.active[slice(*survey.active.searchsorted(one[:2]))]
+            stretches.append(look(one, size, active, read, self.search))
         return survey._replace(stretches=stretches)
 
     def _finish(
@@ -174,7 +194,13 @@ class TrainingFree:
     ) -> None:
         """Segment the windows that the journal lacks, and commit each with the state after it."""
         journal, view, numbers = linked.results.journal, linked.results.view, linked.numbers
-        about = [STATE_FORMAT, lrtl.__version__, device().type, self.options.flat_settings]
+        opener, device = open_threads, "cpu"
+        if self.segmenter.needs_networks(survey):
+            from lrtl.machine.threads import open_pool
+
+            self._open_device()
+            opener, device = open_pool, self.device
+        about = [STATE_FORMAT, lrtl.__version__, device, self.options.flat_settings]
         about = decode(encode([*about, replace(shot, clip="").to_json()]))
         state, earlier = journal.get("state"), journal.get("about")
         if state and earlier != about:
@@ -192,10 +218,10 @@ class TrainingFree:
         def read(indices: np.ndarray) -> Iterator[np.ndarray]:
             return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
 
-        if self.options.network and isinstance(chain := self.segmenter.chain, NetworkChain):
+        if self.options.network:
             if linked.scene.count == shot.length:  # only the writing was interrupted
                 return
-            indices = np.arange(shot.length)
+            indices, chain = np.arange(shot.length), cast("NetworkChain", self.segmenter.chain)
             chain.network = self.options.network.for_frames(lambda: read(indices), shot.length)
 
         def link(one: FrameResult) -> tuple[FrameResult, int]:
@@ -207,14 +233,13 @@ class TrainingFree:
         # The first frame of a window waits for all others, so it gives no estimate of the time.
         pace = {"initial": done, "miniters": min(FIRST_ESTIMATE, shot.length), "smoothing": 0}
         bar = tqdm(None, title, shot.length, disable=not title, unit=" frames", **pace)
-        with bar, open_pool(cores, self.clock) as runner, open_pool(1, self.clock) as single:
+        with bar, opener(cores, self.clock) as runner, opener(1, self.clock) as single:
             linking = single if cores > 1 else runner  # one thread, so frames stay in order
             size, begun = 3 * shot.height * shot.width, state and state["segmenter"]
             for window in self.segmenter.segment(survey, read, size, runner, begun):
                 for one, count in linking.map("objects", link, window):
                     if shot.length > 1:
-                        propose = partial(self.segmenter.proposer.stream, runner=runner)
-                        linked.sheet.add(one, propose)
+                        linked.sheet.add(one)
                     bar.update(count)
                 journal.put(
                     "state", 0, {"segmenter": self.segmenter.state(), "linked": linked.state()}

@@ -4,6 +4,7 @@ import logging
 import shlex
 import shutil
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import wraps
 from itertools import islice
 from numbers import Integral
@@ -14,7 +15,6 @@ from tempfile import TemporaryDirectory, mkdtemp
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
-import torch
 from PIL import Image
 
 from lrtl.clips.clip_masks import WORK
@@ -34,7 +34,6 @@ from lrtl.files.logins import without_login
 from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.device import using_device, without_opening_gpu
 from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import read_frames
@@ -48,6 +47,8 @@ from lrtl.settings.types import require
 from lrtl.settings.user import bundled_run, find_mirror, read_refusal
 
 if TYPE_CHECKING:
+    import torch
+
     from lrtl.clips.prediction import Predictor
 
 Frames = np.ndarray | Sequence[np.ndarray]
@@ -103,7 +104,7 @@ def segment(
     times: str | tuple[float | None, float | None] | None = None,
     fps: float | str | None = None,
     every: int = 1,
-    device: str | torch.device | None = None,
+    device: "str | torch.device | None" = None,
     no_cuts: bool = False,
     count: int | None = None,
 ) -> Segmented:
@@ -154,7 +155,7 @@ def segment(
     )._replace(keep_repeats=options.keeps_repeats)
     folder, keep = Path(mkdtemp(prefix="lrtl-")), False
     try:
-        with using_device(device):
+        with _using_device(device) if device is not None or options.experiment else nullcontext():
             surveys = Surveys(selection, None if options.experiment else folder)
             shots, pictures = _shots_of(frames, surveys, timing, folder / "clip")
             return _collect(shots, Source(surveys.of, pictures), folder / "out" / WORK, options)
@@ -204,7 +205,7 @@ def predict(
     """
     from lrtl.inference.components import BATCH  # `segment` does not need it
 
-    with using_device():
+    with _using_device():
         network, clip = _open(run, frames, backbone_weights)
         if isinstance(clip, Path):
             pictures, masks = (frame.picture for frame in read_frames(clip)), []
@@ -229,8 +230,15 @@ def predict_objects(
     The arguments and errors are those of `predict`, and `count` is that of `segment`. On a video,
     it is several times faster.
     """
-    with using_device():
+    with _using_device():
         return _stream(*_open(run, frames, backbone_weights), count)
+
+
+def _using_device(name: "str | torch.device | None" = None) -> AbstractContextManager:
+    """Call `using_device`, whose module imports torch. An arena needs neither."""
+    from lrtl.machine.device import using_device
+
+    return using_device(name)
 
 
 def _open(
@@ -268,7 +276,7 @@ def _stream(network: "Predictor", clip: Path | np.ndarray, count: int | None = N
 
 def load_network(
     run: str | Path | None = None, backbone_weights: str | Path | None = None
-) -> torch.nn.Module:
+) -> "torch.nn.Module":
     """Load the network of a run, on the CPU and in evaluation mode.
 
     It maps RGB frames (B, 3, H, W) in 0..255 to the logits (B, K, h, w) of its components. A
@@ -285,6 +293,7 @@ def load_network(
     from lrtl.clips.prediction import backbone_of
     from lrtl.commands.predict import find_run
     from lrtl.inference.runs import WEIGHTS, load_run
+    from lrtl.machine.device import without_opening_gpu
 
     with without_opening_gpu():
         folder = bundled_run(Path.cwd()) if run is None else find_run(Path(run))

@@ -1,14 +1,10 @@
 """`lrtl segment`: masks, overlay videos and a viewer for a user's clips."""
 
-import gc
 import logging
 import os
-from collections.abc import Generator
-from contextlib import contextmanager, nullcontext
+from contextlib import nullcontext
 from dataclasses import replace
-from importlib import import_module
 from pathlib import Path
-from threading import Timer
 from typing import Annotated
 
 from cyclopts import Group, Parameter
@@ -157,10 +153,7 @@ def segment_paths(
     frames = first, end, every, skip_damaged
     selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats, predicts)
     surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
-    with (
-        alone(folder.work / STREAMING) if surveys.folder else nullcontext(),
-        _importing("lrtl.commands.shot_loop", options.cores > 1),
-    ):
+    with alone(folder.work / STREAMING) if surveys.folder else nullcontext():
         finish_staged(out)
         expect(out, clips if folder.sources() else ())  # a refused call leaves no new folder
         shots = find_all_shots(clips, folder, surveys, options, failures)
@@ -197,11 +190,9 @@ def _segment(
     forced: bool,
 ) -> set[Shot]:
     """Segment and write the shots that are not done yet, and return all that are done then."""
-    from lrtl.clips.networks import Networks  # these import torch, which --help need not wait for
-    from lrtl.clips.redrawing import follow_edits
+    from lrtl.clips.redrawing import follow_edits  # --help need not wait for these
     from lrtl.clips.writer import write_shot
     from lrtl.commands.shot_loop import Source, segment_shots, work_groups
-    from lrtl.machine.device import using_device
 
     groups, pending, done = work_groups(shots, options), {}, set[Shot]()
     first_pass, second_pass = ShotReader(), ShotReader()
@@ -230,33 +221,13 @@ def _segment(
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         accepted = {n: group for n, group in groups.items() if {*group} & (done | {*pending})}
         trains, work = options.experiment, folder.work
-        networks = Networks(work, trains, accepted, wanted) if trains and accepted else None
-        with using_device() if pending and not trains else nullcontext():  # jobs open their own
-            segment_shots(groups, pending, source, deliver, work, options, failures, None, networks)
+        networks = None
+        if trains and accepted:
+            from lrtl.clips.networks import Networks  # it imports torch
+
+            networks = Networks(work, trains, accepted, wanted)
+        segment_shots(groups, pending, source, deliver, work, options, failures, None, networks)
     finally:
         unfinished = {shot.clip for shot in pending if shot not in done}
         surveys.discard({shot.clip for shot in shots} - unfinished)
     return done
-
-
-@contextmanager
-def _importing(module: str, meanwhile: bool) -> Generator[None]:
-    """Import a module during a `with` block; importing torch takes as long as reading a clip."""
-
-    def load() -> None:
-        thresholds = gc.get_threshold()
-        gc.set_threshold(*thresholds[:2], 2**30)  # full collections would find nothing
-        try:
-            import_module(module)
-        finally:
-            gc.set_threshold(*thresholds)
-
-    timer = Timer(0.2, load)  # a block that refuses its input at once does not wait for the import
-    if meanwhile:
-        timer.start()
-    try:
-        yield
-    finally:
-        timer.cancel()
-        if meanwhile:
-            timer.join()

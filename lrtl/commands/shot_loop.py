@@ -1,14 +1,14 @@
 """The loop over shots that `lrtl segment` and `lrtl.segment` share."""
 
 from collections.abc import Callable, Collection
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import STREAMING, UNFINISHED, remove
 from lrtl.clips.naming import clip_name
-from lrtl.clips.networks import Networks, run_in
 from lrtl.clips.qualities import Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.training_free import Pictures, TrainingFree
@@ -17,6 +17,9 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.locks import locked
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
+
+if TYPE_CHECKING:
+    from lrtl.clips.networks import Networks
 
 
 class Source(NamedTuple):
@@ -53,7 +56,7 @@ def segment_shots(
     options: Options,
     failures: Failures,
     clock: Clock | None = None,
-    networks: Networks | None = None,
+    networks: "Networks | None" = None,
 ) -> None:
     """Segment shots and hand each result on. A shot or a training that fails stops no other.
 
@@ -86,17 +89,17 @@ def segment_shots(
         due = {name for name, group in groups.items() if any(shot in pending for shot in group)}
         return _train(groups, due, networks, finish, work.resolve(), options, failures, clock)
     assert source is not None
-    with alone(work.resolve() / STREAMING):
+    with alone(work.resolve() / STREAMING), ExitStack() as stack:
         if not pending:
             return finish(STREAMING, None)
-        method = TrainingFree(options, work, clock or Clock(), clock is not None)
+        method = TrainingFree(options, work, clock or Clock(), clock is not None, stack)
         finish(STREAMING, partial(_stream, method, source))
 
 
 def _train(
     groups: dict[str, list[Shot]],
     due: set[str],
-    networks: Networks | None,
+    networks: "Networks | None",
     finish: Callable[[str, Callable[[Shot], Segmentation] | None], None],
     work: Path,
     options: Options,
@@ -104,6 +107,7 @@ def _train(
     clock: Clock | None,
 ) -> None:
     """Train the networks whose masks are `due`, and those that the output folder lacks."""
+    from lrtl.clips.networks import run_in
     from lrtl.commands import workflow_run  # pandas, which the default does not need
 
     if networks and options.keep_work:

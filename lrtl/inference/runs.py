@@ -15,6 +15,7 @@ from lrtl.files.formats import LaterFormatError, check_format, migrate_run
 from lrtl.files.runs import CONFIG, WEIGHTS
 from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
+from lrtl.files.yaml_files import load_yaml
 from lrtl.machine.guest import private_random
 from lrtl.models.building import build_network
 from lrtl.models.interface import Inputs, Predict
@@ -47,7 +48,7 @@ def load_run(
     try:
         check_file(run / CONFIG)
         check_file(weights)
-        stored = yaml.safe_load((run / CONFIG).read_text("utf-8"))
+        stored = load_yaml(run / CONFIG)
         check_format(stored, run)
         settings = migrate_run(stored)["network"]
         tensors, expected = load_file(weights), settings["backbone_weights"]

@@ -80,6 +80,9 @@ class SecondLook(Step):
             ]
             largest = MAX_AREA * part.frames[0][..., 0].size
             for t, mask in enumerate(islice(masks, len(part))):
+                if mask.arena:
+                    yield mask
+                    continue
                 for look, results in looks:
                     # A background model already has enough detail for all but specks.
                     if t in look.crops and (look.is_speck or not mask.fixed_camera):

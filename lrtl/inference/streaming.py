@@ -4,28 +4,32 @@ The active frames get their optical flow as they arrive. They are collected into
 windows, which go through the bundled proposer and the post-processing chain. A long stretch of a
 fixed camera gets flow only in key frames, and the frames on either side of it are separate runs.
 Where key frames do not suffice, up to `MAX_SPAN` frames of such a stretch get flow after all.
+An arena gets neither flow nor a network, and a shot of arenas alone does not import torch.
 For `lrtl predict`, the chain takes its foreground from a trained network instead; see `applied`.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import islice, repeat
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
 from lrtl.inference.survey import Survey
+from lrtl.machine.runner import Runner
 from lrtl.machine.system import release_memory
-from lrtl.machine.threads import PoolRunner
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
+from lrtl.postprocess.arena.masks import ArenaMasks
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.step import NeedsFlow
-from lrtl.postprocess.window import WORKING_AREA, Mask
-from lrtl.proposer.inference import REACH
-from lrtl.proposer.proposals import NO_FOREGROUND, FlowProposer, Proposal, as_window
+from lrtl.postprocess.window import WORKING_AREA, Mask, Stretch
 from lrtl.settings.stages import FlowConfig, MergeConfig
+
+if TYPE_CHECKING:
+    from lrtl.proposer.proposals import FlowProposer, Proposal
 
 Read = Callable[[np.ndarray], Iterator[np.ndarray]]  # frames of a shot, by rising indices
 
@@ -36,6 +40,7 @@ MIN_STEP = 32  # minimum number of frames output per window
 MAX_SPAN = 1000  # frames of the shot, idle ones included, after which a window ends early
 MIN_FLOWLESS_FRAMES = 100  # active frames of a stretch; in fewer, objects hide much of the scene
 MAX_FLOWLESS_WINDOW = 160  # frames; such windows do not overlap, so longer ones only take memory
+ARENA_WINDOW = 250  # frames that an interruption may cost; they are not held in memory
 
 
 class FrameResult(NamedTuple):
@@ -58,7 +63,7 @@ class Run(NamedTuple):
 
 
 class StreamingSegmenter:
-    """The bundled proposer and a post-processing chain, loaded once for any number of shots.
+    """The bundled proposer and a post-processing chain, loaded when a shot first needs them.
 
     Args:
         flow: the estimator. Its size is an area, which takes the aspect ratio of the frames.
@@ -84,17 +89,34 @@ class StreamingSegmenter:
                 f"merge.steady is {merge.steady}, but streaming looks {LOOKAHEAD} frames ahead; "
                 "lower it, or use the workflow"
             )
-        self.proposer = FlowProposer(flow, gap)
-        self.chain = build(merge, self.proposer, keep_unrefined=True)
-        self.lookahead = min(LOOKAHEAD, self.chain.max_lookahead)
+        self.flow, self.merge, self.gap, self.build = flow, merge, gap, build
+        self.arenas = ArenaMasks()
         self.run, self.done = Run(), 0  # the current run, and the active frames that are finished
+        self.has_chained = False  # whether the chain has seen frames of the current shot
+
+    @cached_property
+    def proposer(self) -> "FlowProposer":
+        """The flow estimator and the proposer."""
+        from lrtl.proposer.proposals import FlowProposer
+
+        return FlowProposer(self.flow, self.gap)
+
+    @cached_property
+    def chain(self) -> Chain:
+        """The post-processing steps."""
+        return self.build(self.merge, self.proposer, keep_unrefined=True)
+
+    def needs_networks(self, survey: Survey) -> bool:
+        """Tell whether any active frame of a shot goes through the chain."""
+        arenas = [*filter(self._is_arena, survey.stretches)]
+        return survey._replace(stretches=arenas).fixed_fraction < 1
 
     def segment(
         self,
         survey: Survey,
         read: Read,
         frame_bytes: int,
-        runner: PoolRunner,
+        runner: Runner,
         state: dict[str, Any] | None = None,
     ) -> Iterator[Iterator[FrameResult]]:
         """Segment one shot, and yield the results of each window. Use them up before the next.
@@ -112,11 +134,18 @@ class StreamingSegmenter:
         if survey.length < 2 and self.chain.reads_proposals:
             raise ValueError("at least two frames are needed")
         self.run, self.done = (Run(*state["run"]), state["done"]) if state else (Run(), 0)
+        self.arenas, self.has_chained = ArenaMasks(), bool(state and state["chain"])
         if state:
+            self.arenas.restore(state["arenas"])
+        if state and self.has_chained:
             self.chain.restore(state["chain"])
         while self.done < len(survey.active):
             if self.done == self.run.end:
                 self.run = self._next_run(survey)
+            if arena := self._arena_at(survey):
+                yield self._arena_window(arena, survey, read, runner)
+                continue
+            self.has_chained = True
             other_bytes = min(frame_bytes, 3 * WORKING_AREA)  # as the background model sees it
             if self.run.has_flow:
                 other_bytes = 8 * POINTS * (self.proposer.gap + 1) + INPUT_BYTES
@@ -126,7 +155,45 @@ class StreamingSegmenter:
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs, as lists, dicts, scalars and arrays."""
-        return {"run": self.run, "done": self.done, "chain": self.chain.state()}
+        chain = self.chain.state() if self.has_chained else None
+        return {"run": self.run, "done": self.done, "chain": chain, "arenas": self.arenas.state()}
+
+    def _is_arena(self, stretch: Stretch) -> bool:
+        """Tell whether contrast alone segments a stretch. A tracking step needs flow there too."""
+        return stretch.arena is not None and self.merge.tracking == "none"
+
+    def _arena_at(self, survey: Survey) -> Stretch | None:
+        """Find the arena that holds the next frame, if any."""
+        index = survey.active[self.done]
+        arenas = filter(self._is_arena, survey.stretches)
+        return next((one for one in arenas if one.first <= index < one.end), None)
+
+    def _arena_window(
+        self, arena: Stretch, survey: Survey, read: Read, runner: Runner
+    ) -> Iterator[FrameResult]:
+        """Segment the next frames of an arena."""
+        numbers = survey.active[self.done : self.run.end][:ARENA_WINDOW]
+        self.done += len(numbers)
+        waiting = deque[np.ndarray]()  # the frames whose masks are not out yet
+
+        def frames() -> Iterator[np.ndarray]:
+            for frame in read(numbers):
+                waiting.append(frame)
+                yield frame
+
+        masks = self.arenas.segment(arena, numbers.tolist(), frames(), runner)
+        is_refined = self.merge.refinement != "none"
+        return (
+            FrameResult(
+                index,
+                waiting.popleft(),
+                None,
+                mask,
+                NO_POINTS,
+                mask.soft > 0.5 if is_refined else None,
+            )
+            for index, mask in zip(numbers.tolist(), masks, strict=True)
+        )
 
     def _next_run(self, survey: Survey) -> Run:
         """Find the next stretch that needs no flow, or else the frames up to it or a cut."""
@@ -134,20 +201,28 @@ class StreamingSegmenter:
         end = int(ends[ends > self.done][0])
         for stretch in survey.stretches:
             first, after = np.searchsorted(survey.active, stretch[:2]).clip(self.done, end).tolist()
-            if after - first >= MIN_FLOWLESS_FRAMES and not self.chain.needs_flow:
+            if after > first and self._is_flowless(stretch, after - first):
                 if first == self.done:
                     return Run(first, after, has_flow=False)
                 end = first
                 break
         return Run(self.done, end, has_flow=end - self.done > 1)
 
+    def _is_flowless(self, stretch: Stretch, frames: int) -> bool:
+        if self._is_arena(stretch):
+            return True
+        return frames >= MIN_FLOWLESS_FRAMES and not self.chain.needs_flow
+
     def _windows(
-        self, survey: Survey, read: Read, most: int, runner: PoolRunner
+        self, survey: Survey, read: Read, most: int, runner: Runner
     ) -> Iterator[Iterator[FrameResult]]:
         """Segment the rest of the current run in windows of at most `most` frames and a context."""
+        from lrtl.proposer.proposals import as_window
+
         run = self.run
         numbers, start = survey.active[run.first : run.end], self.done - run.first
-        context, lookahead = (self.chain.config.steady, self.lookahead) if run.has_flow else (0, 0)
+        overlap = self.chain.config.steady, min(LOOKAHEAD, self.chain.max_lookahead)
+        context, lookahead = overlap if run.has_flow else (0, 0)
         proposals = self._propose(numbers, read, max(start - context, 0), runner)
         held = [*islice(proposals, min(start, context))]
         while start < len(numbers):
@@ -179,9 +254,12 @@ class StreamingSegmenter:
             start = done
 
     def _propose(
-        self, numbers: np.ndarray, read: Read, first: int, runner: PoolRunner
-    ) -> Iterator[Proposal]:
+        self, numbers: np.ndarray, read: Read, first: int, runner: Runner
+    ) -> Iterator["Proposal"]:
         """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
+        from lrtl.proposer.inference import REACH
+        from lrtl.proposer.proposals import NO_FOREGROUND, Proposal
+
         if not self.run.has_flow:
             for frame in read(numbers[first:]):
                 yield Proposal(frame, None, lambda: NO_FOREGROUND, NO_POINTS)

@@ -1,7 +1,11 @@
 """The interface through which steps and networks hand out their work."""
 
-from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, nullcontext
+from collections import deque
+from collections.abc import Callable, Generator, Iterable, Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import AbstractContextManager, contextmanager, nullcontext
+
+from lrtl.machine.clock import Clock
 
 
 class Runner:
@@ -25,3 +29,39 @@ class Runner:
 
 
 SERIAL = Runner()
+
+
+class ThreadRunner(Runner):
+    """Execute the work of steps on a thread pool, and count its CPU time."""
+
+    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
+        self.pool, self.cores, self.clock = pool, cores, clock
+
+    def timed(self, stage: str, function: Callable) -> Callable:
+        """Wrap a function so that its CPU time counts towards a stage."""
+        return self.clock.timed(stage, function)
+
+    def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
+        """Apply a function to items on the pool, and yield the results in order."""
+        return in_order(self.pool, self.cores + 1, self.timed(stage, function), items)
+
+
+@contextmanager
+def open_threads(cores: int, clock: Clock) -> Generator[ThreadRunner]:
+    """Start `cores` threads for work without networks. `lrtl.machine.threads` imports torch."""
+    pool = ThreadPoolExecutor(cores, "lrtl")
+    try:
+        yield ThreadRunner(pool, cores, clock)
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:
+    """Yield a function's results in the order of its items, submitting `ahead` items in advance."""
+    running: deque[Future] = deque()
+    for item in items:
+        running.append(pool.submit(function, item))
+        if len(running) > ahead:
+            yield running.popleft().result()
+    while running:
+        yield running.popleft().result()

@@ -5,9 +5,8 @@ Libraries are therefore limited to one thread each while a pool is open.
 """
 
 import os
-from collections import deque
-from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor
+from collections.abc import Callable, Generator, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from threading import Lock
 from typing import Any
@@ -20,31 +19,23 @@ from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
 from lrtl.machine.guest import default_float32, in_fork
-from lrtl.machine.runner import SERIAL, Runner
+from lrtl.machine.runner import SERIAL, Runner, ThreadRunner
 from lrtl.machine.state import limit_threads, set_opencv_threads
 
 GPU_THREADS = 2  # each has its own cuDNN handles, and a pass of a network in memory
 
 
-class PoolRunner(Runner):
-    """Execute the work of steps on a thread pool, and count its CPU time."""
+class PoolRunner(ThreadRunner):
+    """Execute the work of steps and networks on a thread pool."""
 
     def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
-        self.pool, self.cores, self.clock = pool, cores, clock
+        super().__init__(pool, cores, clock)
         # Concurrent operations on Apple's GPUs can abort the process.
         self.turn = Lock() if _is_apple() else nullcontext()
         # These threads start at their first use. `device` makes the GPU the current one of each.
         self.gpu = ThreadPoolExecutor(
             1 if _is_apple() else GPU_THREADS, "lrtl-gpu", lambda: (_start_thread(), device())
         )
-
-    def timed(self, stage: str, function: Callable) -> Callable:
-        """Wrap a function so that its CPU time counts towards a stage."""
-        return self.clock.timed(stage, function)
-
-    def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
-        """Apply a function to items on the pool, and yield the results in order."""
-        return in_order(self.pool, self.cores + 1, self.timed(stage, function), items)
 
     def on_device(self, function: Callable) -> Callable:
         """Wrap a function that runs a network, so that at most `GPU_THREADS` threads use a GPU."""
@@ -90,17 +81,6 @@ def open_pool(cores: int, clock: Clock) -> Generator[PoolRunner]:
         finally:
             pool.shutdown(cancel_futures=True)
             runner.gpu.shutdown()
-
-
-def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:
-    """Yield a function's results in the order of its items, submitting `ahead` items in advance."""
-    running: deque[Future] = deque()
-    for item in items:
-        running.append(pool.submit(function, item))
-        if len(running) > ahead:
-            yield running.popleft().result()
-    while running:
-        yield running.popleft().result()
 
 
 class OneThread:

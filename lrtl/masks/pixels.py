@@ -75,6 +75,17 @@ def mean_by(labels: np.ndarray, count: int, values: np.ndarray) -> np.ndarray:
     return np.bincount(chosen, values[inside], count) / np.bincount(chosen, None, count).clip(1)
 
 
+def quantile(values: np.ndarray, ignored: np.ndarray, level: float) -> np.ndarray:
+    """Take a quantile of the values (n, ...) uint8 that are not ignored, one bit at a time."""
+    values = values | np.uint8(255) * ignored
+    rank = ((len(values) - 1 - ignored.sum(0)) * level).astype(np.uint8)
+    result = np.zeros_like(values[0])
+    for bit in (128, 64, 32, 16, 8, 4, 2, 1):
+        below = (values < result + np.uint8(bit)).view(np.uint8).sum(0, np.uint8)
+        result += np.uint8(bit) * (below <= rank)
+    return result
+
+
 def difference(one: np.ndarray, other: np.ndarray) -> np.ndarray:
     """Compute the largest difference (h, w) uint8 among the channels of two images."""
     return largest_channel(cv2.absdiff(one, other))

@@ -15,7 +15,15 @@ SCENE_FILE = "scene.json"  # beside the workflow's masks
 TRACKED_FILE = "tracked.npz"  # likewise; the tracked objects of each frame, as the bytes of a PNG
 BY_NETWORK = "by_network"  # a key of a summary, if a trained network gave the foreground
 # These are fields of `Mask`.
-FINDINGS = ("fixed_camera", "masked_view", "fell_back", "only_specks", "missed", "new_scene")
+FINDINGS = (
+    "fixed_camera",
+    "arena",
+    "masked_view",
+    "fell_back",
+    "only_specks",
+    "missed",
+    "new_scene",
+)
 MEASURES = ("agreement", "continuity", "matched", "retained", "unmoved", "overlooked")
 CLEAR_MOTION = 0.01  # fraction of a frame from which its motion mask counts towards `retained`
 MAX_FRAGMENT = 0.05  # a piece below this fraction of a moving region does not count as retained
@@ -33,6 +41,7 @@ class Scene:
         self.count, self.spans = 0, {finding: list[list[int]]() for finding in FINDINGS}
         self.overlaps = {name: np.zeros(2, int) for name in MEASURES}
         self.previous: np.ndarray | None = None
+        self.lookalikes = 0
 
     def repeat(self, times: int) -> None:
         """Add frames that have the findings of the last one."""
@@ -46,6 +55,7 @@ class Scene:
         for finding in (name for name in FINDINGS if getattr(mask, name)):
             self.spans[finding] = spans([self.count], self.spans.get(finding, ()))
         self.count += 1
+        self.lookalikes = max(self.lookalikes, mask.lookalikes)
         if mask.unmoved is not None:
             self.overlaps["unmoved"] += round(100 * mask.unmoved), 100
         if mask.missed is not None:
@@ -71,9 +81,10 @@ class Scene:
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
         `unmoved` and `overlooked` are the means of `Mask.unmoved` and `Mask.missed`.
-        Each is left out if there is no foreground to compare.
+        Each is left out if there is no foreground to compare. `lookalikes` is that of `Mask`.
         """
-        found = {finding: own for finding, own in self.spans.items() if own}
+        found: dict[str, Any] = {finding: own for finding, own in self.spans.items() if own}
+        found |= {"lookalikes": self.lookalikes} if self.lookalikes else {}
         sums = self.overlaps.items()
         return found | {name: round(float(both / any_), 3) for name, (both, any_) in sums if any_}
 

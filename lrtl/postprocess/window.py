@@ -8,6 +8,7 @@ import numpy as np
 
 from lrtl.machine.runner import SERIAL as SERIAL
 from lrtl.machine.runner import Runner
+from lrtl.postprocess.arena.model import Arena
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
 
@@ -27,6 +28,7 @@ class Stretch(NamedTuple):
     end: int
     samples: Callable[[], Sequence[Pair]]  # reads pairs from all over the stretch, in order
     area: int = WORKING_AREA  # pixels of those frames and of the model, at most
+    arena: Arena | None = None  # if its animals are found by their contrast
 
 
 class Mask(NamedTuple):
@@ -56,6 +58,10 @@ class Mask(NamedTuple):
     """Whether a network for fixed cameras was trained only on a few other scenes."""
     is_photo: bool = False
     """Whether the frame is unrelated to its neighbours, so that its objects are its regions."""
+    arena: bool = False
+    """Whether the objects were found by their contrast. Their masks need no further step."""
+    lookalikes: int = 0
+    """The things in such an arena that resemble its animals, but never move."""
 
 
 @dataclass(frozen=True)

@@ -9,8 +9,8 @@ import lrtl
 from bench.shared import scenes
 from lrtl.activity.camera import match_exposure
 from lrtl.evaluate.metrics import jaccard
-from lrtl.masks.pixels import boxes_around
-from lrtl.postprocess.fixed_camera.background import _quantile, fit_background
+from lrtl.masks.pixels import boxes_around, quantile
+from lrtl.postprocess.fixed_camera.background import fit_background
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.window import SERIAL, Mask
@@ -236,7 +236,7 @@ def test_quantiles_are_numpy_s(level):
     rng = np.random.default_rng(0)
     values, ignored = rng.integers(0, 256, (24, 50), np.uint8), rng.random((24, 50)) < 0.4
     expected = np.nanquantile(np.where(ignored, np.nan, values), level, 0, method="lower")
-    np.testing.assert_array_equal(_quantile(values, ignored, level), expected)
+    np.testing.assert_array_equal(quantile(values, ignored, level), expected)
 
 
 def test_boxes_hold_each_seeded_region_once():

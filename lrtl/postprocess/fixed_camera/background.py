@@ -16,6 +16,7 @@ from lrtl.masks.pixels import (
     largest_channel,
     mean_by,
     outline_ratio,
+    quantile,
     reduced_size,
     shrink,
 )
@@ -89,10 +90,8 @@ def fit_background(
     covered |= hidden
     unknown = covered.mean(0) > 1 - MIN_UNCOVERED
     covered &= ~unknown
-    image = _quantile(np.stack(samples), covered[..., None], 0.5)
-    noise = _quantile(
-        np.stack([difference(one, image) for one in samples]), covered, NOISE_QUANTILE
-    )
+    image = quantile(np.stack(samples), covered[..., None], 0.5)
+    noise = quantile(np.stack([difference(one, image) for one in samples]), covered, NOISE_QUANTILE)
     typical = np.full_like(noise, min(255, max(MIN_TOLERANCE, NOISE_FACTOR * np.median(noise))))
     restored = _restore_floor(image, samples, typical)
     noise[restored], unknown[restored] = 0, False
@@ -193,7 +192,7 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
 
     Flow spreads from objects over such a surface, so motion masks mean nothing there.
     """
-    median = _quantile(np.stack(samples), np.zeros((len(samples), 1, 1, 1), bool), 0.5)
+    median = quantile(np.stack(samples), np.zeros((len(samples), 1, 1, 1), bool), 0.5)
     changed = np.stack([difference(one, median) > 2 * MIN_TOLERANCE for one in samples])
     count, surfaces = label(edge_strength(cv2.blur(median, (3, 3))) < MIN_TOLERANCE / 3)
     rims = surfaces * cv2.dilate((surfaces == 0).view(np.uint8), disc(2))
@@ -262,14 +261,3 @@ def _remove_ghosts(
     repaired = cv2.dilate(ghosts.view(np.uint8)[blobs], disc(1)).view(bool)
     image[repaired] = frame[repaired]
     return repaired
-
-
-def _quantile(values: np.ndarray, ignored: np.ndarray, level: float) -> np.ndarray:
-    """Take a quantile of the values (n, ...) uint8 that are not ignored, one bit at a time."""
-    values = values | np.uint8(255) * ignored
-    rank = ((len(values) - 1 - ignored.sum(0)) * level).astype(np.uint8)
-    result = np.zeros_like(values[0])
-    for bit in (128, 64, 32, 16, 8, 4, 2, 1):
-        below = (values < result + np.uint8(bit)).view(np.uint8).sum(0, np.uint8)
-        result += np.uint8(bit) * (below <= rank)
-    return result

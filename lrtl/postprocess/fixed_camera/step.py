@@ -12,6 +12,8 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser
 from lrtl.masks.pixels import reduced_size
 from lrtl.media.spans import spread_over
+from lrtl.postprocess.arena.masks import ArenaMasks
+from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch
 from lrtl.postprocess.fixed_camera.background import NO_SWAYING, Background, find_swaying
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import (
@@ -59,15 +61,20 @@ class BackgroundSubtraction(Step):
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
+        self.search, self.arenas = ArenaSearch.for_settings(config), ArenaMasks()
 
     def survey(self, whole: Window) -> Window:
         """Find the stretches in which the camera stands."""
-        return replace(whole, numbers=range(len(whole)), stretches=find_stretches(whole.frames))
+        return replace(whole, numbers=range(len(whole)), stretches=self._find_stretches(whole))
+
+    def _find_stretches(self, window: Window) -> list[Stretch]:
+        """Look for arenas too, unless a trained network has given the foreground."""
+        return find_stretches(window.frames, self.search if window.from_flow else NO_ARENAS)
 
     def __call__(self, window: Window, runner: Runner) -> Window:
         """Replace the window's masks, unless its field of view is masked."""
         if window.start == 0 or window.field is not None:
-            self.model = None
+            self.model, self.arenas = None, ArenaMasks()
         if window.field is not None:
             return window
         if window.propose_at:
@@ -79,7 +86,7 @@ class BackgroundSubtraction(Step):
         masks, numbers = (one.soft for one in window.masks), window.numbers or range(len(window))
         every = window.stretches
         if every is None:
-            every = runner.timed("background", find_stretches)(window.frames)
+            every = runner.timed("background", self._find_stretches)(window)
         stretches = [one for one in every if one.first <= numbers[-1] and one.end > numbers[0]]
 
         def stretch_of(t: int) -> Stretch | None:
@@ -90,10 +97,14 @@ class BackgroundSubtraction(Step):
             own = islice(masks, len(part))
             if stretch is None:
                 yield from map(Mask, own)
+            elif stretch.arena:
+                frames = (window.frames[t] for t in part)
+                found = self.arenas.segment(stretch, (numbers[t] for t in part), frames, runner)
+                yield from (mask for mask, _ in zip(found, own, strict=True))
             else:
                 span = numbers[part[0]], numbers[part[-1]] + 1
-                frames = window.crop(part[0], part[-1] + 1)
-                yield from self._correct(stretch, span, frames, own, runner)
+                cropped = window.crop(part[0], part[-1] + 1)
+                yield from self._correct(stretch, span, cropped, own, runner)
 
     def _without_flow(
         self, window: Window, propose_at: ProposeAt, runner: Runner
@@ -137,16 +148,18 @@ class BackgroundSubtraction(Step):
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
+        arenas = {"arenas": self.arenas.state()}
         if self.model is None:
-            return {}
+            return arenas
         background, stabiliser, *others = self.model
         parts = [background, stabiliser.reference, *others]
-        return {"model": parts, "first": self.first, "updated": self.updated}
+        return arenas | {"model": parts, "first": self.first, "updated": self.updated}
 
     def restore(self, state: dict[str, Any]) -> None:
         """Continue from a result of `state`."""
         self.model = None
-        if state:
+        self.arenas.restore(state["arenas"])
+        if "model" in state:
             background, reference, *others = state["model"]
             self.model = Model(Background(*background), Stabiliser(reference), *others)
             self.first, self.updated = state["first"], state["updated"]

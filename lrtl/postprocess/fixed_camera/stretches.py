@@ -26,6 +26,7 @@ from lrtl.activity.camera import (
 )
 from lrtl.masks.pixels import difference, reduce
 from lrtl.media.spans import spread_over
+from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch, Read, as_arena
 from lrtl.postprocess.fixed_camera.detail import in_detail
 from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
 
@@ -213,7 +214,15 @@ class StretchFinder:
             self._compare(frame)
 
 
-def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
+def look_closer(
+    stretch: Stretch, size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
+) -> Stretch:
+    """Give a stretch its arena, or else the detail that its objects need; see `as_arena`."""
+    arena = as_arena(stretch, size, numbers, read, search)
+    return arena or in_detail(stretch, size[0] * size[1], numbers, read)
+
+
+def find_stretches(frames: Sequence[np.ndarray], search: ArenaSearch = NO_ARENAS) -> list[Stretch]:
     """List the stretches of a shot. They hold no samples, but read them from the frames."""
 
     def read(first: int, end: int) -> list[Pair]:
@@ -225,8 +234,8 @@ def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
     for number, frame in enumerate(frames):
         finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
     finder.close()
-    area, whole = frames[0].size // 3, lambda wanted: (frames[t] for t in wanted)
-    return [in_detail(one, area, np.arange(*one[:2]), whole) for one in found]
+    size, whole = frames[0].shape[:2], lambda wanted: (frames[t] for t in wanted)
+    return [look_closer(one, size, np.arange(*one[:2]), whole, search) for one in found]
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:
