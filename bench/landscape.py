@@ -16,25 +16,24 @@ from lrtl.motion.grids import query_grid
 from lrtl.motion.reading import read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.trackers.chained import ChainedFlow
-from lrtl.motion.trackers.multi_flow import MultiFlow
 from lrtl.motion.windows import reflected_window
 from lrtl.settings.stages import FlowConfig
 from lrtl.synthetic.render import SIZE
 
 VIDEOS, FRAME, RADIUS = 8, 15, 15
-FLOW = FlowConfig("dis_fast", SIZE, (-8, -4, -2, -1, 1, 2, 4, 8), 1, "float32")
+FLOW = FlowConfig("dis_fast", SIZE, (-1, 1), 1, "float32")
 WINDOW = replace(SAMPLES, context=10, track_filter=11)
 
 
 def landscape_of_trackers() -> Iterator[tuple]:
-    """Rows: both losses of the true and the shifted partition, over that of one segment."""
+    """Rows: the loss of the true and the shifted partition, over that of one segment."""
     rows = []
     for index in range(VIDEOS):
         with TemporaryDirectory() as folder:
             rows += _compared(index, Path(folder))
     for tracker, some in pd.DataFrame(rows).groupby("tracker", sort=False):
         case = f"one segment, the middle frame of {len(some)} videos of sprites"
-        for name in ("true", "shifted", "robust_true", "robust_shifted"):
+        for name in ("true", "shifted"):
             yield f"landscape_{tracker}_{name}", some[name].mean(), "ratio", case
 
 
@@ -45,7 +44,6 @@ def _compared(index: int, folder: Path) -> Iterator[dict]:
     flow, asked = FlowStore.open(folder / "flow.zarr"), (points, FRAME, 0, scene.length - 1)
     tracks = {
         "exact": scene.tracks(FRAME, points),
-        "multi_flow": MultiFlow(flow, RADIUS).track(*asked),
         "chained_flow": ChainedFlow(flow, RADIUS).track(*asked),
     }
     window, row = reflected_window(FRAME, RADIUS, scene.length)

@@ -53,12 +53,3 @@ def test_all_stages_reach_a_table_and_another_window_spares_the_proposer(checkou
     assert not jobs(again) & {"flow", "tracks"}
     made = "".join(line for line in again.splitlines() if "output:" in line)
     assert "refined/seed0" in made and "layered/seed0" not in made
-
-
-def test_the_segmenter_is_fine_tuned_on_its_own_refined_masks(checkout):
-    target = "results/runs/demo/lrtl_distilled/seed0/weights.safetensors"
-    done = snakemake(checkout, target, "-n", "-p", config=["preset=fast", "sequences=comet"])
-    assert done.returncode == 0, done.stderr[-5000:]
-    said = " ".join(done.stdout.split())
-    assert "--start results/runs/demo/lrtl/seed0/weights.safetensors" in said
-    assert "--targets results/masks/demo/lrtl_refined/seed0/comet" in said

@@ -97,7 +97,7 @@ def test_every_table_of_a_paper_resolves(checkout):
     assert {"tracks", "train", "merge", "score", "paper_table"} <= jobs(run.stdout)
     names = read_config()["paper_tables"]
     own = {"merging", "conventions", "features", "transfer"}
-    own |= {"proposers", "teaching", "refining", "refining_dinov2", "robust", "robust_flow"}
+    own |= {"proposers", "refining", "refining_dinov2", "additions"}
     own |= {"segment", "segment_supervised", "control", "plain", "no_motion", "maskformer_table4"}
     own.add("maskformer_tracks")
     own |= {"self_training"}

@@ -48,8 +48,8 @@ flow:
 
 tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
-  # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow,
-  # multi_flow and joint_flow follow the optical flow and need no weights. long_flow also matches
+  # use. tapir and bootstapir are under Apache 2.0, pips2 and alltracker under MIT. chained_flow
+  # and joint_flow follow the optical flow and need no weights. long_flow also matches
   # key frames, with DINOv2's features. long_dis does so at half the size, on its own flow from DIS.
   # imported_tracks reads the files of the authors' script.
   tracker: cotracker2
@@ -179,8 +179,6 @@ losses:
   reconstruction_weight: 0.0
   perspective_weight: 0.0
   track_flow_weight: 0.0
-  # This weighs our robust loss for noisy tracks; see the experiment robust_tracks.
-  robust_track_weight: 0.0
   # This weighs the cross-entropy with pseudo-labels, the masks of an experiment's `targets`.
   target_weight: 0.0
   # released squares the masks and takes one residual of their sum. paper (Eq. 2) squares the masks
@@ -207,17 +205,8 @@ losses:
   polynomial_basis: false
   # Above 0, each image's flow is scaled to this flow loss as one segment, in squared pixels.
   flow_scale: 0.0
-  # This weighs our robust loss for noisy flow, which the next three keys adjust.
-  robust_flow_weight: 0.0
-  # These weigh pixels whose forward and backward flow disagree, and those far from motion boundaries.
-  trust_inconsistent: 1.0
-  trust_interior: 1.0
-  # This fraction of a step's frame pairs is dropped, worst fit first.
-  dropped_pairs: 0.0
   # A pseudo-label p counts if |2 p - 1| is at least this. Above 0, flickering labels are ignored too.
   target_confidence: 0.0
-  # The weight of pseudo-labels falls to zero over this many steps. 0 keeps it constant.
-  target_fade: 0
   # Your own loss, as module:name, and its weight; see docs/extending.md.
   custom_loss: none
   custom_weight: 0.0

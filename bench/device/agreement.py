@@ -38,12 +38,10 @@ def losses(call):
     cases = {
         "flow_released": (of.flow_loss, field),
         "flow_paper": (lambda m, f: of.flow_loss(m, f, convention="paper"), field),
-        "robust_flow": (of.robust_flow_loss, field, field[:, 0].sigmoid()),
         "trajectory": (lambda *a: of.trajectory_loss(*a, 5), points, tracks),
         "reconstruction": (lambda *a: of.reconstruction_loss(*a, 5), points, tracks),
         "perspective": (of.perspective_loss, points, tracks),
         "track_flow": (lambda *a: of.track_flow_loss(*a, "quadratic"), points, tracks),
-        "robust_track": (of.robust_track_loss, points, tracks, torch.rand(2, 10, count) < 0.7),
         "smoothness": (of.smoothness_loss, later, points, points.flip(0), seen),
     }
     for name, (loss, *inputs) in cases.items():

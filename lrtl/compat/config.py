@@ -20,7 +20,6 @@ IMPLIED_BY_VERSION_1 = {
     "samples": {"batches": "independent", "track_least": 1, "filter_in_window": True},
     "network": {"resize": "area"},
     "losses": {
-        "robust_track_weight": 0.0,
         "target_weight": 0.0,
         "smoothness": "paper",
         "track_use": "exact",
@@ -129,7 +128,9 @@ def _drop_faults(config: Layer) -> None:
 
 
 def expand_merges(config: Layer) -> Layer:
-    """Define the experiments `EXPERIMENT.MERGE`, and resolve a `paper_merge` given by name.
+    """Define the experiments `EXPERIMENT.MERGE` of format version 1, if a config is of that kind.
+
+    A `paper_merge` that is given by name is resolved too.
 
     Returns:
         The experiments to add. `config` has its `paper_merge` replaced.
@@ -145,6 +146,8 @@ def expand_merges(config: Layer) -> Layer:
         if name not in merges:
             raise ValueError(f"config.paper_merge is {name!r}, expected one of {', '.join(merges)}")
         config["paper_merge"] = merges[name]
+    if not _names_merges(config):
+        return {}
     later_keys = {"of", "trained_on", "start", "targets", "teachers"}  # version 1 had none
     return {
         f"{name}.{merge}": {"of": name, "merge": settings}
@@ -152,6 +155,14 @@ def expand_merges(config: Layer) -> Layer:
         if not later_keys & stated.keys()
         for merge, settings in merges.items()
     }
+
+
+def _names_merges(config: Layer) -> bool:
+    """Tell whether a config defines merges, or has a row such as `lrtl.frame`."""
+    rows = [name for names in config["tables"].values() for name in names]
+    rows += [name for table in config["paper_tables"].values() for name in table["rows"].values()]
+    rows += [stated.get("of") or "" for stated in config["experiments"].values()]
+    return bool(config.get("merges")) or any("." in name for name in rows)
 
 
 def without_merges(config: Layer) -> Layer:

@@ -11,6 +11,8 @@ Record = dict[str, Any]
 # A job's record keeps the subcommand that did its work before. That name is part of the hashes by
 # which later outputs refer to the job.
 FORMER_SUBCOMMANDS = {"self-train": "train"}
+# These hashes also have a flag that is gone, at the value with which it had no effect.
+FORMER_FLAGS = {"smoothness_weight": {"robust_track_weight": ["0"]}}  # by a flag of its section
 
 
 def unnumbered_format(record: Mapping[str, Any]) -> int:

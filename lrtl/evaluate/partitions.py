@@ -1,4 +1,4 @@
-"""Losses of tracks for the true partition and for others: what a training could learn from them."""
+"""The trajectory loss of the true partition and of others: what a training could learn from it."""
 
 from pathlib import Path
 
@@ -9,7 +9,6 @@ from torch import Tensor
 
 from lrtl.datasets.layout import Sequence, any_object
 from lrtl.files.tables import write_csv
-from lrtl.losses.robust_tracks import relative_distance
 from lrtl.losses.sampling import sample_segments
 from lrtl.losses.trajectory import excess_rank
 from lrtl.motion.reading import Tracks, normalise_points, read_tracks
@@ -33,7 +32,6 @@ def write_landscape(
     Columns `sequence, frame, tracks, true, halves, shifted, random`: the number of tracks used and
     Eq. 4 summed over the two segments of the ground truth, of left and right halves, of the ground
     truth moved by a sixth of the height and 3/16 of the width, and of a random half of the tracks.
-    `robust_true` and so on are `robust_track_loss` of these, by all tracks visible in the frame.
     Frames that cannot be compared are left out and counted: those with as few tracks as the rank or
     no loss at all, and those whose truth is of one segment.
 
@@ -60,7 +58,7 @@ def write_landscape(
     if left_out:
         what = "too few tracks, a loss of zero, or ground truth with one segment"
         print(f"{opened.name}: {left_out} of {left_out + len(rows)} frames left out: {what}")
-    columns = ["sequence", "frame", "tracks", *PARTITIONS, *(f"robust_{p}" for p in PARTITIONS)]
+    columns = ["sequence", "frame", "tracks", *PARTITIONS]
     write_csv(pd.DataFrame(rows, columns=columns), out)
 
 
@@ -71,22 +69,10 @@ def compare_partitions(
     if len(found.usable) <= rank or foreground.all() or not foreground.any():
         return None
 
-    def read(columns: np.ndarray, length: int) -> tuple[dict[str, Tensor], Tensor, Tensor]:
-        positions = found.positions(columns)
-        points = torch.from_numpy(normalise_points(found.pixels(positions[found.query_index])))
-        sides = _sides(foreground, points, np.random.default_rng(seed))
-        return sides, points, torch.from_numpy(found.averaged(positions, length))
-
-    sides, _, tracks = read(found.usable, track_filter)
-    if (losses := _compare(sides, tracks, rank)) is None:
-        return None
-    visible = np.flatnonzero(found.visibility[found.query_index])
-    sides, points, tracks = read(visible, 1)
-    motion = points, tracks.diff(dim=0), torch.from_numpy(found.valid_steps(visible))
-    for name, side in sides.items():
-        distance = relative_distance(torch.stack([side, 1 - side]), *motion)
-        losses[f"robust_{name}"] = round(distance.item(), 6)
-    return losses
+    positions = found.positions(found.usable)
+    points = torch.from_numpy(normalise_points(found.pixels(positions[found.query_index])))
+    sides = _sides(foreground, points, np.random.default_rng(seed))
+    return _compare(sides, torch.from_numpy(found.averaged(positions, track_filter)), rank)
 
 
 def _sides(foreground: Tensor, points: Tensor, rng: np.random.Generator) -> dict[str, Tensor]:

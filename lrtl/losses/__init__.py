@@ -2,8 +2,6 @@
 
 from lrtl.losses.flow import flow_loss
 from lrtl.losses.layers import layers_loss
-from lrtl.losses.robust_flow import robust_flow_loss
-from lrtl.losses.robust_tracks import robust_track_loss
 from lrtl.losses.smoothness import smoothness_loss
 from lrtl.losses.supervised import foreground_loss, target_loss
 from lrtl.losses.track_flow import track_flow_loss
@@ -15,8 +13,6 @@ __all__ = [
     "layers_loss",
     "perspective_loss",
     "reconstruction_loss",
-    "robust_flow_loss",
-    "robust_track_loss",
     "smoothness_loss",
     "target_loss",
     "track_flow_loss",

@@ -8,7 +8,6 @@ import numpy as np
 import torch
 
 from lrtl.motion.camera import camera_motion
-from lrtl.motion.following import follow
 from lrtl.motion.grids import resized_points
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
 from lrtl.motion.store import TRACK_SCALE, FlowStore, TrackStore, fixed_positions
@@ -82,15 +81,6 @@ def read_flow(store: FlowStore, frame: int, gap: int, size, centre: str, clip: f
     if centre == "median":
         flow -= np.median(flow, axis=(1, 2), keepdims=True)
     return np.clip(flow, -clip, clip, out=flow)
-
-
-def read_consistent(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> np.ndarray:
-    """Where (H, W) bool the flow of `read_flow` stays in the frame and leads back, see `follow`."""
-    there, back = map(torch.from_numpy, (store.read(frame, gap), store.read(frame + gap, -gap)))
-    y, x = _nearest(size, there.shape[1:])
-    points = torch.from_numpy(np.stack(np.meshgrid(x, y))).flatten(1).float()
-    ((_, visible),) = follow(points, [there[None]], [back[None]])
-    return visible.numpy().reshape(size)
 
 
 def _nearest(size: Sequence[int], stored: Sequence[int]) -> list[np.ndarray]:

@@ -48,7 +48,6 @@ UNTRAINED = (
     "start",
     "targets",
     "teachers",
-    "consensus",
     "unseen",
     "joint_with",
 )
@@ -127,8 +126,6 @@ class Experiment(Learnt):
     """
     teachers: Names | None = None
     """The experiments whose masks it is self-trained on, with no other loss."""
-    consensus: Seeds | None = None
-    """The seeds of `targets` whose masks are averaged; by default only the first seed."""
     mirrored: bool = False
     """Whether components are the mean of those of a frame and of its mirror image."""
     second_look: bool = False

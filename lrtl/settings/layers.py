@@ -9,6 +9,7 @@ from typing import Any
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate, without_effect
+from lrtl.compat.removed import without_removed
 from lrtl.files.limits import MAX_YAML_BYTES, check_bytes
 from lrtl.files.yaml_files import load_yaml, parse_yaml
 from lrtl.settings.precedence import over_presets
@@ -126,6 +127,12 @@ def layered(
             logger.warning(
                 f"{source} has keys of an earlier release ({old_keys[0]}{count}), which were "
                 "migrated; see docs/upgrading.md"
+            )
+        layer, changes = without_removed(layer, config)
+        if changes:
+            logger.warning(
+                f"{source} names parts that lrtl no longer has: {'; '.join(changes)}. "
+                "CHANGELOG.md lists their replacements."
             )
         for text in without_effect(layer):
             logger.warning(f"{source}: {text}")

@@ -87,7 +87,6 @@ _COTRACKER, _TAPIR = (
 # gives a `Tracker` of lrtl/motion/windows.py.
 TRACKERS = {
     "chained_flow": Method("lrtl.motion.trackers.chained:ChainedFlow.open"),
-    "multi_flow": Method("lrtl.motion.trackers.multi_flow:MultiFlow.open"),
     "joint_flow": Method("lrtl.motion.trackers.joint:JointFlow.open"),
     "long_flow": Method("lrtl.tracker.long_flow:LongFlow.open"),
     "long_dis": Method("lrtl.tracker.long_dis:LongDis", "dinov2_small.safetensors"),
@@ -103,7 +102,7 @@ TRACKERS = {
         "lrtl.motion.trackers.alltracker:open_alltracker", "alltracker.pth", "alltracker"
     ),
 }
-FOLLOW_FLOW = ("chained_flow", "multi_flow", "joint_flow", "long_flow")
+FOLLOW_FLOW = ("chained_flow", "joint_flow", "long_flow")
 MATCH_FEATURES = ("long_flow",)  # they also read the frames, and stored features
 
 _DINO_BASE, _DINOV2_SMALL = "dino_vitbase8_pretrain.pth", "dinov2_small.safetensors"

@@ -31,7 +31,7 @@ def origin(config: dict[str, Any], dataset: str, experiment: str) -> str:
         return MODIFIED if "features" in network.reads else PAPERS
     if not settings["training"]["steps"]:  # a baseline that only clusters features
         return BASELINE
-    if losses.target_weight or losses.robust_flow_weight or losses.robust_track_weight:
+    if losses.target_weight:
         return OURS
     changes_tracks = losses.reads_tracks and (losses.track_scale or losses.polynomial_basis)
     return MODIFIED if changes_tracks or (losses.flow_weight and losses.flow_scale) else PAPERS

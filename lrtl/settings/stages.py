@@ -42,7 +42,6 @@ CLUSTERED = 16  # components at most whose 2^K groupings correlation clustering 
 RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three times
 MAX_OVERHANG = 5  # frames; half of the authors' moving average, which stops at a video's ends
 RELEASED_REACH = 50  # frames either way that the released code tracks
-OF_FLOW = ("flow_weight", "robust_flow_weight")  # the losses that read nothing else
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
 INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
 UPDATED_PATCHES = 256  # in a frame with fewer, encoding only some of them saves little
@@ -338,8 +337,6 @@ class LossConfig:
     """Weight of the perspective loss, 1/px^2."""
     track_flow_weight: NonNegativeFloat
     """Weight of the flow loss applied to track displacements, 1/px^2."""
-    robust_track_weight: NonNegativeFloat
-    """Weight of the robust track loss, no unit."""
     target_weight: NonNegativeFloat
     """Weight of the cross-entropy with pseudo-labels, no unit."""
     flow_loss: Literal["released", "paper", "gwm_paper"]
@@ -356,18 +353,8 @@ class LossConfig:
     """Singular values that are not penalised."""
     track_use: Literal["exact", "released"]
     """How masks are sampled at tracks and visibility measured: exactly, or as the authors' code."""
-    robust_flow_weight: NonNegativeFloat = 0.0
-    """Weight of the robust flow loss, no unit."""
-    trust_inconsistent: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """Weight in the robust flow loss of a pixel whose forward and backward flow disagree."""
-    trust_interior: Annotated[float, Field(gt=0, le=1)] = 1.0
-    """Weight in the robust flow loss of a pixel far from motion boundaries."""
-    dropped_pairs: Annotated[float, Field(ge=0, lt=1)] = 0.0
-    """Fraction of a step's frame pairs that the robust flow loss drops, worst fit first."""
     target_confidence: Share = 0.0
     """Minimum |2 p - 1| of a pseudo-label p. Above 0, flickering labels are ignored too."""
-    target_fade: NonNegativeInt = 0
-    """Steps over which the weight of pseudo-labels falls to zero; 0 keeps it constant."""
     track_scale: NonNegativeFloat = 0.0
     """Above 0, each image's tracks are scaled to this trajectory loss as one segment, in px."""
     polynomial_basis: bool = False
@@ -393,8 +380,8 @@ class LossConfig:
 
     @property
     def reads_flow(self) -> bool:
-        """Whether a loss of flow has a weight."""
-        return any(getattr(self, key) for key in OF_FLOW)
+        """Whether the flow loss has a weight."""
+        return bool(self.flow_weight)
 
     @property
     def reads_tracks(self) -> bool:
@@ -404,7 +391,7 @@ class LossConfig:
 
 def weighs_tracks(losses: Mapping[str, Any]) -> bool:
     """Tell whether the section `losses` gives a weight to a loss of tracks."""
-    others = [*OF_FLOW, "target_weight"]
+    others = ["flow_weight", "target_weight"]
     others += [] if losses.get("custom_reads_tracks", True) else ["custom_weight"]
     return any(losses[key] for key in losses if key.endswith("_weight") and key not in others)
 

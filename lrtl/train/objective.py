@@ -15,8 +15,6 @@ from lrtl.losses import (
     trajectory_loss,
 )
 from lrtl.losses.flow import equalise_flow
-from lrtl.losses.robust_flow import robust_flow_term
-from lrtl.losses.robust_tracks import robust_track_loss
 from lrtl.losses.trajectory import equalise_tracks, with_monomials
 from lrtl.settings.stages import LossConfig
 from lrtl.train.own_code import custom_term
@@ -32,13 +30,10 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         masks: (B, K, h, w) soft masks.
         batch: what `Quads.batch` draws, as tensors.
         losses: a loss without a weight is not computed.
-        step: of the training, for the smoothness loss's ramp and for targets that fade.
+        step: of the training, for the smoothness loss's ramp.
     """
     batch = _prepared(batch, losses) if losses.reads_tracks else batch
-    factors = {
-        "smoothness": smoothness_ramp(step, losses.smoothness_ramp),
-        "target": max(1 - step / losses.target_fade, 0) if losses.target_fade else 1,
-    }
+    factors = {"smoothness": smoothness_ramp(step, losses.smoothness_ramp)}
     weights = {name: getattr(losses, f"{name}_weight") for name in TERMS}
     terms = {name: TERMS[name](masks, batch, losses) for name in TERMS if weights[name]}
     loss = sum(weights[name] * factors.get(name, 1) * value for name, value in terms.items())
@@ -111,10 +106,6 @@ def _track_flow(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> 
     return _of_tracks(track_flow_loss, masks, batch, losses.flow_model, losses.track_use)
 
 
-def _robust_track(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
-    return _of_tracks(robust_track_loss, masks, batch, losses.track_use, reads=(*TRACKS, "valid"))
-
-
 def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tensor:
     return target_loss(masks, batch["targets"].float() / 255, losses.target_confidence)
 
@@ -122,13 +113,11 @@ def _target(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig) -> Tens
 # Each has the weight NAME_weight. They are summed in this order, which decides the rounding.
 TERMS: dict[str, Callable[[Tensor, dict[str, Tensor], LossConfig], Tensor]] = {
     "flow": _flow,
-    "robust_flow": robust_flow_term,
     "trajectory": partial(_low_rank, trajectory_loss),
     "smoothness": _smoothness,
     "reconstruction": partial(_low_rank, reconstruction_loss),
     "perspective": _perspective,
     "track_flow": _track_flow,
-    "robust_track": _robust_track,
     "target": _target,
     "custom": custom_term,
 }

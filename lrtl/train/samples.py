@@ -23,7 +23,6 @@ from lrtl.motion.reading import (
     can_shift,
     normalise_points,
     one_side,
-    read_consistent,
     read_flow,
     read_tracks,
 )
@@ -32,7 +31,7 @@ from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
 from lrtl.train.pseudo_labels import augment, smooth_targets
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
-PICTURES = ("frames", "keys", "targets", "consistent")  # of a batch, what is mirrored as it is
+PICTURES = ("frames", "keys", "targets")  # of a batch, what is mirrored as it is
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
 SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
@@ -179,7 +178,6 @@ class Quads:
         self._inputs = _cached(self._read_inputs, few * cache // input_bytes, len(self.frames))
         flow_bytes = 8 * samples.flow_size[0] * samples.flow_size[1]
         self._flow = _cached(self._read_flow, cache // flow_bytes, flows)
-        self._consistent = _cached(read_consistent, cache // flow_bytes, flows)
 
     def _check(self) -> None:
         """Stop unless every store holds what quads need."""
@@ -244,7 +242,6 @@ class Quads:
         Returns:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
             keys (B, C, h / 8, w / 8) int8, if features are stored;
-            consistent (B, H, W) bool, see `read_consistent`, if a loss reads it;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
             2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points
             (B, 2, N) where the tracks are in the partner frame and visible (B, N) bool, whether in
@@ -299,8 +296,6 @@ class Quads:
             stored, count = motion.flow.attributes["gaps"], len(motion.frames)
             others = [other for other in stored if other != gap and 0 <= frame + other < count]
             image["second_flow"] = self._flow(index, frame, rng.choice(others or [gap]))
-        if self.losses.trust_inconsistent < 1:
-            image["consistent"] = self._consistent(motion.flow, frame, gap, self.samples.flow_size)
         if (targets := self.targets[index]) is not None:
             image["targets"] = targets[frame]
         if self.losses.reads_tracks:

@@ -13,6 +13,7 @@ from safetensors.torch import load_file
 from torch import nn
 
 import lrtl
+from lrtl.compat.removed import LOSS_KEYS
 from lrtl.datasets.layout import Sequence
 from lrtl.files.formats import FORMAT, data_digest, migrate_run
 from lrtl.files.runs import TEACHERS
@@ -24,7 +25,7 @@ from lrtl.models.building import build_network
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
 from lrtl.motion.store import FlowStore
-from lrtl.settings.stages import OF_FLOW, LossConfig, NetworkConfig, SamplesConfig, TrainConfig
+from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.collapse import mask_statistics
 from lrtl.train.explained import BATCHES, judge_network
 from lrtl.train.loop import fit, stop_at_sigterm
@@ -196,8 +197,10 @@ def adapted(
     if TEACHERS in settings:
         raise ValueError(f"{weights.parent} was not trained on motion; omit `adapt`")
     weighted = {key.name for key in fields(LossConfig) if key.name.endswith("_weight")}
-    others = weighted - set(OF_FLOW)
-    losses, store = settings["losses"] | dict.fromkeys(others, 0.0), FlowStore.open(flow)
+    others = weighted - {"flow_weight"}
+    losses = {key: value for key, value in settings["losses"].items() if key not in LOSS_KEYS}
+    losses |= dict.fromkeys(others, 0.0)
+    store = FlowStore.open(flow)
     losses |= {"custom_loss": "none", "loss_options": {}}
     both = {gap for gap in store.attributes["gaps"] if gap > 0 and -gap in store.attributes["gaps"]}
     gaps = sorted(both & set(settings["samples"]["quad_gaps"]) or both)

@@ -7,7 +7,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
-from lrtl.compat.records import FORMER_SUBCOMMANDS
+from lrtl.compat.records import FORMER_FLAGS, FORMER_SUBCOMMANDS
 from lrtl.files.digests import hash_values
 from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.comparing import DEFAULTS, canonical
@@ -81,9 +81,12 @@ class Command(NamedTuple):
 
     def meaning(self) -> dict[str, tuple[str, ...]]:
         """Spell the command in one way, without the flags that change nothing."""
+        flags = dict(self.flags)
+        for name in FORMER_FLAGS.keys() & self.flags.keys():
+            flags = FORMER_FLAGS[name] | flags
         stated = {
             name: canonical([*map(portable, values)])
-            for name, values in self.flags.items()
+            for name, values in flags.items()
             if name not in WITHOUT_EFFECT
         }
         usual = {name: canonical(DEFAULTS[name]) for name in stated.keys() & DEFAULTS.keys()}

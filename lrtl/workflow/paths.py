@@ -126,15 +126,15 @@ class Paths(PartialStores):
         return [f"results/excerpts/{d}/{s}/{shape}.json" for d, s, shape in found if shape]
 
     def targets(self, pattern: str) -> PerJob:
-        """Input: the masks a training learns from, of the first seed or those of a `consensus`."""
+        """Input: the masks a training learns from, of the first seed."""
 
         def of(wildcards: Any) -> list[str]:
             stated = self.config["experiments"][wildcards.experiment]
             if not (name := stated.get("targets")):
                 return []
-            seeds = stated.get("consensus") or [first_seed(self.config, wildcards.dataset)]
-            each = expand(pattern, targets=name, seed=seeds, allow_missing=True)
-            return [path for masks in each for path in self.every(masks, learnt=True)(wildcards)]
+            seed = first_seed(self.config, wildcards.dataset)
+            (masks,) = expand(pattern, targets=name, seed=seed, allow_missing=True)
+            return self.every(masks, learnt=True)(wildcards)
 
         return of
 

@@ -7,6 +7,7 @@ import shutil
 import pytest
 import yaml
 
+from lrtl.compat import removed
 from lrtl.files.whole import sha256_of
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
@@ -40,6 +41,7 @@ def differences(now, was):
     """Compare two runs. A setting that a release lacked has the default of its declaration."""
     now = json.loads(json.dumps(now))
     was = {key: DEFAULTS.get(key.partition(".")[2], value) for key, value in now.items()} | was
+    now |= {f"losses.{key}": value for key, value in removed.LOSS_KEYS.items()}
     return {key: (value, now.get(key)) for key, value in was.items() if now.get(key) != value}
 
 
@@ -60,6 +62,8 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             own = config["tables"][dataset]
             assert {*own} < {*rows} if dataset in PAPERS_ROWS_ONLY else own == rows
         for run, settings in was["runs"].items():
+            if run.split()[1].removesuffix("_as_paper") in removed.EXPERIMENTS:
+                continue
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(re.sub("(?<=dinov2)_.*", "", run), key) for key in keys}
     assert changed == set()

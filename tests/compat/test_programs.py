@@ -30,4 +30,5 @@ def test_a_program_keeps_its_results(name, tmp_path, monkeypatch):
 
 
 def test_no_recorded_case_is_gone():
-    assert RECORDED.keys() == {*public_losses.CASES, *own_code.CASES, *python_api.CASES}
+    removed = {"robust_flow_loss", "robust_track_loss"}
+    assert RECORDED.keys() - removed == {*public_losses.CASES, *own_code.CASES, *python_api.CASES}

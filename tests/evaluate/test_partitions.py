@@ -90,4 +90,3 @@ def test_annotated_frames_are_compared_wherever_they_are(tmp_path):
     rows = read_csv(tmp_path / "rows.csv", dtype={"frame": str})
     assert rows["frame"].tolist() == ["00001", "00008", "00015"]
     assert rows["random"].between(1.35, 1.48).all()  # two matrices, each by root 2 smaller
-    assert (rows["robust_true"] < 0.5).all() and rows["robust_random"].between(0.97, 1.01).all()

@@ -5,18 +5,15 @@ from dataclasses import replace
 import numpy as np
 import pytest
 
-from lrtl.datasets import demo
 from lrtl.motion.neighbours import first_moving, flow_either_way, summarise_step
 from lrtl.motion.reading import (
     flow_around,
     moving_average,
-    read_consistent,
     read_flow,
     read_tracks,
 )
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.synthetic.sprites import points_of
 from lrtl.train.samples import Motion, Quads
 from tests.conftest import in_frame, tracks_config
 from tests.small import LOSSES, NETWORK, SAMPLES
@@ -212,10 +209,3 @@ def test_moving_average_is_shorter_at_the_ends():
     integers = np.random.default_rng(0).integers(-(2**20), 2**20, (41, 2, 9), np.int32)
     average = np.stack([integers[max(i - 5, 0) : i + 6].mean(0) for i in range(41)])
     np.testing.assert_allclose(moving_average(integers, 11), average, rtol=1e-6)
-
-
-def test_exact_flow_is_consistent_where_a_point_stays_in_sight(exact_flow):
-    size = (60, 64)  # whose pixels' centres are those of stored ones
-    visible = demo.scene("comet").tracks(9, points_of(size))[1][8].reshape(size)
-    found = read_consistent(FlowStore.open(exact_flow), 9, -1, size)
-    assert found[visible].mean() > 0.98 and found[~visible].mean() < 0.05

@@ -9,19 +9,16 @@ from lrtl.losses import (
     flow_loss,
     perspective_loss,
     reconstruction_loss,
-    robust_track_loss,
     target_loss,
     track_flow_loss,
     trajectory_loss,
 )
-from lrtl.losses.robust_flow import near_boundaries, robust_flow_loss
 from lrtl.settings.resolve import resolve
 from lrtl.train.objective import loss_terms, smoothness_ramp
 from tests.small import LOSSES, read_config
 from tests.train.helpers import NONE
 
 NAMES = ("flow", "trajectory", "smoothness", "reconstruction", "perspective", "track_flow")
-NAMES += ("robust_track",)
 
 
 @pytest.fixture
@@ -100,31 +97,14 @@ def test_settings_reach_the_losses(masks, batch):
     assert terms["reconstruction"] == reconstruction_loss(*motion, 2, "released")
     assert terms["perspective"] == perspective_loss(*motion, "released")
     assert terms["track_flow"] == track_flow_loss(*motion, "affine", "released")
-    assert terms["robust_track"] == robust_track_loss(*motion, batch["valid"], "released")
 
 
-def test_targets_fade_and_unsure_ones_cost_nothing(masks):
+def test_unsure_targets_cost_nothing(masks):
     targets = torch.tensor([255, 170, 85, 0], dtype=torch.uint8)[:, None, None].expand(4, 12, 20)
-    losses = replace(LOSSES, **NONE, target_weight=1.0, target_confidence=0.5, target_fade=4)
-    found = [loss_terms(masks, {"targets": targets}, losses, step)["loss"] for step in (0, 3, 9)]
+    losses = replace(LOSSES, **NONE, target_weight=1.0, target_confidence=0.5)
+    found = loss_terms(masks, {"targets": targets}, losses)["loss"]
     sure = target_loss(masks[::3], targets[::3] / 255) / 2
-    torch.testing.assert_close(found, [sure, sure / 4, 0 * sure])
-
-
-def test_flow_that_does_not_lead_back_is_not_learnt_from(masks, batch):
-    losses = replace(LOSSES, **NONE, robust_flow_weight=1.0, trust_inconsistent=1e-9)
-    batch["consistent"] = batch["flow"][:, 0] > 0
-    before = loss_terms(masks, batch, losses)
-    batch["flow"] *= batch["consistent"][:, None]
-    torch.testing.assert_close(loss_terms(masks, batch, losses), before)
-    assert losses.reads_flow and not losses.reads_tracks
-
-
-def test_the_band_and_the_dropped_pairs_reach_the_robust_flow_loss(masks, batch):
-    losses = replace(LOSSES, **NONE, robust_flow_weight=1.0, trust_interior=0.1, dropped_pairs=0.5)
-    trust = 0.1 + 0.9 * near_boundaries(batch["flow"])
-    expected = robust_flow_loss(masks, batch["flow"], trust, 0.5)
-    torch.testing.assert_close(loss_terms(masks, batch, losses)["loss"], expected)
+    torch.testing.assert_close(found, sure)
 
 
 @pytest.mark.parametrize("preset", ["paper", "cpu", "fast"])

@@ -158,13 +158,6 @@ def test_what_a_trainings_result_does_not_depend_on_is_told_apart(config):
     assert paths.pace(job, []) == "--checkpoint-every=250 --workers=4"
 
 
-def test_a_consensus_has_all_sequences_of_one_seed_after_another(config):
-    paths = Paths(config | {"sequences": "dog,goat"})
-    found = paths.targets(MASKS)(Job(dataset="davis", experiment="self_trained", seed="1"))
-    runs = [f"results/masks/davis/distilled/seed{seed}" for seed in range(3)]
-    assert found == [f"{run}/{name}" for run in runs for name in ("dog", "goat")]
-
-
 def test_a_small_preset_adapts_for_fewer_steps(config):
     job = Job(dataset="davis", experiment="ar_sequence", seed="0")
     flags = [Paths(config | {"preset": preset}).adapt(job) for preset in ("paper", "cpu")]

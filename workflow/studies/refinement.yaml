@@ -13,12 +13,6 @@ experiments:
     refines: proposals
     adapt: 200
     presets: {cpu: {adapt: 40}, fast: {adapt: 40}, laptop: {adapt: 3}}
-  # LRTL's network is fine-tuned with its own refined masks as pseudo-labels.
-  lrtl_distilled:
-    start: lrtl
-    targets: lrtl_refined
-    losses: {target_weight: 0.3}
-    training: {steps: 500, decay_steps: 500, warmup_steps: 50, ema_warmup: 100}
   # Segment Anything, which was trained on annotated masks, predicts the boundaries.
   proposals_sam: {of: proposals, merge: {outlines: sam}}
 
@@ -36,4 +30,3 @@ paper_tables:
       LRTL: lrtl
       LRTL, probed: lrtl_probed
       LRTL, refined: lrtl_refined
-      LRTL, taught by these: lrtl_distilled

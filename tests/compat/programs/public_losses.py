@@ -76,8 +76,6 @@ CASES = {
     "perspective_loss": partial(call, "perspective_loss", "soft points tracks"),
     "track_flow_loss": partial(call, "track_flow_loss", "soft points tracks", "affine"),
     "smoothness_loss": partial(call, "smoothness_loss", "soft later points later_points visible"),
-    "robust_flow_loss": partial(call, "robust_flow_loss", "soft flow trust"),
-    "robust_track_loss": partial(call, "robust_track_loss", "soft points tracks valid"),
     "target_loss": partial(call, "target_loss", "soft targets"),
     "foreground_loss": partial(call, "foreground_loss", "logits truth certain"),
     "layers_loss": partial(call, "layers_loss", "layers order amodal"),

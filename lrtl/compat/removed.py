@@ -1,0 +1,116 @@
+"""The parts that later releases removed, and what a stored config gets in their place."""
+
+from collections.abc import Collection, Iterator
+from copy import deepcopy
+from typing import Any
+
+Layer = dict[str, Any]
+
+# Keys of the section `losses`, with the values at which they had no effect.
+LOSS_KEYS = {
+    "robust_track_weight": 0.0,
+    "robust_flow_weight": 0.0,
+    "trust_inconsistent": 1.0,
+    "trust_interior": 1.0,
+    "dropped_pairs": 0.0,
+    "target_fade": 0,
+}
+LOSS_WEIGHTS = ("robust_track_weight", "robust_flow_weight")
+TRACKERS = {"multi_flow": "chained_flow"}  # with their replacements
+STORES = ("far",)  # of flow and of tracks
+EXPERIMENTS = (
+    *("robust_tracks", "flow_and_robust_tracks", "robust_flow", "robust_flow_everywhere"),
+    *("robust_flow_band", "robust_flow_best_pairs"),
+    *("distilled", "distilled_then_lrtl", "taught_lrtl", "self_trained", "lrtl_distilled"),
+)
+REFERENCES = ("of", "start", "targets", "teachers", "refines")  # keys that name experiments
+
+
+def without_removed(config: Layer, below: Layer) -> tuple[Layer, list[str]]:
+    """Take the removed parts out of one layer of a config, which has not been checked yet.
+
+    Args:
+        config: the layer.
+        below: the layers under it, which may define a removed name anew.
+
+    Returns:
+        The layer, and a description of each change that has an effect.
+    """
+    config = deepcopy(config)
+    changes = [*_drop_experiments(config, below), *_drop_stores(config, below)]
+    for layer in _nested(config):
+        changes += _drop_keys(layer)
+    return config, list(dict.fromkeys(changes))
+
+
+def _drop_experiments(config: Layer, below: Layer) -> Iterator[str]:
+    """Drop the experiments that need a removed loss or experiment, and their rows."""
+    own = _mapping(config, "experiments")
+    gone = {*EXPERIMENTS} - own.keys() - below["experiments"].keys()
+    for name in own.keys() & {*EXPERIMENTS} - below["experiments"].keys():
+        if not _is_unusable(own[name], gone):
+            yield f"{name} is no longer a shipped experiment, so it has only your settings"
+    while unusable := [name for name in own if _is_unusable(own[name], gone)]:
+        for name in unusable:
+            del own[name]
+            yield f"the experiment {name} is left out"
+        gone |= {*unusable} - below["experiments"].keys()
+    tables = _mapping(config, "tables")
+    for dataset, rows in [*tables.items()]:
+        if isinstance(rows, list) and (lost := _among(rows, gone)):
+            yield from (f"the experiment {name} is left out" for name in lost)
+            tables[dataset] = [name for name in rows if name not in lost] or ["lrtl"]
+    tables = _mapping(config, "paper_tables")
+    for table in [*tables]:
+        rows = _mapping(tables[table], "rows")
+        if lost := _among([*rows.values()], gone):
+            yield from (f"the experiment {name} is left out" for name in lost)
+            tables[table]["rows"] = {label: n for label, n in rows.items() if n not in lost}
+            if not tables[table]["rows"]:
+                del tables[table]
+
+
+def _is_unusable(experiment: Any, gone: Collection[str]) -> bool:
+    if not isinstance(experiment, dict):
+        return False
+    layers = _nested(experiment)
+    has_loss = any(_mapping(one, "losses").get(key) for one in layers for key in LOSS_WEIGHTS)
+    return has_loss or any(_among(experiment.get(key), gone) for key in REFERENCES)
+
+
+def _drop_stores(config: Layer, below: Layer) -> Iterator[str]:
+    """Give the dataset's own flow and tracks to the experiments that name a removed store."""
+    for kind in ("flow", "tracks"):
+        defined = {*_mapping(_mapping(config, "stores"), kind), *below["stores"][kind]}
+        for experiment in _mapping(config, "experiments").values():
+            if isinstance(experiment, dict) and _among(experiment.get(kind), {*STORES} - defined):
+                yield f"the dataset's {kind} takes the place of the store {experiment.pop(kind)}"
+
+
+def _drop_keys(layer: Layer) -> Iterator[str]:
+    for key, without_effect in LOSS_KEYS.items():
+        if layer.pop(key, without_effect) != without_effect:
+            yield f"losses.{key} is ignored"
+    if layer.pop("consensus", None):
+        yield "consensus is ignored, so the pseudo-labels are those of the first seed"
+    for key in ("tracker", "tracks"):
+        if isinstance(name := layer.get(key), str) and name in TRACKERS:
+            layer[key] = TRACKERS[name]
+            yield f"{layer[key]} takes the place of the tracker {name}"
+
+
+def _nested(layer: Layer) -> list[Layer]:
+    """List a mapping, and all mappings in it but the keyword arguments of a user's code."""
+    inner = (value for key, value in layer.items() if not str(key).endswith("_options"))
+    return [layer, *(one for value in inner if isinstance(value, dict) for one in _nested(value))]
+
+
+def _mapping(layer: Any, key: str) -> Layer:
+    value = layer.get(key) if isinstance(layer, dict) else None
+    return value if isinstance(value, dict) else {}
+
+
+def _among(names: Any, gone: Collection[str]) -> list[str]:
+    """Select the removed ones of a name or a list of names, also as `EXPERIMENT.MERGE`."""
+    names = names if isinstance(names, list) else [names]
+    return [name for name in names if isinstance(name, str) and name.partition(".")[0] in gone]
