@@ -24,6 +24,7 @@ from lrtl.files.cache import cached_weights
 from lrtl.files.images import encode_jpeg
 from lrtl.files.runs import FIXED_CAMERA, is_self_trained
 from lrtl.files.whole import sha256_of
+from lrtl.files.yaml_files import load_yaml
 from lrtl.inference.applied import Network
 from lrtl.inference.components import soft_masks, soft_masks_near
 from lrtl.inference.runs import CONFIG, WEIGHTS, folder_of, load_run
@@ -168,7 +169,7 @@ def stated_for(run: Path, folder: Path | None = None) -> tuple[Config, str | Non
 
 def has_seen_close_ups(run: Path) -> bool:
     """Tell whether a run was trained on the augmented views of `lrtl.train.views`."""
-    stored = yaml.safe_load((run / CONFIG).read_text("utf-8"))
+    stored = load_yaml(run / CONFIG)
     reads_features = "features" in network_in(stored["network"]).reads
     return reads_features and bool(stored.get("samples", {}).get("augment"))
 
@@ -176,7 +177,7 @@ def has_seen_close_ups(run: Path) -> bool:
 def backbone_of(run: Path) -> Path | None:
     """Find a run's pretrained backbone: in the workflow folder around it, or else by its name."""
     try:
-        network = yaml.safe_load((run / CONFIG).read_text("utf-8"))["network"]
+        network = load_yaml(run / CONFIG)["network"]
         wanted, name = network["backbone_weights"], network_in(network).weights
     except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
         return None  # `load_run` says what is wrong

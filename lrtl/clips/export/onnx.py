@@ -5,10 +5,10 @@ from io import StringIO
 from pathlib import Path
 
 import torch
-import yaml
 from torch import Tensor, nn
 from torch.export import Dim
 
+from lrtl.files.yaml_files import load_yaml
 from lrtl.inference.runs import CONFIG, UNREADABLE, WEIGHTS, folder_of, load_run
 from lrtl.masks.shares import Foreground, find_shares, read_foreground
 
@@ -29,7 +29,7 @@ class Segmenter(nn.Module):
 
 def _has_backbone(run: Path) -> bool:
     try:
-        return bool(yaml.safe_load((run / CONFIG).read_bytes())["network"]["backbone_weights"])
+        return bool(load_yaml(run / CONFIG)["network"]["backbone_weights"])
     except UNREADABLE:
         return False  # `load_run` says what is wrong
 
