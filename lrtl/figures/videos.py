@@ -1,8 +1,9 @@
 """Encode pictures as a video."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
+from contextlib import contextmanager
 from fractions import Fraction
-from itertools import chain, repeat
+from itertools import chain, count, repeat
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -71,9 +72,20 @@ def write_video(
         ValueError: the codec does not support the size of the pictures.
     """
     first = next(pictures := iter(pictures))
-    shape = first.shape if isinstance(first, np.ndarray) else (first.height, first.width, 3)
-    kind, multiple = (TRANSPARENT, 1) if shape[2] == 4 else (kind, 2)
-    height, width = (side - side % multiple for side in shape[:2])
+    kind = TRANSPARENT if isinstance(first, np.ndarray) and first.shape[2] == 4 else kind
+    later = chain(times, repeat(None))
+    with video_writer(out, rate, aspect, kind) as add:
+        for picture in chain([first], pictures):
+            add(
+                as_frame(picture, kind) if isinstance(picture, np.ndarray) else picture, next(later)
+            )
+
+
+@contextmanager
+def video_writer(
+    out: Path, rate: float | None, aspect: float, kind: VideoKind
+) -> Generator[Callable[[av.VideoFrame, float | None], None]]:
+    """Give a function that adds a result of `as_frame` with its time; see `write_video`."""
     shown = Fraction(rate or FRAME_RATE).limit_denominator(1001) or Fraction(1, 1001)
     step = shown.denominator * -(-MIN_TICKS // shown.numerator)  # ticks of a frame at that rate
     unit = 1 / (shown * step)
@@ -81,27 +93,31 @@ def write_video(
     with av.open(out.absolute(), "w", kind.container, container_options=options) as video:
         stream = video.add_stream(kind.codec, rate=shown, options=kind.options)
         codec, lengths = stream.codec_context, {}  # of the frames in the encoder, by their start
-        codec.pix_fmt, codec.height, codec.width = kind.pixels, height, width
+        codec.pix_fmt = kind.pixels
         codec.colorspace = kind.matrix  # without it, players guess by the size
         codec.sample_aspect_ratio = Fraction(aspect).limit_denominator(1000)
         stream.time_base = codec.time_base = unit
+        times = list[float | None]()
+        ticks = _ticks((times.pop() for _ in count()), float(unit), step)
 
         def encode(frame: av.VideoFrame | None) -> None:
             for packet in stream.encode(frame):
                 packet.duration = lengths.pop(packet.pts, step)
                 video.mux(packet)
 
-        ticks = _ticks(times, float(unit), step)
-        for picture, (start, length) in zip(chain([first], pictures), ticks, strict=False):
+        def add(frame: av.VideoFrame, time: float | None) -> None:
+            if not codec.is_open:
+                codec.height, codec.width = frame.height, frame.width
+            times.append(time)
+            start, length = next(ticks)
+            frame.pts, frame.time_base, lengths[start] = start, unit, length
+            frame.pict_type = PictureType.NONE  # or the encoder would follow the source's types
             try:
-                frame = _to_frame(picture, height, width, kind)
-                frame.pts, frame.time_base, lengths[start] = start, unit, length
                 encode(frame)
-            except (av.error.ExternalError, IndexError) as error:  # the second: 1 px high
-                size = f"{shape[1]} x {shape[0]} px"
-                raise ValueError(
-                    f"frames of {size} cannot be encoded as video; resize them"
-                ) from error
+            except av.error.ExternalError as error:
+                raise _unfit(frame.height, frame.width) from error
+
+        yield add
         encode(None)
 
 
@@ -117,19 +133,25 @@ def fits(frame: av.VideoFrame, kind: VideoKind) -> bool:
     return frame.format.name == kind.pixels and same_matrix and is_even and is_limited
 
 
-def _to_frame(picture: Picture, height: int, width: int, kind: VideoKind) -> av.VideoFrame:
-    if not isinstance(picture, np.ndarray):
-        picture.pict_type = PictureType.NONE  # or the encoder would follow the source's types
-        return picture
+def as_frame(picture: np.ndarray, kind: VideoKind) -> av.VideoFrame:
+    """Convert a picture (H, W, C) uint8 for a kind of video. H.264 needs even sides."""
+    multiple = 2 if kind.codec == "libx264" else 1
+    height, width = (side - side % multiple for side in picture.shape[:2])
+    if not (height and width):
+        raise _unfit(*picture.shape[:2])
     pixels = np.ascontiguousarray(picture[:height, :width])
     frame = av.VideoFrame.from_numpy_buffer(pixels, kind.given)  # without a copy
     return convert(frame, kind.pixels, dst_colorspace="ITU709" if kind.matrix == BT709 else None)
 
 
+def _unfit(height: int, width: int) -> ValueError:
+    return ValueError(f"frames of {width} x {height} px cannot be encoded as video; resize them")
+
+
 def _ticks(times: Iterable[float | None], unit: float, step: int) -> Iterator[tuple[int, int]]:
-    """Yield the start of each frame in ticks, and its length if it were the last; without end."""
+    """Yield the start of each frame in ticks, and its length if it were the last."""
     origin, start = None, -step
-    for time in chain(times, repeat(None)):
+    for time in times:
         wanted = start + step
         if time is not None:
             origin = time - wanted * unit if origin is None else origin

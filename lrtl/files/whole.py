@@ -101,6 +101,16 @@ def _sums(folder: Path) -> str:
     return "".join(_line(paths[name], name) for name in sorted(files))
 
 
+def listed_sums(record: Path) -> dict[str, str] | None:
+    """Read the checksums of a record by the names of their files; None if it is not intact."""
+    try:
+        text = record.read_text("utf-8")
+    except (FileNotFoundError, UnicodeDecodeError):
+        return None
+    sums = {name: one for one, name in re.findall(r"(?m)^([0-9a-f]{64})  (.+)$", text)}
+    return sums if text.endswith("\n") and len(sums) == text.count("\n") else None
+
+
 def check_record(record: Path, names: str = "*") -> Iterator[tuple[Path, str | None]]:
     """Check the files of a record, `NAME.sha256` or `SHA256SUMS`, one after the other.
 
@@ -112,17 +122,10 @@ def check_record(record: Path, names: str = "*") -> Iterator[tuple[Path, str | N
         Path and what is wrong with it: "damaged", "missing" or None; a record that cannot be read
         is itself damaged or missing.
     """
-    try:
-        lines = record.read_text("utf-8").split("\n")
-    except (FileNotFoundError, UnicodeDecodeError) as error:
-        yield record, "missing" if isinstance(error, FileNotFoundError) else "damaged"
+    if not (sums := listed_sums(record)):
+        yield record, "damaged" if record.exists() else "missing"
         return
-    found = (re.fullmatch(r"([0-9a-f]{64})  (.+)", line) for line in lines[:-1])
-    matches = [match for match in found if match]
-    if lines[-1] or not matches or len({match[2] for match in matches}) < len(lines) - 1:
-        yield record, "damaged"
-        return
-    for digest, name in (match.groups() for match in matches):
+    for name, digest in sums.items():
         path = record.parent / name
         if not path.is_file():
             yield path, "missing"
