@@ -1,6 +1,8 @@
 """Find the masks of the shots in an output folder."""
 
 import json
+import os
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
@@ -12,6 +14,11 @@ from lrtl.files.whole import PARTIAL
 OBJECTS = "_objects"  # behind the name of a clip: the folder with ids of its objects
 WORK = "pipeline"  # beside them: what masks are made from
 MADE_OF = f"{WORK}/shots.json"  # says what they were made of
+TIMELINES = f"{WORK}/shots.timelines"  # no clip has such a name
+REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
+STORES = f"{WORK}/shots.stores"  # for each shot, three files that do not depend on its repairs
+OUTLINES, TABLE, PLAIN = (f"{STORES}/{{}}{end}" for end in (".js", ".npz", "_plain.mp4"))
+NO_MASKS = "no_masks.txt"  # stands for the masks in the folder of a shot of --no-masks
 # A collection lists its videos in this file, and has an output folder for each in that folder.
 COLLECTION, VIDEOS = "videos.json", "videos"
 
@@ -42,6 +49,14 @@ def read_sources(folder: Path) -> dict[str, list[str]]:
     return {name: known[name] for name in inside}
 
 
+def has_masks(folder: Path) -> bool:
+    """Tell whether a folder has a mask, or the note that stands for its masks."""
+    with suppress(OSError), os.scandir(folder) as entries:
+        names = (entry.name for entry in entries if not entry.name.startswith("."))
+        return any(name.endswith(".png") or name == NO_MASKS for name in names)
+    return False
+
+
 def _collected(folder: Path) -> list[str]:
     """List the videos of a collection that have masks. Any other folder has none."""
     listed = read_json(folder / COLLECTION).get("videos") if (folder / VIDEOS).is_dir() else None
@@ -62,7 +77,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
     if names := _collected(folder):
         return [clip for name in names for clip in find_clips(folder / VIDEOS / name, objects)]
     whole = (path for path in folder.glob("*") if path.suffix != PARTIAL)
-    inside = {path for path in whole if path.is_dir() and any(path.glob("[!.]*.png"))}
+    inside = {path for path in whole if path.is_dir() and has_masks(path)}
     own = folder.absolute()
     if not inside and (own.parent / MADE_OF).exists():
         names = own.name, own.name.removesuffix(OBJECTS)
@@ -77,7 +92,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         name = name if path in parted else name.removesuffix(OBJECTS)
         source = paths[sources[name][0]] if name in sources else None
         masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
-        clips.append(Clip(name, masks, source))
+        clips.append(Clip(name, masks or [*path.glob(NO_MASKS)], source))
     if not clips[0].masks and sources:
         remedy = "repeat the command that wrote it to finish them"
         raise ValueError(f"{folder} has no finished masks of {', '.join(sources)}; {remedy}")

@@ -5,10 +5,9 @@ has the video's rows of the table, and its entries in the viewer.
 """
 
 import logging
-import shutil
 from pathlib import Path
 
-from lrtl.clips.clip_masks import COLLECTION, MADE_OF, VIDEOS
+from lrtl.clips.clip_masks import COLLECTION, VIDEOS
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
@@ -16,10 +15,11 @@ from lrtl.clips.folder import OutputFolder
 from lrtl.clips.page import VIEWER, Summary, compact, write_page
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.references import without_folder
-from lrtl.clips.staging import ABOVE
+from lrtl.clips.staging import ABOVE, collection_around, holding, holding_collection
 from lrtl.clips.summary import summarise
+from lrtl.files.collections import KEPT, keep_changes
 from lrtl.files.formats import FORMAT
-from lrtl.files.whole import whole_file
+from lrtl.files.whole import sha256_of, whole_file
 
 TABLE, SUMMARY = "objects.csv", "summary.json"
 
@@ -36,31 +36,34 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
         error: why it has none.
     """
     out = OutputFolder(folder, predicts=True)
-    entries = [compact(summarise(out, name)) | {"source": clip.name} for name in shots]
-    damage = next((f"{clip.name}: {one['damage']}" for one in entries if "damage" in one), error)
-    with whole_file(folder / TABLE, record=False) as path:
-        if shots:
-            write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
-        else:
-            path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
-    write_json(folder / SUMMARY, {"format": FORMAT, "shots": entries, "damage": damage})
+    with holding(folder):
+        entries = [compact(summarise(out, name)) | {"source": clip.name} for name in shots]
+        damages = (f"{clip.name}: {one['damage']}" for one in entries if "damage" in one)
+        damage = next(damages, error)
+        with whole_file(folder / TABLE, record=False) as path:
+            if shots:
+                write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
+            else:
+                path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
+        write_json(folder / SUMMARY, {"format": FORMAT, "shots": entries, "damage": damage})
     return damage
 
 
 def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     """Add the tables and pages of any collection around a video to a stage with its new ids."""
-    root, about = out.path.absolute().parent.parent, read_json(out.path / SUMMARY)
-    if not (about and (listed := read_json(root / COLLECTION))):
+    root, about = collection_around(out.path), read_json(out.path / SUMMARY)
+    if not (root and about and (listed := read_json(root / COLLECTION))):
         return
     entry = compact(summarise(out, name, stage))
     shots = [
         {"source": one["source"]} | entry if one["name"] == name else one for one in about["shots"]
     ]
     write_json(stage / SUMMARY, about | {"shots": shots})
-    shutil.copy(out.path / MADE_OF, stage / MADE_OF)
-    write_csv(Request(find_videos(stage, [], DEFAULT_SUFFIX, False), stage / TABLE), stage / TABLE)
+    videos = find_videos(out.path, [], DEFAULT_SUFFIX, False, stage)
+    write_csv(Request(videos, stage / TABLE), stage / TABLE)
+    keep_changes(root)
     folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
-    _join(folders | {out.path.absolute().name: stage}, stage / ABOVE)
+    _join(folders | {out.path.resolve().name: stage}, stage / ABOVE)
 
 
 def collect(out: Path, names: list[str]) -> None:
@@ -70,7 +73,9 @@ def collect(out: Path, names: list[str]) -> None:
         out: its folder, `results/predicted/{dataset}`.
         names: its videos, each of which has a finished folder in `videos/`.
     """
-    finished = _join({name: out / VIDEOS / name for name in names}, out)
+    with holding_collection(out):
+        keep_changes(out)
+        finished = _join({name: out / VIDEOS / name for name in names}, out)
     logger.info(f"{finished} of {len(names)} videos have masks")
 
 
@@ -96,5 +101,6 @@ def _join(folders: dict[str, Path], out: Path) -> int:
                 table.writelines(row[:-1] + end for row in rows)  # 0.10.0 had fewer columns
     write_page(out / VIEWER, shots, [*damaged.values()])
     remarks = {"damaged": damaged, "doubtful": doubtful}
-    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks)
+    sums = {"checksums": {name: sha256_of(out / name) for name in KEPT}}
+    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks | sums)
     return len(finished)

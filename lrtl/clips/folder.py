@@ -12,13 +12,26 @@ from pathlib import Path
 from unicodedata import normalize
 
 import lrtl
-from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, read_sources
+from lrtl.clips.clip_masks import (
+    MADE_OF,
+    NO_MASKS,
+    OBJECTS,
+    OUTLINES,
+    PLAIN,
+    REPAIRS,
+    TABLE,
+    TIMELINES,
+    WORK,
+    read_sources,
+)
 from lrtl.clips.failures import Failures
 from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
 from lrtl.clips.references import reference_to
 from lrtl.clips.set_aside import free_place, move_outputs
+from lrtl.clips.staging import holding
+from lrtl.clips.store import id_range
 from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED
@@ -33,9 +46,8 @@ STREAMING = "instant"  # the work folder of the training-free qualities, in `WOR
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
-RECORDS, TIMELINES = f"{WORK}/shots.records", f"{WORK}/shots.timelines"  # no clip has such a name
-PLACES = TIMELINES + "/{}.js"  # where the viewer writes the numbers of a shot's objects
-REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
+RECORDS = f"{WORK}/shots.records"  # no clip has such a name
+PLACES = TIMELINES + "/{}.js"  # for the viewer of 0.11.0
 MOTION_SHEET = "_motion.png"
 ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 
@@ -99,13 +111,19 @@ class OutputFolder:
         no_cuts: whether this call takes each clip for one shot.
         predicts: whether this call is `lrtl predict`, which may write beside other files.
         name: of the outputs of a workflow's job, which sets even edited masks aside.
+        no_masks: whether this call writes no PNG for each frame, and no overlay.
 
     Raises:
         ValueError: it holds other files, or a later release wrote it.
     """
 
     def __init__(
-        self, path: Path, no_cuts: bool = False, predicts: bool = False, name: str | None = None
+        self,
+        path: Path,
+        no_cuts: bool = False,
+        predicts: bool = False,
+        name: str | None = None,
+        no_masks: bool = False,
     ) -> None:
         if path.exists() and not (
             path.is_dir() and (predicts or _is_ours(path) or _is_empty(path))
@@ -114,6 +132,7 @@ class OutputFolder:
         check_folder_format(path)
         self.path, self.work, self.no_cuts, self.name = path, path / WORK, no_cuts, name
         self.predicts, self.predicted = predicts, earlier_releases.predicted_clips(path)
+        self.no_masks = no_masks
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
         self.reasons: dict[str, str] = {}  # why `plan` has a shot made again
         self.places: dict[str, Path] = {}  # by a clip's path, where its earlier results go
@@ -126,12 +145,15 @@ class OutputFolder:
         """List the outputs without which a shot is made again, the masks first.
 
         A single frame has its regions as objects, and a photo's overlay is an image. So it was for
-        all masks of `lrtl predict` up to 0.9.0. The first release drew no motion sheet.
+        all masks of `lrtl predict` up to 0.9.0. Other shots' pictures are drawn from their masks.
         """
         masks, objects, video, sheet, _ = self.files(name)
         if (masks / OBJECTS_FILE).exists() or (masks / PREDICTED).exists():
             return [masks, video if video.exists() else sheet]
-        return [masks, objects, video, sheet]
+        if (masks / NO_MASKS).exists():
+            stored = OUTLINES.format(name), TABLE.format(name), f"{TIMELINES}/{name}.json"
+            return [masks, objects, *(self.path / file for file in stored)]
+        return [masks, objects]
 
     def is_photo(self, name: str) -> bool:
         """Tell whether a finished shot is an image, whose overlay is one too."""
@@ -140,8 +162,7 @@ class OutputFolder:
 
     def highest_id(self, names: Iterable[str]) -> int:
         """Find the highest object id of some finished shots."""
-        listed = (read_json(self.files(name)[1] / OBJECTS_FILE).get("found", ()) for name in names)
-        return max((int(number) for found in listed for number in found), default=0)
+        return max((number for name in names for number in id_range(self.path, name)), default=0)
 
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the reference to its clip, and its checksum, which may be empty."""
@@ -210,9 +231,7 @@ class OutputFolder:
             earlier = earlier and earlier._replace(
                 settings=earlier.settings | {"training clips": None}
             )
-            if shot.content != new.content or why_outdated(
-                earlier, wanted, self.files(shot.name)[:-1]
-            ):
+            if shot.content != new.content or why_outdated(earlier, wanted, self.needed(shot.name)):
                 return shots
         self.former[new.clip] = []
         return old
@@ -272,7 +291,8 @@ class OutputFolder:
                 done.add(shot)
                 continue
             with failures.caught():
-                self._check_unedited(shot.name)
+                self._check_unedited(shot.name, is_lost=not forced and reason.endswith(" missing"))
+                self._check_same_cuts(shot, wanted)
                 if unread and files[0].exists() and _loses_settings(earlier[shot], record):
                     raise ValueError(
                         f"{files[0]} is kept, because {reason} and the settings cannot be read "
@@ -321,6 +341,7 @@ class OutputFolder:
         is_same = old and {*map(sha256_of_folder, old)} <= {*map(sha256_of_folder, new)}
         # A single frame has one picture, so any other is not replaced by its like.
         has_more = len(new) == 1 and sum(map(Path.exists, (video, sheet, motion_sheet))) > 1
+        is_same = is_same and not (masks / NO_MASKS).exists()  # no checksums tell its masks
         if not is_same or has_more or self.edit_of(shot.name):
             self._set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
         self.record(shot, None)
@@ -339,24 +360,45 @@ class OutputFolder:
         moved = {name: sources.get(name, [reference_to(clip), ""])}
         write_json(place / MADE_OF, read_sources(place) | moved)
         write_json(place / FORMAT_FILE, {"format": FORMAT})
-        move_outputs(masks, others, place, reason)
+        with holding(self.path):
+            move_outputs(masks, others, place, reason)
 
     def _all_files(self, name: str) -> list[Path]:
         records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
-        others = f"{UNREFINED}/{name}", f"{REPAIRS}/{name}", PLACES.format(name)
+        others = f"{UNREFINED}/{name}", f"{REPAIRS}/{name}"
+        others += tuple(file.format(name) for file in (PLACES, OUTLINES, TABLE, PLAIN))
         return [*self.files(name), *(self.path / other for other in others), *records]
 
-    def _check_unedited(self, name: str) -> None:
-        """Raise ValueError if the user changed a mask of a shot, unless this is a job."""
-        if not self.name and (path := self.edit_of(name)):
+    def _check_same_cuts(self, shot: Shot, wanted: Iterable[Shot]) -> None:
+        """Raise ValueError if a clip's new shots would have frames of one that the user changed."""
+        new = {one.name: one for one in wanted if one.clip == shot.clip}
+        for old in self.recorded_shots({*self.former.get(shot.clip, ()), *new}):
+            same = new.get(old.name)
+            if old.content != shot.content or (
+                same and (same.first, same.last) == (old.first, old.last)
+            ):
+                continue
+            if any(one.first <= old.last and old.first <= one.last for one in new.values()):
+                self._check_unedited(old.name)
+
+    def _check_unedited(self, name: str, is_lost: bool = False) -> None:
+        """Raise ValueError if the user changed or repaired a shot.
+
+        A job replaces such a shot, unless its only reason is that some files are lost.
+        """
+        if (is_lost or not self.name) and (path := self.edit_of(name)):
             remedy = "move its folder elsewhere to have it made again, or use another -o folder"
             raise ValueError(f"{path} was changed after lrtl wrote it and is kept; {remedy}")
 
     def _lost_mask(self, name: str) -> str | None:
-        """Name a mask that a job has to make again. Elsewhere, to delete a mask is an edit."""
+        """Name a mask that a job has to make again. Elsewhere, to delete a mask is an edit.
+
+        So it is in a shot that has other edits or repairs, which would not last otherwise.
+        """
         records = [folder / SUMS for folder in self.files(name)[:2] if self.name]
         faults = (one for sums in filter(Path.exists, records) for one in check_record(sums, ""))
-        return next((f"{path} is missing" for path, fault in faults if fault == "missing"), None)
+        lost = next((f"{path} is missing" for path, fault in faults if fault == "missing"), None)
+        return None if lost and self.edit_of(name) else lost
 
     def edit_of(self, name: str) -> Path | None:
         """Find a changed mask of a shot, its repaired ids, or a changed overlay of `predict`."""
@@ -376,7 +418,8 @@ class OutputFolder:
         flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
         if record and self.predicts:
             *_, video, sheet, _ = self.files(shot.name)
-            flags["overlay"] = sha256_of(video if video.exists() else sheet)
+            overlay = video if video.exists() else sheet
+            flags["overlay"] = sha256_of(overlay) if overlay.exists() else None
         write_json(self._record_file(shot.name), {"format": FORMAT} | done | flags)
         source = [reference_to(shot.clip), shot.content]
         if record and (sources := self.sources()).get(shot.name) != source:

@@ -1,123 +1,132 @@
-"""Draw the masks of a shot on its frames, and note what the viewer shows of them."""
+"""Encode the videos of a shot: the plain one that the viewer draws on, and the overlay."""
 
-import json
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from itertools import chain, count
+from contextlib import ExitStack
+from itertools import chain
 from pathlib import Path
-from typing import NamedTuple, Self
 
+import av
+import cv2
 import numpy as np
 from PIL import Image
 
-from lrtl.clips.folder import TIMELINES
-from lrtl.clips.records import write_json
-from lrtl.clips.timeline import Timeline
+from lrtl.clips.measures import Masks
 from lrtl.datasets.clips import Shot
-from lrtl.figures.overlays import draw_segmentation, label_places, object_areas
+from lrtl.figures.overlays import draw_segmentation
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
-from lrtl.figures.videos import PREVIEW, Picture, VideoKind, fits, matrix_of, write_video
+from lrtl.figures.videos import PREVIEW, VideoKind, as_frame, fits, matrix_of, video_writer
 from lrtl.files.images import resize_frame
 from lrtl.machine.runner import in_order
 from lrtl.media.decoding import Frame, is_image
 from lrtl.media.videos import VideoPixels
 
-FRAMES_AHEAD = 2  # frames drawn ahead of the video encoder
+FRAMES_AHEAD = 2  # frames drawn ahead of the video encoders
 
-
-class Masks(NamedTuple):
-    """The foreground and the ids (H, W) of a frame."""
-
-    mask: np.ndarray
-    ids: np.ndarray
-    areas: dict[int, int]  # pixels of each object
-    places: dict[int, tuple[int, int]]  # x and y of its number
-
-    @classmethod
-    def of(cls, mask: np.ndarray, ids: np.ndarray) -> Self:
-        """Measure the objects of a frame."""
-        return cls(mask, ids, object_areas(ids), label_places(ids))
+Drawn = tuple[Frame, Masks, av.VideoFrame, av.VideoFrame | None]  # the last two: plain, and painted
 
 
 class Overlay:
-    """The overlay, contact sheet and timeline of a shot, given the names of its frames.
+    """The videos and the contact sheet of a shot, given the names of its frames.
 
     A photo's overlay is an image, in place of the sheet.
     """
 
     def __init__(self, shot: Shot, names: list[str]) -> None:
-        self.shot, self.names, self.timeline = shot, names, Timeline()
+        self.shot, self.names = shot, names
         self.is_photo = shot.length == 1 and is_image(Path(shot.clip))
         self.file_name = shot.name + (".png" if self.is_photo else ".mp4")
-        self.chosen = spaced(shot.length, SHEET_FRAMES)
+        self.chosen = spaced(shot.length, SHEET_FRAMES).tolist()
         self.rows: dict[str, list[np.ndarray]] = {"frame": [], "objects": []}
+        self.times: list[float] = []  # of the frames that have been drawn, if they have any
 
     def draw(
         self,
         frames: Iterable[Frame | np.ndarray],
         masks_of: Callable[[int], Masks],
-        files: Sequence[Path],
+        plain: Path | None,
+        overlay: Path | None,
         cores: int,
-    ) -> None:
-        """Write two files: the overlay, and the script with which the viewer numbers the objects.
+    ) -> Iterator[Masks]:
+        """Write those of the two files that are given, and yield each frame's masks meanwhile.
 
         With one core, the masks are asked for in order. Arrays (H, W, 3) uint8 have no times.
         """
         given = (Frame.of(t, f) if isinstance(f, np.ndarray) else f for t, f in enumerate(frames))
-        first, kind, shot, timeline = next(given), PREVIEW, self.shot, self.timeline
+        first, kind, shot = next(given), PREVIEW, self.shot
+        if self.is_photo:
+            masks = masks_of(0)
+            if overlay:
+                Image.fromarray(_painted(first.picture, masks)).save(overlay, "PNG")
+            self.times += [] if first.time is None else [first.time]
+            yield masks
+            return
         if isinstance(first.pixels, VideoPixels):
             kind = kind._replace(matrix=matrix_of(first.pixels.frame))
 
-        def draw_frame(numbered: tuple[int, Frame]) -> tuple[Frame, Masks, Picture]:
+        def draw_frame(numbered: tuple[int, Frame]) -> Drawn:
             t, frame = numbered
-            return frame, (masks := masks_of(t)), _overlay(frame, masks, kind)
+            masks, picture = masks_of(t), _encodable(frame, kind)
+            return frame, masks, picture, _painted_frame(picture, masks) if overlay else None
 
-        with ThreadPoolExecutor(cores) as pool, files[1].open("w") as script:
+        with ExitStack() as stack:
+            add_plain, add_painted = (
+                stack.enter_context(video_writer(path, shot.rate, shot.aspect, kind))
+                if path
+                else None
+                for path in (plain, overlay)
+            )
             items = enumerate(chain([first], given))
-            ahead = in_order(pool, FRAMES_AHEAD, draw_frame, items) if cores > 1 else None
-            script.write("places = [\n")
-            pictures = self._noted(ahead or map(draw_frame, items), script.write)
-            if self.is_photo:
-                [picture] = pictures
-                Image.fromarray(np.asarray(picture)).save(files[0], "PNG")
-            else:
-                times = (timeline.times[t] if timeline.times else None for t in count())
-                write_video(pictures, files[0], shot.rate, shot.aspect, kind, times)
-            script.write("];\n")
+            drawn = map(draw_frame, items)
+            if cores > 1:
+                pool = stack.enter_context(ThreadPoolExecutor(cores))
+                drawn = in_order(pool, FRAMES_AHEAD, draw_frame, items)
+            for t, (frame, masks, picture, painted) in enumerate(drawn):
+                self.times += [] if frame.time is None else [frame.time]
+                if add_plain:
+                    add_plain(picture, frame.time)
+                if add_painted and painted:
+                    add_painted(painted, frame.time)
+                if painted and t in self.chosen:
+                    self.rows["frame"].append(_small(frame.picture))
+                    self.rows["objects"].append(_small(_painted(frame.picture, masks)))
+                yield masks
 
-    def write_rest(self, out: Path, notes: dict[str, object]) -> None:
-        """Write the timeline with some notes, and the contact sheet, into an output folder."""
-        name, shown = self.shot.name, [self.names[t] for t in self.chosen]
-        write_json(out / TIMELINES / f"{name}.json", self.timeline.summary(self.names) | notes)
-        if self.shot.length > 1:
+    def write_sheet(self, out: Path) -> None:
+        """Write the contact sheet into an output folder, if several frames have been painted."""
+        if len(self.rows["frame"]) > 1:
+            name, shown = self.shot.name, [self.names[t] for t in self.chosen]
             sheet = out / f"{name}.png"
             write_sheet(name, shown, self.rows, [], sheet, self.shot.aspect, record=False)
 
-    def _noted(
-        self, drawn: Iterable[tuple[Frame, Masks, Picture]], write: Callable[[str], object]
-    ) -> Iterator[Picture]:
-        for t, (frame, masks, overlay) in enumerate(drawn):
-            self.timeline.add(masks.mask, masks.areas, frame.time)
-            height, width = masks.ids.shape
-            places = [
-                (n, 1000 * x // width, 1000 * y // height) for n, (x, y) in masks.places.items()
-            ]
-            write(json.dumps(places, separators=(",", ":")) + ",\n")
-            if t in self.chosen:
-                self.rows["frame"].append(small := _small(frame.picture))
-                is_drawn = isinstance(overlay, np.ndarray)
-                self.rows["objects"].append(_small(overlay) if is_drawn else small)
-            yield overlay
 
-
-def _overlay(frame: Frame, masks: Masks, kind: VideoKind) -> Picture:
-    """Draw the masks on a frame. A frame without any is passed on as it was decoded, if it fits."""
-    if masks.areas or masks.mask.any():
-        return draw_segmentation(frame.picture, masks.mask, masks.ids, [*masks.areas])
+def _encodable(frame: Frame, kind: VideoKind) -> av.VideoFrame:
+    """Pass a frame on as it was decoded if it fits a kind of video, and else convert it."""
     pixels = frame.pixels
     if isinstance(pixels, VideoPixels) and pixels.is_plain and fits(pixels.frame, kind):
         return pixels.frame
-    return frame.picture
+    return as_frame(frame.picture, kind)
+
+
+def _painted(picture: np.ndarray, masks: Masks) -> np.ndarray:
+    return draw_segmentation(picture, masks.mask, masks.ids, [one.id for one in masks.regions])
+
+
+def _painted_frame(frame: av.VideoFrame, masks: Masks) -> av.VideoFrame:
+    """Draw the masks on a frame of yuv420p, which may lack their last row and column.
+
+    OpenCV converts three times as fast as FFmpeg. It knows only BT.601, so in a video of BT.709
+    the paint has a slightly other shade; the picture comes back as it was.
+    """
+    if not masks.mask.any():
+        return frame
+    picture = cv2.cvtColor(frame.to_ndarray(), cv2.COLOR_YUV2RGB_I420)
+    height, width = masks.ids.shape
+    if picture.shape[:2] != (height, width):
+        picture = np.pad(picture, [(0, height % 2), (0, width % 2), (0, 0)])
+    picture = _painted(picture, masks)[: frame.height, : frame.width]
+    planes = np.asarray(cv2.cvtColor(picture, cv2.COLOR_RGB2YUV_I420), np.uint8)
+    return av.VideoFrame.from_numpy_buffer(planes, "yuv420p")
 
 
 def _small(frame: np.ndarray) -> np.ndarray:

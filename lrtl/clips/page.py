@@ -18,6 +18,7 @@ Summary = dict[str, Any]
 
 VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
 CHECKSUM_MARK = b"<!-- sha256 "  # begins the last line of a viewer, and tells whether it was edited
+SCRIPTS = ("common", "overview", "drawing", "shot", "contacts", "player")  # in this order
 MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those of the frames
 
 
@@ -28,7 +29,8 @@ def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = (
     colours = [object_colour(number) for number in range(1, 256)]  # which then repeat
     data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
-    page = files(__package__ or "").joinpath("viewer.html").read_text("utf-8")
+    page = _source("page.html").replace("{{style}}", _source("style.css"))
+    page = page.replace("{{script}}", "\n".join(_source(f"{name}.js") for name in SCRIPTS))
     content = page.replace("{{data}}", text).encode("utf-8", "backslashreplace")
     with whole_file(viewer, record=False) as path:
         path.write_bytes(_with_checksum(content))
@@ -51,6 +53,10 @@ def compact(summary: Summary) -> Summary:
         if np.abs(times - step * np.arange(len(times))).max() <= MAX_JITTER:
             summary = summary | {"times": step}
     return summary
+
+
+def _source(name: str) -> str:
+    return files(__package__ or "").joinpath("viewer", name).read_text("utf-8")
 
 
 def _with_checksum(content: bytes) -> bytes:

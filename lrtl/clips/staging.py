@@ -77,6 +77,11 @@ def stage_removal(stage: Path, name: str) -> None:
     (stage / f"{name}{REMOVED}").touch()
 
 
+def will_exist(file: Path, stage: Path | None) -> bool:
+    """Tell whether a file at the top of an output folder outlasts any stage."""
+    return file.exists() and not (stage and (stage / f"{file.name}{REMOVED}").exists())
+
+
 @contextmanager
 def _lock(path: Path) -> Generator[None]:
     """Hold a lock, unless this thread has it already, or may not write to its folder."""
@@ -105,6 +110,7 @@ def _move_staged(out: Path) -> None:
         )
         if path.suffix == REMOVED:
             target.with_suffix("").unlink(missing_ok=True)
+            path.unlink()
         else:
             target.parent.mkdir(parents=True, exist_ok=True)
             path.replace(target)

@@ -11,10 +11,11 @@ from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.records import read_json, write_json
-from lrtl.clips.staging import holding
+from lrtl.clips.staging import holding, will_exist
 from lrtl.clips.timeline import BRIEF_HINT, timeline_of_masks
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
+from lrtl.files.digests import hash_values
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
@@ -23,6 +24,7 @@ from lrtl.postprocess.notes import describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
+REVISION_DIGITS = 12
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
@@ -73,14 +75,19 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     Raises:
         ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
     """
-    masks, objects, _, sheet, motion_sheet = out.files(name)
+    masks, objects, video, sheet, motion_sheet = out.files(name)
     objects = objects if (has_ids := objects in out.needed(name)) else masks
     if not (summary := read_json(stored := (stage or out.path) / TIMELINES / f"{name}.json")):
         write_json(stored, summary := timeline_of_masks(masks, objects))
     about = read_json((stage / objects.name if stage else objects) / OBJECTS_FILE)
+    # In the addresses of pictures, so that no browser shows earlier ones from its cache.
+    revision = hash_values([summary.get("store"), summary.get("edits", "")])[:REVISION_DIGITS]
     summary = {key: value for key, value in summary.items() if key not in ("repeated", "edits")}
-    summary |= {"name": name, "stability": about.get("stability")}
-    summary |= {"sheet": sheet.exists() and has_ids, "motion_sheet": motion_sheet.exists()}
+    if store := summary.get("store"):
+        summary["store"] = {key: store[key] for key in ("version", "size", "changes", "edited")}
+    summary |= {"name": name, "revision": revision, "stability": about.get("stability")}
+    summary |= {"sheet": will_exist(sheet, stage) and has_ids, "overlay": will_exist(video, stage)}
+    summary |= {"motion_sheet": motion_sheet.exists()}
     summary |= {"has_ids": has_ids, "is_photo": out.is_photo(name)}
     if (scene := about.get("scene", {})).get(BY_NETWORK) or not has_ids:
         doubtful = frames_of(summary, "doubtful") | frames_of(scene, "missed")
@@ -103,6 +110,8 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         summary["uncertain"] = [[*span, *swap] for span, swap in zip(own, swaps, strict=True)]
         notes.append(UNCERTAIN.format(len(uncertain)))
     record = read_json(out.path / RECORDS / f"{name}.json")
+    if shot := record.get("shot"):
+        summary["numbers"] = {key: shot.get(key, []) for key in ("first", "every", "damaged")}
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
         notes.append(describe_bars(bars))
     if fraction := record.get("settings", {}).get("ignored fraction"):

@@ -1,22 +1,32 @@
-"""Write the outputs of a shot: masks, objects, overlay video and sheets."""
+"""Write the outputs of a shot: masks, objects, their store, videos and sheets."""
 
 from collections.abc import Iterable, Sequence
-from contextlib import nullcontext
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
 
+from lrtl.clips.clip_masks import NO_MASKS, OUTLINES, PLAIN, TABLE, TIMELINES
 from lrtl.clips.folder import PLACES, UNREFINED, OutputFolder, remove
-from lrtl.clips.overlay import Masks, Overlay
+from lrtl.clips.mask_folder import checksum_of_masks, encode_ids
+from lrtl.clips.measures import Masks
+from lrtl.clips.overlay import Overlay
 from lrtl.clips.records import write_json
 from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.staging import holding
+from lrtl.clips.store import write_store
+from lrtl.clips.timeline import listed_objects, timeline_of
 from lrtl.datasets.clips import Shot
-from lrtl.files.images import encode_mask
-from lrtl.files.whole import whole_file, whole_folder
+from lrtl.files.seals import write_sealed
+from lrtl.files.whole import SUMS, listed_sums, whole_file, whole_folder
 from lrtl.media.decoding import Frame
 from lrtl.media.paths import mask_file
 from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
+
+NO_MASKS_NOTE = (
+    "To get this clip's masks, repeat the command without --no-masks. Repairs are kept.\n"
+)
 
 
 class MaskWriter:
@@ -24,16 +34,18 @@ class MaskWriter:
 
     def __init__(self, result: Segmentation, folders: Sequence[Path], names: list[str]) -> None:
         self.result, self.folders, self.names = result, folders, names
-        self.last: tuple[Masks, tuple[bytes, bytes]] | None = None
+        self.last: tuple[Masks, list[bytes]] | None = None
 
     def write(self, t: int) -> Masks:
         """Write the files of a frame; several threads may do so at once."""
         mask, ids, last = self.result.masks[t], self.result.objects[t], self.last
         if last is None or not (_same(mask, last[0].mask) and _same(ids, last[0].ids)):
-            self.last = last = (masks := Masks.of(mask, ids)), _encode(masks)
-        unrefined = [encode_mask(self.result.unrefined[t])] if self.result.unrefined else []
+            masks = Masks.of(ids, mask)
+            self.last = last = masks, _encode(masks) if self.folders else []
+        has_unrefined = self.folders and self.result.unrefined
+        unrefined = [encode_ids(self.result.unrefined[t], 1)] if has_unrefined else []
         for folder, data in zip(self.folders, [*last[1], *unrefined], strict=False):
-            mask_file(folder, self.names[t]).write_bytes(data)
+            write_sealed(mask_file(folder, self.names[t]), data)
         return last[0]
 
 
@@ -48,47 +60,71 @@ def write_shot(
 
     The overlay is drawn after segmentation, because only then are the ids of objects known. Earlier
     masks stay until all new ones are written. A single frame gets no folder of objects, because
-    they are the regions of its mask.
+    they are the regions of its mask, and so it always gets that mask.
     """
-    mask_folder, object_folder, *_, motion_sheet = out.files(shot.name)
-    unrefined_folder = out.path / UNREFINED / shot.name
-    overlay, is_single = Overlay(shot, names := shot.names()), shot.length == 1
-    with (
-        whole_file(out.path / overlay.file_name, record=False) as file,
-        whole_file(out.path / PLACES.format(shot.name), record=False) as places,
-        whole_folder(mask_folder) as masks,
-        nullcontext() if is_single else whole_folder(object_folder) as objects,
-        whole_folder(unrefined_folder) if result.unrefined else nullcontext() as unrefined,
-    ):
-        writer = MaskWriter(result, [*filter(None, [masks, objects, unrefined])], names)
-        overlay.draw(frames, writer.write, [file, places], cores)
-        found = overlay.timeline.found(names)
-        about = {"objects": len(found), "stability": result.stability, "found": found}
-        optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
-        optional["uncertain"] = result.uncertain(names)
-        optional = {key: value for key, value in optional.items() if value}
-        write_json((objects or masks) / OBJECTS_FILE, about | optional)
-        for name, content in result.notes.items():
-            (masks / name).write_bytes(content)
-        out.make_room(shot, [*filter(None, [masks, objects])])
-        remove(unrefined_folder)
-    repeated = None if result.repeats is None else spans(result.repeats)
-    overlay.write_rest(out.path, {"repeated": repeated})
+    name, names, is_single = shot.name, shot.names(), shot.length == 1
+    mask_folder, object_folder, *_, motion_sheet = out.files(name)
+    unrefined_folder = out.path / UNREFINED / name
+    overlay, has_masks = Overlay(shot, names), is_single or not out.no_masks
+    with ExitStack() as held:
+        with ExitStack() as new:
+
+            def file(path: str) -> Path:
+                return new.enter_context(whole_file(out.path / path, record=False))
+
+            painted = file(overlay.file_name) if has_masks else None
+            plain = None if overlay.is_photo else file(PLAIN.format(name))
+            store_files = file(OUTLINES.format(name)), file(TABLE.format(name))
+            folders = [mask_folder] if is_single else [mask_folder, object_folder]
+            pair = [new.enter_context(whole_folder(folder)) for folder in folders]
+            written = [*pair] if has_masks else []
+            if has_masks and result.unrefined:
+                written.append(new.enter_context(whole_folder(unrefined_folder)))
+            drawn = overlay.draw(
+                frames, MaskWriter(result, written, names).write, plain, painted, cores
+            )
+            measures, version = write_store(drawn, *store_files)
+            timeline = timeline_of(measures, names, overlay.times, shot.height * shot.width)
+            write_json(pair[-1] / OBJECTS_FILE, _about(shot, result, timeline))
+            notes = {} if has_masks else {NO_MASKS: NO_MASKS_NOTE.encode()}
+            for note, content in {**result.notes, **notes}.items():
+                (pair[0] / note).write_bytes(content)
+            held.enter_context(holding(out.path))
+            out.make_room(shot, pair)
+            for path in (unrefined_folder, out.path / PLACES.format(name)):
+                remove(path)
+        ids = [one["id"] for one in timeline["objects"]]
+        timeline["repeated"] = None if result.repeats is None else spans(result.repeats)
+        timeline["store"] = {
+            "version": version + shot.content[: len(version)],
+            "size": [shot.height, shot.width],
+            "ids": ids[:1] + ids[-1:],
+            "sums": checksum_of_masks(listed_sums(folder / SUMS) or {} for folder in folders),
+            "changes": [],
+            "edited": {},
+        }
+        flags = {} if has_masks else {"no_masks": True}
+        write_json(out.path / TIMELINES / f"{name}.json", timeline | flags)
+        overlay.write_sheet(out.path)
     if not is_single:
         result.write_motion_sheet(motion_sheet)
 
 
-def encode_ids(ids: np.ndarray, itemsize: int) -> bytes:
-    """Encode ids (H, W) in the kind of file that holds all ids of a type of so many bytes."""
-    return encode_mask(ids, {1: 0, 2: 2**8}.get(itemsize, 2**16))
+def _about(shot: Shot, result: Segmentation, timeline: dict) -> dict:
+    """Make the content of `objects.json`."""
+    listed = listed_objects(timeline)
+    about = {"objects": listed["objects"], "stability": result.stability, "found": listed["found"]}
+    optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
+    optional["uncertain"] = result.uncertain(timeline["frames"])
+    return about | {key: value for key, value in optional.items() if value}
 
 
 def _same(one: np.ndarray, other: np.ndarray) -> bool:
     return one is other or np.array_equal(one, other)
 
 
-def _encode(masks: Masks) -> tuple[bytes, bytes]:
+def _encode(masks: Masks) -> list[bytes]:
     """Encode the masks of a frame. The type of `ids` decides, so a shot's files are of one kind."""
-    (mask, ids, areas, _), foreground = masks, encode_mask(masks.mask)
-    is_single = ids.itemsize == 1 and areas.keys() <= {1} and np.array_equal(mask, ids)
-    return foreground, foreground if is_single else encode_ids(ids, ids.itemsize)
+    (mask, ids, regions), foreground = masks, encode_ids(masks.mask, 1)
+    is_single = ids.itemsize == 1 and all(one.id == 1 for one in regions) and _same(mask, ids)
+    return [foreground, foreground if is_single else encode_ids(ids, ids.itemsize)]

@@ -10,11 +10,13 @@ from typing import Annotated, NamedTuple
 from cyclopts import Parameter
 from pydantic import PositiveInt
 
-from lrtl.clips.clip_masks import COLLECTION, MADE_OF, OBJECTS, VIDEOS, Clip
+from lrtl.clips.clip_masks import COLLECTION, MADE_OF, OBJECTS, PLAIN, VIDEOS, Clip
 from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
+from lrtl.clips.redrawing import edits_of, follow_edits, open_masks
 from lrtl.clips.repairs import Repair, repair_shot, repairs_of, undo_repair
 from lrtl.clips.staging import finish_staged, holding
+from lrtl.clips.store import read_timeline
 from lrtl.clips.summary import summarise
 from lrtl.datasets.clips import Shot
 
@@ -33,8 +35,13 @@ class Candidate(NamedTuple):
         return shlex.quote(str(self.out.path / self.name))
 
     def ids(self) -> set[int]:
-        """Read the ids that the viewer shows."""
-        return {one["id"] for one in summarise(self.out, self.name)["objects"]}
+        """Read the ids that an export would have."""
+        with holding(self.out.path):
+            summary = summarise(self.out, self.name)
+            listed, masks = {one["id"] for one in summary["objects"]}, open_masks(*self)
+            if edits_of(masks) == read_timeline(self.out.path, self.name).get("edits", ""):
+                return listed
+            return {*masks.measure(summary["frames"]).rows["id"].tolist()}
 
 
 def repair(
@@ -50,7 +57,8 @@ def repair(
     """Swap, join or remove object ids in an output folder.
 
     Example: `lrtl repair out/mice --swap 1 2 --from 350`. The id files, `objects.json`, the
-    overlay, the viewer and later exports all follow. The foreground masks stay as they are.
+    viewer and later exports all follow. The foreground masks stay as they are. The overlay is
+    removed, and the next call of lrtl segment or lrtl predict draws it again.
 
     Args:
         masks: one clip in an output folder or a collection, such as out/mice. The folder itself
@@ -60,7 +68,7 @@ def repair(
         remove: an id that is no object.
         first: the first frame that changes, as the viewer names it. By default all do.
         undo: take back the last repair.
-        clip: the source clip, or a folder that holds it, if it has moved.
+        clip: the source clip or its folder, if an earlier release segmented it and it has moved.
 
     Raises:
         ValueError: the arguments do not name one change of one shot, or its clip is not found.
@@ -77,14 +85,25 @@ def repair(
         raise ValueError("--undo takes back a whole repair; leave out --from")
     out, name = chosen = _choose(masks, ids)
     with holding(out.path, with_collection=True):
-        shot, frames = _shot(chosen, clip or []), summarise(out, name)["frames"]
+        shot, frames = _shot(chosen), summarise(out, name)["frames"]
+        had_overlay = out.files(name)[2].exists()
+        current = open_masks(out, name)
+        if not (current.store and (out.path / PLAIN.format(name)).exists()):
+            out.no_masks = not current.has_files
+            follow_edits(out, _with_clip(out, shot, clip or []), with_overlay=False)
+            current = open_masks(out, name)
         if undo:
-            logger.info(f"{name}: took back {undo_repair(out, shot, frames)}")
-            return
-        change = Repair(kinds[0], ids, frames[0] if first is None else _frame(first, frames))
-        count = repair_shot(out, shot, frames, change)
-    logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
-    logger.info(f"Reload the viewer to check it. To take it back: lrtl repair {chosen} --undo")
+            _choose(out.path / name, [])  # another call may have taken it back meanwhile
+            logger.info(f"{name}: took back {undo_repair(out, shot, current)}")
+        else:
+            change = Repair(kinds[0], ids, frames[0] if first is None else _frame(first, frames))
+            count = repair_shot(out, shot, current, change)
+            logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
+            back = f"lrtl repair {chosen} --undo"
+            logger.info(f"Reload the viewer to check it. To take it back: {back}")
+    if had_overlay:
+        again = "To draw it again, repeat the command that wrote it."
+        logger.info(f"{out.files(name)[2]} showed the old ids, and is removed. {again}")
 
 
 def _candidates(path: Path) -> list[Candidate]:
@@ -117,33 +136,37 @@ def _candidates(path: Path) -> list[Candidate]:
 def _choose(path: Path, ids: list[int]) -> Candidate:
     """Find the one shot that has some ids, or without any, the one that has been repaired."""
     shots = _candidates(path)
-    fitting = [one for one in shots if ({*ids} <= one.ids() if ids else repairs_of(*one))]
+    known = [one.ids() if ids else set() for one in shots]
+    pairs = zip(shots, known, strict=True)
+    fitting = [one for one, own in pairs if ({*ids} <= own if ids else repairs_of(*one))]
     if len(fitting) > 1:
         named = ", ".join(map(str, fitting[:MAX_NAMED])) + ", ..." * bool(fitting[MAX_NAMED:])
         raise ValueError(f"{len(fitting)} clips in {path} fit; name one of them: {named}")
     if not (fitting or ids):
         raise ValueError(f"{path} has no repair to take back")
-    if not fitting and (unknown := {*ids}.difference(*(one.ids() for one in shots))):
+    if not fitting and (unknown := {*ids}.difference(*known)):
         raise ValueError(f"{path} has no object {min(unknown)}; the viewer lists its ids")
     if not fitting:
         raise ValueError(f"the objects {ids[0]} and {ids[1]} are in different shots; choose others")
     return fitting[0]
 
 
-def _shot(chosen: Candidate, given: list[Path]) -> Shot:
-    """Describe a shot with the present path of its clip, from which the overlay is drawn again."""
-    out, name = chosen
-    clips = [Clip(name, [out.files(name)[0] / "any.png"])]
-    source = SourceFinder(clips, given, verify=True).find(name)
-    if source is None or source.problem:
-        problem = (
-            f"{source.path} {source.problem}" if source else f"the clip of {name} is not known"
-        )
-        raise ValueError(f"{problem}, and the overlay needs it; name the clip with --clip")
-    if not (shots := out.recorded_shots([name])):
+def _shot(chosen: Candidate) -> Shot:
+    if not (shots := chosen.out.recorded_shots([chosen.name])):
         remedy = "repeat the command that wrote it, which keeps its masks, and then repair it"
         raise ValueError(f"{chosen} is unfinished or from an early release; {remedy}")
-    return replace(shots[0], name=name, clip=str(source.path))
+    return replace(shots[0], name=chosen.name)
+
+
+def _with_clip(out: OutputFolder, shot: Shot, given: list[Path]) -> Shot:
+    """Give a shot the present path of its clip, from which the viewer's video is made."""
+    clips = [Clip(shot.name, [out.files(shot.name)[0] / "any.png"])]
+    source = SourceFinder(clips, given, verify=True).find(shot.name)
+    if source is None or source.problem:
+        unknown = f"the clip of {shot.name} is not known"
+        problem = f"{source.path} {source.problem}" if source else unknown
+        raise ValueError(f"{problem}, and the viewer needs it; name the clip with --clip")
+    return replace(shot, clip=str(source.path))
 
 
 def _frame(text: str, frames: list[str]) -> str:

@@ -111,11 +111,6 @@ def draw_segmentation(
     return picture
 
 
-def label_places(ids: np.ndarray) -> dict[int, tuple[int, int]]:
-    """Give each id in (H, W) the point (x, y) above which its number is written."""
-    return {number: _top_of(ids, number, box) for number, box in object_boxes(ids).items()}
-
-
 def _top_of(ids: np.ndarray, number: int, box: Box) -> tuple[int, int]:
     return int(np.argmax(ids[box[0].start] == number)), box[0].start
 

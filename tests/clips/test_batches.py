@@ -110,7 +110,7 @@ def test_corrected_masks_stay_in_place_when_the_card_changes(segmented):
 
 def test_other_frames_set_the_masks_aside_unless_they_come_out_the_same(segmented):
     segment(clip := clip_at(Path("a.mp4"), 4))
-    (OUT / "a.mp4").unlink()
+    (OUT / "pipeline/shots.records/a.json").unlink()
     segment(clip)
     assert segmented == ["a", "a"] and not (OUT / EARLIER).exists()
     segment(shutil.move(clip, Path("a.mov")), frames="0:2")

@@ -123,10 +123,8 @@ def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
     page.click(".card:has-text('b_dog')")
     page.wait_for_function("document.querySelector('#stage video').duration > 0")
     page.fill("#frame", "10")
-    page.click("[data-view=objects]")
-    page.wait_for_function("document.querySelector('#stage img').naturalWidth === 320")
-    assert page.inner_text("#position") == "00010 at 0:00.40 (11 of 20)"
-    shown = page.get_attribute("#stage img", "src")
-    assert shown.endswith("/videos/b_dog/b_dog_objects/00010.png")
+    page.wait_for_function("frame === 10 && drawnLabels.length === 2")
+    assert page.inner_text("#position") == "00010 at 0:00.40"
+    assert "videos/b_dog/pipeline/" in page.get_attribute("#stage video", "src")
     assert not errors
     page.close()

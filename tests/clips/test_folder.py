@@ -150,7 +150,11 @@ def test_corrected_masks_are_never_replaced(segmented):
     (OUT / "a_2/.DS_Store").touch()
     with pytest.raises(ValueError, match=r"^1 of 2 .*\n.*a_1/00002\.png"):
         segment(clip, refine=True)
-    segment(clip, frames="0:4")
+    for flags in ({"frames": "0:4"}, {"no_cuts": True}):  # an export would have these frames twice
+        with pytest.raises(ValueError, match=r"a_1/00002\.png"):
+            segment(clip, **flags)
+        assert shots() == {"a_1", "a_2", "b"}
+    segment(clip, frames="8:12")
     assert contents(OUT / "a_1") == before and shots() == {"a", "a_1", "b"}
 
 

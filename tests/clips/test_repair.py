@@ -1,15 +1,21 @@
 """`lrtl repair`, and the outputs that follow repaired ids and edited masks."""
 
+import builtins
+import io
 import json
+import os
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import numpy as np
 import pandas as pd
 import pytest
 
+from lrtl.clips.clip_masks import STORES
 from lrtl.clips.collection import collect, describe_video
 from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.staging import holding
 from lrtl.commands import shot_loop
 from lrtl.commands.export import export
 from lrtl.commands.repair import repair
@@ -63,8 +69,9 @@ def on_the_left(folder=OUT):
     files = [int(read_ids(path)[24, 8]) for path in sorted(folder.glob("a_objects/*.png"))]
     rows = table(folder).query("x < 20").set_index("frame")["id"]
     assert rows.reindex(range(LENGTH), fill_value=0).tolist() == files
-    for number, picture in zip(files, decode(folder / "a.mp4"), strict=True):
-        assert number not in (1, 2) or picture[26, 8].argmax() == number - 1
+    if (folder / "a.mp4").exists():  # a repair removes it
+        for number, picture in zip(files, decode(folder / "a.mp4"), strict=True):
+            assert number not in (1, 2) or picture[26, 8].argmax() == number - 1
     return files
 
 
@@ -79,12 +86,15 @@ def on_the_left(folder=OUT):
 def test_all_outputs_follow_a_repair_and_its_undoing(clip, flags, left, frames):
     before = contents(OUT)
     repair(OUT, **flags)
+    assert not (OUT / "a.mp4").exists() and not (OUT / "a.png").exists()
     segment_clips([clip], out=OUT)
+    assert (OUT / "a.mp4").exists() and (OUT / "a.png").exists()
     check_folder(OUT / "a_objects")
     found = json.loads((OUT / "a_objects/objects.json").read_text())["found"]
     assert on_the_left() == left and {int(n): one["frames"] for n, one in found.items()} == frames
     assert {one["id"]: one["frames"] for one in page()[0]["objects"]} == frames
     repair(OUT / "a", undo=True)
+    segment_clips([clip], out=OUT)
     changed = {path.name for path, data in contents(OUT).items() if before.get(path) != data}
     assert changed <= {"a.json"} and on_the_left() == [1] * LENGTH  # only the timeline's notes
 
@@ -158,7 +168,51 @@ def test_a_wrong_command_changes_nothing(flags, said):
     assert contents(OUT) == before
 
 
-def test_a_moved_clip_is_asked_for(clip):
+def test_a_repair_and_a_table_read_neither_the_clip_nor_unedited_masks(clip, monkeypatch):
+    clip.unlink()
+    write_mask(OUT / "a/00001.png", read_ids(OUT / "a_objects/00001.png") == 1)
+    opened, real = set(), io.open
+
+    def spy(file, mode="r", *rest, **options):
+        opened.update([Path(file).name] if "r" in mode and str(file).endswith(".png") else [])
+        return real(file, mode, *rest, **options)
+
+    monkeypatch.setattr(io, "open", spy)
+    monkeypatch.setattr(builtins, "open", spy)
+    repair(OUT, swap=(1, 2), first="4")
+    assert table().query("x < 20")["id"].tolist() == [1] * 4 + [2] * 4 and opened == {"00001.png"}
+
+
+def test_an_edit_that_keeps_the_date_of_its_file_is_seen():
+    was = (path := OUT / "a/00001.png").stat()
+    write_mask(path, read_ids(OUT / "a_objects/00001.png") == 1)
+    os.utime(path, ns=(was.st_atime_ns, was.st_mtime_ns))
+    assert table().query("frame == 1")["id"].tolist() == [1]
+
+
+def test_two_individuals_are_not_joined():
+    repair(OUT, join=(2, 3))
+    with pytest.raises(ValueError, match="apart, in 7 frames from 00000 to 00007"):
+        repair(OUT, join=(1, 2))
+    repair(OUT, join=(1, 2), first="2")
+    assert table().query("frame == 3")[["id", "area", "contact"]].to_numpy().tolist() == [
+        [1, 352, 0]
+    ]
+
+
+@pytest.mark.parametrize("first", ["repair", "export"])
+def test_calls_that_overlap_wait(first):
+    calls = {"repair": lambda: repair(OUT, remove=3), "export": table}
+    with ThreadPoolExecutor(1) as pool:
+        with holding(OUT):
+            waiting = pool.submit(calls[first])
+            with pytest.raises(TimeoutError):
+                waiting.result(0.5)
+        waiting.result()
+
+
+def test_a_shot_without_a_store_gets_one_from_its_masks_and_its_clip(clip):
+    shutil.rmtree(OUT / STORES)
     Path("new").mkdir()
     clip.rename("new/b.mp4")
     with pytest.raises(ValueError, match="--clip"):
@@ -177,6 +231,21 @@ def test_a_collection_follows(clip):
         table(Path("all"))["id"].tolist()[6:8] == [1, 2] and on_the_left(all_videos / "a")[3] == 2
     )
     assert page(Path("all"))[0]["objects"][1]["frames"] == LENGTH
+
+
+@pytest.mark.parametrize("by_repair", [True, False])
+def test_changes_to_the_table_and_the_page_of_a_collection_are_kept(clip, by_repair):
+    (all_videos := Path("all/videos")).mkdir(parents=True)
+    describe_video(OUT.rename(all_videos / "a"), clip, ["a"], None)
+    collect(Path("all"), ["a"])
+    repair(Path("all/a"), remove=3)
+    collect(Path("all"), ["a"])
+    assert not Path("all/earlier.results").exists()
+    for name in ("objects.csv", "index.html"):
+        Path("all", name).write_text("mine")
+    repair(Path("all/a"), undo=True) if by_repair else collect(Path("all"), ["a"])
+    assert [path.read_text() for path in Path("all/earlier.results/1").iterdir()] == ["mine"] * 2
+    assert pd.read_csv("all/objects.csv").equals(table(Path("all")))
 
 
 def test_the_tables_mark_repeats_contact_and_gaps():

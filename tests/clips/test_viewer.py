@@ -2,16 +2,14 @@
 
 import json
 import shlex
-import subprocess
-import sys
 from dataclasses import replace
-from io import BytesIO
 from pathlib import Path
 
 import cv2
 import numpy as np
 import pytest
 from PIL import Image
+from playwright.sync_api import expect
 
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.segmentation import Segmentation
@@ -102,17 +100,16 @@ def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
     whole, present = second.bounding_box(), second.locator("path").bounding_box()
     assert present["width"] / whole["width"] == pytest.approx(0.5, abs=0.02)
     page.mouse.click(present["x"] + 10, whole["y"] + 5)
-    assert page.inner_text("output") == "#a?%20<!--5"
+    expect(page.locator("output")).to_have_text("#a?%20<!--5")
     for _ in range(3):
         page.keyboard.press("ArrowRight")
     assert page.evaluate("document.querySelector('video').currentTime") == pytest.approx(8.5 / 5)
     page.get_by_role("button", name="Next doubtful").click()
-    assert page.inner_text("output") == "#a?%20<!--17"
-    page.get_by_role("button", name="Object ids").click()
+    expect(page.locator("output")).to_have_text("#a?%20<!--17")
     for details in page.locator("summary").all():
         details.click()
     widths = "images => Promise.all(images.map(one => one.decode().then(() => one.naturalWidth)))"
-    assert [width >= SIZE[1] for width in page.locator("img").evaluate_all(widths)] == [True] * 3
+    assert min(page.locator("#sheets img").evaluate_all(widths)) >= SIZE[1]
 
 
 @pytest.mark.long
@@ -120,7 +117,8 @@ def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
     page = visit(pages[0], reduced_motion="reduce")
     page.locator("tbody tr").nth(1).get_by_role("button").first.click()
     page.wait_for_function("(v => v.readyState > 1 && !v.seeking)(document.querySelector('video'))")
-    page.locator("video").screenshot(path=tmp_path / "shown.png")
+    expect(page.locator("#drawing")).to_have_attribute("aria-label", "Objects in view: 1, 2")
+    page.locator("#picture").screenshot(path=tmp_path / "shown.png")
     shown = np.array(Image.open(tmp_path / "shown.png").convert("RGB"))
     in_file = np.array(Image.open(pages[0] / f"{NAME}_objects/#a?%20<!--5.png").convert("RGB"))
     scale = shown.shape[0] / SIZE[0]
@@ -185,7 +183,8 @@ def test_a_timeline_is_read_from_masks_where_none_is_stored(tmp_path):
     assert [one["spans"] for one in summary["objects"]] == [[[0, 16], [18, 19]], [[5, 14]]]
     assert summary["doubtful"] == [[17, 17]]
     next(Path(out.work).glob("*.timelines/a.json")).unlink()
-    assert summarise(out, "a") == summary
+    again = summarise(out, "a")
+    assert {key for key in summary if summary[key] != again.get(key)} == {"store", "revision"}
 
 
 def test_a_brief_region_beside_an_object_gets_a_remark(tmp_path):
@@ -236,7 +235,8 @@ def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
         page.wait_for_function(f"document.querySelector('tbody').children.length > {count}")
     assert page.locator("tbody tr").count() == 340
     (first := page.locator("tbody tr").nth(200).get_by_role("button").first).click()
-    assert (first.inner_text(), page.inner_text("output")) == ("1:44.00", "00013")
+    expect(page.locator("output")).to_have_text("00013")
+    assert first.inner_text() == "1:44.00"
     assert 4 < page.evaluate("document.querySelector('video').currentTime") < 5
     assert page.evaluate("[0.05, 0.9, 4.2].map(time => frameAt(time, shot))") == [1, 9, 13]
 
@@ -252,58 +252,3 @@ def test_a_photo_is_shown_without_a_player(visit, tmp_path):
     page.wait_for_function("document.querySelector('#stage img').naturalWidth > 0")
     assert page.locator("#stage img").is_visible() and not page.locator("#play").is_visible()
     assert page.locator("tbody tr").count() == 2
-
-
-@pytest.fixture
-def served(tmp_path, browser):
-    """A page under `python -m http.server`, whose object moves 4 pixels right in each frame."""
-    out, ids = OutputFolder(tmp_path / "out"), np.zeros((FRAMES, *SIZE), np.uint8)
-    for t, one in enumerate(ids):
-        one[40:60, 4 * t :][:, :12] = 1
-    summary = deliver(out, "a", ids) | {"uncertain": [[4, 6, 5, [1, 2]]], "doubtful": [[4, 6]]}
-    write_viewer(out, [summary])
-    call = [sys.executable, "-u", "-m", "http.server", "0", "--bind", "127.0.0.1"]
-    with subprocess.Popen(call, cwd=out.path, stdout=subprocess.PIPE, text=True) as server:
-        page = browser.new_page(reduced_motion="reduce", viewport={"width": 950, "height": 800})
-        page.goto(server.stdout.readline().split("(")[1].split(")")[0])
-        yield page
-        page.close()
-        server.terminate()
-
-
-def shown_frame(page):
-    """Tell the frame from the picture, once the page has settled."""
-    is_ready = "v.className === '' && v.readyState > 1 && !v.seeking && !isLoading"
-    page.wait_for_function(f"(v => {is_ready})(document.querySelector('video'))")
-    page.wait_for_timeout(100)
-    picture = Image.open(BytesIO(page.locator("#picture").screenshot())).convert("RGB")
-    red, green, _ = np.int_(picture.resize(SIZE[::-1]))[50].T
-    return round((np.flatnonzero(red > green + 40).mean() - 5.5) / 4)
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("view", ["Overlay", "Object ids"])
-def test_a_server_without_ranges_shows_the_frame_that_is_named(served, view):
-    served.get_by_role("button", name=view).click()
-    for t in range(1, 4):
-        served.keyboard.press("ArrowRight")
-        assert shown_frame(served) == t and served.inner_text("output").endswith(f"-{t}")
-    assert served.locator("#numbers b").all_inner_texts() == ["1"] * (view != "Overlay")
-    served.get_by_label("Go to frame").fill("#a?%20<!--17")
-    served.keyboard.press("Enter")
-    assert shown_frame(served) == 17
-    served.wait_for_function("location.hash.endsWith('17')")
-    served.reload()
-    assert shown_frame(served) == 17
-
-
-@pytest.mark.long
-def test_an_uncertain_contact_shows_its_repair_and_the_keys_work_after_a_click(served):
-    served.get_by_role("button", name="Next doubtful").click()
-    _, given = parse(shlex.split(served.inner_text("#contact code"))[1:])
-    assert given.args == (Path("a"),) and given.kwargs == {"swap": (1, 2), "first": "#a?%20<!--5"}
-    assert shown_frame(served) == 4
-    served.keyboard.press("Space")
-    served.get_by_role("button", name="Pause").wait_for()
-    served.keyboard.press("Space")
-    assert served.evaluate("document.querySelector('video').paused")

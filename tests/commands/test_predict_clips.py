@@ -12,8 +12,8 @@ from PIL import Image
 
 import lrtl
 from lrtl.clips import training_free
-from lrtl.clips.export.regions import regions_of
 from lrtl.clips.folder import OutputFolder
+from lrtl.clips.regions import regions_of
 from lrtl.clips.summary import VIEWER, summarise
 from lrtl.commands import predict as command
 from lrtl.commands.export import export

@@ -9,10 +9,10 @@ from typing import Any
 
 from lrtl.clips.export.frames import write_frames
 from lrtl.clips.export.polygons import coco_polygons
-from lrtl.clips.export.regions import Region
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.spools import Encoded, Spool, write_json
 from lrtl.clips.export.videos import CLASS, TrackIds, Video
+from lrtl.clips.regions import Region
 from lrtl.files.journal import connect
 
 HEADER = {

@@ -1,54 +1,32 @@
 """Read the masks of a shot together with the corrections that a user made to them.
 
 A shot has two folders of masks: its foreground, and the same with object ids. A user may edit
-either. Their checksums tell which one changed, and that one decides what the frame contains.
+either. Their checksums tell which one changed, and the shot's store tells what it held before.
 """
 
-import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
+from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
+from tempfile import TemporaryDirectory
+from zipfile import BadZipFile, ZipFile
 
 import numpy as np
-from scipy import ndimage
 
-from lrtl.clips.clip_masks import OBJECTS, Clip
+from lrtl.clips.clip_masks import NO_MASKS, OBJECTS, REPAIRS, Clip, has_masks, read_sources
+from lrtl.clips.mask_folder import MaskFolder, checksum_of_masks
+from lrtl.clips.measures import Masks, Measures, lacks_ids
+from lrtl.clips.outlines import fill, ids_in
 from lrtl.clips.records import read_json
-from lrtl.clips.timeline import lacks_ids
+from lrtl.clips.store import Store, id_range
 from lrtl.figures.overlays import object_areas
 from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
-from lrtl.files.whole import SUMS, check_record
+from lrtl.files.whole import SUMS
 from lrtl.masks.regions import label_objects, region_means
 from lrtl.media.edited_masks import WHITE, read_edited
 from lrtl.objects.labels import OBJECTS_FILE
 
 NAMED = 5  # files that a message lists
-
-
-class MaskFolder:
-    """The masks in a folder by frame name, and how they differ from its checksums."""
-
-    def __init__(self, path: Path) -> None:
-        self.path = path
-        visible = [name for name in os.listdir(path) if not name.startswith(".")]
-        self.names = {name.removesuffix(".png") for name in visible if name.endswith(".png")}
-        faults = {file.name: fault for file, fault in check_record(path / SUMS)}
-        self.has_checksums = SUMS not in faults
-        masks = {name[:-4]: fault for name, fault in faults.items() if name.endswith(".png")}
-        self.deleted = {name for name, fault in masks.items() if fault == "missing"}
-        self.unrecorded = self.names - masks.keys()
-        damaged = {name for name, fault in masks.items() if fault == "damaged"}
-        self.edited = damaged | self.unrecorded if self.has_checksums else set()
-        added = [path / name for name in visible if name not in faults and name != SUMS]
-        self.added = added if self.has_checksums else []
-
-    def file(self, name: str) -> Path:
-        """Return the path of a frame's mask."""
-        return self.path / f"{name}.png"
-
-    def is_recorded(self, name: str) -> bool:
-        """Tell whether a frame's mask exists and has a checksum."""
-        return name in self.names and name not in self.unrecorded
 
 
 class ShotMasks:
@@ -58,7 +36,7 @@ class ShotMasks:
         clip: the shot, as `find_clips` returns it.
         is_frame: tells whether the source has a frame of a name. It decides about added files.
         is_quiet: whether nothing is printed about the corrections.
-        ids: a folder that stands in for the shot's folder of ids.
+        stage: has files that stand in for those of the shot's output folder.
     """
 
     def __init__(
@@ -66,23 +44,32 @@ class ShotMasks:
         clip: Clip,
         is_frame: Callable[[str], bool],
         is_quiet: bool = False,
-        ids: Path | None = None,
+        stage: Path | None = None,
     ) -> None:
         self.name, found, self.is_quiet = clip.name, clip.masks[0].parent, is_quiet
-        pair = [found.absolute().with_name(clip.name + end) for end in ("", OBJECTS)]
-        pair[1] = ids or pair[1]
-        paired = all(any(folder.glob("[!.]*.png")) for folder in pair)
-        self.folders = [MaskFolder(path) for path in (pair if paired else [found])]
+        self.out = found.absolute().parent
+        pair = [self.out / (clip.name + end) for end in ("", OBJECTS)]
+        self.has_files = not (pair[0] / NO_MASKS).exists()
+        self.is_paired = all(map(has_masks, pair)) or not self.has_files
+        paths = pair if self.is_paired else [found]
+        self.folders = [MaskFolder(path, stage and stage / path.name) for path in paths]
         self.foreground, self.objects = self.folders[0], self.folders[-1]
+        self.store = self._open_store(stage)
         names = set().union(*(folder.names for folder in self.folders))
         if all(folder.has_checksums for folder in self.folders):
-            tests = (self.foreground.is_recorded, self.objects.is_recorded, is_frame)
-            names = {name for name in names if any(test(name) for test in tests)}
-        self.frames = sorted(names - self.foreground.deleted - self.objects.deleted, key=natural)
-        self._new_ids = 0
-        self.is_photo = not paired and len(names) == 1 and (found / OBJECTS_FILE).exists()
+            added = names - self.objects.names | self.objects.unrecorded
+            names -= {n for n in added if not (self.foreground.is_recorded(n) or is_frame(n))}
+        names -= self.foreground.deleted | self.objects.deleted
+        self.changed = set().union(*(one.edited | one.deleted for one in self.folders))
+        if self.store:
+            self.changed |= {*self.store.about.get("unknown", ())}
+            names = names if self.has_files else self.store.index.keys()
+        is_whole = self.store and names == self.store.index.keys()
+        self.frames = self.store.frames if self.store and is_whole else sorted(names, key=natural)
+        self._last_new_id = 0
+        self.is_photo = not self.is_paired and len(names) == 1 and (found / OBJECTS_FILE).exists()
         self.is_photo &= not found.name.endswith(OBJECTS)
-        self.unlabelled = 0  # frames of the last `read` in which much foreground had no id
+        self.unlabelled = 0  # frames of the last reading in which much foreground had no id
         for folder in () if is_quiet else self.folders:
             used = folder.edited.intersection(self.frames)
             unused = [f.name for f in folder.added if f.suffix != ".png" or f.stem not in used]
@@ -90,29 +77,59 @@ class ShotMasks:
             _say(folder.path, "frames whose mask was deleted are left out", _files(folder.deleted))
             _say(folder.path, "added files that are not a frame's mask are left out", unused)
 
+    def _open_store(self, stage: Path | None) -> Store | None:
+        """Open the shot's store, if that has the masks whose checksums are recorded."""
+        if not self.has_files:
+            if not (store := Store.open(self.out, self.name, stage)):
+                raise ValueError(f"{self.foreground.path} is unfinished; repeat its command")
+            return store
+        if self.is_paired and all(folder.has_checksums for folder in self.folders):
+            with suppress(ValueError):  # the masks can do without a damaged one
+                store = Store.open(self.out, self.name, stage)
+                sums = checksum_of_masks(folder.sums for folder in self.folders)
+                return store if store and store.about["sums"] == sums else None
+        return None
+
     def size(self, name: str) -> tuple[int, int]:
         """Return the height and width of a frame's mask."""
         folder = self.objects if name in self.objects.names else self.foreground
         with open_image(folder.file(name)) as image:
             return image.height, image.width
 
-    def read(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Yield the object ids (H, W) and the foreground (H, W) bool of each frame.
+    def measure(self, frames: list[str]) -> Measures:
+        """Measure frames that are named in order. With a store, only edited masks are read."""
+        places, wanted = {name: t for t, name in enumerate(frames)}, {*frames} & {*self.frames}
+        rest = Measures.of(()).moved(np.zeros(0, int), len(frames))
+        if self.store:
+            stored = [-1 if n in self.changed else places.get(n, -1) for n in self.store.frames]
+            rest = self.store.measures.moved(np.array(stored), len(frames))
+            wanted &= self.changed
+        read = Measures.of(Masks.of(*masks) for masks in self.read(wanted))
+        measures = rest.replaced((places[name] for name in self.frames if name in wanted), read)
+        self.unlabelled = measures.count_unlabelled()
+        return measures
+
+    def read(self, only: Container[str] | None = None) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Yield the object ids (H, W) and the foreground (H, W) bool of all frames, or `only` some.
 
         The foreground also holds regions too small or brief to be objects.
 
         Raises:
             ValueError: a mask cannot be read or has lost ids, or a frame's masks differ in size.
         """
-        overruled, unchecked, before = set(), set(), None
-        self.unlabelled = 0
+        overruled, unchecked, before = set(), set(), {}
+        self.unlabelled = self._last_new_id = 0
         for index, name in enumerate(self.frames):
-            ids, covered = self._read(self.objects, name)
+            if only is not None and name not in only:
+                continue
+            ids, covered = self.read_file(self.objects, name)
             foreground = covered
-            if self.foreground is not self.objects and name in self.foreground.names:
-                _, mask = self._read(self.foreground, name, ids.shape)
+            if self.is_paired and name in self.foreground.names:
+                _, mask = self.read_file(self.foreground, name, ids.shape)
                 ids_edited = name in self.objects.edited
-                if name in self.foreground.edited or name not in self.objects.names:
+                if name in self.changed and self.store and self.store.knows(name):
+                    foreground, covered = self._with_both_edits(self.store, name, mask, covered)
+                elif name in self.foreground.edited or name not in self.objects.names:
                     overruled |= {name} if ids_edited and (mask != covered).any() else set()
                     foreground, covered = mask, mask & ~self._unlabelled(index, mask, covered)
                 elif ids_edited:
@@ -128,10 +145,17 @@ class ShotMasks:
             if self.is_photo:
                 ids = _photo_ids(ids, covered)
             if (covered & (ids == 0)).any():
-                after = [self._read(self.objects, n)[0] for n in self.frames[index + 1 : index + 2]]
-                ids = self._label(ids, covered, after if before is None else [before, *after])
-            self.unlabelled += lacks_ids(*(int(np.count_nonzero(m)) for m in (foreground, covered)))
-            yield (before := ids), foreground
+                neighbours = [self._last_seen(name, ids.shape)[0]]
+                for near in (
+                    *self.frames[max(index - 1, 0) : index],
+                    *self.frames[index + 1 : index + 2],
+                ):
+                    neighbours.append(before[near] if near in before else self._ids(near))
+                ids = self._label(ids, covered, neighbours)
+            counts = (int(np.count_nonzero(one)) for one in (foreground, covered))
+            self.unlabelled += int(lacks_ids(*counts))
+            before = {name: ids}
+            yield ids, foreground
         if self.is_quiet:
             return
         folder, other = self.foreground.path, self.objects.path.name
@@ -139,22 +163,69 @@ class ShotMasks:
         unknown = f"no {SUMS} shows what was changed, so foreground outside {other} is no object in"
         _say(folder, unknown, _files(unchecked))
 
-    def _unlabelled(self, index: int, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:
-        """Find the regions of an edited frame's foreground (H, W) that had no id before the edit.
+    def _with_both_edits(
+        self, store: Store, name: str, mask: np.ndarray, covered: np.ndarray
+    ) -> tuple[np.ndarray, np.ndarray]:
+        """Apply to a frame what was painted and erased in either of its two masks (H, W) bool.
 
-        They touch nothing that its mask of ids covers (H, W), and mostly lie on foreground that
-        has no id in an unchanged frame before or after it.
+        Returns:
+            Its foreground, and the part of that which belongs to objects.
         """
-        seen = np.zeros_like(mask)
+        if mask.shape != store.size:
+            file = self.objects.file(name)
+            raise ValueError(f"{file} has another size than its frame; resize or delete it")
+        first_ids, first_mask = store.masks(store.index[name])
+        painted, erased = covered & ~first_mask, (first_ids > 0) & ~covered
+        mask = (mask | painted) & ~erased
+        seen_ids, seen_mask = self._last_seen(name, mask.shape)
+        blank = (first_mask & (first_ids == 0)) | (seen_mask & (seen_ids == 0))
+        return mask, mask & ~(blank & ~covered) & ~_mostly_on(blank, mask, covered)
+
+    def _unlabelled(self, index: int, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:
+        """Estimate what had no id in an edited frame's foreground (H, W), without the store.
+
+        That is what a repair removed, and regions that mostly lie on foreground without an id in
+        an unchanged frame before or after it.
+        """
+        seen_ids, seen_mask = self._last_seen(self.frames[index], mask.shape)
+        removed = self._removed(self.frames[index], mask.shape) | (seen_mask & (seen_ids == 0))
+        blank = removed.copy()
         for name in self.frames[max(index - 1, 0) : index + 2]:
             if all(one.is_recorded(name) and name not in one.edited for one in self.folders):
-                foreground, objects = (self._read(one, name)[1] for one in self.folders)
-                seen |= foreground & ~objects if foreground.shape == mask.shape else False
-        if not seen.any():
-            return seen
-        return (region_means(mask, seen) > 0.5) & (region_means(mask, covered) == 0)
+                foreground, objects = (self.read_file(one, name)[1] for one in self.folders)
+                blank |= foreground & ~objects if foreground.shape == mask.shape else False
+        return (removed & mask & ~covered) | _mostly_on(blank, mask, covered)
 
-    def _read(
+    def _removed(self, name: str, size: tuple[int, ...]) -> np.ndarray:
+        """Find the pixels (H, W) that a repair of 0.11.0 removed, which archived the id files."""
+        removed = np.zeros(size, bool)
+        for number, repair in enumerate(self._about.get("repairs", ()), 1):
+            if repair["kind"] != "remove" or natural(name) < natural(repair["first"]):
+                continue
+            path = self.out / REPAIRS / self.name / f"{number}.zip"
+            with (
+                suppress(OSError, KeyError, ValueError, BadZipFile),
+                ZipFile(path) as archive,
+                TemporaryDirectory() as folder,
+            ):
+                file = Path(archive.extract(f"{name}.png", folder))
+                known = self._listed_ids | {*repair["ids"]}
+                ids, _ = read_edited(file, known.copy, self.id_bits)
+                removed |= ids == repair["ids"][0]
+        return removed
+
+    def _last_seen(self, name: str, size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray]:
+        """Return an edited frame's ids and foreground (H, W) as the viewer has them; else zeros."""
+        line = self.store.about["edited"].get(name, "") if self.store else ""
+        return fill(line, (size[0], size[1]))
+
+    def _ids(self, name: str) -> np.ndarray:
+        """Read the ids (H, W) of a frame's file, or of the store where the file is unchanged."""
+        if self.store and self.store.knows(name) and name not in self.objects.edited:
+            return self.store.masks(self.store.index[name])[0]
+        return self.read_file(self.objects, name)[0]
+
+    def read_file(
         self, folder: MaskFolder, name: str, size: tuple[int, ...] | None = None
     ) -> tuple[np.ndarray, np.ndarray]:
         """Read the ids (H, W) of a mask and what it covers (H, W), with or without an id."""
@@ -181,8 +252,10 @@ class ShotMasks:
         """Give an id to every covered pixel that has none.
 
         A pixel joins the nearest object in its connected region. A region without any continues
-        the object that it overlaps in a neighbouring frame, or else becomes a new object.
+        the object that it overlaps in one of the `neighbours`, or else becomes a new object.
         """
+        from scipy import ndimage  # slow to import, and few calls paint
+
         ids = ids.astype(np.int32)
         regions, _ = ndimage.label(covered, np.ones((3, 3)))
         for number, box in enumerate(ndimage.find_objects(regions), 1):
@@ -198,38 +271,62 @@ class ShotMasks:
         return ids
 
     def _new_id(self) -> int:
-        self._new_ids += 1
-        return self._highest_id + self._new_ids
+        """Give an id that no shot of the clip has. Each of its n shots takes every nth."""
+        highest, place, count = self._free_ids
+        number = max(highest, self._last_new_id) + 1
+        self._last_new_id = number + (place - number) % count
+        return self._last_new_id
+
+    @cached_property
+    def _free_ids(self) -> tuple[int, int, int]:
+        """The highest id in use, this shot's place among those of its clip, and their count."""
+        sources = read_sources(self.out)
+        clip = sources.get(self.name)
+        shots = sorted((n for n in sources if sources[n] == clip), key=natural) or [self.name]
+        used = {number for name in shots for number in id_range(self.out, name)}
+        if store := self.store:
+            used |= {number for _, changes in store.repairs for number in changes.values()}
+            used |= {number for line in store.about["edited"].values() for number in ids_in(line)}
+            used |= {int(store.first.rows["id"].max(initial=0))}
+        names = self.changed.intersection(self.frames) if store else self.frames
+        used |= {int(self._ids(name).max()) for name in names}
+        return max(used), shots.index(self.name), len(shots)
 
     @cached_property
     def _original_ids(self) -> set[int]:
         """The ids that are listed, or are in the masks that are known to be unchanged."""
+        if self.store:
+            return self._listed_ids | {*np.unique(self.store.measures.rows["id"]).tolist()}
         unchanged = self.objects.names - self.objects.edited - self.objects.unrecorded
         masks = (read_ids(self.objects.file(name)) for name in unchanged)
         return self._listed_ids | {number for mask in masks for number in object_areas(mask)}
 
     @cached_property
-    def lowest_id(self) -> int:
-        """The first id that is listed. It is above 1 in a shot that follows a cut."""
-        return min(self._listed_ids, default=1)
+    def _about(self) -> dict:
+        return read_json(self.objects.path / OBJECTS_FILE)
 
     @cached_property
     def _listed_ids(self) -> set[int]:
-        return {*map(int, read_json(self.objects.path / OBJECTS_FILE).get("found", ()))}
+        return {*map(int, self._about.get("found", ()))}
 
     @cached_property
     def id_bits(self) -> int:
         """The bits with which an id was written, rather than saved by an editor."""
-        highest = max(self._listed_ids, default=0)
+        highest = max(self.store.about["ids"] if self.store else self._listed_ids, default=0)
         needed = next(bits for bits in (8, 16, 24) if highest < 2**bits)
+        if self.store and "unknown" not in self.store.about:  # this release wrote the files
+            return needed
         names = self.objects.names - self.objects.edited or (() if highest else self.objects.names)
         if not names or not has_wide_ids(path := self.objects.file(min(names))):
             return needed
         return max(needed, 16 if read_ids(path).dtype == np.uint16 else 24)
 
-    @cached_property
-    def _highest_id(self) -> int:
-        return max(int(self._read(self.objects, name)[0].max()) for name in self.frames)
+
+def _mostly_on(blank: np.ndarray, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:
+    """Find the regions of a mask (H, W) that lie mostly on `blank`, and touch nothing `covered`."""
+    if not blank.any():
+        return blank
+    return (region_means(mask, blank) > 0.5) & (region_means(mask, covered) == 0)
 
 
 def _photo_ids(ids: np.ndarray, covered: np.ndarray) -> np.ndarray:

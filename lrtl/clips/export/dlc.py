@@ -3,7 +3,6 @@
 Those tools divide a row's number by one rate to get its time, so the rows are evenly spaced.
 """
 
-from array import array
 from pathlib import Path
 from typing import NamedTuple
 
@@ -12,6 +11,7 @@ import numpy as np
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.spacing import Spacing, space_rows
 from lrtl.clips.export.videos import TrackIds, Video
+from lrtl.clips.measures import SUBPIXELS
 
 SCORER, BODY_PART, COORDS = "lrtl", "centre", ("x", "y", "likelihood")
 MAX_CELLS = 500_000_000  # of a table; those of absent objects count too
@@ -83,13 +83,14 @@ def _ending(rows: range, spacing: Spacing) -> str:
 
 def _centres(video: Video) -> Centres:
     """List every object in every frame."""
-    found, track_ids = array("d"), TrackIds()
-    frames = ((shot, regions) for shot in video.shots for _, _, regions in shot.objects())
-    for index, (shot, regions) in enumerate(frames):
-        for region in regions:
-            found.extend([index, track_ids.of(shot, region), *region.centre, MEASURED])
-    table = np.array(found).reshape(-1, 5)
-    return Centres(table[:, 0].astype(int), table[:, 1].astype(int), table[:, 2:])
+    parts, track_ids, before = [], TrackIds(), 0
+    for shot in video.shots:
+        rows = shot.measures().rows
+        ids = rows["id"] + track_ids.offset(shot, int(rows["id"].max(initial=0)))
+        values = rows["x"] / SUBPIXELS, rows["y"] / SUBPIXELS, np.full(len(rows), MEASURED)
+        parts.append(Centres(before + rows["frame"], ids, np.stack(values, 1)))
+        before += len(shot.frames)
+    return Centres(*map(np.concatenate, zip(*parts, strict=True)))
 
 
 def _in_rows(in_frames: Centres, spacing: Spacing) -> Centres:

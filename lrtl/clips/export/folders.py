@@ -13,10 +13,10 @@ from PIL import Image
 
 from lrtl.clips.export.cut_outs import cut_out, cut_out_frame
 from lrtl.clips.export.frames import read_frames, write_frames
-from lrtl.clips.export.regions import run_lengths
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.spools import write_lines
 from lrtl.clips.export.videos import CLASS, Shot, TrackIds, Video
+from lrtl.clips.regions import run_lengths
 from lrtl.figures.videos import FRAME_RATE, write_video
 from lrtl.files.cells import NOT_TEXT, as_text
 from lrtl.media.decoding import aspect_of, frame_rate, time_source

@@ -2,8 +2,6 @@
 
 import cv2
 import numpy as np
-from scipy.cluster.hierarchy import DisjointSet
-from scipy.spatial import Delaunay
 
 
 def yolo_polygon(mask: np.ndarray) -> np.ndarray:
@@ -54,6 +52,9 @@ def _seams(points: np.ndarray, ring_of: np.ndarray) -> list[tuple[int, int]]:
 
     This is a minimum spanning tree, whose edges are all in the Delaunay triangulation.
     """
+    from scipy.cluster.hierarchy import DisjointSet  # slow to import, and tables need neither
+    from scipy.spatial import Delaunay
+
     far = 4 * (points.max() + 1) * np.array([[-1, -1], [3, -1], [-1, 3]])  # Qhull needs an area
     triangles = Delaunay(np.concatenate([points, far]), qhull_options="QJ").simplices
     edges = triangles[:, [0, 1, 1, 2, 2, 0]].reshape(-1, 2)

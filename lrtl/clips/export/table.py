@@ -1,13 +1,15 @@
 """Write a CSV table with a row per object and frame."""
 
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from lrtl.clips.export.regions import in_contact
 from lrtl.clips.export.request import Request
-from lrtl.clips.export.videos import TrackIds
+from lrtl.clips.export.videos import Shot, TrackIds
+from lrtl.clips.measures import SUBPIXELS
 from lrtl.files.cells import as_text
 
 COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id,repeated,contact"
+CHUNK_ROWS = 10_000  # that are Python objects at once
 EXCEL = "For Excel to show the names, use Data > From Text/CSV and choose UTF-8."
 
 
@@ -20,19 +22,9 @@ def write_csv(request: Request, path: Path) -> str:
         for video in request.videos:
             clip, track_ids = as_text(video.name), TrackIds()
             for shot in video.shots:
-                name, times = as_text(shot.masks.name), video.times(shot)
-                repeated = shot.repeated()
+                times = video.times(shot)
                 untimed += [video.name] * (None in times and video.name not in untimed)
-                for (frame, _, regions), time in zip(shot.objects(), times, strict=True):
-                    when = clip, frame.position, "" if time is None else _seconds(time)
-                    is_repeat = "" if repeated is None else int(frame.name in repeated)
-                    touching = in_contact(regions)
-                    for region in regions:
-                        centre = (f"{value:.2f}" for value in region.centre)
-                        where = *centre, *region.box, region.area
-                        row = *when, track_ids.of(shot, region), *where, name, region.id
-                        row += is_repeat, int(region.id in touching)
-                        file.write(",".join(map(str, row)) + "\n")
+                file.writelines(_lines(clip, shot, times, track_ids))
     lines, remedy = [], "give the frame rate with --fps of lrtl segment or lrtl predict"
     if untimed:
         lines.append(
@@ -43,6 +35,26 @@ def write_csv(request: Request, path: Path) -> str:
     lines.append(f"Open it in a spreadsheet, or with pandas: read_csv({request.python()})")
     is_ascii = all(shot.masks.name.isascii() for video in request.videos for shot in video.shots)
     return "\n".join(lines if is_ascii else [*lines, EXCEL])
+
+
+def _lines(
+    clip: str, shot: Shot, times: Sequence[float | None], track_ids: TrackIds
+) -> Iterator[str]:
+    measures, name, repeated = shot.measures(), as_text(shot.masks.name), shot.repeated()
+    offset = track_ids.offset(shot, int(measures.rows["id"].max(initial=0)))
+    in_contact = measures.in_contact()
+    for start in range(0, len(measures.rows), CHUNK_ROWS):
+        part = slice(start, start + CHUNK_ROWS)
+        for row, touches in zip(
+            measures.rows[part].tolist(), in_contact[part].tolist(), strict=True
+        ):
+            t, number, x, y, left, top, width, height, area = row
+            frame, time = shot.frames[t], times[t]
+            when = f"{frame.position},{'' if time is None else _seconds(time)}"
+            where = f"{x / SUBPIXELS:.2f},{y / SUBPIXELS:.2f},{left},{top},{width},{height},{area}"
+            is_repeat = "" if repeated is None else int(frame.name in repeated)
+            flags = f"{is_repeat},{touches:d}"
+            yield f"{clip},{when},{offset + number},{where},{name},{number},{flags}\n"
 
 
 def _seconds(time: float) -> str:

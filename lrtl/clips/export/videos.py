@@ -12,14 +12,17 @@ from typing import Any, NamedTuple
 
 from lrtl.clips.clip_masks import Clip, find_clips
 from lrtl.clips.export.corrections import ShotMasks
-from lrtl.clips.export.regions import Region, regions_of
 from lrtl.clips.export.sources import Source, SourceFinder
-from lrtl.clips.folder import RECORDS, TIMELINES
+from lrtl.clips.folder import RECORDS
+from lrtl.clips.measures import Measures
 from lrtl.clips.records import read_json
+from lrtl.clips.regions import Region, regions_of
+from lrtl.clips.store import id_range, read_timeline
 from lrtl.datasets.clips import Shot as RecordedShot
 from lrtl.files.images import natural
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source
 from lrtl.media.paths import folded, frames_of, gaps
+from lrtl.objects.labels import OBJECTS_FILE
 
 CLASS = "object"  # lrtl does not classify
 DEFAULT_SUFFIX = ".jpg"
@@ -42,6 +45,11 @@ class Shot(NamedTuple):
     masks: ShotMasks
     frames: list[Frame]
     former_folder: str  # see `Clip.folder`
+    series: object = None  # shared by successive shots whose ids count on
+
+    def measures(self) -> Measures:
+        """Measure the objects of its frames."""
+        return self.masks.measure(self.masks.frames)
 
     def objects(self) -> Iterator[tuple[Frame, tuple[int, int], list[Region]]]:
         """Yield each frame with its height and width and its objects."""
@@ -57,8 +65,8 @@ class Shot(NamedTuple):
 
     def timeline(self) -> dict[str, Any]:
         """Read what its output folder has recorded about its frames."""
-        root = self.masks.objects.path.absolute().parent
-        return read_json(root / TIMELINES / f"{self.masks.name}.json")
+        store = self.masks.store
+        return store.timeline if store else read_timeline(self.masks.out, self.masks.name)
 
 
 @dataclass
@@ -132,21 +140,27 @@ class Video:
 
 
 class TrackIds:
-    """Number the objects of successive shots so that no two share an id."""
+    """Number the objects of successive shots so that no two series share an id."""
 
     def __init__(self) -> None:
-        self._shot: Shot | None = None
+        self._series: object = None
         self._offset = self._highest = 0
 
     def of(self, shot: Shot, region: Region) -> int:
         """Return an object's id. It changes only if it could be taken, as by another clip's."""
-        if shot is not self._shot:
-            self._shot, self._offset = shot, max(self._highest + 1 - shot.masks.lowest_id, 0)
-        self._highest = max(self._highest, self._offset + region.id)
-        return self._offset + region.id
+        return self.offset(shot, region.id) + region.id
+
+    def offset(self, shot: Shot, highest: int) -> int:
+        """Return what is added to a shot's ids, given the highest that is used."""
+        if shot.series is not self._series:
+            self._series, self._offset = shot.series, self._highest
+        self._highest = max(self._highest, self._offset + highest)
+        return self._offset
 
 
-def find_videos(masks: Path, given: list[Path], suffix: str, with_frames: bool) -> list[Video]:
+def find_videos(
+    masks: Path, given: list[Path], suffix: str, with_frames: bool, stage: Path | None = None
+) -> list[Video]:
     """Collect the videos whose masks are in a folder.
 
     Args:
@@ -154,6 +168,7 @@ def find_videos(masks: Path, given: list[Path], suffix: str, with_frames: bool) 
         given: where to look for the sources first.
         suffix: of the frames of videos. Image files keep theirs unless this is not the default.
         with_frames: whether the export will contain the frames.
+        stage: has files that stand in for those of the output folder.
 
     Raises:
         ValueError: the folder has no masks.
@@ -166,14 +181,16 @@ def find_videos(masks: Path, given: list[Path], suffix: str, with_frames: bool) 
     videos = []
     for key, group in by_source.items():
         source = key if isinstance(key, Source) else None
-        videos += _videos_of(source, _shots_of(source, group, suffix, with_frames))
+        videos += _videos_of(source, _shots_of(source, group, suffix, with_frames, stage))
     if not videos:
         raise ValueError(f"{masks} has no masks left; run `lrtl segment` again")
     _make_distinct(videos)
     return videos
 
 
-def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bool) -> list[Shot]:
+def _shots_of(
+    source: Source | None, clips: list[Clip], suffix: str, written: bool, stage: Path | None
+) -> list[Shot]:
     """Match the masks of a source's shots with its frames."""
     images = _images_of(source)
     numbered = source is not None and (source.by_index or not (source.is_folder or images))
@@ -189,7 +206,7 @@ def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bo
 
     shots, count = [], 0
     for clip in sorted(clips, key=lambda clip: natural(clip.name)):
-        masks, frames = ShotMasks(clip, lambda name: position_of(name) is not None), []
+        masks, frames = ShotMasks(clip, lambda name: position_of(name) is not None, stage=stage), []
         for name in masks.frames:
             position = position_of(name)
             is_indexed = numbered and position is not None and position < len(images)
@@ -207,7 +224,7 @@ def _shots_of(source: Source | None, clips: list[Clip], suffix: str, written: bo
 def _recorded_positions(clip: Clip) -> dict[str, int]:
     """Map the frames of a shot to the positions that they had in its source."""
     root = clip.masks[0].absolute().parents[1]
-    names = read_json(root / TIMELINES / f"{clip.name}.json").get("frames", ())
+    names = read_timeline(root, clip.name).get("frames", ())
     record = read_json(root / RECORDS / f"{clip.name}.json")
     numbers = RecordedShot.from_json(record["shot"]).numbers if "shot" in record else ()
     return dict(zip(names, numbers, strict=True)) if len(names) == len(numbers) else {}
@@ -243,8 +260,21 @@ def _videos_of(source: Source | None, shots: list[Shot]) -> list[Video]:
         name = re.sub(r"(?<=.)_\d+$", "", name) if len(run) > 1 else name
         folder = source and (source.path.name if source.is_folder else source.path.stem)
         usable = folder and folder != ".." and not re.search(r"[\0-\x1f\ud800-\udfff]", folder)
-        videos.append(Video(name, folder if folder and usable else name, source, run))
+        videos.append(Video(name, folder if folder and usable else name, source, _in_series(run)))
     return videos
+
+
+def _in_series(shots: list[Shot]) -> list[Shot]:
+    """Mark the shots whose ids count on. Releases before 0.11.0 began again after each cut."""
+    marked, series, highest = [], object(), 0
+    for shot in shots:
+        lowest, own = id_range(shot.masks.out, shot.masks.name) or (None, 0)
+        is_listed = (shot.masks.objects.path / OBJECTS_FILE).exists()
+        if not is_listed or (lowest is not None and lowest <= highest):
+            series, highest = object(), 0
+        marked.append(shot._replace(series=series))
+        highest = max(highest, own)
+    return marked
 
 
 def _make_distinct(videos: list[Video]) -> None:

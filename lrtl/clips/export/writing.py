@@ -32,6 +32,7 @@ WRITERS: dict[str, Callable[[Request, Path], str]] = {
     "colmap": write_colmap,
     "alpha": write_alpha,
 }
+TABLES = ("csv", "dlc")  # these formats need no masks
 
 logger = logging.getLogger(__name__)
 
@@ -40,8 +41,14 @@ def write_export(request: Request, to: str) -> None:
     """Write an export in a format, and print what it holds and how to load it.
 
     Raises:
-        ValueError: the export needs frames that are not available.
+        ValueError: the export needs frames or masks that are not available.
     """
+    shots = (shot.masks for video in request.videos for shot in video.shots)
+    if to not in TABLES and (bare := [masks.name for masks in shots if not masks.has_files]):
+        remedy = (
+            "repeat that command without the flag, which only writes them and keeps all repairs"
+        )
+        raise ValueError(f"--to {to} needs masks, and {bare[0]} was made with --no-masks; {remedy}")
     videos, needs_frames = request.videos, request.with_frames or to == "alpha"
     if needs_frames and (problems := [video.problem for video in videos if video.problem]):
         raise ValueError("\n".join(problems))

@@ -13,8 +13,8 @@ from PIL import Image
 from pycocotools import mask as coco
 from scipy import ndimage
 
-from lrtl.clips.export.regions import regions_of
 from lrtl.clips.folder import TIMELINES
+from lrtl.clips.regions import regions_of
 from lrtl.commands.export import export
 from lrtl.figures.videos import write_video
 from lrtl.files.images import encode_mask, write_mask

@@ -7,6 +7,7 @@ import numpy as np
 from pycocotools import mask as coco
 
 from lrtl.figures.overlays import object_boxes
+from lrtl.objects.centres import body_centre
 
 
 class Region(NamedTuple):
@@ -29,9 +30,9 @@ class Region(NamedTuple):
 
     @property
     def centre(self) -> tuple[float, float]:
-        """The mean x and y of the pixels, whose centres are at integers."""
-        moments, (left, top) = cv2.moments(self.patch, binaryImage=True), self.corner
-        return left + moments["m10"] / moments["m00"], top + moments["m01"] / moments["m00"]
+        """The x and y of the body, without a tail or a cable. Pixel centres are at integers."""
+        x, y = body_centre(self.patch)
+        return self.corner[0] + x, self.corner[1] + y
 
     @property
     def runs(self) -> dict[str, Any]:
@@ -64,22 +65,25 @@ def regions_of(ids: np.ndarray) -> list[Region]:
     ]
 
 
-def in_contact(regions: list[Region]) -> set[int]:
-    """Find the ids of the objects of a frame that have a pixel beside one of another object."""
+def touching_pairs(regions: list[Region]) -> list[tuple[int, int]]:
+    """Find the ids of each two objects of a frame that have pixels beside each other."""
     if len(regions) < 2:
-        return set()
+        return []
     starts = np.array([one.corner for one in regions])
     ends = starts + [one.patch.shape[::-1] for one in regions]
     is_near = ((starts[:, None] <= ends) & (starts <= ends[:, None])).all(2)
-    found = set[int]()
-    for a, b in np.argwhere(np.triu(is_near, 1)).tolist():
-        low, high = np.minimum(starts[a], starts[b]), np.maximum(ends[a], ends[b])
-        one, other = (
-            np.pad(regions[n].patch, np.c_[starts[n] - low, high - ends[n]][::-1]) for n in (a, b)
-        )
-        if (cv2.dilate(one, np.ones((3, 3), np.uint8)) & other).any():
-            found |= {regions[a].id, regions[b].id}
-    return found
+    pairs = ((regions[a], regions[b]) for a, b in np.argwhere(np.triu(is_near, 1)).tolist())
+    return [(one.id, other.id) for one, other in pairs if _touch(one, other)]
+
+
+def _touch(one: Region, other: Region) -> bool:
+    margin = 1  # px
+    wider = cv2.copyMakeBorder(one.patch, margin, margin, margin, margin, cv2.BORDER_CONSTANT)
+    wider = cv2.dilate(wider, np.ones((3, 3), np.uint8))
+    x, y = (b - a + margin for a, b in zip(one.corner, other.corner, strict=True))
+    wider, patch = wider[max(y, 0) :, max(x, 0) :], other.patch[max(-y, 0) :, max(-x, 0) :]
+    shared = tuple(map(slice, map(min, wider.shape, patch.shape)))
+    return bool((wider[shared] & patch[shared]).any())
 
 
 def run_lengths(mask: np.ndarray) -> list[int]:

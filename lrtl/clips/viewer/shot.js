@@ -1,0 +1,74 @@
+// The timeline, the table and the links of one shot.
+
+const MAX_ROWS = 200;  // objects that get a row each in the timeline; more share its lanes
+const TABLE_CHUNK = 100;  // rows that are added when the table is scrolled to its end
+
+function row(label, bar) {
+  const point = event => {
+    const box = bar.getBoundingClientRect();
+    jump(Math.floor((event.clientX - box.left) / box.width * shot.frames.length));
+  };
+  bar.onclick = point;
+  bar.onpointermove = event => event.buttons && point(event);
+  return make("div", { className: "row" }, make("span", {}, ...label), bar);
+}
+
+function objectRow({ id, spans, first, last, frames, missed, share }) {
+  const end = (name, index) => {
+    const onclick = () => { jump(index); $("#stage").scrollIntoView({ block: "nearest" }); };
+    return make("button", { title: `Frame ${name}`, onclick }, shot.times ? clock(shot.times[index]) : name.length > 9 ? `…${name.slice(-8)}` : name);
+  };
+  const cells = [[swatch(id), id], [end(first, spans[0][0])], [end(last, spans.at(-1)[1])], [frames], [missed],
+    [`${(100 * share).toFixed(share < 0.01 ? 2 : 1)}%`]];
+  return make("tr", {}, ...cells.map(cell => make("td", {}, ...cell)));
+}
+
+function extendTable() {
+  const shown = $("tbody").children.length;
+  $("tbody").append(...shot.objects.slice(shown, shown + TABLE_CHUNK).map(objectRow));
+}
+
+function describeShot(index) {
+  const { name, objects, frames, stability } = shot;
+  document.title = `${name}: moving objects`;
+  $("#name").textContent = name;
+  $("#about").textContent = `${counted(objects.length, "object")} in ${counted(frames.length, "frame")} of ${shot.source}`;
+  $("#shots").hidden = shots.length < 2 && !damage.length;
+  $("#previous-shot").href = link(shots.at(index - 1));
+  $("#next-shot").href = link(shots[(index + 1) % shots.length]);
+  Object.assign($("#remark"), { textContent: shot.remark, hidden: !shot.remark, className: `panel ${shot.status}` });
+  $("#shot-rows").replaceChildren(
+    row(["Foreground"], track(shot.area.length, ["#8d97a3", areaPath(shot.area)])),
+    row(["Doubtful"], track(frames.length, ["#e39400", spanPath(shot.doubtful)],
+      [UNCERTAIN_COLOUR, contactPath(openContacts(shot))], [REPAIRED_COLOUR, contactPath(shot.contacts.filter(one => one.repair))])));
+  $("#object-rows").classList.toggle("lanes", objects.length > MAX_ROWS);
+  $("#object-rows").replaceChildren(...objects.length > MAX_ROWS ? [row(["Objects"], lanesTrack(shot))] :
+    objects.map(({ id, spans }) => row([swatch(id), `Object ${id}`], track(frames.length, [colour(id), spanPath(spans)]))));
+  $("#folders").hidden = shot.no_masks;
+  for (const option of $("#format").options) option.disabled = shot.no_masks && !["csv", "dlc"].includes(option.value);
+  if ($("#format").selectedOptions[0].disabled) $("#format").value = "csv";
+  $("#format").onchange();
+  $("#wide-ids").hidden = !hasWideIds(shot);
+  $("#object-folder").parentElement.hidden = $("#wide-ids").parentElement.hidden = !shot.has_ids;
+  $("#ends").textContent = shot.times ? "are the times in the clip at" : "name the frames in";
+  $("#objects").hidden = !objects.length;
+  $("tbody").replaceChildren();
+  extendTable();
+  $("#stability").replaceChildren(...stability === null ? [] : [make("b", {}, `Stability ${stability.toFixed(2)}`),
+    ` is how well the foreground follows tracked points, from 0 to 1. Below ${min_stability} it is doubtful.`]);
+  for (const [id, folder] of [["#mask-folder", name], ["#object-folder", `${name}_objects`]]) {
+    if (ON_DISK) $(id).href = `${file(shot, folder)}/`;  // a server may not list folders
+    $(`${id} code`).textContent = `${[...shot.folder ?? [], folder].join("/")}/`;
+  }
+  for (const [id, ending, alt] of [["sheet", "", "Frames"], ["motion_sheet", "_motion", "Flow and tracks"]]) {
+    $(`#${id}`).hidden = !shot[id];
+    if (shot[id]) $(`#${id} img`).src = $(`#${id} a`).href = picture(shot, `${ending}.png`);
+    $(`#${id} img`).alt = `${alt} of ${name}`;
+  }
+  $("#renumbered").hidden = !shots.slice(0, index).some(one => one.source === shot.source &&
+    one.name.replace(/_\d+$/, "") === name.replace(/_\d+$/, "") && one.objects.at(-1)?.id >= objects[0]?.id);
+}
+
+$("#format").onchange = () => $("#export").textContent = exportCommand($("#format").value);
+$(".scroll").onscroll = ({ target }) => target.scrollTop + 3 * target.clientHeight > target.scrollHeight && extendTable();
+$("#where").hidden = ON_DISK;
