@@ -8,6 +8,7 @@ import torch.nn.functional as F
 
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
+from lrtl.postprocess.arena.survey import NO_ARENAS
 from lrtl.postprocess.boundaries import BilinearBoundaries
 from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
 from lrtl.postprocess.fixed_camera.stretches import find_stretches
@@ -33,7 +34,9 @@ def subtracted(frames, moving=None, length=None, **merge):
 
 def subtraction(**merge):
     config = merge_config(fixed_camera="detect", **merge)
-    return BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
+    step = BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
+    step.search = NO_ARENAS  # or plain scenes would not reach the background model
+    return step
 
 
 def no_motion(frames, *_):

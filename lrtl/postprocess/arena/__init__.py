@@ -3,7 +3,7 @@
 An arena is a stretch of a fixed camera in which plain dark or pale animals are always in view.
 
 1. `light` turns frames into logarithmic brightness, and cancels smooth changes of the light.
-   `shake` aligns them, if the camera needs that.
+   `shake` aligns them, if the camera needs that, and `clocks` covers a timestamp.
 2. `fitting` estimates the empty scene from samples, and the contrast and size of the animals.
    `kinds` adds animals of another contrast, and `still` those that hardly or never move.
 3. `evidence` tells whether that model explains the samples. If not, `fixed_camera` takes over.

@@ -18,10 +18,10 @@ MAX_UNSTEADINESS = 0.11  # see `unsteadiness`; raising it accepts rooms with peo
 OUTLINE_ERROR = 0.4  # is added to that limit, over the square root of an animal's pixels
 MIN_IN_VIEW = 0.5  # fraction of the samples with an animal; in the others, all may hide
 OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a hand
-MIN_CLEARANCE = 3  # multiples of the noise by which animals stand out; water and leaves have less
+MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
 MAX_MISSED = 0.1  # of the animals' area; raising it accepts objects with dark and bright parts
-MAX_OPEN = 0.06  # see `_open_outline`; raising it accepts herds that are partly in the scene
-OPEN_ERROR = 1.5  # is added to that limit likewise, because a small animal often touches a wall
+MAX_OPEN = 0.07  # see `_open_outline`; raising it accepts herds that are partly in the scene
+OPEN_ERROR = 15  # is added to that limit, over an animal's pixels; small ones hug the walls
 FEW_SAMPLES = 12  # for the slower measures
 
 
@@ -38,7 +38,7 @@ def explains(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) 
     if unsteadiness(in_view, arena.scene.shape) > limit:
         return False
     step = max(1, len(samples) // FEW_SAMPLES)
-    if _open_outline(arena, samples[::step]) > MAX_OPEN + OPEN_ERROR / kind.area**0.5:
+    if _open_outline(arena, samples[::step]) > MAX_OPEN + OPEN_ERROR / kind.area:
         return False
     usual = np.median([*map(total_area, in_view)])
     return _missed_area(arena, samples[::step], pictures[::step]) < MAX_MISSED * usual

@@ -1,5 +1,6 @@
 """The model of an arena, and its use on a frame."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import cv2
@@ -7,6 +8,7 @@ import numpy as np
 
 from lrtl.activity.camera import Stabiliser, to_reference
 from lrtl.postprocess.arena.blobs import Blob, draw, find_blobs
+from lrtl.postprocess.arena.clocks import Clock, cover
 from lrtl.postprocess.arena.light import contrast, log_light, relight, to_grey
 from lrtl.postprocess.arena.shake import camera_motion
 
@@ -39,6 +41,7 @@ class Arena(NamedTuple):
     noise: float  # a contrast that the bare floor hardly reaches
     unrest: np.ndarray  # (h, w) uint8, the same for each pixel; loose bedding has more
     stabiliser: Stabiliser | None = None  # if the camera shakes
+    clocks: Sequence[Clock] = ()
     lookalikes: int = 0  # things in the scene that resemble the animals, but never move
 
     def view(self, frame: np.ndarray) -> tuple[np.ndarray, np.ndarray | None]:
@@ -50,7 +53,7 @@ class Arena(NamedTuple):
         size = self.scene.shape
         motion = camera_motion(self.stabiliser, frame, size) if self.stabiliser else None
         image = to_reference(log_light(to_grey(frame), size), motion)
-        return relight(image, self.scene), motion
+        return cover(relight(image, self.scene), self.scene, self.clocks), motion
 
     def animals(self, image: np.ndarray, with_limbs: bool = False) -> list[Blob]:
         """Find the animals in such an image. Those that touch are one blob."""

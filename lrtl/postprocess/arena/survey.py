@@ -8,6 +8,7 @@ import numpy as np
 
 from lrtl.masks.pixels import reduce, reduced_size
 from lrtl.media.spans import spread_over
+from lrtl.postprocess.arena.clocks import cover, find_clocks
 from lrtl.postprocess.arena.evidence import explains
 from lrtl.postprocess.arena.fitting import fit_arena, refit_scene
 from lrtl.postprocess.arena.kinds import with_all_kinds
@@ -65,6 +66,9 @@ def as_arena(
     for frame in read(chosen.tolist()):
         greys.append(reduce(to_grey(frame), area))
         pictures.append(reduce(frame, WORKING_AREA))
+    clocks = find_clocks(greys)
+    greys = [cover(one, greys[0], clocks) for one in greys]
+    pictures = [cover(one, pictures[0], clocks) for one in pictures]
     stabiliser = stabiliser_if_shaking(pictures, greys[0].shape)
     if stabiliser:
         greys = [aligned(*pair, stabiliser) for pair in zip(greys, pictures, strict=True)]
@@ -86,4 +90,5 @@ def as_arena(
     if not explains(arena, samples, pictures):
         return None
     arena = with_still_animals(arena, samples, search.count)
-    return stretch._replace(arena=arena._replace(stabiliser=stabiliser), area=area)
+    arena = arena._replace(stabiliser=stabiliser, clocks=clocks)
+    return stretch._replace(arena=arena, area=area)

@@ -35,7 +35,9 @@ MIN_FRAMES = 3  # of a shot; fewer have no median
 MIN_STRETCH = 10  # frames of a stretch that is not the whole shot
 PATIENCE = 8  # frames after which the old view may return, as after a flash or a jolt
 MAX_JOLT = 2  # of `MAX_SHAKE`; the first frame of a stretch may lie at one end of a swing
-STEP = 3  # frames of which only the last is compared, once a stretch has lasted `END_FRAMES` / 2
+# Once a stretch has lasted `END_FRAMES` / 2, only the last of so many frames is compared. After
+# twice `END_FRAMES`, it is the last of `PATIENCE`.
+STEP = 3
 END_FRAMES = 64  # frames at either end of a stretch that may be trimmed
 END_CHANGE = 0.1  # of the change that ends a stretch; frames with more are trimmed from its ends
 MAX_DRIFT = 0.002  # of `MAX_SHAKE` a frame; a camera that drifts faster is panning
@@ -171,7 +173,7 @@ class StretchFinder:
         self.waiting.append(frame := _Frame(number, image, thumbnail))
         current = self.current
         if current and 2 * current.count >= END_FRAMES and not self.unlike:
-            if len(self.waiting) < STEP:
+            if len(self.waiting) < (STEP if current.count < 2 * END_FRAMES else PATIENCE):
                 return
             if max(change := current.reference.compare(frame.thumbnail)) <= 1:
                 self._accept(self.waiting, change)
