@@ -45,25 +45,26 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
                 write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
             else:
                 path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
-        write_json(folder / SUMMARY, {"format": FORMAT, "shots": entries, "damage": damage})
+        about = {"shots": entries, "damage": damage, "table": sha256_of(folder / TABLE)}
+        write_json(folder / SUMMARY, {"format": FORMAT} | about)
     return damage
 
 
 def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     """Add the tables and pages of any collection around a video to a stage with its new ids."""
-    root, about = collection_around(out.path), read_json(out.path / SUMMARY)
-    if not (root and about and (listed := read_json(root / COLLECTION))):
+    if not (about := read_json(out.path / SUMMARY)):
         return
     entry = compact(summarise(out, name, stage))
     shots = [
         {"source": one["source"]} | entry if one["name"] == name else one for one in about["shots"]
     ]
-    write_json(stage / SUMMARY, about | {"shots": shots})
     videos = find_videos(out.path, [], DEFAULT_SUFFIX, False, stage)
     write_csv(Request(videos, stage / TABLE), stage / TABLE)
-    keep_changes(root)
-    folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
-    _join(folders | {out.path.resolve().name: stage}, stage / ABOVE)
+    write_json(stage / SUMMARY, about | {"shots": shots, "table": sha256_of(stage / TABLE)})
+    if (root := collection_around(out.path)) and (listed := read_json(root / COLLECTION)):
+        keep_changes(root)
+        folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
+        _join(folders | {out.path.resolve().name: stage}, stage / ABOVE)
 
 
 def collect(out: Path, names: list[str]) -> None:

@@ -27,8 +27,8 @@ _held = ContextVar("held", default=frozenset[Path]())
 def collection_around(out: Path) -> Path | None:
     """Find the collection that an output folder is a video of."""
     videos = out.resolve().parent
-    is_collected = videos.name == VIDEOS and (videos.parent / COLLECTION).exists()
-    return videos.parent if is_collected else None
+    marks = (videos.parent / name for name in (COLLECTION, COLLECTION_LOCK))  # a job deletes one
+    return videos.parent if videos.name == VIDEOS and any(map(Path.exists, marks)) else None
 
 
 @contextmanager
