@@ -63,7 +63,10 @@ gallery: .venv/installed  ## the pictures of the README and the manual
 	python -c "import PIL.Image; PIL.Image.open('$(SPRITES)').convert('RGB').save('docs/gallery/sprites01.jpg')"
 	python -m bench.footage gallery docs/gallery
 	rm -rf results/tutorial && python -m bench.tutorial results/tutorial docs/gallery
-	lrtl segment lrtl/datasets/data/box.mp4 -o results/readme --quality lrtl
+	rm -rf results/readme && lrtl init results/readme && mkdir results/readme/videos
+	cp lrtl/datasets/data/box.mp4 results/readme/videos
+	cd results/readme && snakemake --cores 2 results/objects/mine/lrtl_rescaled/seed0/box \
+		results/tracks/mine/box/long_dis.zarr --config preset=laptop 'datasets={mine: {folder: videos}}'
 	python -m bench.readme results/readme docs/gallery/readme.webp
 	lrtl track lrtl/datasets/data/box.mp4 -o results/readme_tracks
 	python -c "import av, numpy, PIL.Image; shown = [f.to_ndarray(format='rgb24') for f in av.open('results/readme_tracks/box_tracks.mp4').decode()]; \

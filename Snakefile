@@ -39,9 +39,7 @@ configure(workflow, config)
 rule all:
     default_target: True
     input:
-        expand(
-            "results/{dataset}_table.csv", dataset=config["tables"].keys() - {"clips"}
-        ),
+        expand("results/{dataset}_table.csv", dataset=config["tables"]),
     localrule: True
 
 
@@ -66,8 +64,11 @@ include: "workflow/rules/figures.smk"
 include: "workflow/rules/exact.smk"
 
 
+TARGETS = [name for name in paths.datasets if name != "clips"]  # that of `lrtl segment`
+
+
 # A target for everything of a dataset. A folder that is named like a rule has none.
-for name in [n for n in (*paths.datasets, *RIGID) if not workflow.is_rule(n)]:
+for name in [n for n in (*TARGETS, *RIGID) if not workflow.is_rule(n)]:
 
     rule:
         name:
@@ -82,7 +83,7 @@ for part, outputs in {
     "excerpts": tables.any_excerpts,
     "self_trained": tables.self_trained,
 }.items():
-    for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_{part}")]:
+    for name in [n for n in TARGETS if not workflow.is_rule(f"{n}_{part}")]:
 
         rule:
             name:
@@ -95,7 +96,7 @@ for part, outputs in {
 
 
 # A target for only that network. The call ends with the text of `closing`.
-for name in [n for n in paths.datasets if not workflow.is_rule(f"{n}_network")]:
+for name in [n for n in TARGETS if not workflow.is_rule(f"{n}_network")]:
 
     rule:
         name:

@@ -48,7 +48,6 @@ nav:
       - reference/config.md
       - reference/experiments.md
       - reference/formats.md
-      - reference/other-methods.md
       - reference/earlier-releases.md
       - inputs.md
       - downloads.md

@@ -16,7 +16,7 @@ import numpy as np
 from cyclopts import App
 
 from bench.lucas_kanade import lucas_kanade
-from lrtl.datasets.layout import Sequence, write_sequence
+from lrtl.datasets.layout import Sequence
 from lrtl.figures.videos import write_video
 from lrtl.media.decoding import decode
 
@@ -87,56 +87,6 @@ def train(clip: Path, *lengths: int, experiment: str = "lrtl"):
             for folder in sorted((work / "results").iterdir()):
                 size = sum(path.stat().st_size for path in folder.rglob("*") if path.is_file())
                 print(f"  {folder.name}: {size / 1e6:.0f} MB")
-
-
-@app.command
-def merge(work: Path, *lengths: int):
-    """Repeat the merging of `lrtl segment --quality lrtl`, whose OUT/pipeline/together is WORK."""
-    from lrtl.machine.timings import read_timings
-    from lrtl.models.components import ComponentStore
-    from lrtl.models.feature_encoder import Features
-    from lrtl.models.feature_store import FeatureStore
-    from lrtl.motion.store import FlowStore
-    from lrtl.workflow.jobs import Command
-
-    words = next(one.arguments for one in read_timings(work) if one.arguments[0] == "merge")
-    names = "sequence", "flow", "features", "components", "proposals", "out"
-    paths = {name: Command.from_words(words).value(name) for name in names}
-    video, flow = Sequence.open(work / paths["sequence"]), FlowStore.open(work / paths["flow"])
-    features = FeatureStore.open(work / paths["features"])
-    for length in lengths:
-        with TemporaryDirectory() as temporary:
-            new = {name: Path(temporary, name) for name in names}
-            order, stems = (
-                back_and_forth(len(video.frames), length),
-                [f"{t:05d}" for t in range(length)],
-            )
-            jpegs = ((video.folder / f"frames/{video.frames[t]}.jpg").read_bytes() for t in order)
-            write_sequence(new["sequence"], "clips", "long", zip(stems, jpegs, strict=True), [], {})
-            about = {"content": Sequence.open(new["sequence"]).content, "gaps": [-1, 1]}
-            channels, *grid = features.read(0, "keys")[0].shape
-            stores = [
-                FlowStore.build(new["flow"], length, flow.read(0, 1).shape[1:], about),
-                FeatureStore.build(new["features"], (length, *grid, channels), about),
-            ]
-            for t, own in enumerate(order):
-                stores[1].write(t, *features.read(own, *Features._fields))
-                for index, other in enumerate((t - 1, t + 1)):
-                    if 0 <= other < length:
-                        stores[0].write(index, t, flow.read(own, order[other] - own))
-            for name in ("components", "proposals"):
-                old = ComponentStore.open(work / paths[name])
-                count, *size = old.read(0).shape
-                about = {key: old.attributes[key] for key in ("network", "resize")}
-                stores.append(ComponentStore.build(new[name], stems, count, size, about))
-                for t, own in enumerate(order):
-                    stores[-1].write(t, old.read(own))
-            for store in stores:
-                store.finish()
-            line = "\n".join(words)
-            for name in names:
-                line = line.replace(paths[name], str(new[name]))
-            print(length, measure("lrtl", *line.split("\n"), "--threads=1"))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,6 @@
-"""Draw the README's animation from the output folder of `lrtl segment box.mp4 --quality lrtl`.
+"""Draw the README's animation from a project whose dataset `mine` is box.mp4; see `make gallery`.
 
-python -m bench.readme OUT docs/gallery/readme.webp
+python -m bench.readme PROJECT docs/gallery/readme.webp
 """
 
 from pathlib import Path
@@ -19,7 +19,8 @@ from lrtl.files.images import read_ids
 from lrtl.models.components import ComponentStore
 from lrtl.motion.store import TrackStore
 
-RESULTS = "pipeline/together/results"
+RESULTS, RUN = "results", "mine/lrtl_rescaled/seed0"
+FRAMES = 20
 WIDTH, REACH = 320, 8  # of a panel in pixels, and of a trail in frames
 
 
@@ -32,17 +33,17 @@ def captioned(picture, caption, height):
 
 
 def panels_of(out, store, frame):
-    """Draw one frame of an excerpt with its tracks, its components and its objects."""
+    """Draw one frame with its tracks, its components and its objects."""
     results = out / RESULTS
-    video = Sequence.open(results / "datasets/clips" / store.path.parent.name)  # the excerpt
+    video = Sequence.open(results / "datasets/mine/box")
     positions, visible, window, _ = store.read(frame)
     times, rows = np.unique(window, return_index=True)
     rows = rows[np.abs(times - frame) <= REACH]
     tracks = positions[rows], visible[rows], window[rows] - frame
     size = store.attributes["height"], store.attributes["width"]
     image, name = video.frame(frame), video.frames[frame]
-    components = ComponentStore.open(results / "components/clips/lrtl_clips/seed0/box.zarr")
-    ids = read_ids(out / f"box_objects/{name}.png")
+    components = ComponentStore.open(results / f"components/{RUN}/box.zarr")
+    ids = read_ids(results / f"objects/{RUN}/box/{name}.png")
     panels = {
         "1. A video without labels": image,
         "2. Point tracks": draw_tracks(image, tracks, size, REACH),
@@ -57,11 +58,11 @@ def panels_of(out, store, frame):
 
 
 def draw(out: Path, picture: Path):
-    """Play every second frame of the first excerpt. The clip's last frame is saved as photo.jpg."""
-    store = TrackStore.open(min((out / RESULTS).glob("tracks/clips/*/long_flow.zarr")))
-    first, *others = (panels_of(out, store, t) for t in range(0, store.attributes["frames"], 2))
+    """Play every second one of the first frames. The clip's last frame is saved as photo.jpg."""
+    store = TrackStore.open(out / RESULTS / "tracks/mine/box/long_dis.zarr")
+    first, *others = (panels_of(out, store, t) for t in range(0, FRAMES, 2))
     first.save(picture, append_images=others, duration=120, loop=0, quality=50, method=6)
-    clip = Sequence.open(out / RESULTS / "datasets/clips/box")
+    clip = Sequence.open(out / RESULTS / "datasets/mine/box")
     cv2.imwrite(str(picture.with_name("photo.jpg")), clip.frame(len(clip.frames) - 1)[..., ::-1])
 
 

@@ -7,7 +7,6 @@ latter alone, and so was `laptop`, in bfloat16. A higher J passes.
 
 import json
 import os
-import shutil
 import subprocess
 import sys
 from functools import partial
@@ -23,7 +22,6 @@ from PIL import Image
 
 import lrtl
 from bench.cut_outs import Actor, box, cut_out, empty_scene, film
-from lrtl.commands.predict import find_run
 from lrtl.datasets import davis
 from tests.conftest import ROOT, environment, fetch_or_skip
 
@@ -33,11 +31,10 @@ EXPECTED = {
     "laptop": {"bus": 95.0, "horsejump-low": 84.8},
     "lrtl_as_paper": {"bus": 93.8, "horsejump-low": 76.7},
     "lrtl_second_look_as_paper": {"bus": 93.8, "horsejump-low": 78.5},
-    "lrtl": {"stroller": 83.3},
     "sam2": {"horsejump-low": 90.7},
 }
 CLIP_MARGIN, MEAN_MARGIN = 5.0, 3.0  # points of J that one clip, and the mean of all, may lose
-FRAMES = {"segment": 16, "refine": 16, "laptop": 30, "lrtl": 12, "sam2": 10}
+FRAMES = {"segment": 16, "refine": 16, "laptop": 30, "sam2": 10}
 SECOND_LOOK_GAIN = 0.5  # points of J on the smaller object
 LAPTOP_STEPS = 80  # in place of the preset's, which are meant for 50 videos
 # The published recipe on a twenty-fifth of its schedule, with half its batch.
@@ -213,23 +210,6 @@ def test_maskformer_learns_by_the_published_recipe(laptop_clips, mirror):
     masks = by_workflow(laptop_clips, "maskformer_dinov2_as_paper", mirror)
     for clip in EXPECTED["laptop"]:
         assert mean_j(masks / clip, laptop_clips / "truth" / clip) > LEARNED, clip
-
-
-@pytest.mark.long
-@pytest.mark.usefixtures("archive", "dinov2_weights")
-def test_the_quality_lrtl_and_a_copy_of_its_network(archive, mirror, tmp_path):
-    (clip,) = EXPECTED["lrtl"]
-    unpack(archive, [clip], FRAMES["lrtl"], tmp_path)
-    training = {"steps": LAPTOP_STEPS, "decay_steps": LAPTOP_STEPS}
-    config = {"mirror": str(mirror.resolve()), "datasets": {"clips": {"training": training}}}
-    (tmp_path / "config.yaml").write_text(yaml.safe_dump(config))
-    assert_j_is_held("lrtl", out := by_command(tmp_path, "--quality=lrtl"), tmp_path)
-    assert yaml.safe_load((find_run(out) / "config.yaml").read_text())["start"], "not fine-tuned"
-    shutil.copytree(find_run(out), tmp_path / "copy")
-    shutil.rmtree(out)
-    unpack(archive, [clip], 1, one := tmp_path / "one")
-    run(one, "lrtl", "predict", "../copy", f"JPEGImages/{clip}", "-o", "new", "--threads=1")
-    assert mean_j(one / "new" / clip, one / "truth" / clip) > 60
 
 
 @pytest.mark.long

@@ -96,7 +96,7 @@ def test_every_table_of_a_paper_resolves(checkout):
     assert run.returncode == 0, run.stderr
     assert {"tracks", "train", "merge", "score", "paper_table"} <= jobs(run.stdout)
     names = read_config()["paper_tables"]
-    own = {"merging", "conventions", "features", "transfer"}
+    own = {"merging", "conventions", "transfer"}
     own |= {"proposers", "refining", "refining_dinov2", "additions"}
     own |= {"segment", "segment_supervised", "control", "plain", "no_motion", "maskformer_table4"}
     own.add("maskformer_tracks")

@@ -82,7 +82,6 @@ GROUPS = {
             test_accuracy.py::test_the_preset_laptop
             test_accuracy.py::test_lrtl_under_the_papers_protocol
             test_accuracy.py::test_tracks_alone_learn_distinct_masks
-            test_accuracy.py::test_the_quality_lrtl_and_a_copy_of_its_network
             test_accuracy.py::test_maskformer_learns_by_the_published_recipe""",
     ),
     "gpu": _group(  # the code that the presets `paper` and `gpu` or the device check run on a GPU

@@ -30,8 +30,6 @@ excerpt_choice: events
 repeated_frames: skip
 # With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
-# `lrtl segment` lists the user's clips here, and describes them in resources/clips/.
-clips: []
 
 flow:
   # The choices are raft_large, raft_small, raft_refined (raft_small with variational refinement),
@@ -365,7 +363,6 @@ tables:
   davis17m: [proposals, layered, refined, lrtl, segment, segment_refined, segment_ar]
   ytvos18m: [proposals, layered, refined]
   sprites: [proposals, layered, refined]
-  clips: [taught]
 
 # results/{dataset}_stills.csv scores networks on these benchmarks of still images.
 stills: [cub, duts, ecssd, omron]
@@ -431,7 +428,7 @@ datasets:
       affinity: proposals, refinement: none, outlines: appearance, steady: 5, field_of_view: whole,
       fixed_camera: ignore, tracking: none,
     }
-  # These are a user's own videos.
+  # These are the clips of `lrtl segment` and `lrtl predict`.
   clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.
   movi_mini:

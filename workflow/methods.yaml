@@ -128,11 +128,6 @@ experiments:
   # Appearance-based refinement starts from the objects of `--refine`.
   segment_ar: {of: refined_dinov2, refines: segment_refined}
 
-  # `lrtl segment --quality lrtl` trains LRTL on excerpts. Only these need RAFT and long tracks.
-  lrtl_excerpts: {}
-  # The proposer tells whether anything moves. `still` would empty clips with a noisy background.
-  lrtl_clips: {of: lrtl_excerpts, flow: instant, tracks: instant, merge: {proposed: 0.0, still: 0.0}}
-
   # The proposals choose which components of a trained segmenter are foreground.
   lrtl_by_proposals: {of: lrtl, merge: *proposed}
 
@@ -143,23 +138,6 @@ experiments:
     # The proposer needs temporal smoothing, which this preset leaves out.
     presets: &smoothed {laptop: {merge: {steady: 5}}}
   with_proposals_probed: {of: flow_only, merge: {<<: *averaged, refinement: probe}, presets: *smoothed}
-
-  # The segmenter is trained with the flow loss and with the proposals as pseudo-labels. It then finds
-  # an object also in frames where it rests. `lrtl segment --quality fast` trains this.
-  taught:
-    targets: proposals
-    tracks: chained_flow
-    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 0.3}
-    merge: {affinity: proposals}
-    presets: {cpu: {training: {steps: 2000, decay_steps: 2000}}}
-
-  # The flow loss trains a U-Net that also takes DINOv2 features as input.
-  unet_dino:
-    network: {network: unet_dino, input_size: [256, 512]}
-    losses: {trajectory_weight: 0.0, smoothness_weight: 0.0}
-    training: {learning_rate: 7.0e-4, weight_decay: 1.0e-4, gradient_clip: 5.0}
-    presets: {cpu: {training: {steps: 3000, decay_steps: 3000}}}
-  dino_with_proposals: {of: unet_dino, merge: *averaged}
 
   # What each part of lrtl_self_trained adds.
   self_trained_alone: {of: lrtl_self_trained, merge: {outlines: components, fixed_camera: ignore}}

@@ -8,7 +8,6 @@ from typing import Any
 import yaml
 from pydantic import TypeAdapter
 
-from lrtl.clips.qualities import QUALITIES
 from lrtl.commands.command_line import app
 from lrtl.settings.config import Config, Experiment
 from lrtl.settings.layers import ROOT, SHIPPED, layered, read_yaml
@@ -40,9 +39,6 @@ def _cli() -> Iterator[str]:
     names = re.findall(r"^## lrtl (\S+)$", subcommands, re.MULTILINE)
     yield "Subcommands: " + ", ".join(f"[`{name}`](#lrtl-{name})" for name in names) + "."
     yield _without_repeats(EMPTY_GROUP.sub("", COMMON_OPTION.sub("", subcommands))).strip()
-    yield "## Qualities"
-    yield "These are all values of `lrtl segment --quality`. The times are for two cores."
-    yield table(["Quality", "Method"], ([f"`{n}`", q.description] for n, q in QUALITIES.items()))
 
 
 def _without_repeats(text: str) -> str:

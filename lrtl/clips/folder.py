@@ -1,6 +1,5 @@
 """The output folder of `lrtl segment` and `lrtl predict`: its clips, and which shots are done."""
 
-import hashlib
 import json
 import logging
 import shutil
@@ -72,17 +71,16 @@ def _is_empty(folder: Path) -> bool:
     return all(path.name == WAITING for path in folder.iterdir())
 
 
-def records_for(groups: Iterable[list[Shot]], options: Options) -> dict[Shot, Record]:
-    """Describe the outputs that a call wants, given the groups of shots that share a network."""
+def records_for(shots: Iterable[Shot], options: Options) -> dict[Shot, Record]:
+    """Describe the outputs that a call wants."""
     records, settings = {}, options.flat_settings
     if options.ignored:  # for the summary
         settings["ignored fraction"] = options.ignored.fraction
-    for group in groups:
-        inputs = {shot: _input_settings(shot.to_json()) for shot in group}
-        shared = {"training clips": _hash([*inputs.values()])} if options.experiment else {}
-        for shot, own in inputs.items():
-            own = own | ({"fps": fps} if (fps := options.timing.rate_of(Path(shot.clip))) else {})
-            records[shot] = Record(own | shared | settings, [*own, *options.chosen, *shared])
+    for shot in shots:
+        own = _input_settings(shot.to_json())
+        if fps := options.timing.rate_of(Path(shot.clip)):
+            own["fps"] = fps
+        records[shot] = Record(own | settings, [*own, *options.chosen])
     return records
 
 
@@ -97,10 +95,6 @@ def _loses_settings(earlier: Record | None, wanted: Record) -> bool:
     """Tell whether a setting that the user chose for earlier outputs is now at its default."""
     chosen = {*earlier.chosen} - {*wanted.chosen} if earlier else ()
     return any("." in key for key in chosen)
-
-
-def _hash(inputs: list[dict]) -> str:
-    return hashlib.sha256("".join(sorted(map(json.dumps, inputs))).encode()).hexdigest()
 
 
 class OutputFolder:
@@ -225,12 +219,8 @@ class OutputFolder:
         old.sort(key=lambda shot: shot.first)
         if [n for shot in old for n in shot.numbers] != [n for shot in shots for n in shot.numbers]:
             return shots
-        for shot, wanted in records_for([old], options).items():
-            wanted.settings.pop("training clips", None)  # the other clips of the call decide that
+        for shot, wanted in records_for(old, options).items():
             earlier = self._record(shot, wanted)
-            earlier = earlier and earlier._replace(
-                settings=earlier.settings | {"training clips": None}
-            )
             if shot.content != new.content or why_outdated(earlier, wanted, self.needed(shot.name)):
                 return shots
         self.former[new.clip] = []
@@ -475,11 +465,7 @@ class OutputFolder:
         if not (old := earlier_releases.find_record(self.path, self.work, shot)):
             return None
         inputs = _input_settings(old.shot)
-        if old.training_shots is None:  # unknown, or not trained
-            shared = {"training clips": wanted.settings.get("training clips")}
-        else:
-            shared = {"training clips": _hash([*map(_input_settings, old.training_shots)])}
-        return Record(inputs | shared | old.settings, [*inputs, *old.chosen])
+        return Record(inputs | old.settings, [*inputs, *old.chosen])
 
 
 def remove(path: Path) -> None:

@@ -11,7 +11,7 @@ from lrtl.files.whole import whole_file
 
 REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
-    "training clips": "the network is trained on other clips",
+    "training clips": "its quality, which trained a network, is gone",
     "ignore": "the region of --ignore differs",
     "no_cuts": "--no-cuts differs",
     "run": "the network or --adapt differs",

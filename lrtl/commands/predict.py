@@ -168,7 +168,7 @@ def find_run(path: Path) -> Path:
     if (path / WORK).is_dir() and is_output_folder(path):
         found = find_networks(path / WORK)
         if len(found) != 1:
-            again = "run it with --quality lrtl, and without --keep-nothing"
+            again = "to train one, run `lrtl init`"
             remedy = f"name one of {', '.join(map(str, found))}" if found else again
             raise ValueError(f"lrtl segment left {len(found)} trained networks in {path}; {remedy}")
         return found[0]

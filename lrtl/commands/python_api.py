@@ -1,8 +1,6 @@
 """`lrtl.segment`, `lrtl.predict`, `lrtl.predict_objects` and `lrtl.load_network`."""
 
 import logging
-import shlex
-import shutil
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import wraps
@@ -11,30 +9,26 @@ from numbers import Integral
 from os import PathLike
 from pathlib import Path
 from statistics import median
-from tempfile import TemporaryDirectory, mkdtemp
+from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
-from PIL import Image
 
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_one_clip
-from lrtl.clips.qualities import DEFAULT_QUALITY, Options, choose_quality, stated_count
+from lrtl.clips.qualities import DEFAULT_QUALITY, Options, stated_count, stated_settings
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import describe_bars
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import NO_TIMING, Timing, parse_frames
 from lrtl.clips.training_free import Pictures
-from lrtl.commands.jobs import Stopped
-from lrtl.commands.shot_loop import Source, segment_shots, work_groups
+from lrtl.commands.shot_loop import Source, segment_shots
 from lrtl.datasets.clips import Shot
-from lrtl.files.logins import without_login
 from lrtl.files.packed import Packed
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.system import require_unix
 from lrtl.media.arrays import as_frames
 from lrtl.media.decoding import read_frames
 from lrtl.media.spans import spread_over
@@ -42,7 +36,6 @@ from lrtl.objects.tracklets import MAX_OBJECTS
 from lrtl.postprocess.doubts import doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.notes import NOTES
 from lrtl.postprocess.scene import frames_of
-from lrtl.settings.flags import to_flags
 from lrtl.settings.types import require
 from lrtl.settings.user import bundled_run, find_mirror, read_refusal
 
@@ -66,12 +59,12 @@ class Segmented(NamedTuple):
     """(F, H, W) bool, the foreground."""
     objects: Packed
     """(F, H, W) uint16 ids from 1 on, stable over time. Brief or tiny regions have none."""
-    soft: Packed | None
-    """(F, H, W) float32 probabilities, above 0.5 in `masks`; None for a quality that trains."""
+    soft: Packed
+    """(F, H, W) float32 probabilities, above 0.5 in `masks`."""
     stability: float | None
     """Temporal stability of the least stable shot, 0 to 1; below 0.4 the masks are doubtful."""
     timings: dict[str, float]
-    """CPU seconds of each stage. For a quality that trains, flow and tracks are not timed."""
+    """CPU seconds of each stage."""
 
 
 def _frames_as_span(segment: Callable[..., Segmented]) -> Callable[..., Segmented]:
@@ -93,13 +86,11 @@ def _frames_as_span(segment: Callable[..., Segmented]) -> Callable[..., Segmente
 def segment(
     frames: str | Path | Frames,
     quality: str = DEFAULT_QUALITY,
-    components: int | None = None,
-    size: tuple[int, int] | None = None,
+    *,
     cores: int | None = None,
     mirror: str | None = None,
     refine: bool = False,
     drop_parallax: bool = False,
-    *,
     span: str | slice | range | tuple[int, int | None] = ":",
     times: str | tuple[float | None, float | None] | None = None,
     fps: float | str | None = None,
@@ -116,11 +107,7 @@ def segment(
 
     Args:
         frames: a video, a folder of frames, an RGB array (F, H, W, 3) uint8, or a list of frames.
-        quality: `instant`; `lrtl`, which trains a network on the clip; `sam2`; or another quality
-            of `lrtl segment`.
-        components: the number of segments that a trained network predicts before they are merged.
-            Without a `quality`, this argument and `size` select `fast`.
-        size: height and width of that network's input.
+        quality: `instant` or `sam2`.
         cores: the number to use; by default all that this process may use.
         mirror: a folder or URL that is searched for pretrained weights first.
         refine: correct the masks with DINOv2 features.
@@ -137,48 +124,19 @@ def segment(
 
     Raises:
         ValueError: the frames have another shape or type, or the file cannot be read.
-        Stopped: a ValueError too; a training failed. The message says how to continue it.
     """
-    quality, overrides = choose_quality(
-        quality, components, size, refine, drop_parallax, False, count
-    )
+    overrides = stated_settings(refine, drop_parallax, count)
     timing = Timing.parse(times, fps, prefix="")
     config = read_refusal(Path.cwd())
     options = Options(
         quality, overrides, config, cores or usable_cores(), find_mirror(mirror), timing=timing
     )
     require(isinstance(every, Integral) and every > 0, "every", every, "1 or more")
-    if options.experiment:
-        require_unix(f"quality {quality}")
     selection = Selection(
         *parse_frames(span, timing, "the range of frames"), int(every), no_cuts=no_cuts
     )._replace(keep_repeats=options.keeps_repeats)
-    folder, keep = Path(mkdtemp(prefix="lrtl-")), False
-    try:
-        with _using_device(device) if device is not None or options.experiment else nullcontext():
-            surveys = Surveys(selection, None if options.experiment else folder)
-            shots, pictures = _shots_of(frames, surveys, timing, folder / "clip")
-            return _collect(shots, Source(surveys.of, pictures), folder / "out" / WORK, options)
-    except Stopped as error:
-        keep = True
-        given = {
-            "quality": quality,
-            "components": components,
-            "size": size,
-            "refine": refine,
-            "count": count,
-        }
-        given |= {"drop_parallax": drop_parallax, "mirror": mirror and without_login(mirror)}
-        if selection != Selection():
-            given |= {"frames": f"{selection.first}:{selection.end or ''}", "every": every}
-        given = given | {"times": timing.selects and timing.range, "fps": fps, "no_cuts": no_cuts}
-        flags = to_flags({name: value for name, value in given.items() if value})
-        command = f"lrtl segment {shlex.join([shots[0].clip, '-o', str(folder / 'out')])} {flags}"
-        kept = f"The work so far is kept in {folder}. To continue, run: {command}"
-        raise Stopped(f"{error.__cause__}\n{kept}") from error
-    finally:
-        if not keep:
-            shutil.rmtree(folder, ignore_errors=True)
+    with _using_device(device) if device is not None else nullcontext():
+        return _segment(frames, selection, timing, options)
 
 
 def predict(
@@ -193,7 +151,7 @@ def predict(
     whose README names both CC BY and CC BY-NC.
 
     Args:
-        run: the output folder of a `lrtl segment` that trained, a run's folder, or its weights.
+        run: a project, a run's folder, or its weights.
         frames: an RGB array (F, H, W, 3) uint8, a list of frames, or an image's or a clip's path.
         backbone_weights: the pretrained weights that the network was built on, if it was.
 
@@ -268,9 +226,16 @@ def _stream(network: "Predictor", clip: Path | np.ndarray, count: int | None = N
         cores=usable_cores(),
         network=network,
     )
-    with TemporaryDirectory(prefix="lrtl-") as work:
-        surveys = Surveys(Selection(keep_repeats=options.keeps_repeats, whole=True), Path(work))
-        shots, read = _shots_of(clip, surveys, NO_TIMING, Path(work))
+    selection = Selection(keep_repeats=options.keeps_repeats, whole=True)
+    return _segment(clip, selection, NO_TIMING, options)
+
+
+def _segment(
+    frames: str | Path | Frames, selection: Selection, timing: Timing, options: Options
+) -> Segmented:
+    with TemporaryDirectory(prefix="lrtl-", ignore_cleanup_errors=True) as work:
+        surveys = Surveys(selection, Path(work))
+        shots, read = _shots_of(frames, surveys, timing)
         return _collect(shots, Source(surveys.of, read), Path(work, "out", WORK), options)
 
 
@@ -302,21 +267,16 @@ def load_network(
 
 
 def _shots_of(
-    frames: str | Path | Frames, surveys: Surveys, timing: Timing, folder: Path
+    frames: str | Path | Frames, surveys: Surveys, timing: Timing
 ) -> tuple[list[Shot], Pictures]:
-    """Find the shots of a clip and a reader for them. Arrays for training are saved to `folder`."""
+    """Find the shots of a clip and a reader for them."""
     if isinstance(frames, str | Path):
         return timing.find_shots(find_one_clip(Path(frames)), surveys), ShotReader().pictures
     array = as_frames(frames)
     least = 1 if surveys.selection.whole else 2
     require(len(array) >= least, "number of frames", len(array), f"{least} or more")
-    if surveys.folder:
-        part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
-        return part.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
-    folder.mkdir()
-    for index, frame in enumerate(array):
-        Image.fromarray(frame).save(folder / f"{index:05d}.png", compress_level=1)
-    return _shots_of(folder, surveys, timing, folder)
+    part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
+    return part.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
 
 
 def _collect(shots: list[Shot], source: Source, work: Path, options: Options) -> Segmented:
@@ -345,12 +305,10 @@ def _collect(shots: list[Shot], source: Source, work: Path, options: Options) ->
         measured.extend([] if result.stability is None else [result.stability])
 
     failures, clock = Failures(), Clock()
-    segment_shots(
-        work_groups(shots, options), shots, source, deliver, work, options, failures, clock
-    )
+    segment_shots(shots, shots, source, deliver, work, options, failures, clock)
     if failures:
         raise failures[0]
-    soft = None if options.experiment else masks.through(_as_share)
+    soft = masks.through(_as_share)
     stability = min(measured, default=None)
     ids = objects.through(_as_ids)
     return Segmented(masks.through(_is_foreground), ids, soft, stability, clock.seconds)

@@ -2,7 +2,6 @@
 
 import logging
 import os
-from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
@@ -19,9 +18,8 @@ from lrtl.clips.ignored import Ignored
 from lrtl.clips.qualities import (
     DEFAULT_QUALITY,
     QUALITIES,
-    RECOMMENDED,
     Options,
-    choose_quality,
+    stated_settings,
 )
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
@@ -33,19 +31,16 @@ from lrtl.clips.waiting import expect, settle
 from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
 from lrtl.machine.cores import usable_cores
-from lrtl.machine.system import require_unix
 from lrtl.settings.loading import user_config
 from lrtl.settings.user import find_mirror, read_user_config
 
-TRAINING = Parameter(group=Group("Qualities that train", sort_key=1))
 OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
     show_default=False,
     help="the method. The default, instant, suits most clips; then try --refine or sam2.\n\n"
-    + "\n".join(f"- {name}: {QUALITIES[name].description}" for name in RECOMMENDED)
-    + "\n\nThe times are for two cores. docs/reference/cli.md describes the other choices. "
-    "To train a network, run lrtl init.",
+    + "\n".join(f"- {name}: {description}" for name, description in QUALITIES.items())
+    + "\n\nThe times are for two cores. To train a network, run lrtl init.",
 )
 
 logger = logging.getLogger(__name__)
@@ -66,9 +61,6 @@ def segment_clips(
     skip_damaged: Annotated[bool, OTHER] = False,
     no_cuts: Annotated[bool, OTHER] = False,
     drop_parallax: Annotated[bool, OTHER] = False,
-    each: Annotated[bool, TRAINING] = False,
-    components: Annotated[int | None, TRAINING] = None,
-    size: Annotated[tuple[int, int] | None, TRAINING] = None,
     mirror: Annotated[str | None, OTHER] = None,
     keep_nothing: Annotated[bool, OTHER] = False,
     threads: Annotated[int | None, Parameter(show=False)] = None,  # every subcommand lists it
@@ -96,25 +88,18 @@ def segment_clips(
         no_cuts: take each clip for one shot, however suddenly its picture changes.
         drop_parallax: remove static objects that appear to move because of camera parallax. May
             also remove slow real objects.
-        each: train one network per clip instead of one for all.
-        components: the number of segments that the network predicts before they are merged.
-        size: height and width of the network's input, in multiples of 32 px (64 for dino).
         mirror: a folder or URL that is searched for pretrained weights first.
-        keep_nothing: delete intermediate files when the masks are done, trained networks included.
+        keep_nothing: delete intermediate files when the masks are done.
         threads: cores to use; by default all that this process may use.
     """
     timing = Timing.parse(times, fps)
     first, end = parse_frames(frames, timing)
-    quality, overrides = choose_quality(
-        quality, components, size, refine, drop_parallax, each, count
-    )
+    overrides = stated_settings(refine, drop_parallax, count)
     config, unread = read_user_config(Path.cwd())
     mirror, cores = find_mirror(mirror), threads or usable_cores()
     ignored = Ignored.read(Path(ignore)) if ignore else None
     keep = not keep_nothing
-    options = Options(
-        quality, overrides, config, cores, mirror, each, keep, ignored, unread, timing
-    )
+    options = Options(quality, overrides, config, cores, mirror, keep, ignored, unread, timing)
     if not unread and (path := user_config(Path.cwd())):
         options.report_overridden(path)
     segment_paths(clips, out, options, first, end, every, skip_damaged, no_cuts)
@@ -141,8 +126,6 @@ def segment_paths(
     Raises:
         ValueError: `out` cannot be used; or some clips failed, after the others are done.
     """
-    if options.experiment:
-        require_unix(f"--quality {options.quality}")
     failures = Failures()
     clips = find_all_clips(paths, out, failures, min_frames=1 if options.network else 2)
     if not clips:
@@ -152,8 +135,8 @@ def segment_paths(
     had_work = predicts and folder.work.exists()  # it may be the user's
     frames = first, end, every, skip_damaged
     selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats, predicts)
-    surveys = Surveys(selection, None if options.experiment else folder.work / UNFINISHED)
-    with alone(folder.work / STREAMING) if surveys.folder else nullcontext():
+    surveys = Surveys(selection, folder.work / UNFINISHED)
+    with alone(folder.work / STREAMING):
         finish_staged(out)
         expect(out, clips if folder.sources() else ())  # a refused call leaves no new folder
         shots = find_all_shots(clips, folder, surveys, options, failures)
@@ -166,8 +149,6 @@ def segment_paths(
             report([], folder)
         failures.raise_any()
     expect(out, clips)
-    for error in failures if options.experiment else ():  # a training takes long
-        logger.warning(f"Training without this clip: {error}")
     done = _segment(shots, folder, surveys, options, failures, forced)
     ends = lost_ends(shots) if skip_damaged else {}
     for shot in done:
@@ -192,9 +173,9 @@ def _segment(
     """Segment and write the shots that are not done yet, and return all that are done then."""
     from lrtl.clips.redrawing import follow_edits  # --help need not wait for these
     from lrtl.clips.writer import write_shot
-    from lrtl.commands.shot_loop import Source, segment_shots, work_groups
+    from lrtl.commands.shot_loop import Source, segment_shots
 
-    groups, pending, done = work_groups(shots, options), {}, set[Shot]()
+    pending, done = {}, set[Shot]()
     first_pass, second_pass = ShotReader(), ShotReader()
 
     def deliver(shot: Shot, result: Segmentation) -> None:
@@ -213,20 +194,13 @@ def _segment(
 
     source = Source(surveys.of, first_pass.pictures, lambda s: f"{numbers[s]} segmenting {s.name}")
     try:
-        wanted = records_for(groups.values(), options)
+        wanted = records_for(shots, options)
         pending, done = folder.plan(wanted, failures, options.unread_config, forced)
         for shot in done:
             with failures.caught(shot.name):
                 follow_edits(folder, shot)
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
-        accepted = {n: group for n, group in groups.items() if {*group} & (done | {*pending})}
-        trains, work = options.experiment, folder.work
-        networks = None
-        if trains and accepted:
-            from lrtl.clips.networks import Networks  # it imports torch
-
-            networks = Networks(work, trains, accepted, wanted)
-        segment_shots(groups, pending, source, deliver, work, options, failures, None, networks)
+        segment_shots(shots, pending, source, deliver, folder.work, options, failures)
     finally:
         unfinished = {shot.clip for shot in pending if shot not in done}
         surveys.discard({shot.clip for shot in shots} - unfinished)

@@ -33,7 +33,6 @@ class OldRecord(NamedTuple):
     shot: dict[str, Any]
     settings: dict[str, Any]
     chosen: list[str]
-    training_shots: list[dict[str, Any]] | None = None
 
 
 def find_record(out: Path, work: Path, shot: Any) -> OldRecord | None:
@@ -102,7 +101,7 @@ def _trained(out: Path, folder: Path, shot: Any) -> OldRecord | None:
     if sums.exists() and hashlib.sha256(sums.read_bytes()).hexdigest() != hashes[index]:
         return None
     settings = _flat(config) | _flat(overrides) | {"quality": quality}
-    return OldRecord(shots[index], settings, ["quality", *_flat(overrides)], shots)
+    return OldRecord(shots[index], settings, ["quality", *_flat(overrides)])
 
 
 def _first_release(out: Path, folder: Path, shot: Any) -> OldRecord | None:

@@ -17,11 +17,13 @@ LOSS_KEYS = {
 }
 LOSS_WEIGHTS = ("robust_track_weight", "robust_flow_weight")
 TRACKERS = {"multi_flow": "chained_flow"}  # with their replacements
+PRESETS = {"lrtl": "laptop", "dino": "laptop", "raft": "instant", "sam": "instant"}
 STORES = ("far",)  # of flow and of tracks
 EXPERIMENTS = (
     *("robust_tracks", "flow_and_robust_tracks", "robust_flow", "robust_flow_everywhere"),
     *("robust_flow_band", "robust_flow_best_pairs"),
     *("distilled", "distilled_then_lrtl", "taught_lrtl", "self_trained", "lrtl_distilled"),
+    *("lrtl_excerpts", "lrtl_clips", "taught", "unet_dino", "dino_with_proposals"),
 )
 REFERENCES = ("of", "start", "targets", "teachers", "refines")  # keys that name experiments
 
@@ -37,10 +39,25 @@ def without_removed(config: Layer, below: Layer) -> tuple[Layer, list[str]]:
         The layer, and a description of each change that has an effect.
     """
     config = deepcopy(config)
+    config.pop("clips", None)  # only `lrtl segment` wrote these two, for a quality that trained
+    _mapping(config, "tables").pop("clips", None)
     changes = [*_drop_experiments(config, below), *_drop_stores(config, below)]
+    changes += _drop_presets(config, below)
     for layer in _nested(config):
         changes += _drop_keys(layer)
     return config, list(dict.fromkeys(changes))
+
+
+def current_preset(name: Any, layers: list[Layer]) -> Any:
+    """Give the preset that a name stands for. A user's own preset may have a removed name."""
+    is_own = any(name in _own_presets(layer) for layer in layers)
+    return name if is_own or not isinstance(name, str) else PRESETS.get(name, name)
+
+
+def _own_presets(config: Layer) -> list[str]:
+    """List the presets that a config defines in full, and so with their seeds."""
+    presets = _mapping(config, "presets").items()
+    return [name for name, preset in presets if isinstance(preset, dict) and "seeds" in preset]
 
 
 def _drop_experiments(config: Layer, below: Layer) -> Iterator[str]:
@@ -85,6 +102,20 @@ def _drop_stores(config: Layer, below: Layer) -> Iterator[str]:
         for experiment in _mapping(config, "experiments").values():
             if isinstance(experiment, dict) and _among(experiment.get(kind), {*STORES} - defined):
                 yield f"the dataset's {kind} takes the place of the store {experiment.pop(kind)}"
+
+
+def _drop_presets(config: Layer, below: Layer) -> Iterator[str]:
+    """Drop what a config states for removed presets, unless it defines them in full."""
+    own = _mapping(config, "presets")
+    gone = PRESETS.keys() - _own_presets(config) - below["presets"].keys()
+    for owner in (config, *_mapping(config, "experiments").values()):
+        for name in sorted(gone & _mapping(owner, "presets").keys()):
+            del owner["presets"][name]
+            yield f"your settings for the preset {name} are ignored"
+    for owner, key in ((config, "preset"), *((preset, "like") for preset in own.values())):
+        if isinstance(owner, dict) and (name := str(owner.get(key))) in gone:
+            owner[key] = PRESETS[name]
+            yield f"{owner[key]} takes the place of the preset {name}"
 
 
 def _drop_keys(layer: Layer) -> Iterator[str]:

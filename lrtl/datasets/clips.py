@@ -22,9 +22,8 @@ from lrtl.media.bars import NO_BARS, Bars
 
 NAME = "clips"
 ARCHIVES: dict = {}
-SEQUENCES = SCORED = ()  # the shots are named in the config; nothing is annotated
+SEQUENCES = SCORED = ()  # the workflow has none of them
 LENGTH, OVER_FRAMES = 69, False
-EXCERPT_MARK = "@"  # in the name of a sequence that is only trained on; no shot has it
 
 
 @dataclass(frozen=True)

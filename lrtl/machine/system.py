@@ -17,7 +17,7 @@ def require_unix(feature: str) -> None:
     """Check that this is Linux or macOS. Training and the workflow use bash and POSIX signals.
 
     Args:
-        feature: what the user asked for, such as `--quality fast`.
+        feature: what the user asked for, such as `The workflow`.
 
     Raises:
         ValueError: this is another system.

@@ -185,8 +185,6 @@ class Config(Sections):
     """With skip, motion in your own videos is measured between distinct pictures."""
     pretrained_lrtl: bool = True
     """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
-    clips: list[str]
-    """Names of a user's clips, which `lrtl segment` describes in resources/clips/."""
     seeds: (
         Seeds | NonNegativeInt | Annotated[str, Field(pattern="^ *[0-9]+( *, *[0-9]+)* *$")] | None
     )

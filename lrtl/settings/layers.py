@@ -9,7 +9,7 @@ from typing import Any
 import yaml
 
 from lrtl.compat.config import defaults_under, migrate, without_effect
-from lrtl.compat.removed import without_removed
+from lrtl.compat.removed import current_preset, without_removed
 from lrtl.files.limits import MAX_YAML_BYTES, check_bytes
 from lrtl.files.yaml_files import load_yaml, parse_yaml
 from lrtl.settings.precedence import over_presets
@@ -114,6 +114,7 @@ def layered(
     layers = [(str(path), read_yaml(path)) for path in files]
     layers.append(("--config", overlay({}, overrides or {})))
     preset = next((layer["preset"] for _, layer in layers[::-1] if "preset" in layer), None)
+    preset = current_preset(preset, [layer for _, layer in layers])
     presets = {path.stem: path for path in sorted(root.glob("workflow/presets/[!.]*.yaml"))}
     for path in filter(None, map(presets.get, dict.fromkeys([*MAIN_PRESETS, *presets]))):
         own = read_yaml(path)

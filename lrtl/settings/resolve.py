@@ -110,7 +110,7 @@ def has_teachers(experiment: Mapping[str, Any]) -> bool:
 
 
 def _lacks_features(config: dict, dataset: str) -> bool:
-    return config["preset"] in ("laptop", "lrtl") and dataset in WITHOUT_FEATURES
+    return config["preset"] == "laptop" and dataset in WITHOUT_FEATURES
 
 
 def named_layers(config: dict, dataset: str, experiment: str | None = None) -> list[Layer]:

@@ -7,19 +7,18 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
-from lrtl.datasets.registry import folders_of
 from lrtl.files.limits import MAX_YAML_BYTES
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.config import Config as Schema
-from lrtl.settings.layers import CONFIG, ROOT, is_template, layered, overlay, read_yaml
+from lrtl.settings.layers import CONFIG, ROOT, is_template, layered, read_yaml
 from lrtl.settings.loading import load_config, user_config
 from lrtl.settings.methods import PHOTO_NETWORK
-from lrtl.settings.pretrained import FINE_TUNING, KEY, is_allowed
+from lrtl.settings.pretrained import KEY, is_allowed
 
 Config = dict[str, Any]
 
 KNOWN_KEYS = {*Schema.model_fields}  # also those of earlier releases
-STREAMING_SECTIONS = ("flow", "merge", "objects")  # those that a training-free quality reads
+STREAMING_SECTIONS = ("flow", "merge", "objects")  # those that `lrtl segment` reads
 
 logger = logging.getLogger(__name__)
 
@@ -143,19 +142,7 @@ def read_user_config(folder: Path) -> tuple[Config, str | None]:
         logger.warning(f"Ignoring {path}, which is not a valid config of lrtl ({error})")
         return {}, str(error)
     logger.info(f"Read settings from {path}")
-    for name, dataset in folders_of(config).items():  # training runs in another folder
-        config["datasets"][name]["folder"] = str((folder / dataset).absolute())
-    return overlay(_changes(config, load_config()), _within(file.stated, FINE_TUNING)), None
-
-
-def _within(stated: Config, layer: Config) -> Config:
-    """Select the stated values that a layer has too. They count even if they repeat a default."""
-    both = {
-        key: _within(stated[key], own) if isinstance(own, dict) else stated[key]
-        for key, own in layer.items()
-        if stated.get(key) is not None
-    }
-    return {key: value for key, value in both.items() if value != {}}
+    return _changes(config, load_config()), None
 
 
 def _changes(config: Config, defaults: Config) -> Config:

@@ -2,7 +2,6 @@
 
 from typing import Any
 
-from lrtl.datasets import clips
 from lrtl.settings.excerpts import gaps_in, split_name
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import IMPORTED
@@ -57,7 +56,7 @@ class JobFlags(JobSettings):
         """Params: whether to skip repeated frames. Benchmarks and imported motion keep theirs."""
         settings = resolve(self.config, wildcards.dataset)
         methods = settings["flow"]["estimator"], settings["tracks"]["tracker"]
-        is_own = self.is_folder(wildcards) or wildcards.dataset == clips.NAME
+        is_own = self.is_folder(wildcards)
         skips = self.config.get("repeated_frames") == "skip" and not {*methods} & {
             *IMPORTED.values()
         }

@@ -8,7 +8,6 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from lrtl.datasets.clips import EXCERPT_MARK
 from lrtl.datasets.folder_rules import LayoutError
 from lrtl.datasets.registry import datasets_of, folders_of, is_benchmark
 from lrtl.datasets.sparse import FRAMES, is_consecutive
@@ -44,8 +43,7 @@ class JobSettings:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
         if dataset in folders_of(self.config):
             self.datasets[dataset].check(whole=self.config["sequences"] is None)
-        shots = [name for name in self.config["clips"] if EXCERPT_MARK not in name]
-        available = shots if dataset == "clips" else self.datasets[dataset].SEQUENCES
+        available = self.datasets[dataset].SEQUENCES
         names = sequence_names(self.config, tuple(available))
         if scored:
             names = [name for name in names if name in self.datasets[dataset].SCORED]
@@ -83,8 +81,7 @@ class JobSettings:
         experiment, learnt = wildcards.experiment, {}
         stated = self.config["experiments"][experiment]
         for name in (wildcards.dataset, *stated.get("joint_with", [])):
-            excerpts = [one for one in self.config["clips"] if EXCERPT_MARK in one]
-            learnt[name] = excerpts if name == "clips" and excerpts else self.sequences(name)
+            learnt[name] = self.sequences(name)
             if has_teachers(stated) and is_benchmark(name) and not stated.get("unseen"):
                 # Its teachers have seen all videos. It needs only those that a table segments.
                 scored = [n for n in learnt[name] if n in self.datasets[name].SCORED]

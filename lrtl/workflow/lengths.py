@@ -9,7 +9,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.datasets import clips, davis, folder_rules
+from lrtl.datasets import davis, folder_rules
 from lrtl.datasets.registry import DATASETS, extent_of
 from lrtl.datasets.sparse import ANNOTATED, CLIP_FRAMES, FRAMES_PER_CLIP, WINDOW, split_part
 from lrtl.files.digests import remembered
@@ -139,9 +139,6 @@ def _footage(job: Job, folder: Path, name: str) -> Footage | None:
     part, whole = split_part(name)
     if part != ANNOTATED and whole in known:
         return Footage(*known[whole])
-    if dataset == clips.NAME and part != ANNOTATED and (folder / clips.archive_of(whole)).exists():
-        shot = clips.Shot.open(folder / clips.archive_of(whole))
-        return Footage(shot.length, shot.height * shot.width)
     condensed = re.sub("^@(?:clips|frames)", "@condensed", name)
     for stored in [name] if part in ("", ANNOTATED) else [name, condensed, whole]:
         about = folder / "results/datasets" / dataset / stored / "sequence.json"

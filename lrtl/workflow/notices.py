@@ -171,7 +171,7 @@ def warn_of_collapses(jobs: Iterable[Job]) -> None:
             outcome, dataset = read_yaml(run / "config.yaml"), run.parts[-3]
             advice = f". {SELF_TRAINED} is more dependable; ask for {dataset}_network."
             advice *= TEACHERS not in outcome
-            advice *= dataset not in (*asked_for, *WITHOUT_FEATURES, "clips")
+            advice *= dataset not in (*asked_for, *WITHOUT_FEATURES)
             # A self-trained run of 0.9.0 has a `failure` wherever its teachers disagreed.
             teachers = outcome.get(TEACHERS)
             if outcome.get(CORRECTED):  # corrections have outranked the teachers

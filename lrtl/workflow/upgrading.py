@@ -47,8 +47,6 @@ def describe_stop(changes: Collection[Change], jobs: Sequence[Job], cost: str) -
         kept = "the settings of those without a fault" if lost else "these outputs"
         text += [f"To keep {kept}, merge these lines into {CONFIG}:", "", _as_yaml(lines)]
     way = f"pass `--config {KEY}=true`, with any other settings after the same flag"
-    if all(one.job.wildcards.get("dataset") == "clips" for one in changes):  # of `lrtl segment`
-        way = f"write `{KEY}: true` in {CONFIG} for one call"
     return "\n".join([*text, f"To go on with today's defaults, {way}. No output is deleted."])
 
 

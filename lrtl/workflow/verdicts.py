@@ -15,7 +15,7 @@ from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from lrtl.files.digests import Digest, digest_of, hash_values
+from lrtl.files.digests import Digest, digest_of
 from lrtl.files.imported import edited_among
 from lrtl.files.runs import is_converted
 from lrtl.workflow import adoption
@@ -42,7 +42,6 @@ from lrtl.workflow.replacing import REPLACED, kept_copies
 FORCED = "the call forces it, or it was left incomplete"
 UNKNOWN = "unknown"  # the digest of an input that was deleted before its reader had a record
 SKIP_REPEATS = "skip_repeats"  # a flag of `lrtl prepare`
-SHOTS = "resources/clips/"
 
 
 class Verdict(NamedTuple):
@@ -138,9 +137,6 @@ class Verdicts:
         if path not in self._digests or path.startswith(f"{REPLACED}/"):
             is_input = any(job.step.output == "sequence" for job in self.readers.get(path, ()))
             digest = digest_of(Path(path), is_input)
-            if path.startswith(SHOTS) and (shot := read_json(Path(path))):
-                data = hash_values(shot | {"clip": None})  # a clip that has moved is the same
-                digest = Digest(data, data, None)
             self._digests[path] = digest
         return self._digests[path]
 

@@ -19,6 +19,9 @@ import lrtl
 from bench.parallax import foreground_share, still_scenes
 from lrtl.clips.folder import UNREFINED
 from lrtl.clips.qualities import Options
+from lrtl.clips.survey import Selection
+from lrtl.clips.timing import NO_TIMING
+from lrtl.commands import python_api
 from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
@@ -175,10 +178,10 @@ def test_small_things_far_away_are_objects_that_keep_their_ids():
 
 @pytest.mark.long
 def test_raft_is_fetched_for_its_flow(comet, frames, mirror):
-    masks = lrtl.segment(frames[:8], "raft", mirror=str(mirror)).masks
+    flow = {"estimator": "raft_small", "updates": 12}
+    options = Options(overrides={"flow": flow}, mirror=str(mirror))
+    masks = python_api._segment(frames[:8], Selection(), NO_TIMING, options).masks
     assert np.mean([jaccard(mask, comet.mask(t) > 0) for t, mask in enumerate(masks)]) > 0.8
-    with pytest.raises(ValueError, match="components"):
-        lrtl.segment(frames, "raft", components=4)
 
 
 @pytest.mark.long

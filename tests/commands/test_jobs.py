@@ -1,11 +1,9 @@
 """What Snakemake is started with, and what is said when its jobs fail."""
 
-import os
 import resource
 import signal
 import subprocess
 import sys
-import time
 from itertools import count
 from pathlib import Path
 
@@ -15,31 +13,11 @@ import pytest
 from lrtl.commands import jobs
 from lrtl.commands.jobs import (
     ROOT,
-    SHOWN,
     SNAKEMAKE,
-    Failed,
-    Stopped,
-    alone,
     environment,
     own_paths,
-    run,
 )
 from lrtl.commands.progress import Progress
-
-TOLD = """Error in rule train:
-    message: None
-    jobid: 3
-    output: weights
-    log: logs/a.log (check log file(s) for error details)
-    shell:
-        
-        lrtl train
-        (command exited with non-zero exit code)
-[Thu Nov 26 14:17:37 2026]
-Error in rule clips:
-    jobid: 0
-"""
-SAYS = "print({told!r}); raise SystemExit(1)"
 
 
 def test_commands_are_those_of_this_python(monkeypatch):
@@ -95,64 +73,6 @@ def test_a_full_folder_takes_no_files(tmp_path):
         resource.setrlimit(resource.RLIMIT_FSIZE, limits)
         signal.signal(signal.SIGXFSZ, before)
     assert jobs._takes_files(str(tmp_path)) and not jobs._takes_files("~/.cache")
-
-
-@pytest.mark.long
-def test_a_call_that_is_told_to_end_ends_its_jobs(monkeypatch, tmp_path):
-    """SIGTERM comes to it alone, where Ctrl-C in a terminal comes to all."""
-    job = f"import pathlib, time; pathlib.Path({str(tmp_path / 'begun')!r}).touch(); time.sleep(60)"
-    script = f"import subprocess, sys; sys.exit(subprocess.run([sys.executable, '-c', {job!r}]))"
-    monkeypatch.setattr(jobs, "SNAKEMAKE", [sys.executable, "-c", script])
-
-    def follow(_told: str) -> None:
-        if (tmp_path / "begun").exists():
-            (tmp_path / "begun").unlink()
-            os.kill(os.getpid(), signal.SIGTERM)
-
-    start = time.monotonic()
-    with alone(tmp_path) as lock, pytest.raises(Stopped) as stopped:
-        run([], tmp_path, lock, follow)
-    assert stopped.type is Stopped and time.monotonic() - start < 30  # no job failed by itself
-
-
-def test_ctrl_c_is_no_job_that_failed(monkeypatch, tmp_path):
-    """Else the next clip's training would begin."""
-    monkeypatch.setattr(jobs, "SNAKEMAKE", [sys.executable, "-c", "raise SystemExit(1)"])
-    pressed = [KeyboardInterrupt]
-
-    def follow(_told: str) -> None:
-        if pressed:
-            raise pressed.pop()
-
-    with alone(tmp_path) as lock, pytest.raises(Stopped) as stopped:
-        run([], tmp_path, lock, follow)
-    assert stopped.type is Stopped and "failed" not in str(stopped.value)
-
-
-def test_a_failed_job_is_named_with_the_end_of_its_log(monkeypatch, tmp_path):
-    """And once, however often Snakemake says so; what has no log is in that of all."""
-    (tmp_path / "logs").mkdir()
-    lines = [f"line {number}" for number in range(9)]
-    (tmp_path / "logs/a.log").write_text("\n".join(lines) + "\rlast\n")
-    heard: list[str] = []
-    with alone(tmp_path) as lock:
-        for told, expected in (
-            (TOLD * 2, f"training failed, the end of {tmp_path}/logs/a.log:"),
-            ("no such target", f"stopped, the end of {tmp_path}/{jobs.TOLD}:"),
-        ):
-            monkeypatch.setattr(jobs, "SNAKEMAKE", [sys.executable, "-c", SAYS.format(told=told)])
-            with pytest.raises(Failed) as stopped:
-                run([], tmp_path, lock, heard.append)
-            assert heard[-1] == f"{told}\n"
-            first, *end = str(stopped.value).splitlines()
-            assert first == expected
-            if told.startswith("no such"):
-                assert end == ["    no such target"]
-            else:
-                shown = [*lines, "last"][-SHOWN:]
-                assert end[:SHOWN] == [f"    {line}" for line in shown]
-                assert end[SHOWN].startswith("writing results failed, the end of")
-                assert len(end) == 2 * SHOWN + 1
 
 
 def test_a_bar_goes_on_by_the_time_of_jobs():

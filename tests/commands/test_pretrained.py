@@ -10,7 +10,6 @@ from PIL import Image
 
 import lrtl
 from lrtl.clips.prediction import has_seen_close_ups
-from lrtl.clips.qualities import Options
 from lrtl.commands import predict, python_api
 from lrtl.commands.command_line import parse
 from lrtl.datasets import davis
@@ -19,8 +18,8 @@ from lrtl.files.images import read_mask
 from lrtl.settings.comparing import TRAINED_BY, changed_settings
 from lrtl.settings.layers import ROOT, layered, read_yaml
 from lrtl.settings.methods import PHOTO_NETWORK, PRETRAINED
+from lrtl.settings.pretrained import fine_tunes, pretrained_network
 from lrtl.settings.resolve import resolve
-from lrtl.settings.user import read_user_config
 
 
 def call(line):
@@ -100,8 +99,6 @@ def test_one_key_leaves_the_network_out_of_every_call(monkeypatch, value):
     for refused in (lambda: call("b.png -o out"), lambda: lrtl.predict("b.png")):
         with pytest.raises(ValueError, match="has pretrained_lrtl: false"):
             refused()
-    from_scratch = Options("lrtl", user_config=read_user_config(Path.cwd())[0])
-    assert from_scratch.settings["training"]["steps"] == 300 and not from_scratch.fine_tuning
     monkeypatch.setattr(python_api, "_collect", lambda *arguments: arguments[-1])
     options = lrtl.segment(np.zeros((3, 48, 64, 3), np.uint8), refine=True)
     assert options.flat_settings["pretrained_lrtl"] is False
@@ -115,17 +112,10 @@ def test_a_syntax_error_does_not_bring_the_network_back():
 
 
 def test_only_a_network_of_its_shape_is_fine_tuned():
-    assert Options("lrtl").settings["training"]["steps"] == 60
-    assert not Options("lrtl", {"network": {"components": 3}}).fine_tuning
-    assert not Options("laptop").fine_tuning
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("steps", [20, 300])
-def test_fine_tuning_takes_the_steps_that_a_user_states(tmp_path, steps):
-    (tmp_path / "config.yaml").write_text(f"presets:\n lrtl:\n  training: {{steps: {steps}}}")
-    options = Options("lrtl", user_config=read_user_config(tmp_path)[0])
-    assert options.fine_tuning and options.settings["training"]["steps"] == steps
+    config, network = layered(ROOT), pretrained_network()
+    assert fine_tunes(config, "lrtl_self_trained", network)
+    assert not fine_tunes(config, "lrtl_self_trained", network | {"components": 3})
+    assert not fine_tunes(config, "lrtl", network)
 
 
 @pytest.mark.long

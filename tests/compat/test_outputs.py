@@ -6,17 +6,16 @@ and its work folders hold only the files that describe the run. See record.py fo
 
 import json
 import shutil
-from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
+import pandas as pd
 import pytest
 from PIL import Image
 
-from lrtl.clips.networks import run_in
 from lrtl.clips.qualities import Options
-from lrtl.commands import workflow_run
 from lrtl.commands.command_line import app
+from lrtl.commands.predict import find_run
 from lrtl.commands.segment import segment_clips, segment_paths
 from lrtl.files.verify import verify
 from tests.clips.fakes import clip_at, contents, segmented  # noqa: F401
@@ -26,29 +25,14 @@ from tests.compat.helpers import unpack_outputs
 pytestmark = pytest.mark.usefixtures("segmented")
 
 CLIP = [Path("ball.mp4")]
-TRAINED_WITH = {
-    "network": {"components": 6, "width": 4},
-    "training": {"steps": 4, "decay_steps": 4},
-    "flow": {"size": [48, 64]},
-    "tracks": {"size": [48, 64], "stride": 2},
-}
-SAME_CALL = {
-    "v1": Options("fast", {"network": TRAINED_WITH["network"]}),
-    "v2_trained": Options("fast", TRAINED_WITH),
-    "v2_instant": Options(),
-}
 
 
 @pytest.fixture(autouse=True)
-def _old_folders(tmp_path, monkeypatch):
+def _old_folders(tmp_path):
     unpack_outputs(tmp_path)
-    monkeypatch.setattr(workflow_run, "plan_training", lambda *_: pytest.fail("it trains again"))
     for name in ("v1", "v2_trained"):  # the archive leaves their networks out
-        (
-            run := run_in(
-                tmp_path / name / "pipeline/together", "lrtl" if name == "v1" else "taught"
-            )
-        ).mkdir(parents=True)
+        run = tmp_path / name / "pipeline/together/results/runs/clips/taught/seed0"
+        run.mkdir(parents=True)
         (run / "weights.safetensors").touch()
 
 
@@ -57,13 +41,11 @@ def outputs(out):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", SAME_CALL)
-def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
-    out = Path(name)
+def test_the_same_call_keeps_everything_and_another_replaces_it(caplog):
+    out = Path("v2_instant")
     before = outputs(out)
-    for keep_work in (True, False):  # otherwise the deleted network would be trained again
-        segment_paths(CLIP, out, replace(SAME_CALL[name], keep_work=keep_work))
-        shutil.rmtree(out / "pipeline/together", ignore_errors=True)
+    for keep_work in (True, False):
+        segment_paths(CLIP, out, Options(keep_work=keep_work))
     assert outputs(out) == before and "is moved" not in caplog.text
     assert (
         set(verify(out / "ball")) == {None} and '"name":"ball"' in (out / "index.html").read_text()
@@ -71,6 +53,20 @@ def test_the_same_call_keeps_everything_and_another_replaces_it(name, caplog):
     assert json.loads((out / "pipeline/format.json").read_text()) == {"format": 2}
     segment_clips(CLIP, out=out, refine=True)
     assert outputs(out) != before and f"{out / 'ball'} is moved" in caplog.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["v1", "v2_trained"])
+def test_a_folder_of_a_removed_quality_is_exported_and_keeps_its_masks_and_network(name):
+    out = Path(name)
+    masks, run = contents(out / "ball"), find_run(out)
+    words = ["export", name, "--to", "csv", "-o", "objects.csv"]
+    assert app.meta(words, result_action="return_value") == 0
+    ids = [np.array(Image.open(path)) for path in (out / "ball_objects").glob("*.png")]
+    assert pd.read_csv("objects.csv")["area"].sum() == np.count_nonzero(ids)
+    segment_clips(CLIP, out=out, quality="instant")
+    assert [*contents(out / "earlier.results/1/ball").values()] == [*masks.values()]
+    assert find_run(out) == run
 
 
 @pytest.mark.long

@@ -55,3 +55,10 @@ def test_only_a_config_of_format_1_has_aliases_of_experiments(load, tmp_path):
     assert "lrtl.frame" in load(tables={"davis": ["lrtl.frame"]})["experiments"]
     first = read_yaml(unpack(1, tmp_path / "first") / "config.yaml")
     assert "lrtl.published" in load(**first)["experiments"]
+
+
+def test_a_removed_preset_is_replaced_unless_it_is_the_users_own(load, caplog):
+    config = load(preset="lrtl", presets={"lrtl": {"training": {"steps": 9}}})
+    assert config == load(preset="laptop") and len(caplog.messages) == 1
+    own = load(preset="dino", presets={"dino": {"seeds": [0]}})
+    assert own["preset"] == "dino" and own["paper_merge"] == load()["paper_merge"]

@@ -8,6 +8,10 @@ import torch
 from safetensors.torch import save_file
 
 import lrtl
+from lrtl.clips.qualities import Options
+from lrtl.clips.survey import Selection
+from lrtl.clips.timing import NO_TIMING
+from lrtl.commands import python_api
 from lrtl.postprocess import sam
 from lrtl.postprocess.boundaries import LearnedBoundaries
 from lrtl.postprocess.sam import (
@@ -134,12 +138,14 @@ def test_it_draws_what_a_video_looks_like_anew(short, weights):
 
 
 @pytest.mark.long
-def test_a_quality_has_its_masks(comet, weights, tmp_path):
+def test_it_draws_the_boundaries_of_a_clip(comet, weights, tmp_path):
     """Its weights are fetched; what is found without it is what it is shown."""
     mirror, frames = tmp_path / "mirror", [comet.frame(t) for t in range(3)]
     mirror.mkdir()
     published = shutil.copy(weights("sam_base"), mirror / "sam_vit_base.safetensors")
-    found, shown = lrtl.segment(frames, "sam", mirror=str(mirror)), lrtl.segment(frames).masks
+    options = Options(overrides={"merge": {"outlines": "sam_base"}}, mirror=str(mirror))
+    found = python_api._segment(frames, Selection(), NO_TIMING, options)
+    shown = lrtl.segment(frames).masks
     asked = Sam("sam_base", published)
     for t, mask in enumerate(found.masks):
         np.testing.assert_array_equal(mask, asked.redraw(frames[t], shown[t]))

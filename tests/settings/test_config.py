@@ -158,7 +158,7 @@ def test_networks_for_flow_or_masks_go_on_from_what_is_drawn_by_masks(config):
 
 def test_proposals_choose_among_more_components_than_motion_can(config):
     config["network"]["components"] = 17
-    check_run(config, "davis", "taught")
+    check_run(config, "davis", "with_proposals")
 
 
 def test_names_and_settings_without_effect_are_refused(config):

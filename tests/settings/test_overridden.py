@@ -21,12 +21,9 @@ DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
     ("text", "quality", "winner"),
     [
         ("merge: {fixed_camera: ignore}", "instant", None),
-        ("training: {steps: 9}", "lrtl", None),
         ("merge: {still: 0.1}", "instant", "datasets.clips.merge.still: 0.3"),
-        ("presets: {fast: {merge: {still: 0.1}}}", "fast", "datasets.clips.merge.still"),
-        ("datasets: {clips: {merge: {still: 0.3}}}", "lrtl", "experiments.lrtl_clips.merge.still"),
+        ("presets: {sam2: {merge: {still: 0.1}}}", "sam2", "datasets.clips.merge.still"),
         ("datasets: {clips: {merge: {fixed_camera: ignore}}}", "instant", None),
-        ("experiments: {lrtl_clips: {merge: {still: 0.3}}}", "lrtl", None),
         ("merge: {steady: 1}\ndatasets: {clips: {merge: {steady: 2}}}", "instant", None),
         ("training: {steps: 9}\nobjects: {gap: 4}", "instant", None),
         (DEFAULTS, "instant", None),

@@ -55,7 +55,7 @@ def test_of_a_copy_of_the_defaults_only_the_edits_count(tmp_path):
 
 @pytest.mark.parametrize(
     ("quality", "section", "own"),
-    [("instant", "merge", {"fixed_camera": "ignore"}), ("lrtl", "training", {"steps": 9})],
+    [("instant", "merge", {"fixed_camera": "ignore"}), ("sam2", "flow", {"size": [96, 160]})],
 )
 def test_it_wins_over_a_quality_too(tmp_path, quality, section, own):
     (tmp_path / "config.yaml").write_text(yaml.safe_dump({section: own}))

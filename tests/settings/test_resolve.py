@@ -134,7 +134,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     unlike = {name: s["tracks"] for name, s in names.items() if s["tracks"] != "cotracker2"}
     by_flow = {name for name, tracks in unlike.items() if tracks == "chained_flow"}
     as_command = dict.fromkeys(("segment", "segment_refined", "segment_sam2"), "instant")
-    assert by_flow | as_command.keys() == {"taught"} | {  # they learn from no tracks
+    assert by_flow | as_command.keys() == {  # they learn from no tracks
         name
         for name in names
         if network_entry(resolve(config, "davis", name)["network"]["network"]).is_pretrained
@@ -143,7 +143,7 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     assert unlike == {
         **as_command,
         **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
-        **{"shared_tracks": "shared", "released": "released", "lrtl_clips": "instant"},
+        **{"shared_tracks": "shared", "released": "released"},
         "lrtl_on_excerpts": "laptop",
         **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
         **{name: "instant" for name in names if name.startswith(("lrtl_self", "self_trained_"))},

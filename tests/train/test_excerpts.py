@@ -73,7 +73,6 @@ def test_excerpts_lie_where_something_happens():
             "imported_flow long_dis.3x0-1-5-6",
         ),
         ("unet", None, {}, "raft_small long_dis"),
-        ("taught", None, {}, "raft_small chained_flow"),
     ],
 )
 def test_the_workflow_asks_for_the_stores_that_training_reads(experiment, sequences, own, names):

@@ -118,7 +118,7 @@ def test_only_a_network_with_stored_features_is_merged_by_attention():
 @pytest.mark.parametrize("preset", ["paper", "laptop"])
 def test_the_table_marks_our_additions(preset):
     config = read_config(preset=preset)
-    for name in (*config["tables"]["davis"], "taught", "lrtl_second_look"):
+    for name in (*config["tables"]["davis"], "with_proposals", "lrtl_second_look"):
         of_paper = name in config["paper_tables"]["lrtl_table4"]["rows"].values()
         assert origin(config, "davis", name) == (PAPERS if of_paper else OURS)
     assert origin(config, "davis", "kmeans_4") == BASELINE

@@ -85,7 +85,7 @@ def stores_named(names, gaps=""):
     return "(?:" + "|".join(names) + ")(?:" + gaps + r")?(?:\." + EXCERPTS + ")?"
 
 
-WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES, *config["clips"]}))) + ")"
+WHOLE = "(?:" + "|".join(map(re.escape, sorted({*SEQUENCES}))) + ")"
 
 
 wildcard_constraints:

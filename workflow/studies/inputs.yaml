@@ -1,4 +1,4 @@
-# Side study: DINOv2 features as input, other optical flow, and networks from another run or dataset.
+# Side study: other optical flow, and networks from another run or dataset.
 # Status: the rows with RAFT-large and SegTrackv2 were never run on real data.
 
 experiments:
@@ -13,13 +13,6 @@ experiments:
   from_davis: {of: lrtl, trained_on: davis}
 
 paper_tables:
-  features:
-    datasets: [davis]
-    rows:
-      colours: flow_only
-      colours, with proposals: with_proposals
-      and DINOv2: unet_dino
-      and DINOv2, with proposals: dino_with_proposals
   transfer:
     datasets: [segtrackv2]
     rows: {trained on itself: lrtl, flow alone first: flow_first, trained on DAVIS: from_davis}
