@@ -11,7 +11,7 @@ from lrtl.machine.packages import TRACKER_CODE
 from lrtl.models.dino import DinoKeys
 from lrtl.motion.estimators.raft import Raft
 from lrtl.motion.store import TrackStore
-from lrtl.workflow.records import read_record
+from lrtl.workflow.cache.records import read_record
 from tests.datasets.images import encoded, write_archive
 
 TABLE = "results/davis_table.csv"

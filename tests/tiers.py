@@ -88,8 +88,9 @@ GROUPS = {
         sources="""lrtl/evaluate/ lrtl/inference/ lrtl/losses/ lrtl/machine/ lrtl/masks/
             lrtl/models/ lrtl/motion/ lrtl/postprocess/ lrtl/proposer/ lrtl/refinement/ lrtl/train/
             lrtl/commands/command_line.py lrtl/commands/components.py lrtl/commands/job_server.py
-            lrtl/files/weights.py lrtl/workflow/local_jobs.py lrtl/workflow/params.py
-            lrtl/workflow/preflight.py workflow/rules/ tests/device/ tests/simulated_cuda/""",
+            lrtl/files/weights.py lrtl/workflow/local_jobs.py lrtl/workflow/inputs/params.py
+            lrtl/workflow/planning/preflight.py workflow/rules/
+            tests/device/ tests/simulated_cuda/""",
         tests="device/",
     ),
     "motion": _group(

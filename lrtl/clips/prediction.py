@@ -44,7 +44,7 @@ from lrtl.settings.methods import WEIGHTS as SOURCES
 from lrtl.settings.methods import network_in
 from lrtl.settings.stages import FlowConfig, MergeConfig
 from lrtl.settings.user import Config, find_mirror, read_user_config, shipped_config
-from lrtl.workflow.predictions import prediction_settings
+from lrtl.workflow.cache.collected_video import prediction_settings
 
 
 class Predictor:

@@ -78,7 +78,7 @@ def training_batches(
         if line.lstrip("- ").startswith("Your setting"):
             logger.warning(line)
     jobs = {job.name: job for job in planned}
-    if (job := jobs.pop(target)).command.verb != "train":
+    if (job := jobs.pop(target)).step.learns_from != "motion":
         raise ValueError(f"{experiment} is not trained on motion; name another, such as lrtl")
     if jobs or not all((folder / path).exists() for path in job.inputs):
         call = shlex.join(["snakemake", "--cores=all", target, "--omit-from=train", *settings])

@@ -16,7 +16,7 @@ from lrtl.commands.segment import segment_paths
 from lrtl.datasets.video_folder import LINKS
 from lrtl.machine.cores import usable_cores
 from lrtl.media.decoding import read_frames
-from lrtl.workflow.predictions import BEGUN
+from lrtl.workflow.cache.collected_video import BEGUN
 
 logger = logging.getLogger(__name__)
 

@@ -1,6 +1,6 @@
 """`lrtl plan`: the time, disk space and memory of each rule, before anything runs.
 
-A dry run of Snakemake writes its jobs to a file, and `lrtl.workflow.costs` estimates them.
+A dry run of Snakemake writes its jobs to a file, and `lrtl.workflow.planning.costs` estimates them.
 """
 
 import json
@@ -13,11 +13,11 @@ import pandas as pd
 
 from lrtl.commands.jobs import SNAKEMAKE, environment
 from lrtl.machine.timings import processor
-from lrtl.workflow.bundles import describe_submissions
-from lrtl.workflow.estimates import describe_total, tabulate
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
-from lrtl.workflow.lengths import describe_guesses
-from lrtl.workflow.preflight import HEADING
+from lrtl.workflow.planning.estimates import describe_total, tabulate
+from lrtl.workflow.planning.lengths import describe_guesses
+from lrtl.workflow.planning.preflight import HEADING
+from lrtl.workflow.slurm.bundles import describe_submissions
 
 logger = logging.getLogger(__name__)
 

@@ -23,7 +23,7 @@ from tqdm import tqdm
 from lrtl.commands.jobs import activity_of, end_of_log
 from lrtl.commands.messages import RELAY_FILE
 from lrtl.workflow.adapter import planned_jobs
-from lrtl.workflow.lengths import with_lengths
+from lrtl.workflow.planning.lengths import with_lengths
 
 if TYPE_CHECKING:
     from lrtl.commands.progress import Progress
@@ -124,7 +124,7 @@ class QuietCall(logging.Filter):
     def _estimate(self) -> "Progress | None":
         """Print the cost of the planned jobs, and make their bar."""
         from lrtl.commands.progress import Progress  # slow imports
-        from lrtl.workflow.estimates import describe_total, tabulate
+        from lrtl.workflow.planning.estimates import describe_total, tabulate
 
         if not (jobs := planned_jobs(self.workflow)):
             return None

@@ -3,6 +3,10 @@
 from typing import Literal, NamedTuple
 
 MEASURED = "measured on one core of an AMD EPYC"
+Output = Literal[
+    "download", "sequence", "frames", "flow", "tracks", "features", "run", "components", "masks",
+    "objects", "prediction", "scores", "curve", "table", "other",
+]  # fmt: skip
 
 
 class Step(NamedTuple):
@@ -12,7 +16,8 @@ class Step(NamedTuple):
     summary: str
     activity: str = "writing results"  # for a progress bar
     # For the cache: what it writes, and which inputs and sections of the settings count.
-    output: Literal["download", "sequence", "frames", "store", "run", "other"] = "other"
+    output: Output = "other"
+    learns_from: Literal["", "motion", "teachers", "synthetic scenes", "refined masks"] = ""
     reads_annotations: bool = True  # or else only the frames of a sequence
     sections: tuple[str, ...] = ()
     resumes: bool = False  # whether an interrupted job keeps its work
@@ -26,6 +31,8 @@ class Step(NamedTuple):
     # Whether a server saves the imports of its local jobs on a CPU. Training handles signals, and
     # has workers of its own, and `speed` measures its process.
     is_forked: bool = False
+    copies_clips: bool = False  # whether it writes only the training clips of a video
+    runs_any_network: bool = False  # whether only the run that it loads names its network
     lower: str = ""  # the setting that saves most memory
 
     @property
@@ -34,14 +41,29 @@ class Step(NamedTuple):
         return self.output == "run"
 
     @property
+    def trains_segmenter(self) -> bool:
+        """Whether it trains a network on the videos of a dataset, from the first step on."""
+        return self.learns_from in ("motion", "teachers")
+
+    @property
+    def self_trains(self) -> bool:
+        """Whether it trains on the masks of teachers."""
+        return self.learns_from == "teachers"
+
+    @property
+    def writes_store(self) -> bool:
+        """Whether it writes a store that experiments share."""
+        return self.output in ("flow", "tracks", "features")
+
+    @property
     def is_expensive(self) -> bool:
         """Whether an output that it replaces is kept."""
-        return self.output in ("store", "run")
+        return self.writes_store or self.trains
 
     @property
     def describes_itself(self) -> bool:
         """Whether its output states the settings that made it."""
-        return self.output in ("sequence", "store", "run")
+        return self.output == "sequence" or self.is_expensive
 
     @property
     def writes_frames(self) -> bool:
@@ -107,6 +129,7 @@ STEPS = {
         "Write only the training clips of a long video.",
         activity="reading frames",
         output="frames",
+        copies_clips=True,
         unit="frame",
     ),
     "corrected-frames": Step(
@@ -122,6 +145,7 @@ STEPS = {
         "Copy the frames that the teachers of self-training segment.",
         activity="reading frames",
         output="frames",
+        copies_clips=True,
         reads_annotations=False,
         unit="frame",
         minutes=60,
@@ -140,7 +164,7 @@ STEPS = {
         "lrtl.motion.flow:estimate_flow",
         "Estimate the optical flow of a sequence.",
         activity="estimating motion",
-        output="store",
+        output="flow",
         reads_annotations=False,
         sections=("flow",),
         resumes=True,
@@ -154,7 +178,7 @@ STEPS = {
         "lrtl.motion.tracks:track_sequence",
         "Track a grid of points through a sequence.",
         activity="tracking points",
-        output="store",
+        output="tracks",
         reads_annotations=False,
         sections=("tracks",),
         resumes=True,
@@ -168,7 +192,7 @@ STEPS = {
         "lrtl.models.feature_store:write_features",
         "Compute the DINOv2 features of a sequence.",
         activity="encoding frames",
-        output="store",
+        output="features",
         reads_annotations=False,
         resumes=True,
         unit="picture",
@@ -181,6 +205,7 @@ STEPS = {
         "Train a segmenter on flow and tracks.",
         activity="training",
         output="run",
+        learns_from="motion",
         reads_annotations=False,
         sections=("samples", "network", "losses", "training"),
         resumes=True,
@@ -194,6 +219,7 @@ STEPS = {
         "Train a segmenter on the masks of teachers.",
         activity="training",
         output="run",
+        learns_from="teachers",
         reads_annotations=False,
         sections=("samples", "network", "losses", "training", "self_training"),
         resumes=True,
@@ -205,7 +231,9 @@ STEPS = {
     "train-synthetic": Step(
         "lrtl.train.synthetic:train_synthetic",
         "Pretrain a network on synthetic videos.",
+        activity="pretraining",
         output="run",
+        learns_from="synthetic scenes",
         reads_annotations=False,
         sections=("network", "training"),
         resumes=True,
@@ -216,7 +244,9 @@ STEPS = {
     "adapt": Step(
         "lrtl.refinement.adaptation:adapt_network",
         "Fine-tune a pretrained network on pseudo-labels.",
+        activity="training",
         output="run",
+        learns_from="refined masks",
         reads_annotations=False,
         sections=("training",),
         resumes=True,
@@ -227,6 +257,8 @@ STEPS = {
         "lrtl.commands.components:write_components",
         "Predict the soft components of a sequence.",
         activity="segmenting",
+        output="components",
+        runs_any_network=True,
         reads_annotations=False,
         resumes=True,
         unit="frame",
@@ -239,6 +271,7 @@ STEPS = {
         "lrtl.inference.sequences:write_foreground",
         "Merge components into masks and post-process them.",
         activity="drawing masks",
+        output="masks",
         reads_annotations=False,
         sections=("merge",),
         unit="frame",
@@ -250,6 +283,7 @@ STEPS = {
         "lrtl.commands.collection:predict_video",
         "Apply a network to one video of a collection.",
         activity="segmenting",
+        output="prediction",
         resumes=True,
         unit="frame",
         gpu=True,
@@ -272,6 +306,7 @@ STEPS = {
         "lrtl.inference.objects:write_objects",
         "Link the masks of a sequence into objects.",
         activity="linking objects",
+        output="objects",
         reads_annotations=False,
         sections=("objects",),
         unit="frame",
@@ -281,15 +316,19 @@ STEPS = {
     "speed": Step(
         "lrtl.evaluate.speed:measure_speed",
         "Measure the frames per second of a network.",
+        runs_any_network=True,
         reads_annotations=False,
         cost=(30, 0, "measured on one core of an AMD EPYC at preset=cpu"),
         minutes=20,
         gpu=True,
     ),
-    "score": Step(*USER_COMMANDS["score"], unit="frame", minutes=30, is_forked=True),
+    "score": Step(
+        *USER_COMMANDS["score"], output="scores", unit="frame", minutes=30, is_forked=True
+    ),
     "score-snapshots": Step(
         "lrtl.evaluate.learning:score_snapshots",
         "Score the snapshots of a run for its learning curve.",
+        output="curve",
         unit="frame",
         minutes=180,
         gpu=True,
@@ -335,6 +374,7 @@ STEPS = {
     "table": Step(
         "lrtl.evaluate.tables:write_tables",
         "Average scores into the table of a dataset.",
+        output="table",
         cost=(3, 0, MEASURED),
     ),
     "paper-table": Step(

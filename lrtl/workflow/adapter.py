@@ -36,18 +36,22 @@ from lrtl.machine.cores import GPU_REQUIRED
 from lrtl.settings.overridden import Keys, describe_overridden
 from lrtl.settings.types import TargetError
 from lrtl.workflow import quoting
-from lrtl.workflow.adoption import LastRun
-from lrtl.workflow.bundles import Bundler
-from lrtl.workflow.cache import Cache, remove_records
+from lrtl.workflow.cache.actions import Cache, remove_records
+from lrtl.workflow.cache.adoption import LastRun
+from lrtl.workflow.cache.imported_motion import (
+    refuse_refuted,
+    warn_before_training,
+    warn_of_imports,
+)
+from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
-from lrtl.workflow.imports import refuse_refuted, warn_before_training, warn_of_imports
-from lrtl.workflow.job_states import Watch
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.lengths import with_lengths
-from lrtl.workflow.queued import cancel_left_jobs, note_call
+from lrtl.workflow.planning.lengths import with_lengths
 from lrtl.workflow.rules import describe, own_rules
-from lrtl.workflow.submission import SUBMISSION, Submission, check_submitted, mark_finished
-from lrtl.workflow.verdicts import Verdicts
+from lrtl.workflow.slurm.bundles import Bundler
+from lrtl.workflow.slurm.job_states import Watch
+from lrtl.workflow.slurm.queued import cancel_left_jobs, note_call
+from lrtl.workflow.slurm.submission import SUBMISSION, Submission, check_submitted, mark_finished
 
 TESTED_VERSION = "9.27"
 INSTALL_TESTED = f"pip install 'snakemake=={TESTED_VERSION}.*'"

@@ -13,17 +13,17 @@ from lrtl.machine.cores import GPU_FOUND
 from lrtl.settings.overridden import Keys, Use
 from lrtl.settings.resolve import combine, job_layers
 from lrtl.settings.subcommands import step_of
-from lrtl.workflow.bundles import describe_submissions
-from lrtl.workflow.cache import Cache
-from lrtl.workflow.changed_defaults import ChangedDefaults
-from lrtl.workflow.corrections import describe_corrections
-from lrtl.workflow.imports import warn_of_imports
-from lrtl.workflow.jobs import PLAN_FILE, SELF_TRAIN, Job
-from lrtl.workflow.lengths import with_lengths
-from lrtl.workflow.notices import notices
-from lrtl.workflow.preflight import first_step, preflight, report
-from lrtl.workflow.teaching import advise_corrections
-from lrtl.workflow.upgrading import KEY, describe_stop
+from lrtl.workflow.cache.actions import Cache
+from lrtl.workflow.cache.imported_motion import warn_of_imports
+from lrtl.workflow.inputs.corrections import describe_corrections
+from lrtl.workflow.inputs.teaching import advise_corrections
+from lrtl.workflow.jobs import PLAN_FILE, Job
+from lrtl.workflow.planning.changed_defaults import ChangedDefaults
+from lrtl.workflow.planning.lengths import with_lengths
+from lrtl.workflow.planning.notices import notices
+from lrtl.workflow.planning.preflight import first_step, preflight, report
+from lrtl.workflow.planning.upgrading import KEY, describe_stop
+from lrtl.workflow.slurm.bundles import describe_submissions
 
 logger = logging.getLogger(__name__)
 
@@ -94,7 +94,8 @@ def settings_used(
     for (subcommand, dataset, experiment, store), is_planned in sorted(kinds.items()):
         for section in step_of(subcommand).sections:
             layers = job_layers(config, dataset, experiment, section, store)
-            unread = ("excerpts",) if subcommand == SELF_TRAIN else ()  # they are its teacher's
+            # The excerpts of self-training are its teacher's.
+            unread = ("excerpts",) if step_of(subcommand).self_trains else ()
             resolved = combine(config, dataset, layers)[section]
             yield Use(section, layers, resolved, is_planned, unread)
 
@@ -150,6 +151,6 @@ def before_jobs(
 
 
 def _cost(jobs: Sequence[Job]) -> str:
-    from lrtl.workflow.estimates import describe_total, tabulate  # a slow import
+    from lrtl.workflow.planning.estimates import describe_total, tabulate  # a slow import
 
     return describe_total(tabulate([*jobs], Path()))

@@ -21,8 +21,6 @@ SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
 
-SELF_TRAIN, PREDICT = "self-train", "predict-video"
-
 
 class Command(NamedTuple):
     """A call of `lrtl`."""

@@ -29,7 +29,7 @@ def describe(
 ) -> Job:
     """Make a job without its resources. The output of a part of a store is that store.
 
-    The folder of a run's snapshots is left out; see `lrtl.workflow.curves`.
+    The folder of a run's snapshots is left out; see `lrtl.workflow.cache.curves`.
     """
     outputs = [path for path in outputs if not SNAPSHOT_FOLDER.search(path)]
     read = tuple(str(path) for path in inputs if not PART_MARK.search(path))

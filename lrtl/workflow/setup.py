@@ -20,7 +20,7 @@ from lrtl.settings.resolve import merged_as_papers
 from lrtl.settings.unseen import hold_out_teachers
 from lrtl.workflow import adapter
 from lrtl.workflow.call import collect_warnings
-from lrtl.workflow.submission import SUBMISSION, submitted_config
+from lrtl.workflow.slurm.submission import SUBMISSION, submitted_config
 
 
 def configure(workflow: Any, config: dict[str, Any]) -> None:

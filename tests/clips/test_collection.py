@@ -11,9 +11,9 @@ from lrtl.clips.collection import collect
 from lrtl.commands import collection
 from lrtl.commands.export import export
 from lrtl.files.images import read_ids, write_mask
-from lrtl.workflow.cache import Cache
-from lrtl.workflow.jobs import PREDICT, Command, Job
-from lrtl.workflow.verdicts import Verdicts
+from lrtl.workflow.cache.actions import Cache
+from lrtl.workflow.cache.verdicts import Verdicts
+from lrtl.workflow.jobs import Command, Job
 from tests.commands.helpers import RedNetwork, cars
 from tests.recordings import write_h264
 
@@ -80,7 +80,7 @@ def test_the_collection_names_no_folder(root):
 def run_if_due(forced=False):
     """Run the job of a video if the cache asks for it, and count the network's calls."""
     outputs = "results/a/objects.csv", "results/a/summary.json"
-    command = Command(PREDICT, {"weights": ["weights"], "recording": ["a.mp4"]})
+    command = Command("predict-video", {"weights": ["weights"], "recording": ["a.mp4"]})
     job = Job("predict", {}, {}, command, ("weights", "a.mp4"), outputs)
     cache, before = Cache(Verdicts([job], [job.name] * forced)), RedNetwork.calls
     if not cache.needed(outputs):

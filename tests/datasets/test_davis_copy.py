@@ -8,7 +8,7 @@ import pytest
 from lrtl.datasets import davis
 from lrtl.datasets.registry import prepare
 from lrtl.settings.loading import load_config
-from lrtl.workflow.paths import Paths
+from lrtl.workflow.inputs.paths import Paths
 from tests.datasets.helpers import make_archive
 from tests.dry_runs import dry_run
 from tests.motion.own_files import NAMES, write_motion

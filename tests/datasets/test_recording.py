@@ -10,7 +10,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.datasets.recording import is_brief, is_readable
 from lrtl.datasets.registry import prepare
 from lrtl.files.images import write_mask
-from lrtl.workflow import lengths
+from lrtl.workflow.planning import lengths
 
 COUNT, SIZE = 40, (48, 64)
 

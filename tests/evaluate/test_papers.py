@@ -6,7 +6,7 @@ from scipy.stats import ttest_rel
 
 from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate.papers import COLUMNS, write_paper_table
-from lrtl.workflow.notices import print_new_tables
+from lrtl.workflow.planning.notices import print_new_tables
 from tests.evaluate.helpers import CAT, DOG, ROOT, write_scores
 from tests.small import read_config
 

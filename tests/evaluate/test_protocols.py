@@ -8,8 +8,8 @@ from lrtl.datasets.davis import SCORED
 from lrtl.evaluate.tables import write_tables
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers
-from lrtl.workflow.paths import Paths
-from lrtl.workflow.tables import Tables
+from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.inputs.tables import Tables
 from tests.evaluate.helpers import CAT, DOG, write_scores
 
 RUNS = {"proposals": CAT, "flow_only": DOG, "lrtl": CAT}

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 
 from lrtl.evaluate.summary import write_summary
-from lrtl.workflow.notices import print_new_tables
+from lrtl.workflow.planning.notices import print_new_tables
 
 
 def test_no_measured_row_stands_beside_a_result_of_another_protocol(tmp_path):

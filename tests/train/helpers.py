@@ -13,7 +13,7 @@ from lrtl.settings.resolve import SELF_TRAINED, resolve
 from lrtl.settings.stages import SECTIONS
 from lrtl.train import segmenter
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.notices import warn_of_collapses
+from lrtl.workflow.planning.notices import warn_of_collapses
 
 
 def warn_below_the_table(run):

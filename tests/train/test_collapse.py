@@ -12,7 +12,7 @@ from lrtl.train.collapse import find_collapse, mask_statistics
 from lrtl.train.loop import fit
 from lrtl.train.segmenter import train
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.notices import warn_of_collapses
+from lrtl.workflow.planning.notices import warn_of_collapses
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING
 from tests.train.helpers import warn_below_the_table
 

@@ -21,7 +21,7 @@ from lrtl.motion.tracks import track_sequence
 from lrtl.settings.excerpts import Excerpts, training_excerpts
 from lrtl.settings.stages import FlowConfig, TracksConfig
 from lrtl.train.segmenter import train_segmenter
-from lrtl.workflow.paths import Paths
+from lrtl.workflow.inputs.paths import Paths
 from tests.small import LOSSES, NETWORK, SAMPLES, TRAINING, read_config
 from tests.workflow.helpers import save_random_dinov2
 

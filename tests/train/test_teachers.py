@@ -7,7 +7,7 @@ from lrtl.activity.teaching import training_frames, write_teaching_frames
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg
 from lrtl.train.teachers import weigh_teachers
-from lrtl.workflow.conflicts import describe_conflicts
+from lrtl.workflow.planning.conflicts import describe_conflicts
 from tests.activity.helpers import RATE, recording
 
 

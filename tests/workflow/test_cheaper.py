@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from lrtl.workflow import calibration, lengths, preflight
+from lrtl.workflow.planning import calibration, lengths, preflight
 from tests.datasets.videos import scene, write_video
 from tests.dry_runs import dry_run
 

@@ -10,7 +10,7 @@ from PIL import Image
 from lrtl.files.runs import CHECKPOINTS, CONFIG, WEIGHTS, read_settings
 from lrtl.files.whole import sha256_of, whole_file
 from lrtl.train.runs import settings_text
-from lrtl.workflow.records import read_record, record_path
+from lrtl.workflow.cache.records import read_record, record_path
 from tests.dry_runs import dry_run
 from tests.workflow.projects import add_sequence
 

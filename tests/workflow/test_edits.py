@@ -10,7 +10,7 @@ import pytest
 from lrtl.files import code
 from lrtl.settings.layers import ROOT
 from lrtl.settings.subcommands import FUNCTIONS
-from lrtl.workflow.edits import code_of_job, modules_of
+from lrtl.workflow.cache.edits import code_of_job, modules_of
 from lrtl.workflow.jobs import Command, Job
 
 RULES = "\n".join(path.read_text() for path in sorted(ROOT.glob("workflow/rules/*.smk")))

@@ -10,7 +10,7 @@ from lrtl.files.digests import digest_of
 from lrtl.files.images import write_mask
 from lrtl.files.whole import RECORD, write_sums
 from lrtl.settings.loading import load_config
-from lrtl.workflow.paths import Paths
+from lrtl.workflow.inputs.paths import Paths
 from tests.datasets.helpers import IDS, save
 from tests.dry_runs import dry_run
 

@@ -23,7 +23,7 @@ def jobs_of(settings):
 @pytest.mark.parametrize("place", ["old", "new disk"])
 def test_only_the_content_of_files_counts(tmp_path, monkeypatch, names_paths, is_deleted, place):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("lrtl.workflow.cache.code_of_job", lambda _job: None)
+    monkeypatch.setattr("lrtl.workflow.cache.actions.code_of_job", lambda _job: None)
     monkeypatch.setattr(toy, "jobs_of", jobs_of)
     monkeypatch.setattr(toy, "recipe", lambda job: [job.name, {"stride": 1}, []])
     for name in (f"{FILES['flow']}/00001.flo", FILES["tracks"]):
@@ -33,9 +33,9 @@ def test_only_the_content_of_files_counts(tmp_path, monkeypatch, names_paths, is
     work.settings = {"root": "old"}
     with monkeypatch.context() as earlier:
         if names_paths:
-            earlier.setattr("lrtl.workflow.records.motion_label", str)
-            earlier.setattr("lrtl.workflow.cache.source_key", str)
-            earlier.setattr("lrtl.workflow.cache.without_paths", dict)
+            earlier.setattr("lrtl.workflow.cache.records.motion_label", str)
+            earlier.setattr("lrtl.workflow.cache.actions.source_key", str)
+            earlier.setattr("lrtl.workflow.cache.actions.without_paths", dict)
         assert len(work.make(toy.NETWORK)) == 3
     for (store,) in STORES.values() if is_deleted else ():
         toy.delete(store)

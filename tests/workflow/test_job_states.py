@@ -8,10 +8,10 @@ from types import SimpleNamespace as Namespace
 import pytest
 from snakemake.exceptions import WorkflowError
 
-from lrtl.workflow import job_states
-from lrtl.workflow.bundles import IS_BUNDLED
-from lrtl.workflow.job_states import MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
-from lrtl.workflow.submission import SUBMISSION, mark_finished
+from lrtl.workflow.slurm import job_states
+from lrtl.workflow.slurm.bundles import IS_BUNDLED
+from lrtl.workflow.slurm.job_states import MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
+from lrtl.workflow.slurm.submission import SUBMISSION, mark_finished
 
 # Each prints a file, and fails without it.
 SLURM = {

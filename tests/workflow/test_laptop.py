@@ -14,8 +14,8 @@ from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import resolve
-from lrtl.workflow.costs import read_costs
-from lrtl.workflow.paths import Paths
+from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.planning.costs import read_costs
 from tests.conftest import snakemake
 from tests.short_dataset import write_short_dataset
 from tests.small import read_config

@@ -6,11 +6,11 @@ import pytest
 
 from lrtl.commands.plan import dry_run
 from lrtl.machine.timings import Timing
-from lrtl.workflow import lengths
-from lrtl.workflow.costs import estimate_job, frame_memory, time_limit
-from lrtl.workflow.estimates import measured
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.lengths import count_frames, describe_guesses, footage_of, with_lengths
+from lrtl.workflow.planning import lengths
+from lrtl.workflow.planning.costs import estimate_job, frame_memory, time_limit
+from lrtl.workflow.planning.estimates import measured
+from lrtl.workflow.planning.lengths import count_frames, describe_guesses, footage_of, with_lengths
 from tests.conftest import ROOT
 from tests.datasets.videos import scene, write_video
 from tests.workflow.projects import add_sequence

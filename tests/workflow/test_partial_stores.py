@@ -13,7 +13,7 @@ from lrtl.datasets.layout import Sequence
 from lrtl.datasets.sparse import ANNOTATED
 from lrtl.files.images import encode_jpeg
 from lrtl.models.components import ComponentStore
-from lrtl.workflow.paths import Paths
+from lrtl.workflow.inputs.paths import Paths
 from tests.compat.fixtures import change_config
 from tests.datasets.images import encoded, write_archive
 from tests.dry_runs import dry_run

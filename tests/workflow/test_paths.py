@@ -7,8 +7,8 @@ import pytest
 from lrtl.datasets import davis
 from lrtl.settings.resolve import resolve, run_of
 from lrtl.settings.unseen import hold_out_teachers
-from lrtl.workflow.paths import Paths
-from lrtl.workflow.tables import Tables
+from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.inputs.tables import Tables
 from tests.small import read_config
 
 FRAMES = "results/datasets/{dataset}/{sequence}"

@@ -13,10 +13,10 @@ from lrtl.machine import timings
 from lrtl.machine.gpu import Card
 from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import ESTIMATORS, MERGING, NETWORKS, TRACKERS, WEIGHTS
-from lrtl.workflow import calibration
-from lrtl.workflow.costs import Cost, amount, estimate_job, read_costs, time_limit
-from lrtl.workflow.estimates import measured
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.planning import calibration
+from lrtl.workflow.planning.costs import Cost, amount, estimate_job, read_costs, time_limit
+from lrtl.workflow.planning.estimates import measured
 
 FLOW = "flow {part} --sequence results/datasets/davis/dog --estimator=raft_small --size 240 424"
 FLOW += " --out results/flow/davis/dog/raft_small.zarr --gaps -2 -1 1 2 --updates=12"
@@ -204,9 +204,9 @@ def test_a_job_records_its_time_unless_it_resumes_or_ran_elsewhere(tmp_path, mon
     assert record.arguments[-1] == "new" and record.device == "CPU"
     job = job_of(f"{SCORE} --out other")
     assert tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
-    monkeypatch.setattr("lrtl.workflow.estimates.processor", lambda: "another one")
+    monkeypatch.setattr("lrtl.workflow.planning.estimates.processor", lambda: "another one")
     cards = [Card("T4", "", 580, 7.5, 15, 15)]
-    monkeypatch.setattr("lrtl.workflow.estimates.list_cards", lambda: cards)
+    monkeypatch.setattr("lrtl.workflow.planning.estimates.list_cards", lambda: cards)
     assert not tabulate([job], tmp_path)["known_from"][0].startswith("measured here")
 
 

@@ -10,8 +10,8 @@ import pytest
 from lrtl.machine import gpu
 from lrtl.machine.cores import GPU_FOUND
 from lrtl.machine.packages import TRACKER_CODE, Package
-from lrtl.workflow import preflight
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.planning import preflight
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 

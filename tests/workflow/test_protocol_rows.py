@@ -10,8 +10,8 @@ from snakemake.iocontainers import Wildcards
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers
-from lrtl.workflow.paths import Paths
-from lrtl.workflow.tables import Tables
+from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.inputs.tables import Tables
 from tests.workflow.projects import add_sequence
 
 

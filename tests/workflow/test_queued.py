@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from lrtl.workflow import queued
-from lrtl.workflow.records import read_json, write_json
+from lrtl.workflow.cache.records import read_json, write_json
+from lrtl.workflow.slurm import queued
 
 NOTE = queued.NOTES / "ours.json"
 QUEUE = "ours 1|PENDING\nours 2|RUNNING\nours 3|COMPLETED\ntheirs 4|PENDING\n"

@@ -14,7 +14,7 @@ from lrtl.motion.tracks import track_sequence
 from lrtl.settings.comparing import same_run
 from lrtl.settings.layers import ROOT
 from lrtl.settings.methods import SHIPPED
-from lrtl.workflow import adoption
+from lrtl.workflow.cache import adoption
 from lrtl.workflow.jobs import Command
 from tests.compat.fixtures import RUN, SEQUENCE, TARGETS, change_config, unpack
 from tests.conftest import tracks_config
@@ -173,7 +173,7 @@ def test_replaced_tracks_are_kept_and_come_back(work):
 
 def test_a_later_format_is_not_replaced_and_a_raised_number_is(work, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr("lrtl.workflow.adoption.OLDEST_REUSED", 3)
+        patch.setattr("lrtl.workflow.cache.adoption.OLDEST_REUSED", 3)
         assert dry_run(work, *TARGETS).expensive == {"prepare", "flow", "tracks", "train"}
     with open(work / RUN / "config.yaml", "a") as settings:
         settings.write("format: 3\n")

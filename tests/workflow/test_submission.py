@@ -15,7 +15,7 @@ from snakemake_interface_executor_plugins import utils
 from snakemake_interface_executor_plugins.executors import real
 
 from lrtl.workflow import quoting
-from lrtl.workflow.submission import SUBMISSION
+from lrtl.workflow.slurm.submission import SUBMISSION
 from tests.conftest import edit
 from tests.dry_runs import forked
 from tests.workflow.helpers import (

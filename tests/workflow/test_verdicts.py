@@ -12,10 +12,10 @@ import pytest
 from lrtl.files.digests import digest_of
 from lrtl.files.formats import LaterFormatError
 from lrtl.files.verify import verify
-from lrtl.workflow.adoption import LastRun
-from lrtl.workflow.lineages import LINEAGES
-from lrtl.workflow.records import read_record, record_path
-from lrtl.workflow.verdicts import Verdicts
+from lrtl.workflow.cache.adoption import LastRun
+from lrtl.workflow.cache.lineages import LINEAGES
+from lrtl.workflow.cache.records import read_record, record_path
+from lrtl.workflow.cache.verdicts import Verdicts
 from tests.workflow import toy
 from tests.workflow.toy import (
     ARCHIVE,
@@ -44,8 +44,8 @@ OUTPUTS = [*SEQUENCES, *FLOW, *TRACKS, RUN, *COMPONENTS, *MASKS]
 def work(tmp_path, monkeypatch):
     (tmp_path / "work/.snakemake").mkdir(parents=True)
     monkeypatch.chdir(tmp_path / "work")
-    monkeypatch.setattr("lrtl.workflow.preview.prepare", toy.prepare)
-    monkeypatch.setattr("lrtl.workflow.cache.code_of_job", lambda _job: None)
+    monkeypatch.setattr("lrtl.workflow.cache.preview.prepare", toy.prepare)
+    monkeypatch.setattr("lrtl.workflow.cache.actions.code_of_job", lambda _job: None)
     write_archive()
     write_weights()
     work = Toy()

@@ -7,10 +7,10 @@ from pathlib import Path
 from lrtl.files.digests import hash_values
 from lrtl.files.whole import whole_file, whole_folder
 from lrtl.settings.subcommands import step_of
-from lrtl.workflow.cache import Cache
+from lrtl.workflow.cache.actions import Cache
+from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.notices import notices
-from lrtl.workflow.verdicts import Verdicts
+from lrtl.workflow.planning.notices import notices
 
 NAMES = ("a", "b")
 ARCHIVE, WEIGHTS = "resources/archives/data.zip", "resources/weights/raft.pth"

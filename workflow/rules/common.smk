@@ -15,13 +15,13 @@ from lrtl.settings.excerpts import GAPS, PATTERN as EXCERPTS
 from lrtl.settings.methods import SYNTHETIC, ESTIMATORS, RIGID, TRACKERS, WEIGHTS
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow import adapter, local_jobs
-from lrtl.workflow.costs import frame_memory, time_limit
-from lrtl.workflow.learning import LearningCurves
-from lrtl.workflow.notices import print_new_tables, warn_of_collapses
-from lrtl.workflow.params import device_flag, each_of, folder_of, given, memory
-from lrtl.workflow.paths import Paths
-from lrtl.workflow.tables import TIMED, Tables
-from lrtl.workflow.teaching import Teaching
+from lrtl.workflow.planning.costs import frame_memory, time_limit
+from lrtl.workflow.inputs.learning import LearningCurves
+from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
+from lrtl.workflow.inputs.params import device_flag, each_of, folder_of, given, memory
+from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.inputs.tables import TIMED, Tables
+from lrtl.workflow.inputs.teaching import Teaching
 
 # What is imported stays: to look for garbage in it took a third of the time of a small call.
 gc.freeze()

@@ -1,6 +1,6 @@
 # Frames -> flow at several gaps and point tracks, one Zarr store per sequence. Both may be shared
 # between workflows with `--cache flow tracks`, which a `benchmark` would forbid.
-from lrtl.workflow.imported import Imported
+from lrtl.workflow.inputs.own_motion import Imported
 
 own_flow, own_tracks = Imported(paths, "flow"), Imported(paths, "tracks")
 tracker_of = partial(paths.method, "tracks")

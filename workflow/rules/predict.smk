@@ -1,5 +1,5 @@
 # A finished network and a collection of videos -> masks and ids of each, one viewer and one table.
-from lrtl.workflow.predicting import Closing, Predicting
+from lrtl.workflow.inputs.collection import Closing, Predicting
 
 predicting = Predicting(paths)
 

@@ -1,0 +1,1 @@
+"""The inputs, params and resources of the workflow's rules."""
