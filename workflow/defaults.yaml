@@ -28,6 +28,8 @@ excerpt_choice: events
 # With skip, motion in your own videos is measured between distinct pictures, and a frame that repeats
 # a picture gets its mask. With keep, every frame counts, as in the benchmarks.
 repeated_frames: skip
+# With true, DATASET_predicted writes no PNG files and no overlays.
+no_masks: false
 # With false, nothing uses the bundled LRTL network, which was trained on DAVIS.
 pretrained_lrtl: true
 

@@ -38,7 +38,7 @@ OTHER = Parameter(group=Group("Other options", sort_key=2))
 QUALITY = Parameter(
     choices=[*QUALITIES],
     show_default=False,
-    help="the method. The default, instant, suits most clips; then try --refine or sam2.\n\n"
+    help="the method. The default, instant, suits most clips.\n\n"
     + "\n".join(f"- {name}: {description}" for name, description in QUALITIES.items())
     + "\n\nThe times are for two cores. To train a network, run lrtl init.",
 )
@@ -57,6 +57,7 @@ def segment_clips(
     every: PositiveInt = 1,
     quality: Annotated[str, QUALITY] = DEFAULT_QUALITY,
     ignore: Path | None = None,
+    no_masks: bool = False,
     fps: Annotated[float | str | None, OTHER] = None,
     skip_damaged: Annotated[bool, OTHER] = False,
     no_cuts: Annotated[bool, OTHER] = False,
@@ -72,23 +73,23 @@ def segment_clips(
 
     Args:
         clips: videos, folders of frames, or folders that hold them at any depth.
-        out: or -o, the output folder. It may be new, or the output of an earlier call.
+        out: or -o, a new folder, or that of an earlier call.
         refine: correct the masks with DINOv2 features. More accurate; takes about three times as
             long as instant, and downloads 88 MB once.
         count: the number of individuals before a fixed camera, if you know it.
         frames: use only the frames FIRST:END of each clip, such as 0:100. END is exclusive.
-        times: use only the times START-END of each clip, such as 10-25.5 in seconds, or 1:30-2:00.
-            END is exclusive, and may be left out.
+        times: use only the times START-END, such as 1:30-2:00, or 10-25.5 or 5- in seconds.
         every: use only every Nth frame. This helps when objects move less than a pixel per frame.
         ignore: an image that marks a region to ignore, such as a road or a clock, in white on black
             or on a transparent layer. It must have the aspect ratio of the frames.
+        no_masks: write no PNG files and no overlay. The viewer, repairs and the exports csv and dlc
+            work without them. Repeat the command without this flag to get them later.
         fps: the frames per second, such as 25 or 30000/1001, of clips without timestamps: raw
             streams such as .h264 and .mjpeg, and folders of frames.
         skip_damaged: continue past damaged frames. They are reported, and get no masks.
         no_cuts: take each clip for one shot, however suddenly its picture changes.
-        drop_parallax: remove static objects that appear to move because of camera parallax. May
-            also remove slow real objects.
-        mirror: a folder or URL that is searched for pretrained weights first.
+        drop_parallax: remove static objects with parallax. Slow objects may go too.
+        mirror: a folder or URL with the pretrained weights.
         keep_nothing: delete intermediate files when the masks are done.
         threads: cores to use; by default all that this process may use.
     """
@@ -102,7 +103,7 @@ def segment_clips(
     options = Options(quality, overrides, config, cores, mirror, keep, ignored, unread, timing)
     if not unread and (path := user_config(Path.cwd())):
         options.report_overridden(path)
-    segment_paths(clips, out, options, first, end, every, skip_damaged, no_cuts)
+    segment_paths(clips, out, options, first, end, every, skip_damaged, no_cuts, no_masks=no_masks)
 
 
 def segment_paths(
@@ -116,6 +117,7 @@ def segment_paths(
     no_cuts: bool = False,
     name: str | None = None,
     forced: bool = False,
+    no_masks: bool = False,
 ) -> list[Shot]:
     """Segment the clips at some paths into an output folder, and return their shots.
 
@@ -131,7 +133,7 @@ def segment_paths(
     if not clips:
         failures.raise_any()
     predicts = bool(options.network)
-    folder, is_new = OutputFolder(out, no_cuts, predicts, name), not out.exists()
+    folder, is_new = OutputFolder(out, no_cuts, predicts, name, no_masks), not out.exists()
     had_work = predicts and folder.work.exists()  # it may be the user's
     frames = first, end, every, skip_damaged
     selection = Selection(*frames, options.ignored, no_cuts, options.keeps_repeats, predicts)

@@ -183,6 +183,8 @@ class Config(Sections):
     """With even, excerpts are spread over any change, and fewer than 16 videos get 8 or more."""
     repeated_frames: Literal["skip", "keep"] = "skip"
     """With skip, motion in your own videos is measured between distinct pictures."""
+    no_masks: bool = False
+    """Whether the videos of a collection get no PNG files, as with `lrtl predict --no-masks`."""
     pretrained_lrtl: bool = True
     """Whether anything may use the bundled LRTL network, which was trained on DAVIS."""
     seeds: (

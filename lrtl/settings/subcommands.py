@@ -5,7 +5,7 @@ from typing import Literal, NamedTuple
 MEASURED = "measured on one core of an AMD EPYC"
 Output = Literal[
     "download", "sequence", "frames", "flow", "tracks", "features", "run", "components", "masks",
-    "objects", "prediction", "scores", "curve", "table", "other",
+    "objects", "prediction", "collection", "scores", "curve", "table", "other",
 ]  # fmt: skip
 
 
@@ -292,6 +292,7 @@ STEPS = {
     "collect": Step(
         "lrtl.clips.collection:collect",
         "Join the videos of a collection in a viewer and a table.",
+        output="collection",
         cost=(3, 0, "assumed to equal table"),
         minutes=60,
     ),

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import lrtl
 from lrtl.files.code import edited_files
+from lrtl.files.collections import keep_changes
 from lrtl.files.digests import digest_of
 from lrtl.files.events import replay_events
 from lrtl.files.imported import edited_among, note_of, read_note
@@ -99,6 +100,8 @@ class Cache:
         """Keep what a job replaces, and note what it starts from. Repeating this does no harm."""
         verdicts = self.verdicts
         self._keep(job)
+        if job.step.output == "collection":  # Snakemake deletes its outputs before it runs
+            keep_changes(job.home.parent)
         if is_curve(job) and not self.is_kept(job):
             for path in filter(Path.exists, map(Path, job.outputs)):
                 keep_copy(path)

@@ -23,7 +23,21 @@ def prediction_settings(config: dict, dataset: str, experiment: str | None) -> d
         stated["objects"] = own
     if config["repeated_frames"] != defaults["repeated_frames"]:
         stated["repeated_frames"] = config["repeated_frames"]
+    if config["no_masks"]:
+        stated["no_masks"] = True
     return stated
+
+
+def loses_no_edit(job: Job) -> bool:
+    """Tell whether a job's changed outputs need no copy.
+
+    `lrtl repair` has changed those of a video, and `keep_changes` copies those of a collection.
+    """
+    if job.step.output != "prediction":
+        return job.step.output == "collection"
+    table = digest_of(job.home)
+    stated = (read_json(job.home.with_name("summary.json")) or {}).get("table")
+    return table is not None and table.data == stated
 
 
 def changed_masks(job: Job) -> Digests:
@@ -40,6 +54,7 @@ def changed_masks(job: Job) -> Digests:
             digest = digest_of(Path(folder, masks), is_input=True)  # an added mask counts too
             if not (digest and digest.intact):
                 changes[masks] = digest and digest.data
-        pictures = [f"{name}.png"] * shot["sheet"] + [f"{name}.mp4"] * (not shot["is_photo"])
+        has_overlay = not (shot["is_photo"] or shot.get("no_masks"))
+        pictures = [f"{name}.png"] * shot["sheet"] + [f"{name}.mp4"] * has_overlay
         changes |= {picture: None for picture in pictures if not (folder / picture).exists()}
     return {MASKS: hash_values(changes)} if changes else {}

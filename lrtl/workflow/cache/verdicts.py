@@ -19,7 +19,7 @@ from lrtl.files.digests import Digest, digest_of
 from lrtl.files.imported import edited_among
 from lrtl.files.runs import is_converted
 from lrtl.workflow.cache import adoption
-from lrtl.workflow.cache.collected_video import MASKS, changed_masks
+from lrtl.workflow.cache.collected_video import MASKS, changed_masks, loses_no_edit
 from lrtl.workflow.cache.curves import has_regained_snapshots, is_curve
 from lrtl.workflow.cache.imported_motion import earlier_labels
 from lrtl.workflow.cache.lineages import Lineage, read_lineage
@@ -54,6 +54,7 @@ class Verdict(NamedTuple):
     waits_for: tuple[str, ...] = ()  # the inputs that have yet to be computed
     altered: bool = False  # someone else has changed the outputs
     unsettled: bool = False  # the job is forced, so no earlier run predicts its outputs
+    has_edited_masks: bool = False  # so no earlier run predicts its outputs either
     is_waived: bool = False  # the record does not match, but the call goes by dates
 
 
@@ -193,7 +194,7 @@ class Verdicts:
             if name not in self.stored:
                 self.stored[name] = read_lineage(name)
             lineage = self.stored[name] or lineage
-        if verdict.unsettled or not (key := self.key_of(job, lineage)):
+        if verdict.unsettled or verdict.has_edited_masks or not (key := self.key_of(job, lineage)):
             return None
         frames_only = job.step.writes_frames and not reader.step.reads_annotations
         known = lineage.digests.get(lineage_key(key, path, frames_only))
@@ -269,10 +270,13 @@ class Verdicts:
         reasons, waits_for = self._differences(job, record)
         if is_curve(job) and has_regained_snapshots(job):
             reasons += ("a snapshot that it skipped is back",)
-        if changed_masks(job).get(MASKS) != record.outputs.get(MASKS):
-            reasons += ("its masks were edited or deleted",)
+        if is_edited := changed_masks(job).get(MASKS) != record.outputs.get(MASKS):
+            reasons += ("its masks or ids were changed, or its overlay is missing",)
         if reasons or waits_for:
-            return Verdict(reasons=reasons, waits_for=waits_for, altered=bool(swapped))
+            altered = bool(swapped) and not loses_no_edit(job)
+            return Verdict(
+                reasons=reasons, waits_for=waits_for, altered=altered, has_edited_masks=is_edited
+            )
         return Verdict(record._replace(outputs=record.outputs | outputs), usable, kept)
 
     def _has_no_repeats(self, job: Job, record: Record, digest: Digest) -> bool:
