@@ -23,18 +23,22 @@ class Masks(NamedTuple):
     mask: np.ndarray
     ids: np.ndarray
     regions: list[Region]
+    with_unlabelled: list[Region]  # those, after one of the id 0 for any other foreground
+    foreground: int  # pixels
 
     @classmethod
     def of(cls, ids: np.ndarray, mask: np.ndarray) -> Self:
         """Find the objects of a frame."""
-        return cls(mask, ids, regions_of(ids))
+        regions, foreground, rest = regions_of(ids), int(np.count_nonzero(mask)), []
+        if foreground != sum(region.area for region in regions):
+            rest = regions_of(((mask > 0) & (ids == 0)).view(np.uint8))
+        return cls(
+            mask, ids, regions, [*(one._replace(id=0) for one in rest), *regions], foreground
+        )
 
     def outline(self) -> str:
         """Encode both masks as a line of `lrtl.clips.outlines`."""
-        if np.count_nonzero(self.mask) == sum(region.area for region in self.regions):
-            return trace(self.regions)
-        unlabelled = regions_of(((self.mask > 0) & (self.ids == 0)).view(np.uint8))
-        return trace([*self.regions, *(region._replace(id=0) for region in unlabelled)])
+        return trace(self.with_unlabelled)
 
 
 class Measures(NamedTuple):
@@ -49,7 +53,7 @@ class Measures(NamedTuple):
         """Measure frames."""
         rows, contacts, foreground = array("i"), array("i"), array("i")
         for t, masks in enumerate(frames):
-            foreground.append(int(np.count_nonzero(masks.mask)))
+            foreground.append(masks.foreground)
             for region in masks.regions:
                 centre = (round(SUBPIXELS * round(value, 2)) for value in region.centre)
                 rows.extend([t, region.id, *centre, *region.box, region.area])

@@ -7,15 +7,22 @@ from itertools import chain
 from pathlib import Path
 
 import av
-import cv2
 import numpy as np
 from PIL import Image
 
 from lrtl.clips.measures import Masks
 from lrtl.datasets.clips import Shot
-from lrtl.figures.overlays import draw_segmentation
+from lrtl.figures.overlays import Plane, draw_patches
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet
-from lrtl.figures.videos import PREVIEW, VideoKind, as_frame, fits, matrix_of, video_writer
+from lrtl.figures.videos import (
+    PREVIEW,
+    VideoKind,
+    as_frame,
+    fits,
+    matrix_of,
+    planes_of,
+    video_writer,
+)
 from lrtl.files.images import resize_frame
 from lrtl.machine.runner import in_order
 from lrtl.media.decoding import Frame, is_image
@@ -67,7 +74,8 @@ class Overlay:
         def draw_frame(numbered: tuple[int, Frame]) -> Drawn:
             t, frame = numbered
             masks, picture = masks_of(t), _encodable(frame, kind)
-            return frame, masks, picture, _painted_frame(picture, masks) if overlay else None
+            painted = _painted_frame(picture, masks, kind) if overlay else None
+            return frame, masks, picture, painted
 
         with ExitStack() as stack:
             add_plain, add_painted = (
@@ -109,24 +117,18 @@ def _encodable(frame: Frame, kind: VideoKind) -> av.VideoFrame:
 
 
 def _painted(picture: np.ndarray, masks: Masks) -> np.ndarray:
-    return draw_segmentation(picture, masks.mask, masks.ids, [one.id for one in masks.regions])
+    picture = picture.copy()
+    draw_patches([Plane(picture)], (region[:3] for region in masks.with_unlabelled))
+    return picture
 
 
-def _painted_frame(frame: av.VideoFrame, masks: Masks) -> av.VideoFrame:
-    """Draw the masks on a frame of yuv420p, which may lack their last row and column.
-
-    OpenCV converts three times as fast as FFmpeg. It knows only BT.601, so in a video of BT.709
-    the paint has a slightly other shade; the picture comes back as it was.
-    """
-    if not masks.mask.any():
+def _painted_frame(frame: av.VideoFrame, masks: Masks, kind: VideoKind) -> av.VideoFrame:
+    """Draw the masks on a frame of yuv420p, without converting it."""
+    if not masks.with_unlabelled:
         return frame
-    picture = cv2.cvtColor(frame.to_ndarray(), cv2.COLOR_YUV2RGB_I420)
-    height, width = masks.ids.shape
-    if picture.shape[:2] != (height, width):
-        picture = np.pad(picture, [(0, height % 2), (0, width % 2), (0, 0)])
-    picture = _painted(picture, masks)[: frame.height, : frame.width]
-    planes = np.asarray(cv2.cvtColor(picture, cv2.COLOR_RGB2YUV_I420), np.uint8)
-    return av.VideoFrame.from_numpy_buffer(planes, "yuv420p")
+    pixels = np.array(frame.to_ndarray(), np.uint8)
+    draw_patches(planes_of(pixels, kind), (region[:3] for region in masks.with_unlabelled))
+    return av.VideoFrame.from_numpy_buffer(pixels, kind.pixels)
 
 
 def _small(frame: np.ndarray) -> np.ndarray:

@@ -67,10 +67,10 @@ class View:
             return self.shot.bars.put_back(ids)
         wider = np.where(ids > 0, ids, cv2.dilate(ids, disc(1)))
         size = self.shot.picture_size[::-1]
-        return (
-            self.shot.bars.put_back(cv2.resize(wider, size, None, 0, 0, cv2.INTER_NEAREST_EXACT))
-            * mask
+        whole = self.shot.bars.put_back(
+            cv2.resize(wider, size, None, 0, 0, cv2.INTER_NEAREST_EXACT)
         )
+        return whole * mask.view(np.uint8)  # a factor of bool would be converted first
 
 
 class Results:
@@ -84,6 +84,7 @@ class Results:
 
     def __init__(self, journal: Journal, view: View, active: np.ndarray) -> None:
         self.journal, self.view, self.active = journal, view, active
+        self._labels = lru_cache(4)(self._read_labels)  # a frame's mask and its ids need the same
 
     def put(self, index: int, unrefined: np.ndarray | None, soft: np.ndarray | None) -> None:
         """Store any unrefined mask and probabilities (h, w) of a frame."""
@@ -114,7 +115,7 @@ class Results:
 
         return self._frames(read)
 
-    def _labels(self, kind: str, index: int) -> Labels:
+    def _read_labels(self, kind: str, index: int) -> Labels:
         number = int(self.active.searchsorted(index)) if kind == "labels" else index  # as linked
         return Labels(*self.journal.get(kind, number))
 

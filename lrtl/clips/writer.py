@@ -125,6 +125,6 @@ def _same(one: np.ndarray, other: np.ndarray) -> bool:
 
 def _encode(masks: Masks) -> list[bytes]:
     """Encode the masks of a frame. The type of `ids` decides, so a shot's files are of one kind."""
-    (mask, ids, regions), foreground = masks, encode_ids(masks.mask, 1)
-    is_single = ids.itemsize == 1 and all(one.id == 1 for one in regions) and _same(mask, ids)
+    ids, foreground = masks.ids, encode_ids(masks.mask, 1)
+    is_single = ids.itemsize == 1 and all(one.id == 1 for one in masks.with_unlabelled)
     return [foreground, foreground if is_single else encode_ids(ids, ids.itemsize)]

@@ -1,5 +1,9 @@
 """Draw masks and objects on frames."""
 
+from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache
+from typing import NamedTuple
+
 import cv2
 import numpy as np
 
@@ -9,6 +13,7 @@ from lrtl.files.images import PALETTE
 
 Colour = tuple[int, ...]
 Box = tuple[slice, slice]
+Patch = tuple[int, np.ndarray, tuple[int, int]]  # an id, its mask (h, w) uint8, and x and y of that
 
 FOREGROUND = (255, 64, 64)
 TRUTH = (0, 230, 255)
@@ -16,6 +21,14 @@ WHITE, BLACK = (255, 255, 255), (0, 0, 0)
 LUMA, MAX_DARK = (0.299, 0.587, 0.114), 150  # an id on a brighter colour is written in black
 FOREGROUND_OPACITY, OBJECT_OPACITY = 0.45, 0.65
 LABEL_WIDTH = 1400  # px of a frame on which an id has OpenCV's unit font size
+
+
+class Plane(NamedTuple):
+    """A picture in RGB (H, W, 3), or one component (h, w) of a video's frame, to draw on."""
+
+    pixels: np.ndarray  # uint8
+    halvings: int = 0  # of the picture's sides
+    level_of: Callable[[Colour], Colour] = tuple  # gives its values for an RGB colour
 
 
 def object_colour(number: int) -> Colour:
@@ -86,7 +99,7 @@ def draw_objects(frame: np.ndarray, ids: np.ndarray) -> np.ndarray:
     """Colour and outline the objects (H, W) on a frame (H, W, 3) for a contact sheet."""
     picture = frame.copy()
     for number, box in object_boxes(ids).items():
-        _draw_object(picture, ids, number, box, outline_width(frame))
+        _draw_object(Plane(picture), _patch(ids, number, box), outline_width(frame))
     return picture
 
 
@@ -101,18 +114,26 @@ def draw_segmentation(
         ids: (H, W) object ids, 0 for none.
         numbers: the ids that occur in this frame.
     """
-    picture, line = frame.copy(), overlay_line(frame.shape[1])
-    inside, boxes = _bounds(mask), object_boxes(ids)
-    _tint(picture[inside], (mask[inside] > 0) & (ids[inside] == 0), WHITE, FOREGROUND_OPACITY)
-    for number in numbers:
-        _draw_object(picture, ids, number, boxes[number], line)
-    for number in numbers:
-        _draw_id(picture, number, *_top_of(ids, number, boxes[number]))
+    picture, boxes = frame.copy(), object_boxes(ids)
+    unlabelled = ((mask > 0) & (ids == 0)).view(np.uint8)
+    objects = [_patch(ids, number, boxes[number]) for number in numbers]
+    draw_patches([Plane(picture)], [(0, unlabelled, (0, 0)), *objects])
     return picture
 
 
-def _top_of(ids: np.ndarray, number: int, box: Box) -> tuple[int, int]:
-    return int(np.argmax(ids[box[0].start] == number)), box[0].start
+def draw_patches(planes: Sequence[Plane], patches: Iterable[Patch]) -> None:
+    """Do what `draw_segmentation` does in place. The first plane has the full size; 0 is no id."""
+    line, objects = overlay_line(planes[0].pixels.shape[1]), []
+    for patch in patches:
+        objects += [patch] if patch[0] else []
+        for plane in planes:
+            _draw_object(plane, patch, line)
+    for number, mask, (left, top) in objects:
+        _draw_id(planes, number, left + int(mask[0].argmax()), top)
+
+
+def _patch(ids: np.ndarray, number: int, box: Box) -> Patch:
+    return number, (ids[box] == number).view(np.uint8), (box[1].start, box[0].start)
 
 
 def draw_outline(picture: np.ndarray, mask: np.ndarray, colour: Colour, width: int) -> None:
@@ -121,11 +142,18 @@ def draw_outline(picture: np.ndarray, mask: np.ndarray, colour: Colour, width: i
     cv2.drawContours(picture, contours, -1, colour, width, cv2.LINE_AA)
 
 
-def _draw_object(picture: np.ndarray, ids: np.ndarray, number: int, box: Box, line: int) -> None:
-    mask, corner = (ids[box] == number).view(np.uint8), (box[1].start, box[0].start)
-    _tint(picture[box], mask, object_colour(number), OBJECT_OPACITY)
-    contours, _ = cv2.findContours(mask, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE, offset=corner)
-    cv2.drawContours(picture, contours, -1, object_colour(number), line, cv2.LINE_AA)
+def _draw_object(plane: Plane, patch: Patch, line: int) -> None:
+    number, mask, (left, top) = patch
+    step = 2**plane.halvings
+    mask = np.ascontiguousarray(mask[-top % step :: step, -left % step :: step])
+    x, y = -(-left // step), -(-top // step)
+    colour = plane.level_of(object_colour(number) if number else WHITE)
+    below = plane.pixels[y : y + mask.shape[0], x : x + mask.shape[1]]
+    opacity = OBJECT_OPACITY if number else FOREGROUND_OPACITY
+    _tint(below, mask[: below.shape[0], : below.shape[1]], colour, opacity)
+    if number and mask.size:
+        contours, _ = cv2.findContours(mask, cv2.RETR_LIST, cv2.CHAIN_APPROX_SIMPLE, offset=(x, y))
+        cv2.drawContours(plane.pixels, contours, -1, colour, max(line // step, 1))
 
 
 def _tint(picture: np.ndarray, mask: np.ndarray, colour: Colour, opacity: float) -> None:
@@ -134,19 +162,26 @@ def _tint(picture: np.ndarray, mask: np.ndarray, colour: Colour, opacity: float)
     x, y, width, height = cv2.boundingRect(mask)
     if width:
         inside = np.s_[y : y + height, x : x + width]
-        table = (1 - opacity) * np.arange(256)[None, :, None] + opacity * np.array(colour)
-        tinted = cv2.LUT(picture[inside], table.round().astype(np.uint8))
+        tinted = cv2.LUT(picture[inside], _blend_table(tuple(colour), opacity))
         picture[inside] = cv2.copyTo(tinted, mask[inside], picture[inside].copy())
 
 
-def _draw_id(picture: np.ndarray, number: int, x: int, y: int) -> None:
+@lru_cache(1024)
+def _blend_table(colour: Colour, opacity: float) -> np.ndarray:
+    table = (1 - opacity) * np.arange(256)[None, :, None] + opacity * np.array(colour)
+    return table.round().astype(np.uint8)
+
+
+def _draw_id(planes: Sequence[Plane], number: int, x: int, y: int) -> None:
     """Write an id above the point (x, y), because some colours of the palette are alike."""
+    picture, colour = planes[0].pixels, object_colour(number)
     scale = max(0.3, picture.shape[1] / LABEL_WIDTH)
     font, stroke, margin = cv2.FONT_HERSHEY_SIMPLEX, max(1, round(1.5 * scale)), round(6 * scale)
     (width, height), _ = cv2.getTextSize(str(number), font, scale, stroke)
     top = max(0, y - height - 3 * margin)
     corner = x + width + 2 * margin, top + height + 2 * margin
-    cv2.rectangle(picture, (x, top), corner, object_colour(number), cv2.FILLED)
+    for pixels, halvings, level_of in planes:
+        cv2.rectangle(pixels, (x, top), corner, level_of(colour), cv2.FILLED, shift=halvings)
     origin = x + margin, top + height + margin
-    ink = BLACK if np.dot(object_colour(number), LUMA) > MAX_DARK else WHITE
+    ink = planes[0].level_of(BLACK if np.dot(colour, LUMA) > MAX_DARK else WHITE)
     cv2.putText(picture, str(number), origin, font, scale, ink, stroke, cv2.LINE_AA)

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
 from fractions import Fraction
+from functools import lru_cache, partial
 from itertools import chain, count, repeat
 from pathlib import Path
 from typing import Literal, NamedTuple
@@ -11,6 +12,7 @@ import av
 import numpy as np
 from av.video.frame import PictureType
 
+from lrtl.figures.overlays import Colour, Plane
 from lrtl.media.videos import convert
 
 BT601, BT709 = 6, 1  # FFmpeg's numbers for the matrices that convert RGB to YUV
@@ -142,6 +144,21 @@ def as_frame(picture: np.ndarray, kind: VideoKind) -> av.VideoFrame:
     pixels = np.ascontiguousarray(picture[:height, :width])
     frame = av.VideoFrame.from_numpy_buffer(pixels, kind.given)  # without a copy
     return convert(frame, kind.pixels, dst_colorspace="ITU709" if kind.matrix == BT709 else None)
+
+
+def planes_of(pixels: np.ndarray, kind: VideoKind) -> list[Plane]:
+    """View the array (3 H / 2, W) of a frame of yuv420p as its three planes."""
+    height, width = 2 * len(pixels) // 3, pixels.shape[1]
+    chroma = pixels[height:].reshape(2, height // 2, width // 2)
+    levels = (partial(_level, kind.matrix, component) for component in range(3))
+    return [*map(Plane, (pixels[:height], *chroma), (0, 1, 1), levels)]
+
+
+@lru_cache(1024)
+def _level(matrix: int, component: int, colour: Colour) -> Colour:
+    """Give Y, U or V of an RGB colour."""
+    frame = as_frame(np.full((2, 2, 3), colour, np.uint8), OPAQUE._replace(matrix=matrix))
+    return (bytes(frame.planes[component])[0],)
 
 
 def _unfit(height: int, width: int) -> ValueError:
