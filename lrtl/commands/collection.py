@@ -45,10 +45,14 @@ def predict_video(
     recording = recording.readlink() if recording.is_relative_to(LINKS) else recording
     clip = recording / "frames" if (recording / "sequence.json").exists() else recording
     network, cores = Predictor(weights, backbone_weights), threads or usable_cores()
-    options = Options(user_config=json.loads(settings), cores=cores, network=network)
+    stated = json.loads(settings)
+    no_masks = stated.pop("no_masks", False)
+    options = Options(user_config=stated, cores=cores, network=network)
     forced, error = bool(read_json(out / BEGUN).get("forced")), None
     try:
-        shots = segment_paths([clip], out, options, skip_damaged=True, name=out.name, forced=forced)
+        shots = segment_paths(
+            [clip], out, options, skip_damaged=True, name=out.name, forced=forced, no_masks=no_masks
+        )
     except ValueError:
         if not (error := _why_unreadable(clip)):
             raise

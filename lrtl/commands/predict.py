@@ -46,6 +46,7 @@ def predict_paths(
     every: PositiveInt = 1,
     fps: float | str | None = None,
     ignore: Path | None = None,
+    no_masks: bool = False,
     skip_damaged: bool = False,
     no_cuts: bool = False,
     threads: Annotated[int | None, Parameter(show=False)] = None,  # every subcommand lists it
@@ -74,6 +75,7 @@ def predict_paths(
         every: use only every Nth frame.
         fps: the frames per second of clips without timestamps.
         ignore: an image that marks a region to ignore, in white on black or on a transparent layer.
+        no_masks: write no PNG files and no overlay for videos, as in lrtl segment.
         skip_damaged: continue past damaged frames. They are reported, and get no masks.
         no_cuts: let objects keep their ids, however suddenly the picture changes.
         threads: cores to use; by default all that this process may use.
@@ -104,7 +106,9 @@ def predict_paths(
         timing=timing,
         network=network,
     )
-    segment_paths(paths, Path(out), options, first, end, every, skip_damaged, no_cuts)
+    segment_paths(
+        paths, Path(out), options, first, end, every, skip_damaged, no_cuts, no_masks=no_masks
+    )
 
 
 def _is_input(path: Path) -> bool:

@@ -10,6 +10,7 @@ import pytest
 from lrtl.clips.collection import collect
 from lrtl.commands import collection
 from lrtl.commands.export import export
+from lrtl.commands.repair import repair
 from lrtl.files.images import read_ids, write_mask
 from lrtl.workflow.cache.actions import Cache
 from lrtl.workflow.cache.verdicts import Verdicts
@@ -112,6 +113,54 @@ def test_the_masks_of_a_video_obey_the_cache(tmp_path, monkeypatch):
     assert run_if_due() and run_if_due() is None
     assert {*pd.read_csv("results/a/objects.csv")["frame"]} == {0, 1, 2, 3}
     assert not read_ids(Path("results/a/earlier.results/1/a_objects/00002.png")).any()
+
+
+def make_collection(settings="{}"):
+    """Run the jobs that the cache asks for to make the collection of a video, and name them."""
+    own = "results/videos/a/objects.csv", "results/videos/a/summary.json"
+    joined = "results/objects.csv", "results/index.html", "results/videos.json"
+    flags = {"weights": ["weights"], "recording": ["a.mp4"], "settings": [settings]}
+    jobs = [
+        Job("predict", {}, {}, Command(PREDICT, flags), ("weights", "a.mp4"), own),
+        Job("predicted", {}, {}, Command("collect", {"names": ["a"]}), own, joined),
+    ]
+    cache = Cache(Verdicts(jobs))
+    planned = [*cache.needed(joined).values()]
+    cache.settle()
+    for job in (job for job in jobs if job in planned):
+        cache.start(job)
+        for path in job.outputs:  # as Snakemake does
+            Path(path).unlink(missing_ok=True)
+        if job.rule == "predict":
+            paths = map(Path, ("weights", "a.mp4", "results/videos/a"))
+            collection.predict_video(*paths, threads=1, settings=settings)
+        else:
+            collect(Path("results"), ["a"])
+        cache.finish(job)
+    return sorted(job.rule for job in planned)
+
+
+def test_the_table_follows_edits_and_repairs_and_loses_no_notes(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(collection, "Predictor", RedNetwork)
+    write_h264(Path("a.mp4"), cars(4)[0])
+    Path("weights").write_text("first")
+    make_collection('{"no_masks": true}')
+    assert not [*Path("results").glob("videos/a/*/*.png")]
+    calls, table = RedNetwork.calls, Path("results/objects.csv")
+    repair(Path("results/a"), remove=2)
+    assert make_collection('{"no_masks": true}') == ["predicted"]
+    make_collection()
+    table.write_text(table.read_text() + "my notes")
+    assert make_collection() == []
+    write_mask(mask := Path("results/videos/a/a/00002.png"), 0 * read_ids(mask))
+    assert make_collection() == ["predict", "predicted"] and make_collection() == []
+    repair(Path("results/a"), remove=1, first="3")
+    Path("results/videos/a/a_objects/00000.png").unlink()
+    assert make_collection() == ["predict", "predicted"] and RedNetwork.calls == calls
+    assert pd.read_csv(table)[["frame", "id"]].to_numpy().tolist() == [[1, 1]]
+    assert Path("results/videos/a/a.mp4").exists() and not Path("results/replaced").exists()
+    assert Path("results/earlier.results/1/objects.csv").read_text().endswith("my notes")
 
 
 def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
