@@ -15,6 +15,8 @@ from lrtl.postprocess.arena.light import in_one_light, log_light
 from lrtl.postprocess.arena.model import MIN_AREA, MIN_PART, Arena
 
 MAX_UNSTEADINESS = 0.11  # see `unsteadiness`; raising it accepts rooms with people
+UPRIGHT_FACTOR = 0.4  # on that limit if all objects stand upright, as people do
+MIN_UPRIGHT = 1.3  # ratio of such an object's height to its width
 OUTLINE_ERROR = 0.4  # is added to that limit, over the square root of an animal's pixels
 MIN_IN_VIEW = 0.5  # fraction of the samples with an animal; in the others, all may hide
 OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a hand
@@ -34,7 +36,8 @@ def explains(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) 
     in_view = [animals for animals in found if animals]
     if len(in_view) < MIN_IN_VIEW * len(found):
         return False
-    limit = MAX_UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
+    strictness = np.interp(_upright_fraction(in_view), (0.5, 1), (1, UPRIGHT_FACTOR))
+    limit = strictness * MAX_UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
     if unsteadiness(in_view, arena.scene.shape) > limit:
         return False
     step = max(1, len(samples) // FEW_SAMPLES)
@@ -57,6 +60,13 @@ def unsteadiness(found: Sequence[list[Blob]], size: tuple[int, ...]) -> float:
     deviations = np.abs(areas - np.median(areas))
     kept = deviations.argsort()[: len(found) - int(OUTLIERS * len(found))]
     return deviations[kept].sum() / moved[kept].sum() if moved[kept].any() else np.inf
+
+
+def _upright_fraction(found: Sequence[list[Blob]]) -> float:
+    """Measure the fraction of the blobs' area in blobs that are taller than wide."""
+    blobs = [blob for some in found for blob in some]
+    upright = (one for one in blobs if one.inside.shape[0] > MIN_UPRIGHT * one.inside.shape[1])
+    return total_area(upright) / total_area(blobs)
 
 
 def _open_outline(arena: Arena, samples: np.ndarray) -> float:

@@ -26,6 +26,17 @@ def walker_in_perspective():
     return film([], under=walk)[0]
 
 
+def stepping(is_upright):
+    """Draw a figure whose area varies as it crosses the frame."""
+
+    def step(frame, time):
+        x, length = round(10 + 100 * time), round(40 + 6 * np.sin(40 * time))
+        frame[10 : 10 + length, x : x + 15] = 30
+
+    frames = film([], under=step)[0]
+    return frames if is_upright else frames.transpose(0, 2, 1, 3).copy()
+
+
 def robots_with_parts(colour):
     """Draw dark bodies, each of which carries a second part."""
     backs = [one._replace(radius=one.radius + 9, colour=colour) for one in PAIR]
@@ -53,6 +64,7 @@ def water():
 REFUSED = {
     "passers-by": passers_by,
     "perspective": walker_in_perspective,
+    "a person": lambda: stepping(is_upright=True),
     "dark and bright parts": lambda: robots_with_parts(255),
     "a part that differs only in hue": lambda: robots_with_parts((20, 185, 20)),
     "a herd that hardly moves": herd_that_hardly_moves,
@@ -76,6 +88,10 @@ def test_other_scenes_are_left_to_the_background_model(scene, variant):
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_an_arena_is_one_in_any_variant(variant):
     assert blob_counts(segment(VARIANTS[variant](film()[0]))) == {2}
+
+
+def test_an_animal_may_stretch_as_much_as_a_person_who_is_refused():
+    assert survey(stepping(is_upright=False))
 
 
 def test_an_animal_that_only_wriggles_is_found_whole():
