@@ -18,9 +18,9 @@ from lrtl.settings.stages import ObjectsConfig
 from tests.conftest import merge_config
 
 
-def subtracted(frames, moving=None, length=None, **merge):
+def subtracted(frames, moving=None, length=None, arenas=False, **merge):
     """Masks of the step, given windows of some length; None if the camera never stands."""
-    step, found = subtraction(**merge), []
+    step, found = subtraction(arenas, **merge), []
     moving = np.zeros(frames.shape[:3]) if moving is None else moving
     whole = no_motion(frames)
     if length:
@@ -32,10 +32,11 @@ def subtracted(frames, moving=None, length=None, **merge):
     return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
 
 
-def subtraction(**merge):
+def subtraction(arenas=False, **merge):
     config = merge_config(fixed_camera="detect", **merge)
     step = BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
-    step.search = NO_ARENAS  # or plain scenes would not reach the background model
+    if not arenas:  # or plain scenes would not reach the background model
+        step.search = NO_ARENAS
     return step
 
 

@@ -31,7 +31,7 @@ from tests.recordings import CAR, GREEN, RED, lit, record, shaken, yard
 )
 def test_like_animals_are_found_and_keep_their_ids(count, floor, colour, axes):
     frames, truth = scenes.animals(count, floor, colour, axes)
-    masks = subtracted(frames)
+    masks = subtracted(frames, arenas=True)
     assert jaccard(masks, truth > 0) > 0.8
     ids = linked(masks)
     assert ids.max() == count and scenes.id_switches(ids, truth) == 0

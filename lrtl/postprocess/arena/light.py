@@ -8,13 +8,14 @@ from collections.abc import Sequence
 import cv2
 import numpy as np
 
-from lrtl.masks.pixels import quantile, resize_by_halving
+from lrtl.masks.pixels import disc, quantile, resize_by_halving
 
 DARK, PALE = -1, 1  # the sign of an animal's contrast with the scene
 BLACK_OFFSET = 24  # grey levels that are added first, because the darkest ones are mostly noise
 UNITS = 100  # in a factor of e, so that one unit is 1 % of the light
 LOGARITHM = np.round(UNITS * np.log(1 + np.arange(256) / BLACK_OFFSET)).astype(np.uint8)
 SMOOTHING = 0.7  # pixels
+HALO = 0.35  # a pixel with less of the largest change of light nearby is outside a body
 LIGHT_CELLS = 36  # along each side of the grid on which the lighting is measured
 LIGHT_WINDOW = 13  # cells; a change in less than half of this square is an object, and no light
 MIN_RELIGHTING = 2  # units; a smaller change is left alone
@@ -60,3 +61,13 @@ def relight(image: np.ndarray, scene: np.ndarray) -> np.ndarray:
 def contrast(image: np.ndarray, scene: np.ndarray, sign: int) -> np.ndarray:
     """Measure (h, w) uint8 by how much an image is darker or paler than a scene."""
     return cv2.subtract(scene, image) if sign == DARK else cv2.subtract(image, scene)
+
+
+def is_halo(values: np.ndarray, sign: int) -> np.ndarray:
+    """Find the pixels of a contrast (h, w) that only the blur of a stronger one nearby reaches.
+
+    Blur mixes the light itself, so a pale body's halo looks much stronger in logarithms.
+    """
+    factors = np.exp(sign * np.arange(256) / UNITS)
+    halos = sign * UNITS * np.log(1 + HALO * (factors - 1))
+    return values < cv2.LUT(cv2.dilate(values, disc(2)), halos.astype(np.uint8))

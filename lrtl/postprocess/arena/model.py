@@ -9,7 +9,7 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser, to_reference
 from lrtl.postprocess.arena.blobs import Blob, draw, find_blobs
 from lrtl.postprocess.arena.clocks import Clock, cover
-from lrtl.postprocess.arena.light import contrast, log_light, relight, to_grey
+from lrtl.postprocess.arena.light import contrast, is_halo, log_light, relight, to_grey
 from lrtl.postprocess.arena.shake import camera_motion
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
@@ -21,6 +21,7 @@ MAX_HOLES = 0.2  # of the usual body; raising it fills more glints, and floor be
 LIMB_LEVEL = 0.15  # of a kind's level; raising it drops faint tails, and loose bedding
 LIMB_WIDTH = 0.25  # in square roots of the usual body; anything wider and faint is a shadow
 MIN_LIMB_WIDTH = 3  # pixels
+MAX_BLURRED = 200  # pixels of an animal up to which its blurred edge is trimmed
 MARGIN = 0.15  # around a body, where the floor is shaded, in square roots of the usual body
 MIN_MARGIN = 2  # pixels
 
@@ -69,6 +70,8 @@ class Arena(NamedTuple):
             mask = values > self.outline_level(kind)
             if with_limbs:
                 mask |= self._limbs(values, kind)
+            if with_limbs and kind.area < MAX_BLURRED:
+                mask &= ~is_halo(values, kind.sign)
             min_area = max(MIN_AREA, (MIN_FAINT_PART if found else MIN_PART) * kind.area)
             blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
             cores = (np.count_nonzero(blob.values(values) > kind.level) for blob in blobs)

@@ -11,14 +11,12 @@ from lrtl.masks.pixels import (
     difference,
     disc,
     edge_strength,
-    fill_holes,
     label,
     largest_channel,
     mean_by,
     outline_ratio,
     quantile,
     reduced_size,
-    shrink,
 )
 from lrtl.postprocess.window import WORKING_AREA
 
@@ -34,11 +32,9 @@ MIN_IN_PLACE, MIN_ALIKE = 0.5, 0.3  # fractions of that mask in the object's pla
 RING = 8, 16  # distances in pixels between which the surroundings of a mask lie
 MIN_TRUE = 0.4  # fraction of the motion masks in an unchanged region that must show an object
 MARGIN = 0.012  # around motion masks, as a fraction of the longer side
-FLOOR_SIDE = 21  # of the square whose median is the floor, in eightieths of a wide frame
 MIN_FLOOR = 0.1  # area of a plain floor, as a fraction of the frame
 MAX_SHADING = 0.1  # relative variation of a floor's brightness; a hazy or dim scene has more
 MAX_CROSSED = 0.5  # fraction of its outline that may ever change
-MIN_WRIGGLE, MAX_SPOT = 0.25, 300  # fraction of a spot on the floor, and its pixels
 MIN_BLOB = 10  # pixels
 GHOST_FACTOR = 1.3  # a ghost's outline is this much stronger in the background than in the frame
 GHOST_CONTRAST, GHOST_SAMPLES = 2, 3  # its difference in tolerances, and the samples that lack it
@@ -93,8 +89,6 @@ def fit_background(
     image = quantile(np.stack(samples), covered[..., None], 0.5)
     noise = quantile(np.stack([difference(one, image) for one in samples]), covered, NOISE_QUANTILE)
     typical = np.full_like(noise, min(255, max(MIN_TOLERANCE, NOISE_FACTOR * np.median(noise))))
-    restored = _restore_floor(image, samples, typical)
-    noise[restored], unknown[restored] = 0, False
     if earlier is not None:
         unknown &= ~(behind := unknown & ~earlier.unknown)
         image[behind], noise[behind] = earlier.image[behind], 0
@@ -206,30 +200,6 @@ def _find_floor(samples: Sequence[np.ndarray], earlier: Background | None) -> np
     margin = disc(pixels_of(MARGIN, surfaces.shape) + 3)  # for its outline and the masks' margin
     floor = cv2.dilate(is_floor.view(np.uint8)[surfaces], margin).view(bool)
     return floor & ~changed & (True if earlier is None else ~earlier.unknown)
-
-
-def _restore_floor(
-    image: np.ndarray, samples: Sequence[np.ndarray], tolerance: np.ndarray
-) -> np.ndarray:
-    """Put a plain floor back where an object lingers in a background image, and return where.
-
-    Such a pixel differs from its wide surroundings in the median, but matches them at times.
-    """
-    size = image.shape[1::-1]
-    floor = cv2.resize(cv2.medianBlur(shrink(image, 45 * 80), FLOOR_SIDE), size)
-    matches = np.mean([difference(one, floor) <= tolerance for one in samples], 0)
-    distance = difference(image, floor)
-    restored = (distance // 2 > tolerance) & (matches > MIN_UNCOVERED / 2)
-    count, spots = label(distance > tolerance)  # an animal that only wriggles uncovers a part
-    is_small = np.bincount(spots.ravel()) < MAX_SPOT
-    restored |= (is_small & (mean_by(spots, count, restored) > MIN_WRIGGLE))[spots]
-    restored = cv2.morphologyEx(restored.view(np.uint8), cv2.MORPH_OPEN, disc(1))
-    restored = fill_holes(cv2.dilate(restored, disc(1)).view(bool))
-    count, blobs = label(restored)
-    around = cv2.dilate(blobs.astype(np.float32), disc(3)).astype(int) * ~restored
-    restored &= (mean_by(around, count, difference(image, floor) <= tolerance) > 0.8)[blobs]
-    image[restored] = floor[restored]
-    return restored
 
 
 def _remove_ghosts(
