@@ -7,7 +7,7 @@ An arena is a stretch of a fixed camera in which plain dark or pale animals are 
 2. `fitting` estimates the empty scene from samples, and the contrast and size of the animals.
    `kinds` adds animals of another contrast, and `still` those that hardly or never move.
 3. `evidence` tells whether that model explains the samples. If not, `fixed_camera` takes over.
-4. `model` thresholds each frame, and `masks` lets the scene follow slow changes such as bedding.
+4. `model` thresholds each frame. `fixed_camera.arena_masks` lets its scene follow slow changes.
 
 `survey` drives steps 1 to 3, at the resolution that the animals need.
 """

@@ -41,6 +41,7 @@ class Arena(NamedTuple):
     kinds: tuple[Kind, ...]  # the most conspicuous first
     noise: float  # a contrast that the bare floor hardly reaches
     unrest: np.ndarray  # (h, w) uint8, the same for each pixel; loose bedding has more
+    area: int = 0  # to which `reduce` brings a frame to give it the size of the scene
     stabiliser: Stabiliser | None = None  # if the camera shakes
     clocks: Sequence[Clock] = ()
     lookalikes: int = 0  # things in the scene that resemble the animals, but never move

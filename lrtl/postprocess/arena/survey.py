@@ -13,9 +13,9 @@ from lrtl.postprocess.arena.evidence import explains
 from lrtl.postprocess.arena.fitting import fit_arena, refit_scene
 from lrtl.postprocess.arena.kinds import with_all_kinds
 from lrtl.postprocess.arena.light import in_one_light, log_light, to_grey
+from lrtl.postprocess.arena.model import Arena
 from lrtl.postprocess.arena.shake import aligned, stabiliser_if_shaking
 from lrtl.postprocess.arena.still import with_still_animals
-from lrtl.postprocess.window import WORKING_AREA, Stretch
 from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
@@ -24,6 +24,7 @@ Read = Callable[[list[int]], Iterable[np.ndarray]]  # frames (H, W, 3) uint8, by
 SAMPLES = 48  # an animal may rest in all but a few of them
 MIN_SAMPLES = 12  # frames of an arena; so many also measure its animals
 MAX_AREA = 2 * 1080 * 1920  # pixels of an arena's model
+PICTURE_AREA = 360 * 640  # pixels at which the samples keep their colours
 MAX_SAMPLE_PIXELS = SAMPLES * 1080 * 1920  # bounds the memory; larger frames give fewer samples
 BODY_PIXELS = 2000  # to which a larger animal is reduced; raising it keeps finer legs and tails
 MAX_REFINED_BODY = 0.001  # fraction of the frame; DINOv2's patches resolve a larger animal
@@ -46,14 +47,13 @@ class ArenaSearch(NamedTuple):
 NO_ARENAS = ArenaSearch()
 
 
-def as_arena(
-    stretch: Stretch, size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
-) -> Stretch | None:
-    """Give a stretch the model of its arena, or return None if it shows none.
+def find_arena(
+    size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
+) -> Arena | None:
+    """Fit an arena to the frames of a fixed camera, or return None if they show none.
 
     Args:
-        stretch: of a fixed camera.
-        size: (H, W) of its frames.
+        size: (H, W) of the frames.
         numbers: the rising indices of those that may be samples.
         read: yields them.
         search: the arenas that count.
@@ -65,7 +65,7 @@ def as_arena(
     greys, pictures = [], []
     for frame in read(chosen.tolist()):
         greys.append(reduce(to_grey(frame), area))
-        pictures.append(reduce(frame, WORKING_AREA))
+        pictures.append(reduce(frame, PICTURE_AREA))
     clocks = find_clocks(greys)
     greys = [cover(one, greys[0], clocks) for one in greys]
     pictures = [cover(one, pictures[0], clocks) for one in pictures]
@@ -90,5 +90,4 @@ def as_arena(
     if not explains(arena, samples, pictures):
         return None
     arena = with_still_animals(arena, samples, search.count)
-    arena = arena._replace(stabiliser=stabiliser, clocks=clocks)
-    return stretch._replace(arena=arena, area=area)
+    return arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)

@@ -12,8 +12,8 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser
 from lrtl.masks.pixels import reduced_size
 from lrtl.media.spans import spread_over
-from lrtl.postprocess.arena.masks import ArenaMasks
 from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch
+from lrtl.postprocess.fixed_camera.arena_masks import ArenaMasks
 from lrtl.postprocess.fixed_camera.background import NO_SWAYING, Background, find_swaying
 from lrtl.postprocess.fixed_camera.key_motion import KeyMotion
 from lrtl.postprocess.fixed_camera.model import (

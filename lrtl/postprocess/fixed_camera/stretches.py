@@ -26,7 +26,7 @@ from lrtl.activity.camera import (
 )
 from lrtl.masks.pixels import difference, reduce
 from lrtl.media.spans import spread_over
-from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch, Read, as_arena
+from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch, Read, find_arena
 from lrtl.postprocess.fixed_camera.detail import in_detail
 from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
 
@@ -219,9 +219,10 @@ class StretchFinder:
 def look_closer(
     stretch: Stretch, size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
 ) -> Stretch:
-    """Give a stretch its arena, or else the detail that its objects need; see `as_arena`."""
-    arena = as_arena(stretch, size, numbers, read, search)
-    return arena or in_detail(stretch, size[0] * size[1], numbers, read)
+    """Give a stretch its arena, or else the detail that its objects need; see `find_arena`."""
+    if arena := find_arena(size, numbers, read, search):
+        return stretch._replace(arena=arena, area=arena.area)
+    return in_detail(stretch, size[0] * size[1], numbers, read)
 
 
 def find_stretches(frames: Sequence[np.ndarray], search: ArenaSearch = NO_ARENAS) -> list[Stretch]:

@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from lrtl.machine.runner import SERIAL
-from lrtl.postprocess.arena.masks import ArenaMasks
-from lrtl.postprocess.arena.survey import ArenaSearch, as_arena
+from lrtl.postprocess.arena.survey import ArenaSearch, find_arena
+from lrtl.postprocess.fixed_camera.arena_masks import ArenaMasks
 from lrtl.postprocess.window import Stretch
 
 SIZE = 120, 160
@@ -79,8 +79,8 @@ def survey(frames, count=0):
     def read(indices):
         return (frames[t] for t in indices)
 
-    stretch, numbers = Stretch(0, len(frames), list), np.arange(len(frames))
-    return as_arena(stretch, frames[0].shape[:2], numbers, read, ArenaSearch(1.0, count))
+    arena = find_arena(frames[0].shape[:2], np.arange(len(frames)), read, ArenaSearch(1.0, count))
+    return arena and Stretch(0, len(frames), list, arena=arena)
 
 
 def segment(frames, count=0):

@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 
 from lrtl.machine.runner import SERIAL
-from lrtl.postprocess.arena.masks import ArenaMasks
 from lrtl.postprocess.arena.survey import BODY_PIXELS
+from lrtl.postprocess.fixed_camera.arena_masks import ArenaMasks
 from tests.postprocess.arena.helpers import (
     PAIR,
     SIZE,
