@@ -48,6 +48,7 @@ nav:
       - reference/config.md
       - reference/experiments.md
       - reference/formats.md
+      - reference/negative-results.md
       - reference/earlier-releases.md
       - inputs.md
       - downloads.md
