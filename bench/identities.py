@@ -53,7 +53,8 @@ def write_variant(clip: Path, variant: str, path: Path) -> None:
 def segmented(clip: Path, out: Path, count: int = 0) -> pd.DataFrame:
     """Run `lrtl segment` and `lrtl export`, and read the table of positions."""
     if not (table := out / "objects.csv").exists():
-        segment = ["segment", clip, "--no-cuts", "-o", out, *["--count", count] * bool(count)]
+        segment = ["segment", clip, "--no-cuts", "--no-masks", "-o", out]
+        segment += ["--count", count] * bool(count)
         for words in (segment, ["export", out, "--to", "csv", "-o", table]):
             call = [sys.executable, "-m", "lrtl", *map(str, words)]
             subprocess.run(call, check=True, capture_output=True)

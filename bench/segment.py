@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections import deque
 from functools import partial
 from itertools import cycle, islice
 from pathlib import Path
@@ -21,6 +22,7 @@ import cv2
 import numpy as np
 import pandas as pd
 
+import lrtl
 from bench.footage import UNSCORED, clip_score, read_annotated
 from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.figures.videos import write_video
@@ -36,6 +38,7 @@ LOOPS = {  # frames, and their width and height
     "refine-memory": [(400, (640, 360)), (4000, (640, 360))],
     "4K": [(70, (3840, 2160))],
 }
+CASES = [*FLAGS, "no-masks", "python", *LOOPS]
 # A child inherits its parent's peak memory, so a small process starts the command and measures it.
 LAUNCHER = """
 import resource, subprocess, sys
@@ -103,6 +106,23 @@ def subtraction(clips):
     return {"case": "KNN", "code": "OpenCV", "cpu_s": time.process_time() - start}
 
 
+def decoding(clips):
+    """Return a row for decoding the clips alone."""
+    start = time.process_time()
+    for clip in clips:
+        deque(decode(clip), maxlen=0)
+    return {"case": "decoding", "code": "PyAV", "cpu_s": time.process_time() - start}
+
+
+def in_python(clips, cores):
+    """Return a row for `lrtl.segment`, which writes no files."""
+    cv2.setNumThreads(cores)
+    start = time.process_time()
+    for clip in clips:
+        lrtl.segment(clip, cores=cores)
+    return {"case": "python", "code": "this", "cpu_s": time.process_time() - start}
+
+
 def measure(given):
     """Yield all rows that the arguments ask for."""
     checkouts = ({"older": given.older.resolve()} if given.older else {}) | {"this": ROOT}
@@ -110,6 +130,10 @@ def measure(given):
     for case in given.cases:
         if case in FLAGS:
             yield from compare(case, checkouts, clips, FLAGS[case] + threads, given.repeats)
+        if case == "no-masks":
+            yield from compare(case, {"this": ROOT}, clips, ["--no-masks", *threads], given.repeats)
+        if case == "python":
+            yield in_python(clips, given.threads)
         for count, size in LOOPS.get(case, ()):
             frames = [*decode(clips[0])]
             looped = islice(cycle([*frames, *frames[-2:0:-1]]), count)  # back and forth, no cut
@@ -119,6 +143,7 @@ def measure(given):
                 title = f"{count} frames of {size[0]} x {size[1]}"
                 flags = FLAGS["refine" if case == "refine-memory" else "default"] + threads
                 yield from compare(title, checkouts, [path], flags, given.repeats)
+    yield decoding(clips)
     yield subtraction(clips)
 
 
@@ -126,7 +151,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("clips", type=Path, nargs="+", help="videos of one shot each")
     parser.add_argument("--older", type=Path, help="a checkout to compare with")
-    parser.add_argument("--cases", nargs="+", choices=[*FLAGS, *LOOPS], default=["default"])
+    parser.add_argument("--cases", nargs="+", choices=CASES, default=["default"])
     parser.add_argument("--threads", type=int, default=2)
     parser.add_argument("--repeats", type=int, default=1)
     parser.add_argument("--out", type=Path, default=ROOT / "results/segment_benchmark.csv")

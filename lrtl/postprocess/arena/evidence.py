@@ -22,6 +22,7 @@ MIN_IN_VIEW = 0.5  # fraction of the samples with an animal; in the others, all 
 OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a hand
 MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
 MAX_MISSED = 0.1  # of the animals' area; raising it accepts objects with dark and bright parts
+MISSED_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another colour
 MAX_OPEN = 0.07  # see `_open_outline`; raising it accepts herds that are partly in the scene
 OPEN_ERROR = 15  # is added to that limit, over an animal's pixels; small ones hug the walls
 FEW_SAMPLES = 12  # for the slower measures
@@ -83,7 +84,7 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
 
 
 def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:
-    """Count the pixels outside the animals in which some colour changes, in a usual sample."""
+    """Count the pixels outside the animals in which some colour changes, per sample."""
     size = min(arena.scene.shape, pictures[0].shape[:2])
     scale = np.prod(size) / arena.scene.size
     around = (arena.around(arena.animals(one, with_limbs=True)) for one in samples)
@@ -97,4 +98,5 @@ def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarra
     kind = arena.kinds[0]
     missed = (changes > arena.outline_level(kind)) & ~covered
     min_area = max(MIN_AREA, MIN_PART * kind.area * scale)
-    return float(np.median([total_area(find_blobs(one, min_area)) for one in missed]) / scale)
+    areas = [total_area(find_blobs(one, min_area)) for one in missed]
+    return float(np.quantile(areas, MISSED_QUANTILE) / scale)

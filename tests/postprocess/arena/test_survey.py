@@ -37,6 +37,14 @@ def stepping(is_upright):
     return frames if is_upright else frames.transpose(0, 2, 1, 3).copy()
 
 
+def pale_visitor():
+    def visit(frame, time):
+        x = round(400 * time)
+        frame[100:116, x : x + 16] = 255
+
+    return film(ground=floor(100), under=visit)[0]
+
+
 def robots_with_parts(colour):
     """Draw dark bodies, each of which carries a second part."""
     backs = [one._replace(radius=one.radius + 9, colour=colour) for one in PAIR]
@@ -65,6 +73,7 @@ REFUSED = {
     "passers-by": passers_by,
     "perspective": walker_in_perspective,
     "a person": lambda: stepping(is_upright=True),
+    "a pale visitor among dark animals": pale_visitor,
     "dark and bright parts": lambda: robots_with_parts(255),
     "a part that differs only in hue": lambda: robots_with_parts((20, 185, 20)),
     "a herd that hardly moves": herd_that_hardly_moves,
