@@ -28,6 +28,7 @@ nav:
   - Guides:
       - install.md
       - tutorial.md
+      - training.md
       - clips.md
       - datasets.md
       - export.md

@@ -1,4 +1,4 @@
-"""Follow docs/tutorial.md in an empty folder, time its steps, and save its pictures.
+"""Follow docs/tutorial.md and docs/training.md, time their steps, and save the viewer's picture.
 
 python -m bench.tutorial WORK docs/gallery
 """
@@ -9,7 +9,7 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
-from shutil import copy, which
+from shutil import which
 from typing import NamedTuple
 from urllib.parse import urlsplit
 
@@ -17,10 +17,11 @@ from cyclopts import run
 from filelock import FileLock
 
 TUTORIAL = Path(__file__).parents[1] / "docs/tutorial.md"
+TRAINING = TUTORIAL.with_name("training.md")
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 CLUSTER = "\n## Scale up"  # this section needs Slurm
 BROWSERS = "chromium-headless-shell", "chromium", "google-chrome"
-MOVEMENT = "movement==0.15.0"
+MOVEMENT = "movement"  # 0.15 under Python 3.11, and the newest under later ones
 
 
 def install_movement() -> Path:
@@ -63,12 +64,13 @@ def follow(folder: Path, page: str, **variables: str) -> Iterator[Step]:
         folder = Path(folder)
 
 
-def save_pictures(project: Path, gallery: Path) -> None:
-    """Save the viewer at the uncertain contact, and the picture of the paths."""
+def save_picture(project: Path, gallery: Path) -> None:
+    """Save the viewer at the uncertain contact, before its repair."""
     from playwright.sync_api import sync_playwright
 
-    copy(project / "paths.png", gallery / "tutorial_paths.png")
-    subprocess.run([sys.executable, "-m", "lrtl", "repair", project / "out", "--undo"], check=True)
+    undo = sys.executable, "-m", "lrtl", "repair", project / "out/later", "--undo"
+    for _ in range(2):
+        subprocess.run(undo, check=True)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=next(filter(None, map(which, BROWSERS)))
@@ -88,10 +90,11 @@ def save_pictures(project: Path, gallery: Path) -> None:
 
 
 def main(work: Path, gallery: Path) -> None:
-    work.mkdir(parents=True)
-    for step in follow(work, TUTORIAL.read_text()):
-        print(f"{step.code}{step.printed}\n{step.cpu_seconds:.0f} CPU seconds\n", flush=True)
-    save_pictures(work / "project", gallery)
+    for page in (TUTORIAL, TRAINING):
+        (work / page.stem).mkdir(parents=True)
+        for step in follow(work / page.stem, page.read_text("utf-8")):
+            print(f"{step.code}{step.printed}\n{step.cpu_seconds:.0f} CPU seconds\n", flush=True)
+    save_picture(work / TUTORIAL.stem, gallery)
 
 
 if __name__ == "__main__":

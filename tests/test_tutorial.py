@@ -1,4 +1,4 @@
-"""docs/tutorial.md, followed with fewer training steps in an empty folder, with the wheel."""
+"""The tutorial, and the page on training with fewer steps, followed with the wheel."""
 
 import re
 
@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from bench.arena import VIDEOS, draw, position
-from bench.tutorial import BLOCK, TUTORIAL, follow
+from bench.tutorial import BLOCK, TRAINING, TUTORIAL, follow
 from lrtl.files.images import read_mask
 from tests.dry_runs import dry_run
 from tests.helpers import install_wheel
@@ -19,30 +19,49 @@ STUDENT = f"lrtl_self_trained: {{{BRIEF}, self_training: {{fixed_camera_steps: 4
 SHORTER = f"+datasets: {{mine: {{folder: videos, {BRIEF}}}}}\n+experiments: {{{STUDENT}}}\n"
 
 
+def check_printed(step):
+    """Find the page's lines in a step's output. Only estimates and measurements may differ."""
+    for line in step.shown.splitlines():
+        pattern = re.sub(r"\d+\\\.\d|\d+(?=\\ CPU)", r"[\\d.]+", re.escape(line))
+        assert re.search(pattern.replace("…", ".*"), step.printed), step.printed
+
+
+def test_the_tutorial_ends_with_the_true_distances_of_the_mice(tmp_path, tmp_path_factory):
+    site = str(install_wheel(tmp_path_factory))
+    for step in follow(tmp_path, TUTORIAL.read_text(), PYTHONPATH=site, LRTL_TEST_COPY=site):
+        check_printed(step)
+    distances = pd.read_csv(tmp_path / "distances.csv", index_col=0)["cm"]
+    for name, times in VIDEOS.items():
+        table = pd.read_csv(tmp_path / f"poses/{name}.csv", header=[0, 1, 2, 3], index_col=0)
+        found = table.to_numpy().reshape(len(times), 3, 3)[..., :2]
+        true = np.array([[position(mouse, t) for mouse in range(3)] for t in times])
+        assert np.quantile(np.linalg.norm(found - true, axis=2), 0.9) < 5  # a body has 38 pixels
+        lengths = np.linalg.norm(np.diff(true, axis=0), axis=2).sum(0) * 40 / 320
+        assert distances[name].tolist() == pytest.approx(lengths, rel=0.1)
+
+
+def scores(folder):
+    """Give the marked fraction of the ball, and the IoU with the mice's bodies."""
+    masks = np.stack([read_mask(path) > 0 for path in sorted(folder.glob("*.png"))])
+    frames, bodies = map(np.stack, zip(*draw(VIDEOS[folder.name]), strict=True))
+    is_ball = (frames[..., 1] > 150) & (frames[..., 0] < 100)
+    return masks[is_ball].mean(), (masks & (bodies > 0)).sum() / (masks | (bodies > 0)).sum()
+
+
 @pytest.mark.usefixtures("dinov2_weights")
-def test_the_tutorial_ends_with_the_true_paths_of_the_mice(mirror, tmp_path, tmp_path_factory):
+def test_corrections_remove_the_ball_and_keep_the_mice(mirror, tmp_path, tmp_path_factory):
     site = str(install_wheel(tmp_path_factory))
     variables = {"PYTHONPATH": site, "LRTL_TEST_COPY": site, "LRTL_FETCH_MIRROR": str(mirror)}
-    page = re.sub(r"(?m)^\+datasets: .*\n", SHORTER, TUTORIAL.read_text())
+    page = re.sub(r"(?m)^\+datasets: .*\n", SHORTER, TRAINING.read_text())
     for step in follow(tmp_path, page, **variables):
-        for line in step.shown.splitlines():  # numbers may differ between processors
-            pattern = re.sub(r"\d+", r"\\d+", re.escape(line)).replace("…", ".*")
-            assert re.search(pattern, step.printed), step.printed
+        check_printed(step)
         if step.code == "snakemake --cores 2 mine_network\n":
             lines = [line for line in step.printed.splitlines() if "% |" not in line]
             assert len(lines) <= 10, step.printed
-
-    project = tmp_path / "project"
-    masks = np.stack([read_mask(path) > 0 for path in sorted(project.glob("out/later/*.png"))])
-    is_ball = np.stack([(f[..., 1] > 150) & (f[..., 0] < 100) for f, _ in draw(VIDEOS["later"])])
-    assert masks[is_ball].mean() < 0.1
-    table = pd.read_csv(project / "later.csv", header=[0, 1, 2, 3], index_col=0)
-    found = table.to_numpy().reshape(60, 3, 3)[..., :2]
-    true = np.array([[position(mouse, t) for mouse in range(3)] for t in VIDEOS["later"]])
-    assert np.quantile(np.linalg.norm(found - true, axis=2), 0.9) < 10  # a body is 38 pixels long
-    printed = [float(pixels) for pixels in re.findall(r"(\d+) px", step.printed)]
-    lengths = np.linalg.norm(np.diff(true, axis=0), axis=2).sum(0)
-    assert printed == pytest.approx(lengths, rel=0.15) and (project / "paths.png").exists()
+    ball_before, iou_before = scores(tmp_path / "project/out/first")
+    ball_after, iou_after = scores(tmp_path / "project/out/later")
+    assert ball_before > 0.5 > 0.1 > ball_after
+    assert iou_after > max(iou_before + 0.05, 0.65)  # the masks also have the tails
 
 
 def test_a_collection_of_the_manual_reuses_the_network(tmp_path):
