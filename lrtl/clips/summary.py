@@ -12,7 +12,7 @@ from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.staging import holding, will_exist
-from lrtl.clips.timeline import BRIEF_HINT, timeline_of_masks
+from lrtl.clips.timeline import BRIEF_HINT, has_removals, timeline_of_masks
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
 from lrtl.files.digests import hash_values
@@ -119,7 +119,8 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     if damage := describe_damage(about.get("damaged", ()), record):
         summary["damage"] = damage
         notes.append(f"The clip is damaged: {damage}.")
-    if summary["objects"] and (count := summary.get("unlabelled_frames", 0)) >= MIN_BRIEF_FRAMES:
+    count = 0 if has_removals(about) else summary.get("unlabelled_frames", 0)
+    if summary["objects"] and count >= MIN_BRIEF_FRAMES:
         shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
         notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}

@@ -57,6 +57,11 @@ def listed_objects(timeline: dict[str, Any]) -> dict[str, Any]:
     return {"objects": len(found), "found": found}
 
 
+def has_removals(about: dict[str, Any]) -> bool:
+    """Tell from `objects.json` whether the user has taken the id from some foreground."""
+    return any(repair["kind"] == "remove" for repair in about.get("repairs", ()))
+
+
 def timeline_of_masks(masks: Path, objects: Path) -> dict[str, Any]:
     """Summarise the folders of a shot whose release stored no timeline.
 

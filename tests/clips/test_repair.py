@@ -221,6 +221,19 @@ def test_a_shot_without_a_store_gets_one_from_its_masks_and_its_clip(clip):
     assert [one["id"] for one in page()[0]["objects"]] == [1, 2]
 
 
+def test_without_masks_a_clip_has_a_fixed_number_of_files(capsys):
+    counts = []
+    for length in (8, 16):
+        out = Path(f"bare{length}")
+        segment_clips([clip_at(Path(f"{length}/a.mp4"), length)], out=out, no_masks=True)
+        counts.append(len(contents(out)))
+    assert counts[0] == counts[1] and table(Path("bare8")).equals(table())
+    with pytest.raises(ValueError, match="without the flag"):
+        export(out, to="coco", out=Path("coco.json"))
+    repair(out, remove=1)
+    assert {*table(out)["id"]} == {2, 3} and "objects.shortest" not in capsys.readouterr().out
+
+
 def test_a_collection_follows(clip):
     (all_videos := Path("all/videos")).mkdir(parents=True)
     describe_video(OUT.rename(all_videos / "a"), clip, ["a"], None)

@@ -199,7 +199,7 @@ class ShotMasks:
     def _removed(self, name: str, size: tuple[int, ...]) -> np.ndarray:
         """Find the pixels (H, W) that a repair of 0.11.0 removed, which archived the id files."""
         removed = np.zeros(size, bool)
-        for number, repair in enumerate(self._about.get("repairs", ()), 1):
+        for number, repair in enumerate(self.about.get("repairs", ()), 1):
             if repair["kind"] != "remove" or natural(name) < natural(repair["first"]):
                 continue
             path = self.out / REPAIRS / self.name / f"{number}.zip"
@@ -302,12 +302,13 @@ class ShotMasks:
         return self._listed_ids | {number for mask in masks for number in object_areas(mask)}
 
     @cached_property
-    def _about(self) -> dict:
+    def about(self) -> dict:
+        """The content of the shot's `objects.json`."""
         return read_json(self.objects.path / OBJECTS_FILE)
 
     @cached_property
     def _listed_ids(self) -> set[int]:
-        return {*map(int, self._about.get("found", ()))}
+        return {*map(int, self.about.get("found", ()))}
 
     @cached_property
     def id_bits(self) -> int:

@@ -17,7 +17,7 @@ from lrtl.clips.export.videos import Video
 from lrtl.clips.export.yolo import write_yolo
 from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
-from lrtl.clips.timeline import BRIEF_HINT
+from lrtl.clips.timeline import BRIEF_HINT, has_removals
 from lrtl.clips.waiting import refusals, unfinished
 from lrtl.files.whole import PARTIAL
 
@@ -81,7 +81,10 @@ def report_missing(masks: Path, videos: list[Video]) -> None:
 
 
 def _report_unlabelled(videos: list[Video]) -> None:
-    counts = {video.name: sum(shot.masks.unlabelled for shot in video.shots) for video in videos}
+    counts = {}
+    for video in videos:
+        shots = (shot.masks for shot in video.shots)
+        counts[video.name] = sum(one.unlabelled for one in shots if not has_removals(one.about))
     for name, count in counts.items():
         if count:
             frames = f"{count} frame{'s' * (count > 1)}"
