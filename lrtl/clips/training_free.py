@@ -29,7 +29,7 @@ from lrtl.machine.packages import TRANSFORMERS, optional
 from lrtl.machine.runner import open_threads
 from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
-from lrtl.objects.linking import LONG_PAUSE, ObjectLinker
+from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.fixed_camera.stretches import look_closer
@@ -146,14 +146,14 @@ class TrainingFree:
         journal = Journal(self.work / UNFINISHED / f"{shot.name}.masks")
         try:
             results = Results(journal, view, survey.active)
-            linker = ObjectLinker(self.objects, bool(self.options.network), journal)
+            linker = ObjectLinker(self.objects, bool(self.options.network), journal, shot.rate)
             linked = _Linked(results, survey, linker, self.keep_soft)
             self._finish(shot, survey, pictures, linked, title)
             ids = self.clock.timed("objects", linker.ids)()
         except BaseException:
             journal.close()
             raise
-        if pauses := [t for t, frames in survey.pauses.items() if frames >= LONG_PAUSE]:
+        if pauses := [t for t, frames in survey.pauses.items() if frames >= linker.long_pause]:
             logger.info(
                 f"{shot.name}: the recording pauses before "
                 f"{name_frames(linked.numbers[t] for t in pauses)}. "

@@ -59,7 +59,7 @@ def write_objects(
             f"{store.path} has {store.attributes['frames']} frames, {video.name} has {count}; "
             "delete the store and run its rule again"
         )
-    folder, linker = layout.checked_masks(masks, video), ObjectLinker(config)
+    folder, linker = layout.checked_masks(masks, video), ObjectLinker(config, rate=video.rate)
     predicted = ComponentStore.open(components) if components else None
     is_cue = bool(predicted and network_in(predicted.attributes).hints_objects)
     scene, tracked = _read_scene(folder)

@@ -28,11 +28,47 @@ class Labels(NamedTuple):
         """Pack tracklet numbers (H, W), which are 0 outside a foreground (H, W) bool."""
         rows, columns = box = bounding_box(foreground)
         codes, lengths = runs_of(np.add(labels[box], foreground[box], dtype=np.int32))
+        sides = rows.start, rows.stop, columns.start, columns.stop
+        return cls._of_runs(foreground.shape, sides, codes, lengths)
+
+    @classmethod
+    def of_pixels(
+        cls, size: tuple[int, ...], rows: np.ndarray, columns: np.ndarray, labels: np.ndarray
+    ) -> Self:
+        """Pack the tracklet numbers (N,) of the pixels of a foreground, listed row after row."""
+        if not len(labels):
+            return cls._of_runs(size, (0, 1, 0, 1), np.zeros(1, np.int32), np.ones(1, np.int32))
+        top, bottom = int(rows[0]), int(rows[-1]) + 1
+        left, right = int(columns.min()), int(columns.max()) + 1
+        places = (rows - top) * (right - left) + columns - left
+        is_start = np.ones(len(labels) + 1, bool)
+        is_start[1:-1] = (places[1:] > places[:-1] + 1) | (labels[1:] != labels[:-1])
+        bounds = np.flatnonzero(is_start)
+        # Runs of background, which may be empty, alternate with those of foreground.
+        codes = np.zeros(2 * len(bounds) - 1, np.int32)
+        codes[1::2] = labels[bounds[:-1]] + 1
+        edges = np.zeros(2 * len(bounds), np.int32)
+        edges[1:-1:2] = places[bounds[:-1]]
+        edges[2::2] = places[bounds[1:] - 1] + 1
+        edges[-1] = (bottom - top) * (right - left)
+        return cls._of_runs(size, (top, bottom, left, right), codes, np.diff(edges))
+
+    @classmethod
+    def _of_runs(
+        cls,
+        size: tuple[int, ...],
+        box: tuple[int, int, int, int],
+        codes: np.ndarray,
+        lengths: np.ndarray,
+    ) -> Self:
         present = np.unique(codes[codes > 0])
         runs = np.array([present.searchsorted(codes, "right"), lengths], np.int32)
         packed = np.frombuffer(zlib.compress(runs.tobytes(), zlib.Z_BEST_SPEED), np.uint8)
-        sides = rows.start, rows.stop, columns.start, columns.stop
-        return cls(foreground.shape[:2], sides, packed, present - 1)
+        return cls((size[0], size[1]), box, packed, present - 1)
+
+    def areas(self) -> np.ndarray:
+        """Count the pixels of each of the `tracklets`."""
+        return np.bincount(*self._unpacked_runs(), minlength=1)[1:].astype(int)
 
     def unpack(self, ids: np.ndarray | None = None) -> np.ndarray:
         """Return the tracklet numbers (H, W) int32, or the entries of `ids` at those numbers."""
@@ -42,9 +78,12 @@ class Labels(NamedTuple):
         """Return the foreground (H, W) bool."""
         return self._paint(np.ones(len(self.tracklets), bool))
 
+    def _unpacked_runs(self) -> np.ndarray:
+        return np.frombuffer(zlib.decompress(self.runs.data), np.int32).reshape(2, -1)
+
     def _paint(self, values: np.ndarray) -> np.ndarray:
         image, (top, bottom, left, right) = np.zeros(self.size, values.dtype), self.box
-        codes, lengths = np.frombuffer(zlib.decompress(self.runs.data), np.int32).reshape(2, -1)
+        codes, lengths = self._unpacked_runs()
         pixels = np.insert(values, 0, 0)[codes].repeat(lengths)
         image[top:bottom, left:right] = pixels.reshape(bottom - top, -1)
         return image

@@ -12,6 +12,7 @@ tracks usually tell more objects apart, as they can in a short clip of large one
 """
 
 import json
+import math
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import fields
@@ -30,7 +31,6 @@ from lrtl.masks.regions import find_regions, label_objects, look_up
 from lrtl.motion.independence import rate_points, region_motion
 from lrtl.motion.points import NO_POINTS, POINTS, Points, nearest_owners, values_at
 from lrtl.objects.counting.clip import CUT, Counter
-from lrtl.objects.counting.tracklets import LONG_PAUSE
 from lrtl.objects.held import Held
 from lrtl.objects.labels import OBJECTS_FILE, Labels
 from lrtl.objects.long_tracks import Tracker, on_grid
@@ -58,17 +58,23 @@ class ObjectLinker:
 
     With `keep_all`, an object may be brief or still. With a moving camera, a region below
     `config.smallest` then joins the nearest object. The labels of the frames go into `store`.
+    With a fixed camera, durations follow the `rate` in frames a second.
     """
 
     def __init__(
-        self, config: ObjectsConfig, keep_all: bool = False, store: Entries | None = None
+        self,
+        config: ObjectsConfig,
+        keep_all: bool = False,
+        store: Entries | None = None,
+        rate: float | None = None,
     ) -> None:
         self.config, self.keep_all, self.store = config, keep_all, store or Entries()
         self.stability, self.tracker = Stability(config.gap), Tracker(config.gap)
-        self.counter = Counter(config, keep_all, self.store)
+        self.counter = Counter(config, keep_all, self.store, rate)
         self.tracklets: dict[int, Tracklet] = {}
         self.block: list[Held] = []
         self.tracked: dict[int, int] = {}  # the tracklet of each object that a tracker follows
+        self.tracked_frames = 0  # summed over those objects
         self.offset: int | None = None  # from individuals to tracklets, once they are counted
         self.count = self.linked = 0  # frames that were added, and those that have their labels
         self.opening, self.latest = list[int](), list[int]()  # tracklets of the outer frames
@@ -104,14 +110,20 @@ class ObjectLinker:
         if identities is not None:
             for number in np.unique(identities[foreground]).tolist():
                 self.tracklets.setdefault(number, Tracklet(0, first=0)).alone += 1
-            self._put(self.linked, identities.astype(np.int32) * foreground, foreground)
+            self._put(
+                self.linked, Labels.pack(identities.astype(np.int32) * foreground, foreground)
+            )
             self.linked += 1
             return
         if is_flowless:
-            numbers = [] if tracked is None else np.unique(tracked[tracked > 0]).tolist()
+            self.store.put("flowless", self.linked, True)
+            if tracked is None:  # its labels are those of the count alone
+                self.latest = []
+                self.linked += 1
+                return
+            numbers = np.unique(tracked[tracked > 0]).tolist()
             labels = np.zeros(foreground.shape, np.int32)
             self._track(labels, {number: np.asarray(tracked == number) for number in numbers})
-            self.store.put("flowless", self.linked, True)
             self._keep(labels, foreground)
             return
         regions, areas = find_regions(rest, self.config.smallest)
@@ -133,10 +145,15 @@ class ObjectLinker:
         self.cut()
         self.add(foreground, NO_POINTS, label_objects(foreground) + len(self.tracklets))
 
+    @property
+    def long_pause(self) -> int:
+        """The number of hidden frames after which only an object that rests keeps its id."""
+        return self.counter.pace.long_pause
+
     def wait(self, frames: int, idle: int = 0) -> None:
         """Let `idle` frames repeat the last, and then `frames` be hidden by damage or a pause."""
         self.counter.wait(frames, idle)
-        if frames >= LONG_PAUSE:  # flow means nothing across so many frames, but positions do
+        if frames >= self.long_pause:  # flow means nothing across so many frames, but positions do
             self.finish()
 
     def finish(self) -> None:
@@ -190,16 +207,18 @@ class ObjectLinker:
         """Draw the objects of a tracking step into the labels (H, W) of a frame."""
         for number, inside in masks.items():
             labels[inside] = own = self.tracked.setdefault(number, len(self.tracklets) + 1)
-            self.tracklets.setdefault(own, Tracklet(0, alone=self.config.shortest))
+            tracklet = self.tracklets.setdefault(own, Tracklet(0))
+            tracklet.alone = max(tracklet.alone + 1, self.config.shortest)
+            self.tracked_frames += 1
 
     def _keep(self, labels: np.ndarray, foreground: np.ndarray) -> None:
-        self.latest = self._put(self.linked, labels, foreground)
+        self.latest = self._put(self.linked, Labels.pack(labels, foreground))
         self.opening = self.opening if self.linked else self.latest
         self.linked += 1
 
-    def _put(self, index: int, labels: np.ndarray, foreground: np.ndarray) -> list[int]:
-        """Store the labels (H, W) of a frame, and list its tracklets."""
-        self.store.put("labels", index, packed := Labels.pack(labels, foreground))
+    def _put(self, index: int, packed: Labels) -> list[int]:
+        """Store the labels of a frame, and list its tracklets."""
+        self.store.put("labels", index, packed)
         present = packed.tracklets[packed.tracklets > 0].tolist()
         for number in present:
             tracklet = self.tracklets.setdefault(number, Tracklet(0))
@@ -211,46 +230,67 @@ class ObjectLinker:
         self.offset, part, lumped = max(self.tracklets, default=0), 0, dict[int, int]()
         both = defaultdict[int, list[tuple[np.ndarray, np.ndarray]]](list)
         parted = [n for n, one in self.tracklets.items() if 2 * one.parted >= self.config.shortest]
-        for index, is_fixed, is_resumed, individuals in self.counter.link():
+        untracked = max(self.config.count - self._usually_tracked(), 0)
+        for index, is_fixed, is_resumed, counted in self.counter.link(untracked):
+            if self.config.count and not untracked:
+                foreground = counted.foreground()
+                counted = Labels.pack(np.zeros(foreground.shape, np.int32), foreground)
             if is_fixed and self.store.get("flowless", index):
-                self._relabel(index, individuals, keeps_tracks=False)
+                self._relabel(index, counted, keeps_tracks=False)
                 part += 1
                 continue
+            individuals = counted.unpack()
             some = np.flatnonzero(individuals)[:: 1 + np.count_nonzero(individuals) // POINTS]
             pairs = individuals.take(some), self.labels(index).unpack().take(some)
             part += is_fixed or is_resumed
             if is_fixed:
-                self.store.put("counted", index, Labels.pack(individuals, individuals > 0))
+                self.store.put("counted", index, counted)
                 lumped[index] = count_lumped(*pairs, parted)
             else:
                 both[part].append(pairs)
         keeps_tracks = not self.config.count and 2 * sum(lumped.values()) > len(lumped)
         for index in lumped:
-            self._relabel(index, Labels(*self.store.get("counted", index)).unpack(), keeps_tracks)
+            self._relabel(index, Labels(*self.store.get("counted", index)), keeps_tracks)
         for frames in () if keeps_tracks else both.values():
             for individual, number in inherit(*zip(*frames, strict=True)).items():
                 self.tracklets.setdefault(individual + self.offset, Tracklet(0))
                 join(individual + self.offset, number, self.tracklets)
 
-    def _relabel(self, index: int, individuals: np.ndarray, keeps_tracks: bool) -> None:
-        """Label a frame with its individuals (H, W), around the objects of tracks or instead."""
-        packed, config, offset = self.labels(index), self.config, self.offset or 0
-        labels, foreground = packed.unpack(), packed.foreground()
+    def _usually_tracked(self) -> int:
+        """Count the objects that a tracker follows in a usual frame."""
+        return round(self.tracked_frames / max(self.count, 1))
+
+    def _relabel(self, index: int, counted: Labels, keeps_tracks: bool) -> None:
+        """Label a frame with its individuals, around the objects of tracks or instead."""
+        config, offset = self.config, self.offset or 0
+        packed = counted._replace(
+            tracklets=counted.tracklets + np.int32(offset) * (counted.tracklets > 0)
+        )
+        if earlier := self.store.get("labels", index):
+            packed = self._merged(Labels(*earlier), packed.unpack(), keeps_tracks)
+        old = []
+        for number in self._put(index, packed):
+            one = self.tracklets[number]
+            if number > offset:  # counting has judged its length
+                one.alone = max(one.alone + 1, 0 if keeps_tracks else config.shortest)
+            if one.first <= max(index - config.gap, 0):
+                old.append(number)
+        if self.store.get("flowless", index):  # a flickering foreground has young objects
+            areas = dict(zip(packed.tracklets.tolist(), packed.areas().tolist(), strict=True))
+            stable = sum(areas[number] for number in old)
+            self.stability.count(stable, sum(areas.values()), math.prod(packed.size))
+
+    def _merged(self, packed: Labels, individuals: np.ndarray, keeps_tracks: bool) -> Labels:
+        """Add individuals (H, W) to the labels of a tracker, and perhaps to those of tracks."""
+        labels = packed.unpack()
         for number in () if keeps_tracks else {*packed.tracklets} - {0, *self.tracked.values()}:
             labels[labels == number] = 0
             self.tracklets[number].alone -= 1
         is_counted = individuals > 0
         if keeps_tracks:  # individuals that tracks have taken over are left out altogether
             is_counted &= ~np.isin(individuals, individuals[labels > 0])
-        np.add(individuals, offset, out=labels, where=is_counted)
-        is_old = np.zeros(labels.max() + 1, bool)
-        for number in self._put(index, labels, foreground):
-            one = self.tracklets[number]
-            if number > offset:  # counting has judged its length
-                one.alone = max(one.alone + 1, 0 if keeps_tracks else config.shortest)
-            is_old[number] = one.first <= max(index - config.gap, 0)
-        if self.store.get("flowless", index):  # a flickering foreground has young objects
-            self.stability.count(is_old[labels[foreground]], foreground.size)
+        np.copyto(labels, individuals, where=is_counted)
+        return Labels.pack(labels, packed.foreground())
 
     def labels(self, index: int) -> Labels:
         """Read the tracklets of a frame. They are complete after a call of `ids`."""
@@ -272,17 +312,27 @@ class ObjectLinker:
     def findings(self) -> dict[str, Any]:
         """End the clip, and return the measures that linking adds to those of its scene."""
         self.ids()
-        moving = self.count - sum(last + 1 - first for first, last in self.counter.wanted)
-        stated = {"stated": self.config.count, "moving": moving} if self.config.count else {}
-        return pinned_fraction(self.pinned) | self.counter.findings | stated
+        findings: dict[str, Any] = pinned_fraction(self.pinned)
+        if self.counter.restarts:
+            findings["restarts"] = self.counter.restarts
+        if self.config.count:
+            fixed = sum(last + 1 - first for first, last in self.counter.wanted)
+            in_view = self.counter.in_view + self._usually_tracked()
+            findings |= {"usual": int(np.median(in_view)), "most": int(in_view.max())}
+            findings |= {"stated": self.config.count, "moving": self.count - fixed}
+        return findings
 
     def uncertain(self, names: Sequence[str]) -> list[dict[str, Any]]:
-        """End the clip, and list its uncertain contacts and gaps, given the names of its frames."""
-        ids, listed = dict(enumerate(self.ids()[self.offset :].tolist())), []
-        for kind, frames, numbers in sorted(self.counter.doubts, key=attrgetter("frames")):
-            if own := sorted({ids.get(number, 0) for number in numbers} - {0}):
-                when = zip(("first", "last", "swap_from"), frames, strict=True)
-                listed.append({"kind": kind, **{key: names[t] for key, t in when}, "ids": own})
+        """End the clip, and list its uncertain contacts and gaps, given the names of its frames.
+
+        The first is the one that is expected to give the most frames a wrong id.
+        """
+        ids = dict(enumerate(self.ids()[self.offset :].tolist()))
+        listed = []
+        for choice, risk, _ in self.counter.doubts:
+            if own := sorted({ids.get(number, 0) for number in choice.numbers} - {0}):
+                when = {key: names[getattr(choice, key)] for key in ("first", "last", "swap_from")}
+                listed.append({"kind": choice.kind, **when, "ids": own, "risk": round(risk, 2)})
         return listed
 
     def state(self) -> dict[str, Any]:
@@ -297,7 +347,7 @@ class ObjectLinker:
             "tracked": self.tracked,
             "pinned": self.pinned,
             "ends": [self.opening, self.latest],
-            "counts": [self.count, self.linked],
+            "counts": [self.count, self.linked, self.tracked_frames],
         }
 
     def restore(self, state: dict[str, Any]) -> None:
@@ -307,7 +357,7 @@ class ObjectLinker:
         self.tracker.restore(state["tracker"])
         self.stability.restore(state["stability"])
         self.counter.restore(state["counter"])
-        self.count, self.linked = state["counts"]
+        self.count, self.linked, self.tracked_frames = state["counts"]
         self.opening, self.latest = state["ends"]
         self.pinned += state["pinned"]
 

@@ -37,10 +37,10 @@ class Stability:
             self.union += int(np.count_nonzero(now | then))
         self.earlier.append(foreground)
 
-    def count(self, is_stable: np.ndarray, area: int) -> None:
-        """Add a frame of some area without points, given a verdict on its foreground (N,)."""
-        self.intersection += math.ceil(POINTS * np.count_nonzero(is_stable) / area)
-        self.union += math.ceil(POINTS * len(is_stable) / area)
+    def count(self, stable: int, marked: int, area: int) -> None:
+        """Add a frame of some area without points, in which `stable` of the `marked` pixels are."""
+        self.intersection += math.ceil(POINTS * stable / area)
+        self.union += math.ceil(POINTS * marked / area)
 
     def state(self) -> list[Any]:
         """Return what the next frame needs."""

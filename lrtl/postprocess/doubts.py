@@ -4,7 +4,6 @@ from collections.abc import Mapping, Sequence
 from statistics import median
 from typing import Any
 
-from lrtl.objects.counting.counts import MIN_SEEN
 from lrtl.objects.stability import MIN_STABILITY
 from lrtl.postprocess.scene import frames_of
 
@@ -20,6 +19,7 @@ MAX_AREA = 0.5  # of the frame; the camera's motion is estimated from the larger
 MAX_OVERLOOKED = 0.4  # see `Scene.summary`
 MAX_SPECK, MAX_LASTING = 0.0002, 0.25  # of the frame
 MIN_RESTARTS, RESTARTING = 3, 0.2  # ids that start again, also as a fraction of all ids
+MIN_SEEN = 0.9  # of a stated count; with fewer in view, the footage contradicts it
 ADD_VIDEO = "Add this video to the project's dataset, and train the network again."
 # Findings about a network: the clip is one of its training videos, or those are only a sample.
 TRAINED_ON, SAMPLED = "trained_on", "sampled"
@@ -62,7 +62,9 @@ def doubts_of_ids(scene: Mapping[str, Any], ids: int) -> list[str]:
         return [f"the camera moves in {moving} frames, where the count only keeps the longest ids"]
     if (usual := scene.get("usual", 0)) > stated:
         return [f"the count is {stated}, but {usual} objects are usually in view"]
-    if (most := min(scene.get("most", 0), ids)) < MIN_SEEN * stated:
+    if ids < stated:
+        return [f"the count is {stated}, but only {ids} {'was' if ids == 1 else 'were'} found"]
+    if (most := scene.get("most", 0)) < MIN_SEEN * stated:
         return [f"the count is {stated}, but at most {most} objects were seen apart"]
     return []
 

@@ -57,9 +57,11 @@ def test_an_animal_that_is_lost_while_it_sniffs_about_gets_its_id_back():
     assert ids.max() == 1
 
 
-def test_a_lookalike_that_comes_out_of_a_door_later_is_a_newcomer():
-    ids, _ = ids_of(75, lambda t: [(200 - 3 * abs(t - 37), 90, CAR, DARK)], np.s_[..., 150:])
-    assert ids.max() == 2
+def test_a_lookalike_that_comes_out_of_a_door_to_a_street_is_a_newcomer():
+    def things(t):
+        return [(200 - 3 * abs(t - 37), 90, CAR, DARK), (130 - 5 * t, 90 + 2 * t, WALKER, RED)]
+
+    assert ids_of(75, things, np.s_[..., 150:])[0].max() == 3
 
 
 @pytest.mark.long
@@ -237,6 +239,7 @@ def test_windows_of_the_flow_give_the_ids_of_one_solution(monkeypatch):
         ({"stated": 2, "usual": 2, "most": 3}, 2, None),
         ({"stated": 2, "usual": 5, "most": 5}, 2, "5 objects are usually in view"),
         ({"stated": 9, "usual": 2, "most": 2}, 9, "at most 2 objects were seen apart"),
+        ({"stated": 10, "usual": 9, "most": 9}, 9, "the count is 10, but only 9 were found"),
         ({"stated": 2, "moving": 40}, 2, "the camera moves in 40 frames"),
     ],
 )

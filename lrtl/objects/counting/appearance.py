@@ -13,9 +13,13 @@ COLOURS = slice(3, 3 + 3 * PARTS)
 FEATURES = COLOURS.stop + len(GREY_RANKS)
 COLOUR_UNIT = 20  # grey levels that count as much as a factor of e in size
 PIXEL_VARIANCE = 0.3  # added to an ellipse, so that a line of pixels has a width
+# One individual's colour differs by less than these grey levels, and its area by less than this
+# factor. Raising them gives more ids back, and more of them to newcomers.
+MAX_TINT, MAX_GROWTH = 40, 2.5
+MAX_LIKELY_TINT = 80
 
-# Frames that make an independent view. Raising it trusts a short tracklet's appearance less.
-VIEW_FRAMES = 12
+# Ticks that make an independent view. Raising it trusts a short tracklet's appearance less.
+VIEW_TICKS = 12
 # The views that a single frame gives, and the most that a long tracklet adds.
 # Raising them lets smaller differences tell individuals apart.
 MIN_VIEWS, MAX_VIEWS = 0.3, 6
@@ -63,6 +67,17 @@ def colour_of(features: np.ndarray) -> np.ndarray:
     return COLOUR_UNIT * parts.mean(-2)
 
 
+def are_alike(features: np.ndarray, known: np.ndarray, is_likely: bool = False) -> np.ndarray:
+    """Tell whether results (..., FEATURES) of `describe` may show a known individual.
+
+    If that `is_likely` anyway, it may be half hidden, and lie in other light.
+    """
+    change = features - known
+    growth = change[..., 0] if is_likely else np.abs(change[..., 0])
+    tint = np.abs(colour_of(change)).max(-1)
+    return (tint < (MAX_LIKELY_TINT if is_likely else MAX_TINT)) & (growth < np.log(MAX_GROWTH))
+
+
 class Metric(NamedTuple):
     """Probabilistic linear discriminant analysis (Ioffe 2006), with tracklets as labels."""
 
@@ -70,21 +85,21 @@ class Metric(NamedTuple):
     between: np.ndarray  # (D,) the variance of different individuals along them
 
     @classmethod
-    def fit(cls, within: np.ndarray, means: np.ndarray, frames: np.ndarray) -> Self:
-        """Take the covariance within tracklets, their means (n, FEATURES) and their frames (n,)."""
+    def fit(cls, within: np.ndarray, means: np.ndarray, ticks: np.ndarray) -> Self:
+        """Take the covariance within tracklets, their means (n, FEATURES) and their ticks (n,)."""
         from scipy.linalg import eigh  # a slow import, which a moving camera does not need
 
         within = within + np.diag(SHRINKAGE * np.diag(within) + MIN_VARIANCE)
-        views = _views_in(frames)
+        views = _views_in(ticks)
         weights = views - MIN_VIEWS + 1e-9
         offsets = means - np.average(means, 0, weights)
         variances, axes = eigh((weights * offsets.T) @ offsets / weights.sum(), within)
         by_chance = 0.5 * np.average(1 / views, 0, weights)
         return cls(axes, (variances - by_chance).clip(0))
 
-    def cost(self, difference: np.ndarray, *frames: float) -> float:
-        """Give the log odds against one individual, from the difference of two means of frames."""
-        same = (1 / _views_in(np.array(frames))).sum()
+    def cost(self, difference: np.ndarray, *ticks: float) -> float:
+        """Give the log odds against one individual, from the difference of two means of ticks."""
+        same = (1 / _views_in(np.array(ticks))).sum()
         other = same + 2 * self.between
         squares = np.square(difference @ self.axes)
         tails = np.log1p(squares / (DEGREES_OF_FREEDOM * same))
@@ -92,6 +107,6 @@ class Metric(NamedTuple):
         return float(((DEGREES_OF_FREEDOM + 1) / 2 * tails - 0.5 * np.log(other / same)).sum())
 
 
-def _views_in(frames: np.ndarray) -> np.ndarray:
-    """Estimate how many independent views of an individual some frames give."""
-    return MIN_VIEWS + MAX_VIEWS * frames / (frames + VIEW_FRAMES * MAX_VIEWS)
+def _views_in(ticks: np.ndarray) -> np.ndarray:
+    """Estimate how many independent views of an individual some ticks give."""
+    return MIN_VIEWS + MAX_VIEWS * ticks / (ticks + VIEW_TICKS * MAX_VIEWS)

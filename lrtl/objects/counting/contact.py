@@ -50,7 +50,7 @@ class Individual:
     appearance: np.ndarray  # see `describe`
     last: int  # the frame of `at`
     alone: int  # the last frame in which it had a blob of its own
-    seen: float = 0  # frames that `appearance` comes from
+    seen: float = 0  # ticks that `appearance` comes from
     trust: float = 1  # in its position, which falls while others hide or crowd it
     closest: Approach = NO_APPROACH  # since `alone`
 
@@ -149,9 +149,8 @@ def complete(pixels: Pixels, owners: np.ndarray, patch: Patch) -> np.ndarray:
     limbs = np.flatnonzero((owners == 0) & is_shared)
     loose = np.flatnonzero((owners == 0) & ~is_shared)
     if len(limbs):
-        places = np.column_stack([pixels.points.real, pixels.points.imag, FAR * regions])
         bodies = owned[is_shared[owned]]
-        owners[limbs] = owners[bodies[_nearest(places[bodies], places[limbs])[1]]]
+        owners[limbs] = owners[bodies[_nearest(pixels, bodies, limbs, apart=FAR)[1]]]
     if len(loose):
         parts, hosts = _parts(pixels, patch, owned, loose[:: 1 + len(loose) // PART_POINTS])
         region_owners[parts] = owners[hosts]
@@ -163,8 +162,7 @@ def _parts(
     pixels: Pixels, patch: Patch, owned: np.ndarray, loose: np.ndarray
 ) -> tuple[np.ndarray, np.ndarray]:
     """List the regions of some loose pixels that are parts of a body, and an owned pixel of it."""
-    places = np.column_stack([pixels.points.real, pixels.points.imag])
-    distances, nearest = _nearest(places[owned], places[loose])
+    distances, nearest = _nearest(pixels, owned, loose)
     order = distances.argsort()
     parts, firsts = np.unique(pixels.regions[loose[order]], return_index=True)
     closest = order[firsts]
@@ -178,8 +176,16 @@ def _parts(
     return parts[is_part], hosts[is_part]
 
 
-def _nearest(known: np.ndarray, places: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
-    """Give for each of some places (n, D) the distance and index of the nearest known one."""
+def _nearest(
+    pixels: Pixels, known: np.ndarray, wanted: np.ndarray, apart: float = 0
+) -> tuple[np.ndarray, np.ndarray]:
+    """Give for each of some pixels the distance and the index of the nearest known one.
+
+    Different regions count as at least so far `apart`.
+    """
     from scipy.spatial import KDTree  # a slow import, which a moving camera does not need
 
-    return KDTree(known).query(places)
+    def places(some: np.ndarray) -> np.ndarray:
+        return np.array([pixels.columns[some], pixels.rows[some], apart * pixels.regions[some]]).T
+
+    return KDTree(places(known), balanced_tree=False).query(places(wanted))

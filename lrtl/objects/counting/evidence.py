@@ -7,16 +7,19 @@ from typing import NamedTuple
 
 import numpy as np
 
-from lrtl.objects.counting.bodies import Blobs
+from lrtl.objects.counting.bodies import Blobs, Bodies
 from lrtl.objects.counting.graph import TOUCHING, Graph, largest_in, ranks_in
+from lrtl.objects.counting.reflections import rate_reflections
 
 # The evidence of a blob by its size: a speck has none, and a crowd may be something else.
 SIZES, SIZE_EVIDENCE = [0, 0.45, 0.85, 2.5, 4], [-1, 0, 1, 1, 0]
 # A blob counts in full from the inverse of this contrast. Raising it admits fainter blobs.
 CONTRAST_GAIN = 1.4
-# A blob is a ghost below these grey levels, or below this share of the usual contrast.
-# Raising them drops more stirred bedding, and then pale animals.
-MIN_CONTRAST, MAX_REFLECTION = 12, 0.3
+# Grey levels of a ghost and of an object. Raising them drops more noise, and then pale animals.
+MIN_CONTRASTS = 7, 17
+# Below this share of the usual contrast, an object needs this size, and so many times the travel.
+# Raising them drops more stirred bedding and glints, and then pale animals.
+MAX_FAINT, MIN_FAINT_SIZE, FAINT_TRAVEL = 0.35, 0.5, 3
 # Within these sides of a weightier blob, a blob with these shares of its weight is its part.
 # Raising the reaches joins more tails to their bodies, and more young to their mothers.
 PART_WEIGHTS, PART_REACHES = [0.1, 0.5], [1.3, 0.5]
@@ -32,7 +35,7 @@ TRAVEL = 0.7, 2
 MIN_RESTING, MIN_WAITED = 0.15, 0.7
 # A link joins a chain below this cost, to which a change of area by a factor of e adds the second.
 MAX_CHAIN_COST, GROWTH_COST = 5, 2
-# Contrasts of an extra object in a closed arena. Raising them takes more for reflections.
+# Contrasts of an extra object in a closed arena. Raising them takes more for shadows.
 DULL = 0.45, 0.7
 # From this size, it needs only contrast or motion. Raising it drops more of them.
 MIN_LARGE = 0.5
@@ -50,15 +53,19 @@ class Chains(NamedTuple):
 
     mobility: np.ndarray  # from 0 to 1, whether it moves
     lasting: np.ndarray  # the share of the clip in which it shows
+    reality: np.ndarray  # see `rate_reflections`
+    firsts: np.ndarray  # see `Graph.chains`
 
 
-def rate_blobs(blobs: Blobs, sizes: np.ndarray, contrast: float) -> Rated:
-    """Rate the blobs of a frame, given their sizes and the usual contrast.
+def rate_blobs(blobs: Blobs, sizes: np.ndarray, bodies: Bodies) -> Rated:
+    """Rate the blobs of a frame, given their sizes.
 
     A blob holds an individual if it has the usual size and contrast, or if it keeps away from all
-    weightier blobs. Any other is a reflection or a part of its neighbour, unless it drifts from it.
+    weightier blobs. Any other is a shadow or a part of its neighbour, unless it drifts from it.
     """
-    strengths = (CONTRAST_GAIN * blobs.contrasts / contrast).clip(max=1) ** 2
+    strengths = (CONTRAST_GAIN * blobs.contrasts / bodies.contrast).clip(max=1) ** 2
+    if len(bodies.coats):
+        strengths[bodies.has_coat(np.median(blobs.colours, 1))] = 1
     evidence = np.interp(sizes * strengths, SIZES, SIZE_EVIDENCE)
     weights = blobs.areas * strengths
     points = blobs.points[:, ::2]
@@ -74,8 +81,7 @@ def rate_blobs(blobs: Blobs, sizes: np.ndarray, contrast: float) -> Rated:
         evidence[one] += (1 - evidence[one]) * apart
         if len(near) and sizes[one] > MIN_COMPANION and strengths[one] > MIN_COMPANION_STRENGTH:
             hosts[one] = near[(distances / reaches).argmin()]
-    faint = max(MIN_CONTRAST, MAX_REFLECTION * contrast)
-    distinct = np.interp(blobs.contrasts / faint, [0.6, 1, 1.4], [-1, 0, 1])
+    distinct = np.interp(blobs.contrasts, MIN_CONTRASTS, [-1, 1])
     return Rated(np.minimum(evidence, distinct), hosts)
 
 
@@ -95,20 +101,29 @@ def rate_chains(graph: Graph) -> Chains:
     travel = largest_in(chains, tracklets["travel"] + away, count)
     variances = tracklets["variances"][:, int(graph.is_upright)]  # what is upright walks sideways
     lengths = largest_in(chains, np.sqrt(variances / tracklets["size"].clip(0.1, 1)), count)
-    mobility = np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1])
+    frames = np.bincount(chains, graph.frames, count)
+    is_faint = np.bincount(chains, graph.frames * tracklets["contrast"], count) < MAX_FAINT * frames
+    is_small = (
+        np.bincount(chains, graph.frames * tracklets["size"], count) < MIN_FAINT_SIZE * frames
+    )
+    lengths[is_faint] *= FAINT_TRAVEL
+    mobility = np.interp(travel / lengths.clip(1e-9), TRAVEL, [0, 1]) * ~(is_faint & is_small)
 
     may_rest = (tracklets["size"] > MIN_RESTING) | (tracklets["edge"][chains] != 0)
-    mobility[chains[may_rest & (tracklets["last"] == graph.length - 1)]] = 1
-    mobility[chains[(tracklets["size"] > MIN_WAITED) & (tracklets["first"] == 0)]] = 1
-    lasting = np.bincount(chains, graph.frames) / graph.length
-    return Chains(mobility[chains], lasting[chains])
+    is_waiting = may_rest & (tracklets["last"] == graph.length - 1)
+    is_waiting |= (tracklets["size"] > MIN_WAITED) & (tracklets["first"] == 0)
+    mobility[chains[is_waiting & ~is_faint[chains]]] = 1
+    lasting = frames / graph.length
+    return Chains(mobility[chains], lasting[chains], rate_reflections(graph, chains), chains)
 
 
-def rate_tracklets(graph: Graph, mobility: np.ndarray | float) -> np.ndarray:
-    """Rate each tracklet by its blobs, its drift and the `mobility` of its chain."""
+def rate_tracklets(graph: Graph, chains: Chains, keeps_still: bool) -> np.ndarray:
+    """Rate each tracklet by its blobs, its drift and its chain."""
     tracklets = graph.tracklets
     drifts = np.interp(np.abs(tracklets["drift"]) / np.sqrt(tracklets["area"]), DRIFT, [-1, 1])
-    evidence = np.minimum(np.maximum(tracklets["evidence"], drifts), mobility)
+    evidence = np.minimum(np.maximum(tracklets["evidence"], drifts), chains.reality)
+    may_be_still = keeps_still & (tracklets["contrast"] > MAX_FAINT)
+    evidence = np.minimum(evidence, np.maximum(chains.mobility, may_be_still))
     evidence[_halves(tracklets)] = -1
     return evidence
 
