@@ -9,7 +9,6 @@ import numpy as np
 from lrtl.files.digests import hash_values
 from lrtl.files.images import encode_mask
 from lrtl.files.seals import is_sealed
-from lrtl.files.sparse_png import encode_sparse
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 
 
@@ -61,8 +60,4 @@ def record_sums(folder: Path, sums: Mapping[str, str]) -> None:
 
 def encode_ids(ids: np.ndarray, itemsize: int) -> bytes:
     """Encode ids (H, W) in the kind of file that holds all ids of a type of so many bytes."""
-    if itemsize == 1 and ids.dtype in (np.bool_, np.uint8):
-        return encode_sparse(ids)
-    if itemsize == 1 and ids.max() < 2**8:
-        return encode_sparse(ids.astype(np.uint8))
     return encode_mask(ids, {1: 0, 2: 2**8}.get(itemsize, 2**16))

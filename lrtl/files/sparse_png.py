@@ -9,15 +9,13 @@ from functools import cache
 
 import numpy as np
 
-from lrtl.files.images import PALETTE
-
 SIGNATURE, ZLIB_HEADER, LAST_BLOCK = b"\x89PNG\r\n\x1a\n", b"\x78\x01", b"\x03\x00"
 BITS, INDEXED, ADLER_BASE = 8, 3, 65521
 BAND_ROWS = 16  # are skipped or compressed together
 
 
-def encode_sparse(ids: np.ndarray) -> bytes:
-    """Encode ids (H, W) bool or uint8 as a file with the pixels and palette of `encode_mask`."""
+def encode_sparse(ids: np.ndarray, palette: bytes) -> bytes:
+    """Encode ids (H, W) bool or uint8, given the red, green and blue of each."""
     height, width = ids.shape
     is_used = np.maximum.reduceat(ids.view(np.uint8).max(1), range(0, height, BAND_ROWS)) > 0
     starts = [0, *((np.flatnonzero(np.diff(is_used)) + 1) * BAND_ROWS).tolist()]
@@ -35,7 +33,7 @@ def encode_sparse(ids: np.ndarray) -> bytes:
             adler = (high + size * low) % ADLER_BASE * 2**16 + low
     chunks = {
         b"IHDR": struct.pack(">IIBBBBB", width, height, BITS, INDEXED, 0, 0, 0),
-        b"PLTE": bytes(PALETTE),
+        b"PLTE": palette,
         b"IDAT": b"".join([ZLIB_HEADER, *blocks, LAST_BLOCK, struct.pack(">I", adler)]),
         b"IEND": b"",
     }

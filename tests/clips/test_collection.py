@@ -121,7 +121,7 @@ def make_collection(settings="{}"):
     joined = "results/objects.csv", "results/index.html", "results/videos.json"
     flags = {"weights": ["weights"], "recording": ["a.mp4"], "settings": [settings]}
     jobs = [
-        Job("predict", {}, {}, Command(PREDICT, flags), ("weights", "a.mp4"), own),
+        Job("predict", {}, {}, Command("predict-video", flags), ("weights", "a.mp4"), own),
         Job("predicted", {}, {}, Command("collect", {"names": ["a"]}), own, joined),
     ]
     cache = Cache(Verdicts(jobs))

@@ -12,8 +12,7 @@ from scipy import ndimage
 from lrtl.clips.measures import Masks
 from lrtl.clips.outlines import fill
 from lrtl.clips.regions import touching_pairs
-from lrtl.files.images import encode_mask
-from lrtl.files.sparse_png import encode_sparse
+from lrtl.files.images import PALETTE, encode_mask
 
 
 def random_ids(seed):
@@ -46,7 +45,10 @@ def test_contacts_are_those_of_a_dilation():
 def test_libpng_and_pillow_read_a_sparse_png_like_any_mask(kind):
     for seed in range(30):
         ids = random_ids(seed).astype(kind)
-        files = encode_sparse(ids), encode_mask(ids)
+        image = Image.fromarray(ids.astype(np.uint8), "P")
+        image.putpalette(PALETTE)
+        image.save(by_pillow := BytesIO(), "PNG")
+        files = encode_mask(ids), by_pillow.getvalue()
         colours = [cv2.imdecode(np.frombuffer(one, np.uint8), cv2.IMREAD_COLOR) for one in files]
         np.testing.assert_array_equal(*colours)
         np.testing.assert_array_equal(Image.open(BytesIO(files[0])), ids)

@@ -76,7 +76,9 @@ def test_the_first_argument_is_a_network_unless_it_holds_images(monkeypatch, lin
     used = []
     monkeypatch.setattr(predict, "Predictor", lambda folder, *_: folder)
     monkeypatch.setattr(
-        predict, "segment_paths", lambda paths, _, by, *__: used.extend([by.network] * len(paths))
+        predict,
+        "segment_paths",
+        lambda paths, _, by, *__, **___: used.extend([by.network] * len(paths)),
     )
     call(f"{line} -o out")
     assert used == [Path(run)] * inputs
