@@ -29,6 +29,7 @@ VARIANTS = "smaller", "mirror", "reverse"
 SMALLER = 0.8  # of each side
 UNSURE = 3  # radii around a reference position that is not scored
 LASTING = 8  # frames for which a swap lasts, and by which a listed contact may miss it
+READ = 5  # listed events that a user looks at
 PLACE = ["x", "y"]
 
 
@@ -86,6 +87,13 @@ def thresholded(clip: Path) -> pd.DataFrame:
     return pd.DataFrame(rows, columns=["frame", "id", *PLACE])
 
 
+def baseline(clip: Path) -> pd.DataFrame:
+    """Keep the result of `thresholded` beside a clip."""
+    if not (table := clip.with_suffix(".csv")).exists():
+        thresholded(clip).to_csv(table, index=False)
+    return pd.read_csv(table)
+
+
 def idf1(found: pd.DataFrame, truth: pd.DataFrame) -> float:
     """Compute IDF1 (Ristani et al. 2016) in percent, with centres that match within `radius`."""
     matches, reported = pd.DataFrame(0, truth["id"].unique(), found["id"].unique()), 0
@@ -104,7 +112,10 @@ def idf1(found: pd.DataFrame, truth: pd.DataFrame) -> float:
 
 
 def count_swaps(found: pd.DataFrame, truth: pd.DataFrame, listed: list[dict]) -> dict[str, int]:
-    """Count the changes of an individual's id, those at a listed event, and the harmless events."""
+    """Count the changes of an individual's id, and the listed events that are harmless.
+
+    `listed` are the changes at a listed event, and `first` those at one of the first `READ`.
+    """
     pairs = truth[truth["scored"] > 0].merge(found, on="frame", suffixes=("", "_own"))
     pairs["gap"] = np.hypot(pairs["x"] - pairs["x_own"], pairs["y"] - pairs["y_own"])
     pairs = pairs[pairs["gap"] <= pairs["radius"]].sort_values("gap")
@@ -117,7 +128,9 @@ def count_swaps(found: pd.DataFrame, truth: pd.DataFrame, listed: list[dict]) ->
                 near = [e for e in listed if e["first"] <= last and e["last"] >= first]
                 swaps.append([listed.index(one) for one in near if ids & {*one["ids"]}])
     harmless = len(listed) - len({n for events in swaps for n in events})
-    return {"swaps": len(swaps), "listed": sum(map(bool, swaps)), "harmless": harmless}
+    ranks = [min(events) for events in swaps if events]
+    first = sum(rank < READ for rank in ranks)
+    return {"swaps": len(swaps), "listed": len(ranks), "first": first, "harmless": harmless}
 
 
 def uncertain(out: Path, is_reversed: bool, frames: int) -> list[dict]:
@@ -149,7 +162,7 @@ def main(folder: Path, work: Path, *, variants: Sequence[str] = VARIANTS, count:
                 write_variant(clip, variant, video)
             out = video.with_name(clip.stem + "_count" * count)
             methods = {"lrtl": segmented(video, out, one["individuals"] * count)}
-            methods |= {} if count else {"threshold": thresholded(video)}
+            methods |= {} if count else {"threshold": baseline(video)}
             for method, found in methods.items():
                 row = one | {"variant": variant, "method": method, "ids": found["id"].nunique()}
                 if reference.exists():
@@ -162,7 +175,7 @@ def main(folder: Path, work: Path, *, variants: Sequence[str] = VARIANTS, count:
     scores["exact"] = scores["ids"] == scores["individuals"]
     for key in ("name", "group"):
         print(scores.pivot_table(["IDF1", "ids", "exact"], key, "method").round(2).to_string())
-    print(scores.groupby("group")[["swaps", "listed", "harmless"]].sum())
+    print(scores.groupby("group")[["swaps", "listed", "first", "harmless"]].sum())
 
 
 if __name__ == "__main__":

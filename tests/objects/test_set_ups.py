@@ -195,3 +195,25 @@ def test_animals_that_only_brush_past_each_other_are_not_listed():
     linker, _ = link(40, lambda t: [(40 + 3 * t, 56), (160 - 3 * t, 64)])
     assert linker.ids().max() == 2
     assert not linker.uncertain(range(40))
+
+
+@pytest.mark.parametrize(("colour", "count"), [(255, 2), (BLACK, 1)])
+def test_a_blob_that_seldom_parts_is_a_pair_only_if_the_parts_are_unlike(colour, count):
+    def things(t):
+        x = 40 + 2 * max(t - 14, 0)
+        y, axes = (46, (8, 6)) if t < 12 else (50, (10, 7))
+        return [(x, y, axes, BLACK), (x, 62, axes, colour)]
+
+    linker, _ = link(70, things)
+    assert linker.ids().max() == count
+
+
+def test_a_newcomer_takes_no_id_of_a_walker_who_has_left():
+    def things(t):
+        leaver = (to_and_fro(t, 20, 180, 8), 30, (4, 10)) if t < 160 else None
+        if 160 <= t < 166:
+            leaver = (20 - 5 * (t - 160), 30, (4, 10))
+        newcomer = (5 * (t - 172) - 4, 30, (4, 10)) if t >= 172 else None
+        return [leaver, (to_and_fro(t, 20, 180, 7), 90, (4, 10)), newcomer]
+
+    assert [{*ids} - {0} for ids in ids_of_things(200, things)] == [{1}, {2}, {3}]

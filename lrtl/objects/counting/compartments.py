@@ -204,7 +204,8 @@ def _is_closed(graph: Graph, counts: np.ndarray, traffic: Traffic, members: np.n
     in_view = graph.in_view(counts, members)
     usual = np.median(in_view)
     is_steady = np.abs(in_view - usual).mean() < MAX_UNSTEADY * usual
-    if graph.is_upright and not is_steady:  # people use doors
+    crossings = traffic.crossings[members].sum()
+    if graph.is_upright and (crossings or not is_steady):  # people come and go, also by doors
         return False
     entered = tracklets[traffic.entries[members] > 0]
     left = tracklets[traffic.exits[members] > 0]
@@ -212,7 +213,6 @@ def _is_closed(graph: Graph, counts: np.ndarray, traffic: Traffic, members: np.n
         some = entered[:: 1 + len(entered) // RECENT]
         if np.median(_distances(left, some[:, None]).min(1)) > MAX_HIDDEN * graph.pace.stride:
             return False
-    crossings = traffic.crossings[members].sum()
     places = np.append(tracklets["start"], tracklets["end"])
     extent = max(np.hypot(*np.ptp(_xy(places), axis=0)), tracklets["travel"].max())
     travelled = tracklets["mirroring"]["path"] @ counts[members]

@@ -25,6 +25,9 @@ MAX_UPRIGHT_LEVEL = 2  # raising it breaks people whose clothes differ in contra
 # Share of the frames that must show a stated count for only those to give the size.
 # Raising it takes more lasting pairs for one individual.
 MIN_COMPLETE = 1 / 12
+# The usual blob is a pair if it parts into blobs below this share of it, whose colours differ by
+# these grey levels. Raising the first or lowering the second takes more animals for two.
+MAX_PARTNER, MIN_UNLIKE = 0.75, 100
 
 # An individual is faint below this share of the usual contrast. Raising it finds more coats.
 MAX_FAINT = 0.75
@@ -44,10 +47,12 @@ def fit_bodies(patches: Sequence[Patch], count: int) -> Bodies:
     """
     if not patches:
         return Bodies()
+    whole = [Bodies().find(patch) for patch in patches]
+    count = count or (2 if _is_unlike_pair(whole) else 0)
     fits = []
     for level in range(len(LEVELS)):
-        frames = [Bodies(level).find(patch) for patch in patches]
-        complete = [blobs for blobs in frames if _count_distinct(blobs) == count]
+        frames = [Bodies(level).find(patch) for patch in patches] if level else whole
+        complete = [blobs for blobs in frames if len(_distinct(blobs)) == count]
         if len(complete) > MIN_COMPLETE * len(frames):
             frames = complete
         fits.append(_fit_level(level, frames))
@@ -56,10 +61,25 @@ def fit_bodies(patches: Sequence[Patch], count: int) -> Bodies:
     return bodies if bodies.is_upright else bodies._replace(coats=_fit_coats(bodies, patches))
 
 
-def _count_distinct(blobs: Blobs) -> int:
-    """Count the blobs that are neither specks nor faint beside the others."""
+def _distinct(blobs: Blobs) -> np.ndarray:
+    """List the blobs that are neither specks nor faint beside the others."""
     weights = blobs.areas * blobs.contrasts**2
-    return int(np.sum(weights > MIN_PIECE * weights.max()))
+    return np.flatnonzero(weights > MIN_PIECE * weights.max())
+
+
+def _is_unlike_pair(frames: Sequence[Blobs]) -> bool:
+    """Tell whether the one blob of a closed view is a dark and a pale animal that seldom part."""
+    usual = np.median([blobs.areas.max() for blobs in frames])
+    counts = []
+    parted = 0
+    for blobs in frames:
+        distinct = _distinct(blobs)
+        if blobs.edges[distinct].any():
+            return False
+        counts.append(len(distinct))
+        tints = np.ptp(np.median(blobs.colours[distinct], 1), axis=0)
+        parted += tints.max() > MIN_UNLIKE and blobs.areas.max() < MAX_PARTNER * usual
+    return bool(np.median(counts) == 1 and parted > MIN_COMPLETE * len(frames))
 
 
 def _fit_level(level: int, frames: Sequence[Blobs]) -> tuple[float, Bodies]:

@@ -8,7 +8,7 @@ from lrtl.objects.counting.appearance import FEATURES
 from lrtl.objects.counting.pace import Pace
 
 # A gap is how far one blob lies outside another, in sides of the smaller. Beyond
-# `TOUCHING`, it is in the usual steps of the clip if those are longer.
+# `TOUCHING`, it is in strides; see `Pace`.
 # Blobs of consecutive frames touch below this gap. Raising it ends tracklets at looser contacts.
 TOUCHING = 0.25
 # A blob may continue the nearest one within this gap. Raising it follows longer leaps unchecked.

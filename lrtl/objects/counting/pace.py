@@ -20,13 +20,14 @@ LONG_PAUSE = 50
 # Blobs of this size show the usual step, and it is this quantile of their steps.
 # Raising the quantile follows rarer leaps, and confuses more neighbours.
 MIN_STEPPING, STEP_QUANTILE = 0.4, 0.75
+STRIDE_STEPS = 2  # raising it makes the links of fast objects cheaper, and also false ones
 
 
 class Pace(NamedTuple):
     """How fast a clip was filmed, and how far its individuals get between two frames."""
 
     tick: float = 1.0  # in frames
-    stride: float = 1.0  # the usual step in sides, and at least 1
+    stride: float = 1.0  # `STRIDE_STEPS` usual steps in sides, and at least 1
 
     @classmethod
     def at(cls, rate: float | None) -> "Pace":
@@ -51,4 +52,4 @@ def usual_stride(pairs: Iterable[tuple[Blobs, Blobs]], bodies: Bodies) -> float:
         distances = np.abs(before.mean(1)[:, None] - after.mean(1))
         is_mutual = distances.argmin(0)[distances.argmin(1)] == np.arange(len(before))
         steps += (distances.min(1) / np.sqrt(bodies.expected(before)))[is_mutual].tolist()
-    return max(float(np.quantile(steps, STEP_QUANTILE)), 1) if steps else 1
+    return max(STRIDE_STEPS * float(np.quantile(steps or [0], STEP_QUANTILE)), 1)
