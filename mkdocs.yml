@@ -48,6 +48,7 @@ nav:
       - reference/python.md
       - reference/config.md
       - reference/experiments.md
+      - reference/variants.md
       - reference/formats.md
       - reference/negative-results.md
       - reference/earlier-releases.md

@@ -17,9 +17,7 @@ FLOOR_WIDTH = 1.3  # in square roots of an animal's area; anything narrower is l
 WRIGGLER_SIZES = 0.4, 3.0  # of the usual animal
 MIN_MOVE = 0.1  # see `_largest_move`; lowering it takes flickering specks for animals
 MAX_MOVE = 0.85  # an animal that moves more has left, so the scene is already right
-MAX_UNLIKENESS = (
-    0.4  # logarithm of the ratio of any of `_traits`; raising it takes dirt for animals
-)
+MAX_UNLIKENESS = 0.4  # log ratio of any of `_traits`; raising it takes dirt for animals
 MIN_ISOLATION = 0.7  # of a lookalike's contrast, by which it stands out from the ring around it
 COUNT_QUANTILE = 0.9  # of the animals that are seen in a sample
 
