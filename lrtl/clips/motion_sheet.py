@@ -11,6 +11,7 @@ from lrtl.figures.trails import draw_tracks, track_legend
 from lrtl.figures.wheel import colour_flows
 from lrtl.files.images import resize_frame, with_aspect
 from lrtl.inference.streaming import FrameResult
+from lrtl.masks.pixels import resize_flow
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.points import Points, track_back
 
@@ -47,7 +48,8 @@ class MotionSheet:
     def write(self, shot: Shot, path: Path) -> None:
         """Write the sheet as a PNG."""
         frames, flows, points, sizes = zip(*self.columns.values(), strict=True)
-        coloured, wheel = colour_flows({"flow": [*flows]})
+        flows = [resize_flow(one.astype(np.float32), flows[0].shape[1:]) for one in flows]
+        coloured, wheel = colour_flows({"flow": flows})
         trails, reach = [], max(len(visible) for _, visible in points) - 1
         for frame, (positions, visible), size in zip(frames, points, sizes, strict=True):
             tracks = (

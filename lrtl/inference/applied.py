@@ -18,7 +18,7 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import with_aspect
-from lrtl.masks.pixels import disc, resize_by_halving
+from lrtl.masks.pixels import disc, resize_by_halving, resize_flow
 from lrtl.masks.regions import region_means
 from lrtl.postprocess.boundaries import FINE_SIZE
 from lrtl.postprocess.chain import Chain, Masks
@@ -120,7 +120,7 @@ class _KeyFrames:
         self.frames, self.network, self.soft = window.frames, network, dict[int, np.ndarray]()
         self.size = size = with_aspect(FINE_SIZE, window.frames[0].shape[:2], 8)
         self.flows = [
-            [_resize_flow(f, size) for f in way] for way in (window.forward, window.backward)
+            [resize_flow(f, size) for f in way] for way in (window.forward, window.backward)
         ]
         self.pictures = [_grey(frame, size) / 255 for frame in window.frames]
 
@@ -166,8 +166,3 @@ def _are_photos(window: Window) -> bool:
 def _grey(frame: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     small = resize_by_halving(frame, (size[0], size[1]))
     return cv2.blur(cv2.cvtColor(small, cv2.COLOR_RGB2GRAY), (3, 3)).astype(np.float32)
-
-
-def _resize_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:
-    scales = np.divide(size, flow.shape[1:])[::-1].tolist()
-    return np.stack([s * cv2.resize(one, size[::-1]) for s, one in zip(scales, flow, strict=True)])

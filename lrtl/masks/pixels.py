@@ -135,3 +135,9 @@ def boxes_around(seeds: np.ndarray, mask: np.ndarray, margin: int) -> list[tuple
         previous, boxes = len(boxes), [*map(cv2.boundingRect, outlines)]
         if len(boxes) == previous:
             return [(slice(y, y + height), slice(x, x + width)) for x, y, width, height in boxes]
+
+
+def resize_flow(flow: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """Bring a flow (2, H, W) float32 to a size (h, w), in whose pixels it then is."""
+    scales = np.divide(size, flow.shape[1:])[::-1].tolist()
+    return np.stack([s * cv2.resize(one, size[::-1]) for s, one in zip(scales, flow, strict=True)])

@@ -11,7 +11,7 @@ import numpy as np
 
 from lrtl.masks.pixels import quantile, resize_by_halving
 from lrtl.postprocess.arena.blobs import Blob, draw, find_blobs, total_area
-from lrtl.postprocess.arena.light import in_one_light, log_light
+from lrtl.postprocess.arena.light import contrast, in_one_light, log_light
 from lrtl.postprocess.arena.model import MIN_AREA, MIN_PART, Arena
 
 MAX_UNSTEADINESS = 0.11  # see `unsteadiness`; raising it accepts rooms with people
@@ -25,6 +25,7 @@ MAX_MISSED = 0.1  # of the animals' area; raising it accepts objects with dark a
 MISSED_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another colour
 MAX_OPEN = 0.07  # see `_open_outline`; raising it accepts herds that are partly in the scene
 OPEN_ERROR = 15  # is added to that limit, over an animal's pixels; small ones hug the walls
+MAX_MOTTLING = 0.03  # see `_mottling`; raising it takes the spots of a coat for animals
 FEW_SAMPLES = 12  # for the slower measures
 
 
@@ -43,6 +44,8 @@ def explains(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) 
         return False
     step = max(1, len(samples) // FEW_SAMPLES)
     if _open_outline(arena, samples[::step]) > MAX_OPEN + OPEN_ERROR / kind.area:
+        return False
+    if _mottling(arena, samples[::step]) > MAX_MOTTLING:
         return False
     usual = np.median([*map(total_area, in_view)])
     return _missed_area(arena, samples[::step], pictures[::step]) < MAX_MISSED * usual
@@ -81,6 +84,23 @@ def _open_outline(arena: Arena, samples: np.ndarray) -> float:
             alike += np.count_nonzero(steps < arena.outline_level(kind) / 2)
             total += len(beyond)
     return alike / max(total, 1)
+
+
+def _mottling(arena: Arena, samples: np.ndarray) -> float:
+    """Measure the contrast of the other sign beside the animals, as a fraction of their area.
+
+    The floor beside an animal is bare or shaded. A spot of a camouflaged object has paler ones.
+    """
+    kind = arena.kinds[0]
+    opposite = area = 0
+    for image in samples:
+        own, *others = arena.by_kind(image)
+        beside = arena.around(own) & ~draw(own, image.shape)
+        beside &= ~arena.around([blob for some in others for blob in some])
+        values = contrast(image, arena.scene, -kind.sign)[beside]
+        opposite += int(np.count_nonzero(values > arena.outline_level(kind)))
+        area += total_area(own)
+    return opposite / max(area, 1)
 
 
 def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:
