@@ -24,8 +24,9 @@ logger = logging.getLogger(__name__)
 # The presets of the config that `lrtl segment` offers, with their cost and downloads.
 QUALITIES = {
     "instant": "DIS optical flow. 5 to 25 frames a second; no download.",
-    "sam2": "ids that last with a moving camera: SAM 2.1, which was trained on annotated masks, tracks the "
-    "objects. 1 to 2 s a frame and object; needs the extra sam2, and downloads 244 MB.",
+    "sam2": "ids that last with a moving camera: SAM 2.1, which was trained on annotated "
+    "masks, tracks the objects. 1 to 2 s a frame and object; needs the extra sam2, and "
+    "downloads 244 MB.",
 }
 REPEATS = "repeated_frames"  # a key of the config
 RUN = "run"  # the key of a trained network in the settings of an output

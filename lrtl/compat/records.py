@@ -5,6 +5,7 @@ from copy import deepcopy
 from typing import Any
 
 from lrtl.compat.config import IMPLIED_BY_VERSION_1, add_implied, move_keys
+from lrtl.compat.removed import LOSS_KEYS
 
 Record = dict[str, Any]
 
@@ -13,6 +14,8 @@ Record = dict[str, Any]
 FORMER_SUBCOMMANDS = {"self-train": "train"}
 # These hashes also have a flag that is gone, at the value with which it had no effect.
 FORMER_FLAGS = {"smoothness_weight": {"robust_track_weight": ["0"]}}  # by a flag of its section
+# The other flags that are gone never counted at those values.
+FORMER_DEFAULTS = {key: value for key, value in LOSS_KEYS.items() if key != "robust_track_weight"}
 
 
 def unnumbered_format(record: Mapping[str, Any]) -> int:

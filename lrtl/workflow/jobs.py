@@ -7,7 +7,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any, NamedTuple, Self
 
-from lrtl.compat.records import FORMER_FLAGS, FORMER_SUBCOMMANDS
+from lrtl.compat.records import FORMER_DEFAULTS, FORMER_FLAGS, FORMER_SUBCOMMANDS
 from lrtl.files.digests import hash_values
 from lrtl.files.runs import FIXED_CAMERA
 from lrtl.settings.comparing import DEFAULTS, canonical
@@ -17,6 +17,7 @@ from lrtl.settings.subcommands import Step, step_of
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
 # An output stays current if these change. A recording counts by its content, wherever it lies.
 WITHOUT_EFFECT = ("threads", "device", "mirror", "part", "recording", *PACE)
+IMPLIED = FORMER_DEFAULTS | DEFAULTS  # the values of flags that are left out
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
@@ -87,7 +88,7 @@ class Command(NamedTuple):
             for name, values in flags.items()
             if name not in WITHOUT_EFFECT
         }
-        usual = {name: canonical(DEFAULTS[name]) for name in stated.keys() & DEFAULTS.keys()}
+        usual = {name: canonical(IMPLIED[name]) for name in stated.keys() & IMPLIED.keys()}
         return {"lrtl": (self.family,)} | {k: v for k, v in stated.items() if v != usual.get(k)}
 
 
