@@ -27,7 +27,7 @@ def write_summary(
     """
     rows = table[table["source"] == "measured"]
     columns = COLUMNS
-    if "J_as_paper" in rows:
+    if "J_as_paper" in rows and rows["J_as_paper"].notna().any():
         rows = rows.sort_values("J_as_paper", key=pd.isna, kind="stable")
         if baseline is not None and len(baseline):
             rows = pd.concat([rows, baseline.assign(experiment=baseline["source"])])

@@ -17,8 +17,10 @@ from safetensors.torch import load_file
 from lrtl import load_network
 from lrtl.commands.command_line import app
 from lrtl.datasets.layout import Sequence
+from lrtl.evaluate.partitions import PARTITIONS
 from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
+from lrtl.files.runs import FIXED_CAMERA
 from lrtl.files.whole import whole_file, write_sums
 from lrtl.inference.runs import load_run
 from lrtl.models.components import ComponentStore
@@ -28,7 +30,6 @@ from tests.compat.fixtures import (
     FIRST,
     FOLDER_TARGET,
     PROJECT_TARGET,
-    PROMISED,
     RUN,
     SEQUENCE,
     TARGETS,
@@ -157,6 +158,8 @@ def test_a_stored_run_gives_the_same_masks_scores_and_table(work):
     masks, scores = masks_of(MASKS), pd.read_csv(SCORES)
     table = pd.read_csv("results/demo_table.csv")
     columns = {path: {*pd.read_csv(path)} for path in Path("results").rglob("*.csv")}
+    removed = {f"robust_{partition}" for partition in PARTITIONS}  # with the robust losses
+    columns = {path: names - removed for path, names in columns.items()}
     shutil.rmtree(MASKS)
     again = "components", "objects", "landscape", "score", "table"
     assert not dry_run(work, *TARGETS, "--forcerun", *again, really=True).expensive
@@ -208,7 +211,7 @@ def test_a_self_trained_project_opens_and_predicts(release, dinov2_weights, tmp_
     stored = load_file(work / "results/runs/mine/lrtl_self_trained/seed0/weights.safetensors")
     loaded = load_network(work).state_dict()
     assert stored and all(value.equal(loaded[name]) for name, value in stored.items())
-    every = 1 if release == PROMISED else 4  # a network for fixed cameras reads the whole clip
+    every = 1 if any(work.glob(f"results/runs/**/{FIXED_CAMERA}")) else 4  # that reads all frames
     out = tmp_path / "out"
     lrtl("predict", work, work / "videos/JPEGImages/square", "-o", out, f"--every={every}")
     was, now = masks_of(work / "extra/predicted")[::every] > 0, masks_of(out / "square") > 0

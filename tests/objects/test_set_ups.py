@@ -217,3 +217,10 @@ def test_a_newcomer_takes_no_id_of_a_walker_who_has_left():
         return [leaver, (to_and_fro(t, 20, 180, 7), 90, (4, 10)), newcomer]
 
     assert [{*ids} - {0} for ids in ids_of_things(200, things)] == [{1}, {2}, {3}]
+
+
+def test_the_next_object_on_a_conveyor_gets_its_own_id():
+    def things(t):
+        return [(30 + 5 * step, 60) if 0 <= step < 18 else None for step in (t, t - 32)]
+
+    assert ids_of_things(50, things) == [[1], [2]]

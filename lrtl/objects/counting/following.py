@@ -4,7 +4,7 @@ Costs are negative log odds, and distances are in sides of an individual.
 """
 
 from collections import defaultdict
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -39,6 +39,7 @@ MAX_LINGERING = 0.15  # distance in a tick of one that rests
 MAX_LOST = 200  # individuals that are remembered out of view
 # One that rested kept this share of its area, and at the edge had this size; else it was leaving.
 MIN_RESTING_AREA, MIN_RESTING_SIZE = 0.4, 0.7
+MAX_DETOUR = 1.1  # of a straight pass; raising it takes more returns for the next on a conveyor
 RETURN_COST = 2  # for e times the distance
 NEWCOMER, NEVER = 1e3, 1e6  # costs that only rank the kinds of choice
 OUT_OF_VIEW = -1  # in place of a tracklet
@@ -219,7 +220,8 @@ class Follower:
         is_inner = not (tracklet["edge"] or earlier["edge"])
         is_home = self.compartments.numbers[number] == self.compartments.numbers[self.lost[one]]
         is_closed = is_home and self.compartments.is_closed[number] and one.last >= self.resumed
-        may_return = is_closed and (is_inner or distance < MAX_RETURN * self.pace.stride)
+        is_near = distance < MAX_RETURN * self.pace.stride
+        may_return = is_closed and (is_near or (is_inner and not _follows(tracklet, earlier)))
         if distance < 1 and self._has_rested(one, self.lost[one]):
             may_return |= is_inner or earlier["size"] > MIN_RESTING_SIZE
         if may_return and self.counts[number] == 1:
@@ -313,6 +315,12 @@ class Follower:
                 change = int(closest.frame)
         numbers = tuple(sorted((one.number, rival.number)))
         self.choices.append(Choice("contact", first, last, max(change, first), numbers, margin))
+
+
+def _follows(tracklet: Any, earlier: Any) -> bool:
+    """Tell whether a tracklet starts where an earlier one began a straight pass."""
+    is_straight = earlier["mirroring"]["path"] < MAX_DETOUR * earlier["travel"]
+    return is_straight and abs(tracklet["start"] - earlier["start"]) < earlier["area"] ** 0.5
 
 
 def _assign(costs: np.ndarray, by_appearance: np.ndarray) -> list[Match]:
