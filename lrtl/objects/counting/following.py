@@ -318,7 +318,9 @@ class Follower:
 
 
 def _follows(tracklet: Any, earlier: Any) -> bool:
-    """Tell whether a tracklet starts where an earlier one began a straight pass."""
+    """Tell whether a tracklet starts where an earlier one began a straight pass, too soon after."""
+    if tracklet["first"] - earlier["last"] >= earlier["last"] - earlier["first"]:
+        return False
     is_straight = earlier["mirroring"]["path"] < MAX_DETOUR * earlier["travel"]
     return is_straight and abs(tracklet["start"] - earlier["start"]) < earlier["area"] ** 0.5
 
