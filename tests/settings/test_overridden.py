@@ -49,9 +49,10 @@ def test_the_command_warns_and_names_a_flag_too(caplog):
 def test_the_workflow_warns_of_files_and_of_the_command_line(tmp_path):
     text = "training: {steps: 9}\nlosses: {flow_weight: 0.05, rank: 4}\n"
     (tmp_path / "config.yaml").write_text(f"preset: laptop\nsequences: [dog]\n{text}")
-    run = dry_run(tmp_path, "results/davis_table.csv", "-p", "--config", "tracks={stride: 2}")
+    targets = "results/davis_table.csv", "results/tables/additions.csv"
+    run = dry_run(tmp_path, *targets, "-p", "--config", "tracks={stride: 2}")
     (losses,) = (line for line in run.text.splitlines() if "is overridden" in line)
-    assert "for some outputs by experiments.tracks_only.losses.flow_weight" in losses
+    assert "for some outputs by experiments.lrtl_self_trained.losses.flow_weight" in losses
     assert "and by experiments.tracks_only.losses.flow_weight" in losses
     assert {*re.findall(r"--steps=(\d+)", run.text)} == {"9"} and "--stride=2" in run.text
 

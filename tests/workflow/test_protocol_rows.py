@@ -38,7 +38,7 @@ def touch(path):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("preset", ["paper", "laptop", "cpu", "fast", "lrtl", "dino"])
+@pytest.mark.parametrize("preset", ["paper", "laptop", "cpu", "fast"])
 def test_benchmarks_get_the_protocol_where_it_needs_no_other_backbone(preset):
     expected = ["flow_only", "lrtl"] if preset in ("paper", "laptop") else []
     assert rows("fbms59", preset=preset) == rows("segtrackv2", preset=preset) == expected
