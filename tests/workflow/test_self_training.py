@@ -140,9 +140,10 @@ def test_the_pictures_of_the_excerpts_need_no_weights_or_training(tmp_path):
 
 def test_the_tables_of_laptop_have_the_row(tmp_path):
     lay_out(project := tmp_path / "project", sequences="walk,dog")
-    for dataset in ("mine", "davis"):
-        text = plan(project, f"results/{dataset}_table.csv").text
-        assert "lrtl_self_trained=our addition" in text and "@frames8" in text
+    text = plan(project, "results/mine_table.csv").text
+    assert "lrtl_self_trained=our addition" in text and "@frames8" in text
+    text = plan(project, "results/tables/additions.csv").text
+    assert "results/scores/davis/lrtl_self_trained" in text and "@frames8" in text
 
 
 def command_of(project, rule="self_train", target=f"{RUN}/weights.safetensors"):
