@@ -224,3 +224,17 @@ def test_the_next_object_on_a_conveyor_gets_its_own_id():
         return [(30 + 5 * step, 60) if 0 <= step < 18 else None for step in (t, t - 32)]
 
     assert ids_of_things(50, things) == [[1], [2]]
+
+
+def test_cars_nearly_abreast_are_no_reflections():
+    def things(t):
+        return [(3 * t - 12, 45, (6, 4)), (3 * t - 15, 63, (6, 4), 70)]
+
+    assert [{*ids} - {0} for ids in ids_of_things(80, things)] == [{1}, {2}]
+
+
+def test_a_car_that_enters_takes_no_id_of_one_that_leaves_in_the_next_lane():
+    def things(t):
+        return [(50 - 3 * t, 50, (6, 4)), (3 * t - 48, 62, (6, 4))]
+
+    assert [{*ids} - {0} for ids in ids_of_things(45, things)] == [{1}, {2}]

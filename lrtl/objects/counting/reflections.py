@@ -56,7 +56,7 @@ def mirroring(blobs: Any) -> np.ndarray:
     fits &= errors < TOLERANCE * np.maximum(speeds[images], speeds[originals])
     pairs = np.flatnonzero(fits)[::-1]  # the nearest original is written last
     found["mirrored"][images[pairs]] = speeds[images[pairs]]
-    found["across"][images[pairs]] = np.abs(own[pairs].real)
+    found["across"][images[pairs]] = np.abs((own - other)[pairs].real) / 2
     found["dimmed"][images[pairs]] = speeds[images[pairs]] * dimmings[pairs]
     return found
 

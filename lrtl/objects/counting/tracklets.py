@@ -34,6 +34,8 @@ MIN_OUTWARD, OUTWARD_SHARE = 0.3, 0.5
 MAX_LEAVING_GAP = 0.5
 # A blob at the edge may be leaving below this size. Raising it checks more colours there.
 MAX_LEAVING = 0.6
+# A link of a wider gap needs a blob that ends or starts. Raising it lets more ids change lanes.
+MIN_LEAP = 1.0
 # A link's costs for its gap, the gap's square, a missed tick and a change of colour.
 # Raising them ends more ids, and starts new ones.
 GAP_COST, LEAP_COST, MISSED_COST, COLOUR_COST = 1.5, 0.3, 0.4, 2
@@ -275,7 +277,7 @@ def _outside(offsets: np.ndarray) -> np.ndarray:
 
 
 def _are_detours(tracklets: np.ndarray, links: Pairs) -> np.ndarray:
-    """Tell which links skip frames from a blob that goes on, to another such or to the edge."""
+    """Tell which links skip frames or leap from a blob that goes on, to another such or the edge."""
     before = tracklets[links.old]
     after = tracklets[links.new]
     skips = after["first"] > before["last"] + 1
@@ -286,7 +288,8 @@ def _are_detours(tracklets: np.ndarray, links: Pairs) -> np.ndarray:
     )
     needs_no_target = goes_on | (before["edge"] != 0)
     needs_no_source = was_there | (after["edge"] != 0)
-    return skips & needs_no_target & needs_no_source & (goes_on | was_there)
+    is_far = skips | (links.gaps > MIN_LEAP)
+    return is_far & needs_no_target & needs_no_source & (goes_on | was_there)
 
 
 def _link_costs(tracklets: np.ndarray, links: Pairs, pace: Pace) -> np.ndarray:
