@@ -277,7 +277,7 @@ def _outside(offsets: np.ndarray) -> np.ndarray:
 
 
 def _are_detours(tracklets: np.ndarray, links: Pairs) -> np.ndarray:
-    """Tell which links skip frames or leap from a blob that goes on, to another such or the edge."""
+    """Tell which links skip or leap from a blob that goes on, to another such or to the edge."""
     before = tracklets[links.old]
     after = tracklets[links.new]
     skips = after["first"] > before["last"] + 1
