@@ -1,4 +1,4 @@
-"""Encode the videos of a shot: the plain one that the viewer draws on, and the overlay."""
+"""Write the videos of a shot: the plain one that the viewer draws on, and the overlay."""
 
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -25,8 +25,9 @@ from lrtl.figures.videos import (
 )
 from lrtl.files.images import resize_frame
 from lrtl.machine.runner import in_order
+from lrtl.media.copying import can_copy, copy_video
 from lrtl.media.decoding import Frame, is_image
-from lrtl.media.videos import VideoPixels
+from lrtl.media.videos import VideoPixels, video_times
 
 FRAMES_AHEAD = 2  # frames drawn ahead of the video encoders
 
@@ -59,6 +60,14 @@ class Overlay:
 
         With one core, the masks are asked for in order. Arrays (H, W, 3) uint8 have no times.
         """
+        clip = Path(self.shot.clip)
+        if plain and can_copy(clip, self.shot.length):
+            copy_video(clip, plain)
+            plain = None
+            if not overlay:
+                self.times = [*video_times(clip)]
+                yield from map(masks_of, range(self.shot.length))
+                return
         given = (Frame.of(t, f) if isinstance(f, np.ndarray) else f for t, f in enumerate(frames))
         first, kind, shot = next(given), PREVIEW, self.shot
         if self.is_photo:

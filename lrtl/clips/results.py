@@ -65,7 +65,7 @@ class View:
         """Bring ids (h, w) to the whole frame, inside the `whole_mask` (H, W) of their frame."""
         if self.size == self.shot.picture_size:
             return self.shot.bars.put_back(ids)
-        wider = np.where(ids > 0, ids, cv2.dilate(ids, disc(1)))
+        wider = cv2.copyTo(ids, (ids > 0).view(np.uint8), cv2.dilate(ids, disc(1)))
         size = self.shot.picture_size[::-1]
         whole = self.shot.bars.put_back(
             cv2.resize(wider, size, None, 0, 0, cv2.INTER_NEAREST_EXACT)

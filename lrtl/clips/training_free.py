@@ -26,7 +26,7 @@ from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.packages import TRANSFORMERS, optional
-from lrtl.machine.runner import open_threads
+from lrtl.machine.runner import open_no_threads, open_threads
 from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
 from lrtl.objects.linking import ObjectLinker
@@ -194,7 +194,8 @@ class TrainingFree:
     ) -> None:
         """Segment the windows that the journal lacks, and commit each with the state after it."""
         journal, view, numbers = linked.results.journal, linked.results.view, linked.numbers
-        opener, device = open_threads, "cpu"
+        opener = open_threads if self.options.cores > 1 else open_no_threads
+        device = "cpu"
         if self.segmenter.needs_networks(survey):
             from lrtl.machine.threads import open_pool
 

@@ -5,6 +5,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
+from tqdm import tqdm
 
 from lrtl.clips.clip_masks import NO_MASKS, OUTLINES, PLAIN, TABLE, TIMELINES
 from lrtl.clips.folder import PLACES, UNREFINED, OutputFolder, remove
@@ -55,12 +56,14 @@ def write_shot(
     frames: Iterable[Frame | np.ndarray],
     out: OutputFolder,
     cores: int,
+    title: str | None = None,
 ) -> None:
     """Write the outputs of a shot, given its frames; arrays (H, W, 3) uint8 have no times.
 
     The overlay is drawn after segmentation, because only then are the ids of objects known. Earlier
     masks stay until all new ones are written. A single frame gets no folder of objects, because
-    they are the regions of its mask, and so it always gets that mask.
+    they are the regions of its mask, and so it always gets that mask. With a `title`, there is a
+    progress bar.
     """
     name, names, is_single = shot.name, shot.names(), shot.length == 1
     mask_folder, object_folder, *_, motion_sheet = out.files(name)
@@ -83,7 +86,9 @@ def write_shot(
             drawn = overlay.draw(
                 frames, MaskWriter(result, written, names).write, plain, painted, cores
             )
-            measures, version = write_store(drawn, *store_files)
+            is_quiet = is_single or not title
+            with tqdm(drawn, title, shot.length, False, disable=is_quiet, unit=" frames") as bar:
+                measures, version = write_store(bar, *store_files)
             timeline = timeline_of(measures, names, overlay.times, shot.height * shot.width)
             write_json(pair[-1] / OBJECTS_FILE, _about(shot, result, timeline))
             notes = {} if has_masks else {NO_MASKS: NO_MASKS_NOTE.encode()}

@@ -8,7 +8,6 @@ from typing import Annotated
 
 from cyclopts import Group, Parameter
 from pydantic import PositiveInt
-from tqdm import tqdm
 
 from lrtl.clips.damage import lost_ends
 from lrtl.clips.failures import Failures
@@ -187,10 +186,7 @@ def _segment(
         frames, shown = second_pass.frames(shot), shot
         if fps := options.timing.rate_of(Path(shot.clip)):
             frames, shown = at_rate(frames, fps), replace(shot, rate=fps / shot.every)
-        with tqdm(
-            frames, title, shot.length, False, disable=shot.length < 2, unit=" frames"
-        ) as bar:
-            write_shot(shown, result, bar, folder, options.cores)
+        write_shot(shown, result, frames, folder, options.cores, title)
         folder.record(shot, pending[shot].with_outcome(result.settings))
         done.add(shot)
 

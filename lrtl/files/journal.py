@@ -5,6 +5,7 @@ An entry is a tree of dicts, lists, scalars and arrays. Reading one runs no code
 
 import errno
 import json
+import math
 import os
 import sqlite3
 from pathlib import Path, PurePath
@@ -137,6 +138,6 @@ def decode(encoded: bytes) -> Tree:
         if "items" in node:
             return dict(node["items"])
         dtype, shape, start = node["array"]
-        return np.frombuffer(data, dtype, int(np.prod(shape)), start).reshape(shape).copy()
+        return np.frombuffer(data, dtype, math.prod(shape), start).reshape(shape).copy()
 
     return json.loads(line, object_hook=restore)

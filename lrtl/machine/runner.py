@@ -31,15 +31,23 @@ class Runner:
 SERIAL = Runner()
 
 
-class ThreadRunner(Runner):
-    """Execute the work of steps on a thread pool, and count its CPU time."""
+class TimedRunner(Runner):
+    """Execute the work of steps in the calling thread, and count its CPU time."""
 
-    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
-        self.pool, self.cores, self.clock = pool, cores, clock
+    def __init__(self, clock: Clock) -> None:
+        self.clock = clock
 
     def timed(self, stage: str, function: Callable) -> Callable:
         """Wrap a function so that its CPU time counts towards a stage."""
         return self.clock.timed(stage, function)
+
+
+class ThreadRunner(TimedRunner):
+    """Execute the work of steps on a thread pool."""
+
+    def __init__(self, pool: ThreadPoolExecutor, cores: int, clock: Clock) -> None:
+        super().__init__(clock)
+        self.pool, self.cores = pool, cores
 
     def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
         """Apply a function to items on the pool, and yield the results in order."""
@@ -54,6 +62,11 @@ def open_threads(cores: int, clock: Clock) -> Generator[ThreadRunner]:
         yield ThreadRunner(pool, cores, clock)
     finally:
         pool.shutdown(cancel_futures=True)
+
+
+def open_no_threads(cores: int, clock: Clock) -> AbstractContextManager[TimedRunner]:
+    """Stand in for `open_threads` on one core, where handing work to a thread only costs time."""
+    return nullcontext(TimedRunner(clock))
 
 
 def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:

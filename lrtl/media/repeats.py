@@ -115,7 +115,8 @@ def _thumbnail(picture: np.ndarray) -> np.ndarray:
 
 def _compare(earlier: np.ndarray, later: np.ndarray) -> _Change:
     change = cv2.absdiff(earlier, later)
-    level = float(cv2.blur(change, (CELL, CELL))[::2, ::2].max())
+    cells = cv2.blur(change, (CELL, CELL))[::2].max(0)  # a whole row at a time is much faster
+    level = float(cells[::2].max())
     if np.count_nonzero(change > MIN_CHANGE) >= WIDE * change.size:
         return _Change(level, True, True)
     if level <= MIN_LEVEL:

@@ -6,6 +6,7 @@ import sys
 from io import BytesIO
 from pathlib import Path
 
+import av
 import numpy as np
 import pytest
 from PIL import Image
@@ -17,6 +18,7 @@ from lrtl.commands.command_line import parse
 from lrtl.commands.segment import segment_clips
 from lrtl.figures.videos import write_video
 from lrtl.files.images import write_mask
+from lrtl.media import copying
 
 pytestmark = pytest.mark.long
 FRAMES, SIZE = 20, (72, 96)
@@ -93,8 +95,14 @@ def run(page, selector):
     return given.kwargs
 
 
-def test_the_picture_and_the_paint_are_those_of_the_frame_that_is_named(serve):
-    page = serve()
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_the_picture_and_the_paint_are_those_of_the_frame_that_is_named(
+    serve, monkeypatch, is_copy
+):
+    monkeypatch.setattr(copying, "MAX_BITS", np.inf if is_copy else 0)
+    page = serve(no_masks=is_copy)
+    with av.open(next(Path().rglob("*_plain.mp4"))) as video:
+        assert video.streams.video[0].codec_context.has_b_frames == is_copy
     page.get_by_label("Enlarge").uncheck()
     for t in range(1, 4):
         page.keyboard.press("ArrowRight")
