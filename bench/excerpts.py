@@ -14,7 +14,7 @@ from pathlib import Path
 import pandas as pd
 import yaml
 
-from bench.windows import DINOV2, SEEDS, VIDEOS, read_arguments, score
+from bench.windows import COARSE, DINOV2, SEEDS, VIDEOS, read_arguments, score
 from lrtl.commands.jobs import SNAKEMAKE
 from lrtl.evaluate.learning import SCORES
 from lrtl.evaluate.metrics import difference_interval
@@ -64,7 +64,7 @@ def main() -> None:
     """Print each seed's scores, and the paired differences from the control."""
     given = read_arguments("excerpts", __doc__)
     given.folder.mkdir(parents=True, exist_ok=True)
-    config = {"preset": "laptop", "mirror": given.mirror}
+    config = COARSE | {"mirror": given.mirror}
     (given.folder / "config.yaml").write_text(yaml.safe_dump(config))
     runs = [train(given, name, seed) for name, (*_, seeds) in ROWS.items() for seed in seeds]
     rows = pd.concat(score(given.folder, run) for run in runs)

@@ -27,6 +27,7 @@ import cv2
 import numpy as np
 import pandas as pd
 import torch
+import yaml
 from cyclopts import App
 
 import lrtl
@@ -57,8 +58,9 @@ FEATURES = (280, 504)
 app = App()
 
 
-def laptop():
-    return resolve(layered(ROOT, overrides={"preset": "laptop"}), "davis")
+def laptop(changes=None):
+    settings = resolve(layered(ROOT, [ROOT / "examples/coarse.yaml"]), "davis")
+    return {name: section | (changes or {}).get(name, {}) for name, section in settings.items()}
 
 
 def read_queries(path, frames=None):
@@ -110,20 +112,20 @@ def prepare(archive, folder, frames=None, every=1):
     return folder / "frames"
 
 
-def flow_config(weights):
-    config = FlowConfig(**laptop()["flow"])
+def flow_config(weights, changes=None):
+    config = FlowConfig(**laptop(changes)["flow"])
     return replace(config, weights=weights / ESTIMATORS[config.estimator].weights)
 
 
-def inputs(tracker, weights, folder):
+def inputs(tracker, weights, folder, changes=None):
     """Compute what a tracker reads at `preset=laptop`, and return its source and its settings."""
-    config = TracksConfig(**laptop()["tracks"] | {"tracker": tracker})
+    config = TracksConfig(**laptop(changes)["tracks"] | {"tracker": tracker})
     frames, flow, features = (folder / name for name in ("frames", "flow.zarr", "features.zarr"))
     if tracker not in FOLLOW_FLOW:
         file = tracker in TRACKERS and TRACKERS[tracker].weights
         return frames, replace(config, weights=weights / file if file else None)
     if not flow.exists():
-        estimate_flow(frames, flow, flow_config(weights))
+        estimate_flow(frames, flow, flow_config(weights, changes))
     if tracker not in MATCH_FEATURES:
         return flow, config
     if not features.exists():
@@ -131,8 +133,9 @@ def inputs(tracker, weights, folder):
     return flow, replace(config, sequence=frames, features=features)
 
 
-def open_tracker(tracker, weights, folder):
-    return (TRACKERS.get(tracker) or load_custom(tracker))(*inputs(tracker, weights, folder))
+def open_tracker(tracker, weights, folder, changes=None):
+    build = TRACKERS.get(tracker) or load_custom(tracker)
+    return build(*inputs(tracker, weights, folder, changes))
 
 
 def follow(tracker, frame, points):
@@ -211,7 +214,16 @@ def score(
 
 
 @app.command
-def ratio(archive: Path, weights: Path, work: Path, tracker: str = "long_dis", every: int = 3):
+def ratio(
+    archive: Path,
+    weights: Path,
+    work: Path,
+    tracker: str = "long_dis",
+    every: int = 3,
+    *,
+    length: int | None = None,
+    changes: str = "{}",
+):
     """Divide the true mask's trajectory loss by that of one segment, on DAVIS's training videos.
 
     Tracks alone can teach a mask only if this is below 1. It is measured in each middle frame.
@@ -219,12 +231,15 @@ def ratio(archive: Path, weights: Path, work: Path, tracker: str = "long_dis", e
     Args:
         tracker: one of the workflow, or your own module:name.
         every: use one in this many videos.
+        length: use only this many first frames of each.
+        changes: settings that differ from examples/coarse.yaml, as YAML, such as "tracks: {stride: 4}".
     """
-    settings, ratios = laptop(), {}
+    changed = yaml.safe_load(changes)
+    settings, ratios = laptop(changed), {}
     samples, config = SamplesConfig(**settings["samples"]), TracksConfig(**settings["tracks"])
     for name in sorted({*davis.SEQUENCES} - {*davis.SCORED})[::every]:
-        prepare(archive, work / name)
-        follower = open_tracker(tracker, weights, work / name)
+        prepare(archive, work / name, length)
+        follower = open_tracker(tracker, weights, work / name, changed)
         frames, (height, width) = follower.frames, follower.size
         grid, t = query_grid(follower.size, config.stride, 0), frames // 2
         window, about = tracked_window(t, config, frames), {"height": height, "width": width}

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pandas as pd
 
-from bench.windows import read_arguments, score, train_experiments
+from bench.windows import COARSE, read_arguments, score, train_experiments
 from lrtl.evaluate.metrics import difference_interval
 from lrtl.settings.loading import load_config
 
@@ -21,7 +21,7 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
     """Train with each number of tracks and each seed, and list the runs."""
     losses = load_config()["experiments"]["tracks_only"]["losses"]
     experiments = {f"tracks_{n}": {"losses": losses, "samples": {"track_count": n}} for n in COUNTS}
-    config = {"preset": "laptop", "mirror": mirror, "experiments": experiments}
+    config = COARSE | {"mirror": mirror, "experiments": experiments}
     return train_experiments(folder, config, cores)
 
 

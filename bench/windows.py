@@ -22,10 +22,8 @@ from lrtl.evaluate.learning import SCORES, score_snapshots
 from lrtl.evaluate.metrics import difference_interval
 from lrtl.files.runs import SNAPSHOTS, WEIGHTS
 from lrtl.models.feature_store import write_features
-from lrtl.settings.layers import ROOT
+from lrtl.settings.layers import ROOT, read_yaml
 from lrtl.settings.loading import load_config
-from lrtl.settings.resolve import resolve
-from lrtl.settings.stages import NetworkConfig
 
 VIDEOS = (
     *("bmx-bumps", "boat", "bus", "dance-jump", "dog-agility", "drift-turn", "elephant", "hockey"),
@@ -34,6 +32,8 @@ VIDEOS = (
 )
 EXPERIMENTS, SEEDS, FRAME_STRIDE = ("lrtl", "tracks_only"), (0, 1, 2), 10
 BOUNDARIES = {"reflected": "paper", "shifted": "released"}
+COARSE = read_yaml(ROOT / "examples/coarse.yaml")  # `laptop` as on other videos than DAVIS
+SCORED_SIZE = (420, 756)  # of the frames that DINOv2 encodes
 DINOV2 = "resources/weights/dinov2_small.safetensors"
 
 
@@ -45,7 +45,7 @@ def train(folder: Path, mirror: str | None, cores: int) -> list[Path]:
         for name, (windows, boundary) in product(EXPERIMENTS, BOUNDARIES.items())
     }
     tracks = {"tracker": "long_flow", "windows": "shifted"}
-    config = {"preset": "laptop", "mirror": mirror, "sequences": [*VIDEOS]}
+    config = COARSE | {"mirror": mirror, "sequences": [*VIDEOS]}
     config |= {
         "experiments": experiments,
         "datasets": {"davis": {"tracks": tracks}},
@@ -64,9 +64,10 @@ def train_experiments(folder: Path, config: dict, cores: int) -> list[Path]:
     return [folder / run for run in runs]
 
 
-def sample_frames(folder: Path, name: str) -> tuple[Path, Path]:
-    """Write a video's scored frames as a sequence, with its features."""
-    sampled, features = folder / "sampled" / name, folder / "sampled" / f"{name}.zarr"
+def sample_frames(folder: Path, name: str, size: tuple[int, int]) -> tuple[Path, Path]:
+    """Write a video's scored frames as a sequence, with its features at a size."""
+    sampled = folder / "sampled" / name
+    features = folder / "sampled" / f"{name}-{size[0]}x{size[1]}.zarr"
     if not features.exists():
         video = Sequence.open(folder / "results/datasets/davis" / name)
         chosen = [*enumerate(video.frames)][2:-1:FRAME_STRIDE]
@@ -74,15 +75,16 @@ def sample_frames(folder: Path, name: str) -> tuple[Path, Path]:
         write_sequence(
             sampled, "sampled", name, frames, [(n, video.mask(t)) for t, n in chosen], {}
         )
-        network = NetworkConfig(**resolve(load_config(folder), "davis")["network"])
-        write_features(sampled, features, folder / DINOV2, network.at_inference.frame_size)
+        write_features(sampled, features, folder / DINOV2, size)
     return sampled, features
 
 
-def score(folder: Path, run: Path) -> pd.DataFrame:
+def score(folder: Path, run: Path, size: tuple[int, int] = SCORED_SIZE) -> pd.DataFrame:
     """Score a run's last weights on the sampled frames of each video."""
-    if not (out := folder / "scores" / run.parent.name / f"{run.name}.csv").exists():
-        sequences, features = zip(*(sample_frames(folder, name) for name in VIDEOS), strict=True)
+    out = folder / "scores" / run.parent.name / f"{run.name}-{size[0]}x{size[1]}.csv"
+    if not out.exists():
+        sampled = [sample_frames(folder, name, size) for name in VIDEOS]
+        sequences, features = zip(*sampled, strict=True)
         cut = load_config(folder)["paper_merge"]
         with TemporaryDirectory() as temporary:
             last = Path(temporary, "run")

@@ -138,8 +138,10 @@ network:
   # The network predicts this many components (K in the paper).
   components: 4
   # Sides are multiples of 16 for the U-Net and of 32 for MaskFormer. dino_decoder has one token
-  # per 8 x 8 of these pixels, and predicts at half this size. Its inference uses 1.5 times each side.
+  # per 8 x 8 of these pixels, and predicts at half this size.
   input_size: [192, 352]
+  # At inference, a network on stored features takes frames with sides this many times as long.
+  inference_scale: 1.5
   # area averages pixels. released uses bicubic filters, which differ for training and inference.
   resize: area
   # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes

@@ -12,7 +12,7 @@ from lrtl.compat.config import defaults_under, migrate, without_effect
 from lrtl.compat.removed import current_preset, without_removed
 from lrtl.files.limits import MAX_YAML_BYTES, check_bytes
 from lrtl.files.yaml_files import load_yaml, parse_yaml
-from lrtl.settings.precedence import over_presets
+from lrtl.settings.precedence import over_presets, unstated
 
 PACKAGE = Path(__file__).resolve().parents[1]
 FROM_CHECKOUT = (PACKAGE.parent / "Snakefile").exists()
@@ -120,7 +120,9 @@ def layered(
         own = read_yaml(path)
         top_level = {key: own.pop(key) for key in WHEN_CHOSEN if key in own}
         config = overlay(config, {"presets": {path.stem: own}})
-        config = overlay(config, top_level) if path.stem == preset else config
+        if path.stem == preset:
+            datasets = unstated(top_level.get("datasets", {}), [one for _, one in layers], preset)
+            config = overlay(config, top_level | {"datasets": datasets})
     for source, stated in layers:
         layer, old_keys = migrate(stated, preset)
         if old_keys:

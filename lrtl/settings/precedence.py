@@ -1,5 +1,6 @@
 """Let a user's setting win over a preset, although presets lie over the top-level sections."""
 
+from collections.abc import Iterable
 from typing import Any
 
 from lrtl.compat.config import is_complete
@@ -27,6 +28,22 @@ def over_presets(below: Layer, layer: Layer) -> Layer:
         if name in experiments:
             experiments[name] = _with_settings(experiments[name], _settings(experiment))
     return _with_settings(below, own) | {"experiments": experiments}
+
+
+def unstated(datasets: Layer, layers: Iterable[Layer], preset: str) -> Layer:
+    """Drop those of a preset's settings for single datasets that a user has stated for all."""
+    stated = set[tuple[str, str]]()
+    for layer in layers:
+        stated.update(_settings(layer))
+        if isinstance(presets := layer.get("presets"), dict):
+            stated.update(_settings(presets.get(preset)))
+    return {
+        name: {
+            section: {key: value for key, value in own.items() if (section, key) not in stated}
+            for section, own in dataset.items()
+        }
+        for name, dataset in datasets.items()
+    }
 
 
 def _with_steps(experiment: Any, settings: dict[tuple[str, str], Any]) -> Any:

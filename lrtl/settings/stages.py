@@ -43,7 +43,6 @@ RAFT_LEAST = 57  # px: eighths of 8 px or more, which its pyramid halves three t
 MAX_OVERHANG = 5  # frames; half of the authors' moving average, which stops at a video's ends
 RELEASED_REACH = 50  # frames either way that the released code tracks
 PATCH, CELL = 14, 8  # px of a token's side, in the input of DINOv2 and in that of its decoder
-INFERENCE_SCALE = 1.5  # of the input size of `dino_decoder`, against that of training
 UPDATED_PATCHES = 256  # in a frame with fewer, encoding only some of them saves little
 
 EncodedFraction = Annotated[float, Field(ge=0.01, le=1)]
@@ -281,6 +280,8 @@ class NetworkConfig:
     """Whether your own network also takes DINOv2's stored keys."""
     network_options: Options = NO_OPTIONS
     """Keyword arguments of your own network."""
+    inference_scale: Annotated[float, Field(ge=1, le=4)] = 1.5
+    """Factor on each side of `input_size` at inference, for a network on stored features."""
 
     def __post_init__(self) -> None:
         _check_options("network_options", self.network_options, self.network)
@@ -317,7 +318,7 @@ class NetworkConfig:
         """
         if "features" not in self.reads or "masks" in self.reads:
             return self
-        height, width = (16 * round(INFERENCE_SCALE * side / 16) for side in self.input_size)
+        height, width = (16 * round(self.inference_scale * side / 16) for side in self.input_size)
         return replace(self, input_size=(height, width))
 
 
