@@ -232,7 +232,7 @@ def ratio(
         tracker: one of the workflow, or your own module:name.
         every: use one in this many videos.
         length: use only this many first frames of each.
-        changes: settings that differ from examples/coarse.yaml, as YAML, such as "tracks: {stride: 4}".
+        changes: from examples/coarse.yaml, as YAML, such as "tracks: {stride: 4}".
     """
     changed = yaml.safe_load(changes)
     settings, ratios = laptop(changed), {}
