@@ -1,4 +1,4 @@
-# make demo and make test set everything up on a bare machine with Python 3.11 or later.
+# make demo and make test set everything up on a bare machine with Python 3.14 or later.
 PYTHON ?= python3
 SHELL := bash
 BIN := .venv/bin
@@ -20,7 +20,7 @@ demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.c
 report: demo  ## the demo's tables, pictures and videos in one file, report.html
 	snakemake demo --report report.html --config preset=cpu
 
-# CUDA=cu126 or CUDA=cu130 chooses the build of torch, for a login node that has no GPU to ask.
+# CUDA=cu126 or CUDA=cu132 chooses the build of torch, for a login node that has no GPU to ask.
 # Other software sets CUDA in the environment to a folder; such a value is ignored.
 BUILD = $(if $(filter environment,$(origin CUDA)),$(filter cpu cu1% rocm%,$(CUDA)),$(CUDA))
 paper: python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
@@ -75,14 +75,13 @@ gallery: .venv/installed  ## the pictures of the README and the manual
 # The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
 .venv/installed: pyproject.toml envs/constraints.txt | python-version
 	$(PYTHON) -m venv .venv
-	pip install --quiet 'pip>=23.2.1'
 	pip install --constraint envs/constraints.txt torch
 	pip install --constraint envs/constraints.txt --editable '.[dev]'
 	touch $@
 
 python-version:
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-		{ echo "lrtl needs Python 3.11 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.12 $(MAKECMDGOALS)" >&2; exit 1; }
+	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' || \
+		{ echo "lrtl needs Python 3.14 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.14 $(MAKECMDGOALS)" >&2; exit 1; }
 
 clean:  ## remove the environment and every product, not what was downloaded
 	rm -rf .venv results logs benchmarks report.html .snakemake

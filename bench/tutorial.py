@@ -21,7 +21,6 @@ TRAINING = TUTORIAL.with_name("training.md")
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 CLUSTER = "\n## Scale up"  # this section needs Slurm
 BROWSERS = "chromium-headless-shell", "chromium", "google-chrome"
-MOVEMENT = "movement"  # 0.15 under Python 3.11, and the newest under later ones
 
 
 def install_movement() -> Path:
@@ -30,7 +29,7 @@ def install_movement() -> Path:
     with FileLock(site.with_suffix(".lock")):
         if not (site / "movement").exists():
             pip = sys.executable, "-m", "pip", "install", "--quiet", "--no-compile"
-            subprocess.run([*pip, "--target", site, MOVEMENT], check=True, capture_output=True)
+            subprocess.run([*pip, "--target", site, "movement"], check=True, capture_output=True)
     return site
 
 

@@ -3,9 +3,9 @@
 # dependencies.
 channels: [conda-forge]
 dependencies:
-  - python=3.11
+  - python=3.14
   - git
-  - pip=25.3
+  - pip=26.2
   - pip:
       - einops==0.8.2
-      - torchvision==0.28.0
+      - torchvision==0.29.2

@@ -2,8 +2,8 @@
 # package and its pinned dependencies are installed by cotracker.post-deploy.sh.
 channels: [conda-forge]
 dependencies:
-  - python=3.11
+  - python=3.14
   - git
-  - pip=25.3
+  - pip=26.2
   - pip:
       - git+https://github.com/facebookresearch/co-tracker@82e02e8029753ad4ef13cf06be7f4fc5facdda4d

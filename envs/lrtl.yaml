@@ -2,7 +2,7 @@
 # its pinned dependencies.
 channels: [conda-forge]
 dependencies:
-  - python=3.11
-  - pip=25.3
+  - python=3.14
+  - pip=26.2
   - pip:
       - transformers==5.27.1

@@ -2,9 +2,9 @@
 # puts a checkout on Python's path, and installs this package with its pinned dependencies.
 channels: [conda-forge]
 dependencies:
-  - python=3.11
+  - python=3.14
   - git
-  - pip=25.3
+  - pip=26.2
   - pip:
       - einops==0.8.2
       - prettytable==3.18.0

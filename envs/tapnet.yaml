@@ -2,9 +2,9 @@
 # JAX; tapnet.post-deploy.sh installs it without, and this package with its pinned dependencies.
 channels: [conda-forge]
 dependencies:
-  - python=3.11
+  - python=3.14
   - git
-  - pip=25.3
+  - pip=26.2
   - pip:
       - dm-tree==0.1.10
       - einshape==1.0

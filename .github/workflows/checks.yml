@@ -20,10 +20,7 @@ jobs:
       fail-fast: false
       matrix:
         system: [ubuntu-latest, macos-latest, windows-latest]
-        python: ["3.11", "3.14"]
-        include:
-          - {system: ubuntu-latest, python: "3.12"}
-          - {system: ubuntu-latest, python: "3.13"}
+        python: ["3.14", "3.15"]
     defaults:
       run: {shell: bash}
     steps:
@@ -33,5 +30,5 @@ jobs:
       - run: pip wheel --no-deps --wheel-dir dist . && pip install dist/lrtl-*.whl
       - run: python tests/portability/first_use.py ${{ runner.os != 'Windows' && '--demo' || '' }}
       - uses: actions/upload-artifact@v5
-        if: matrix.python == '3.11' && runner.os == 'Linux'
+        if: matrix.python == '3.14' && runner.os == 'Linux'
         with: {name: wheel, path: dist}

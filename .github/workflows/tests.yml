@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v6
         with: {fetch-depth: 0}  # `changed` needs the history
       - uses: actions/setup-python@v6
-        with: {python-version: "3.11"}
+        with: {python-version-file: .python-version}
       - run: make .venv/installed
       # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
       - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"

@@ -19,7 +19,7 @@ jobs:
       matrix:
         include:
           - {name: newest allowed, python: "3.x", change: ""}
-          - {name: oldest torch, python: "3.11", change: "torch==2.10.*"}
+          - {name: oldest torch, python: "3.14", change: "torch==2.14.*"}
           # A pass shows that a cap in pyproject.toml can be raised.
           - {name: beyond the caps, python: "3.x", change: "av cyclopts huggingface-hub snakemake transformers zarr"}
     steps:

@@ -126,7 +126,7 @@ def driver_of(device: torch.device) -> str:
     query = ["nvidia-smi", "--query-gpu=driver_version", "--format=csv,noheader"]
     try:
         return f", driver {subprocess.check_output(query, text=True, timeout=60).split()[0]}"
-    except (OSError, IndexError, subprocess.SubprocessError):
+    except OSError, IndexError, subprocess.SubprocessError:
         return ""
 
 

@@ -3,12 +3,9 @@
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import pairwise, product
-from typing import TypeVar
 
 import cv2
 import numpy as np
-
-Item = TypeVar("Item")
 
 COARSE, FINE = (16, 9), (48, 27)  # width and height in px at which changes and layouts are compared
 MIN_SHOT_FRAMES = 8  # a briefer picture, such as a flash, makes no cut
@@ -25,7 +22,7 @@ MIN_CONFIRMED = 0.25  # fraction of the blocks, in two pictures of one scene
 STATIC_WEIGHT = 0.4  # in that fraction, of a block that has not moved
 
 
-def mark_cuts(
+def mark_cuts[Item](
     items: Iterable[Item], picture_of: Callable[[Item], np.ndarray]
 ) -> Iterator[tuple[Item, bool]]:
     """Yield each item, a few frames late, and whether a new shot begins with its picture.

@@ -54,7 +54,7 @@ class Kinds:
             self.latest = np.zeros((*areas.shape, MAX_KINDS), np.int32)
         count, regions = cv2.connectedComponents(cv2.dilate((areas > 0).view(np.uint8), NEAR))
         colours = _histograms(frame, pixels, regions, count)
-        totals = np.bincount(regions.ravel(), areas.ravel())
+        totals = np.bincount(regions.ravel().astype(np.intp), areas.ravel())
         taken: list[int] = []
         for region in sorted(np.flatnonzero(colours[1:].any(1)) + 1, key=lambda n: -totals[n]):
             taken.append(self._join(regions == region, colours[region], totals[region], taken))

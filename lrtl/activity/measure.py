@@ -15,7 +15,7 @@ from array import array
 from bisect import bisect
 from collections import abc, deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -43,8 +43,6 @@ from lrtl.masks.pixels import (
     reduced_size,
     resize_by_halving,
 )
-
-Item = TypeVar("Item")
 
 STEP_SECONDS, MAX_STEP = 0.2, 24  # between compared frames; the second is in frames
 USUAL_RATE = 20.0  # frames per second, if a video states none
@@ -104,7 +102,9 @@ def _step(rate: float | None) -> int:
     return int(np.clip(STEP_SECONDS * (rate or USUAL_RATE), 1, MAX_STEP))
 
 
-def _spaced(items: Iterable[tuple[int, Item]], rate: float | None) -> Iterator[tuple[int, Item]]:
+def _spaced[Item](
+    items: Iterable[tuple[int, Item]], rate: float | None
+) -> Iterator[tuple[int, Item]]:
     """Choose items a step apart by their indices in the video, and yield them with their rank."""
     due = 0
     for rank, (number, item) in enumerate(items):

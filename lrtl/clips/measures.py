@@ -62,7 +62,7 @@ class Measures(NamedTuple):
         table = np.array(rows, "<i4").view(ROW)
         return cls(table, np.array(contacts, np.int32).reshape(-1, 3), np.array(foreground))
 
-    def replaced(self, frames: Iterable[int], other: "Measures") -> "Measures":
+    def replaced(self, frames: Iterable[int], other: Measures) -> Measures:
         """Take the measurements of some frames from `other`, which has only those."""
         places = np.fromiter(frames, int)
         if not len(places):
@@ -74,7 +74,7 @@ class Measures(NamedTuple):
         contacts = np.vstack([self.contacts[~np.isin(self.contacts[:, 0], places)], moved.contacts])
         return Measures(_ordered(rows), contacts, foreground)
 
-    def moved(self, places: np.ndarray, length: int) -> "Measures":
+    def moved(self, places: np.ndarray, length: int) -> Measures:
         """Give the frames other places (F,) among `length` frames; those at -1 are left out."""
         rows, contacts = self.rows.copy(), self.contacts.copy()
         rows["frame"] = places[rows["frame"]]
@@ -83,7 +83,7 @@ class Measures(NamedTuple):
         foreground[places[places >= 0]] = self.foreground[places >= 0]
         return Measures(rows[rows["frame"] >= 0], contacts[contacts[:, 0] >= 0], foreground)
 
-    def relabelled(self, repairs: Iterable[tuple[int, Changes]]) -> "Measures":
+    def relabelled(self, repairs: Iterable[tuple[int, Changes]]) -> Measures:
         """Change ids, each time from a frame on. Joined objects keep their separate rows."""
         rows, contacts = self.rows.copy(), self.contacts.copy()
         frames, ids = rows["frame"].copy(), rows["id"].copy()
@@ -112,7 +112,7 @@ class Measures(NamedTuple):
 
 def lacks_ids(foreground: np.ndarray | int, labelled: np.ndarray | int) -> np.ndarray:
     """Tell whether much of a frame's foreground belongs to no object, given both in pixels."""
-    return np.greater(foreground - labelled, MAX_UNLABELLED * foreground)
+    return np.asarray(foreground - labelled > MAX_UNLABELLED * foreground)
 
 
 def relabel(ids: np.ndarray, changes: Changes) -> np.ndarray:

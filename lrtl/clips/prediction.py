@@ -179,7 +179,7 @@ def backbone_of(run: Path) -> Path | None:
     try:
         network = load_yaml(run / CONFIG)["network"]
         wanted, name = network["backbone_weights"], network_in(network).weights
-    except (OSError, ValueError, LookupError, TypeError, yaml.YAMLError):
+    except OSError, ValueError, LookupError, TypeError, yaml.YAMLError:
         return None  # `load_run` says what is wrong
     if not wanted:
         return None

@@ -28,12 +28,12 @@ class Record(NamedTuple):
     settings: dict[str, Any]  # JSON values
     chosen: list[str]  # keys of the input, and of settings that are not at their default
 
-    def with_outcome(self, used: Mapping[str, Any]) -> "Record":
+    def with_outcome(self, used: Mapping[str, Any]) -> Record:
         """Replace the defaults by the settings that were really used."""
         defaults = {key: value for key, value in used.items() if key not in self.chosen}
         return self._replace(settings=self.settings | defaults)
 
-    def difference(self, wanted: "Record") -> str | None:
+    def difference(self, wanted: Record) -> str | None:
         """Say why an output of this record is not the wanted one; None if it is."""
         for key in (*wanted.chosen, *self.chosen):
             old, new = self.settings.get(key), wanted.settings.get(key)
@@ -69,7 +69,7 @@ def read_json(path: Path) -> dict[str, Any]:
     """
     try:
         content = json.loads(path.read_bytes())
-    except (FileNotFoundError, NotADirectoryError, ValueError):
+    except FileNotFoundError, NotADirectoryError, ValueError:
         return {}
     content = content if isinstance(content, dict) else {}
     check_format(content, path)

@@ -28,7 +28,7 @@ class Segmentation(NamedTuple):
     settings: Mapping[str, Any] = {}  # with which a network was really trained, for the record
     repeats: Sequence[int] | None = None  # the frames that only repeat a picture, if that is known
 
-    def numbered_after(self, offset: int) -> "Segmentation":
+    def numbered_after(self, offset: int) -> Segmentation:
         """Let the ids follow those of the earlier shots of a clip."""
         if not offset:
             return self

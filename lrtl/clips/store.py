@@ -80,7 +80,7 @@ class Store:
                 self.starts = arrays["starts"]
                 self.first = Measures(*(arrays[field] for field in Measures._fields))
             is_whole = len(self.starts) == len(self.frames) and self._line(-1) is not None
-        except (OSError, ValueError, KeyError, EOFError, BadZipFile):
+        except OSError, ValueError, KeyError, EOFError, BadZipFile:
             is_whole = False
         if not is_whole:
             remedy = "restore both, or delete them and repeat the command that wrote them"
@@ -94,7 +94,7 @@ class Store:
         root = stage if stage and (stage / TABLE.format(name)).exists() else out
         return cls(root / OUTLINES.format(name), root / TABLE.format(name), timeline)
 
-    def with_repairs(self, repairs: Iterable[tuple[int, Changes]]) -> "Store":
+    def with_repairs(self, repairs: Iterable[tuple[int, Changes]]) -> Store:
         """Replace the list of repairs."""
         changes = [[start, [*map(list, one.items())]] for start, one in repairs]
         timeline = self.timeline | {"store": self.about | {"changes": changes}}

@@ -190,7 +190,7 @@ class TrainingFree:
         return survey._replace(stretches=stretches)
 
     def _finish(
-        self, shot: Shot, survey: Survey, pictures: Pictures, linked: "_Linked", title: str | None
+        self, shot: Shot, survey: Survey, pictures: Pictures, linked: _Linked, title: str | None
     ) -> None:
         """Segment the windows that the journal lacks, and commit each with the state after it."""
         journal, view, numbers = linked.results.journal, linked.results.view, linked.numbers

@@ -291,7 +291,7 @@ def _stated_ids(survey: Survey, shades: list[int], background: set[int]) -> dict
 def _two_tones(survey: Survey, soft: Path) -> tuple[int, int]:
     """Find the two codes between which soft masks vary."""
     codes = np.array([code for code, _ in survey.area.most_common()])
-    distances = np.linalg.norm(to_colours(codes) - to_colours(codes[0]), axis=-1)
+    distances = np.linalg.norm(to_colours(codes) - to_colours(codes[:1]), axis=-1)
     tones = int(codes[0]), int(codes[np.argmax(distances > distances.max() / 2)])
     if not survey.solid.issuperset(tones):
         raise ValueError(f"{soft} has many shades, and is no clear mask; {THRESHOLD}")

@@ -39,7 +39,7 @@ def segment_video(video: Path, method: str, out: Path, config: MoviConfig) -> No
         labels, clusters = optimise(rigid, config)[None, frames], np.array([config.components])
     else:
         height, width = rigid.size
-        maps = (normalised_tracks(rigid, t).reshape(-1, 2, height, width) for t in frames)
+        maps = (normalised_tracks(rigid, int(t)).reshape(-1, 2, height, width) for t in frames)
         labels = np.stack([cluster(tracks, method, config) for tracks in maps], 1)
         clusters = np.array(config.clusters)
     with whole_file(out) as temporary:
@@ -70,7 +70,7 @@ def optimise(video: RigidVideo, config: MoviConfig) -> np.ndarray:
     rng = np.random.default_rng(0)
     frames, tracks, grid = (part.to(where) for part in _tensors(video))
     model = UNet(config.components, config.width).to(where)
-    model.to(memory_format=torch.channels_last)  # ty: ignore[no-matching-overload]
+    model.to(memory_format=torch.channels_last)
     optimizer = torch.optim.AdamW(
         model.parameters(), config.learning_rate, weight_decay=config.weight_decay
     )

@@ -229,7 +229,7 @@ def _draw_bars(axes: Axes, rows: pd.DataFrame) -> dict:
     for place, value in zip(places, rows["value"].fillna(rows[PAPER]), strict=True):
         if pd.notna(value):
             beside = axes.get_yaxis_transform()
-            axes.text(1.02, place, f"{value:.1f}", transform=beside, va="center")
+            axes.text(1.02, float(place), f"{value:.1f}", transform=beside, va="center")
     axes.set_yticks(places, rows["name"])
     axes.invert_yaxis()
     axes.grid(visible=False, axis="y")

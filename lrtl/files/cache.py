@@ -201,7 +201,7 @@ def _intact(path: Path, source: Source) -> _Found | None:
         record = recorded(path)
         if record and sha256_of(path) == (source.sha256 or record["sha256"]):
             return _Found(path, record["source"])
-    except (ValueError, KeyError, OSError):
+    except ValueError, KeyError, OSError:
         pass  # the entry is made again
     return None
 

@@ -30,7 +30,7 @@ class Packed(Sequence[np.ndarray]):
         """Append an image (H, W) uint8 or uint16."""
         self.files.append(cv2.imencode(".png", image)[1])
 
-    def through(self, view: Callable[[np.ndarray], np.ndarray]) -> "Packed":
+    def through(self, view: Callable[[np.ndarray], np.ndarray]) -> Packed:
         """Return a view of the same files that transforms each decoded image."""
         seen = Packed()
         seen.files, seen.view = self.files, view
@@ -55,8 +55,8 @@ class Packed(Sequence[np.ndarray]):
     @overload
     def __getitem__(self, index: int) -> np.ndarray: ...
     @overload
-    def __getitem__(self, index: slice) -> "Packed": ...
-    def __getitem__(self, index: int | slice) -> "np.ndarray | Packed":
+    def __getitem__(self, index: slice) -> Packed: ...
+    def __getitem__(self, index: int | slice) -> np.ndarray | Packed:
         if isinstance(index, slice):
             some = Packed()
             some.files, some.view = self.files[index], self.view

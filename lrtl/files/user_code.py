@@ -100,7 +100,7 @@ def _parse(path: Path) -> ast.Module | str:
     source = path.read_bytes() if path.is_file() else b""
     try:
         tree = ast.parse(source)
-    except (SyntaxError, ValueError):  # the job that imports it reports that
+    except SyntaxError, ValueError:  # the job that imports it reports that
         return source.hex()
     for node in ast.walk(tree):
         if isinstance(node, DEFINITIONS) and ast.get_docstring(node) is not None:

@@ -105,7 +105,7 @@ def listed_sums(record: Path) -> dict[str, str] | None:
     """Read the checksums of a record by the names of their files; None if it is not intact."""
     try:
         text = record.read_text("utf-8")
-    except (FileNotFoundError, UnicodeDecodeError):
+    except FileNotFoundError, UnicodeDecodeError:
         return None
     sums = {name: one for one, name in re.findall(r"(?m)^([0-9a-f]{64})  (.+)$", text)}
     return sums if text.endswith("\n") and len(sums) == text.count("\n") else None

@@ -4,19 +4,18 @@ from collections.abc import Callable
 from contextlib import nullcontext
 from functools import wraps
 from inspect import signature
-from typing import Any, ParamSpec, TypeVar
+from typing import Any
 
 import torch
 from torch import Tensor
-
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
 
 HALF = (torch.float16, torch.bfloat16)
 DATA = "tracks"  # the losses' own backward passes give no gradient by this argument
 
 
-def in_float32(loss: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
+def in_float32[**Arguments, Result](
+    loss: Callable[Arguments, Result],
+) -> Callable[Arguments, Result]:
     """Wrap a loss: promote its half-precision tensors, detach `DATA`, and suspend autocast."""
     names = [*signature(loss).parameters]
 

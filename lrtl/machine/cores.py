@@ -53,5 +53,5 @@ def _quota(group: Path) -> int | None:
                 (group / f"cpu.cfs_{name}_us").read_text() for name in ("quota", "period")
             )
         return math.ceil(int(quota) / int(period)) if int(quota) > 0 else None
-    except (OSError, ValueError):  # not mounted; "max"
+    except OSError, ValueError:  # not mounted; "max"
         return None

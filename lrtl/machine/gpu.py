@@ -18,14 +18,14 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
 
-TORCH = "2.13.0"
+TORCH = "2.16.0"
+LAST_TORCH = {"cu126": "2.14.1"}  # of the builds that later versions lack
 INDEX = "https://download.pytorch.org/whl"
-MIN_DRIVER = {"cu130": 580, "cu126": 525}  # the first driver series that runs each build
+MIN_DRIVER = {"cu132": 580, "cu126": 525}  # the first driver series that runs each build
 # CUDA 13 has no kernels for cards before Turing, and CUDA 12.6 has none for Blackwell.
-CAPABILITIES = {"cu130": (7.5, 99.0), "cu126": (5.0, 9.0)}
+CAPABILITIES = {"cu132": (7.5, 99.0), "cu126": (5.0, 9.0)}
 CUDA_LIBRARY = re.compile("nvidia-(cu|nccl|nvjitlink|nvshmem|nvtx)")  # packages that torch needs
 BUILD_NAME = re.compile(r"cpu|cu\d{3}|rocm[\d.]+")
-MIN_PIP = "23.2.1"  # Debian 12's pip 23.0.1 rejects typing_extensions from PyTorch's index
 MIG_CAPABILITY = 8.0  # Ampere is the first that can be divided into instances
 QUERY_SECONDS, PATIENT_SECONDS, PROBE_SECONDS = 4, 60, 20
 PROBE = """
@@ -153,9 +153,14 @@ def _builds_for(cards: list[Card]) -> list[str]:
     ]
 
 
+def torch_version(build: str) -> str:
+    """Give the pinned version of torch in a build, as pip names it."""
+    return f"{LAST_TORCH.get(build, TORCH)}+{build}"
+
+
 def pip_install(build: str) -> str:
     """Give the command that installs a CUDA build of torch into a new environment."""
-    return f"pip install 'torch=={TORCH}+{build}' --index-url {INDEX}/{build}"
+    return f"pip install 'torch=={torch_version(build)}' --index-url {INDEX}/{build}"
 
 
 def install_command(build: str) -> str:
@@ -164,23 +169,16 @@ def install_command(build: str) -> str:
     The libraries of CUDA 12 and 13 are different packages that write the same files. pip would
     keep one of them although the other has overwritten it, so all are uninstalled first.
     """
-    installed, commands = installed_packages(), []
-    if _numbers(installed.get("pip", MIN_PIP)) < _numbers(MIN_PIP):
-        commands.append(f"pip install 'pip>={MIN_PIP}'")
-    libraries = sorted(filter(CUDA_LIBRARY.match, installed))
-    if libraries and torch_build()[0] != f"{TORCH}+{build}":
-        commands.append(f"pip uninstall --yes torch {' '.join(libraries)}")
-    return " && ".join([*commands, pip_install(build)])
+    libraries = sorted(filter(CUDA_LIBRARY.match, installed_packages()))
+    if libraries and torch_build()[0] != torch_version(build):
+        return f"pip uninstall --yes torch {' '.join(libraries)} && {pip_install(build)}"
+    return pip_install(build)
 
 
 def installed_packages() -> dict[str, str]:
     """Give the versions of this Python's packages, by their normalised names."""
     found = (one.metadata for one in metadata.distributions())
     return {one["Name"].lower().replace("_", "-"): one["Version"] for one in found if "Name" in one}
-
-
-def _numbers(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)]
 
 
 def torch_build() -> tuple[str, bool]:
@@ -242,7 +240,7 @@ def gpu_remedy(cards: list[Card], error: str = "") -> str:
             "of one kind, which `nvidia-smi -L` lists"
         )
     oldest = min(low for low, _ in CAPABILITIES.values())
-    return f"torch {TORCH} has no kernels for {names}, so use a card of capability {oldest} or more"
+    return f"torch has no kernels for {names}, so use a card of capability {oldest} or more"
 
 
 def _build_to_install(given: str | None) -> str:

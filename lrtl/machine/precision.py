@@ -7,16 +7,13 @@ avx512_bf16, 4 times with AVX-512 alone and 11 times with AVX2.
 """
 
 import os
-import re
 from collections.abc import Mapping
-from contextlib import AbstractContextManager, suppress
+from contextlib import AbstractContextManager
 from functools import cache
-from pathlib import Path
 
 import torch
 
 CAPABILITY = {"bfloat16": (8, 0), "float16": (7, 0)}  # of the first GPUs with tensor cores for it
-CPU_INFO = Path("/proc/cpuinfo")
 ISA_LIMITS = ("ONEDNN_MAX_CPU_ISA", "DNNL_MAX_CPU_ISA")  # variables that restrict torch's kernels
 
 
@@ -52,13 +49,8 @@ def has_fast_bfloat16() -> bool:
 
 
 def cpu_features() -> Mapping[str, object]:
-    """Give the instruction sets of this CPU. torch 2.10 does not list them, but Linux does."""
-    if hasattr(torch.cpu, "get_capabilities"):
-        return torch.cpu.get_capabilities()
-    with suppress(OSError):
-        if flags := re.search(r"^flags\s*:(.*)", CPU_INFO.read_text(), re.MULTILINE):
-            return dict.fromkeys(flags[1].split(), True)
-    return {}
+    """Give the instruction sets of this CPU."""
+    return torch.cpu.get_capabilities()
 
 
 def autocast(device: torch.device, precision: str) -> AbstractContextManager:

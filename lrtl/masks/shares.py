@@ -100,7 +100,7 @@ def _belong_to(path: Path, run: Path) -> bool:
     try:
         named = read_csv(path).get("weights", pd.Series(dtype=str)).dropna()
         return bool(named.isin([sha256_of(run / "weights.safetensors")]).all())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return False
 
 

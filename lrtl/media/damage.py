@@ -97,7 +97,7 @@ class _Decoder:
     def outputs(self, container: InputContainer, entry: int) -> Iterator[_Output]:
         """Yield the frames from a packet on, and a placeholder for each packet that fails."""
         packets = (p for p in read_packets(container) if not isinstance(p, str))
-        own = (p for p in packets if p.stream.index == self.stream.index)
+        own = (p for p in packets if p.stream_index == self.stream.index)
         held: deque[tuple[int, av.VideoFrame]] = deque()
         for position, packet in enumerate(chain(own, [None])):
             if position < entry:

@@ -221,7 +221,7 @@ def _probe(path: Path, count: int) -> tuple[list[int], bool] | None:
     with open_video(path) as container:
         decoder = decoder_of(stream := shown_stream(container, path))
         packets = (p for p in read_packets(container) if not isinstance(p, str))
-        own = islice((p for p in packets if p.stream.index == stream.index), count)
+        own = islice((p for p in packets if p.stream_index == stream.index), count)
         for position, packet in enumerate([*own, None]):
             if packet is not None:
                 packet.pts = position

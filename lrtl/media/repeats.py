@@ -6,12 +6,10 @@ The steps of a small slow object and the ticks of a clock are too slight for the
 
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import cv2
 import numpy as np
-
-Item = TypeVar("Item")
 
 THUMBNAIL, CELL = (135, 240), 4  # px of a thumbnail at least, and of the cells that are compared
 USUAL_RATE = 30.0  # frames per second, if a video states none
@@ -32,7 +30,7 @@ class _Change(NamedTuple):
     is_wide: bool = False
 
 
-def mark_repeats(
+def mark_repeats[Item](
     items: Iterable[Item], picture_of: Callable[[Item], np.ndarray], rate: float | None
 ) -> Iterator[tuple[Item, bool]]:
     """Yield each item, up to `MAX_SECONDS` late, and whether it repeats the picture before it.

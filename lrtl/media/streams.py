@@ -3,12 +3,12 @@
 from collections.abc import Callable, Iterator
 from fractions import Fraction
 from pathlib import Path
-from typing import Any, cast
+from typing import cast
 
 import av
 from av.container import InputContainer
 from av.format import Flags
-from av.stream import Disposition
+from av.stream import Disposition, Stream
 
 from lrtl.files.limits import MAX_PIXELS, check_frames, check_pixels
 from lrtl.media.containers import stated_frames
@@ -33,9 +33,7 @@ def open_video(path: Path, options: dict[str, str] = BOUNDED) -> InputContainer:
     """Open a video; its absolute path keeps a colon in its name from being read as a protocol."""
     check_there(path)
     check_frames(stated_frames(path), path)  # FFmpeg would first allocate an index of all frames
-    # PyAV 18 needs this for metadata that is not UTF-8. Later versions have no such argument.
-    lenient: dict[str, Any] = {"metadata_errors": "replace"} if av.__version__[:3] == "18." else {}
-    return av.open(path.absolute(), "r", options=options, **lenient)
+    return av.open(path.absolute(), "r", options=options)
 
 
 def shown_stream(container: InputContainer, path: Path, say: Say = quiet) -> av.VideoStream:
@@ -50,7 +48,7 @@ def shown_stream(container: InputContainer, path: Path, say: Say = quiet) -> av.
     if lacks_index(path):  # of a photo FFmpeg shows the preview
         raise EOFError("it has no video index")
     streams = [s for s in container.streams.video if not Disposition(s.disposition) & NOT_SHOWN]
-    if streams and not (streams := [s for s in streams if s.codec_context]):
+    if streams and not (streams := [s for s in streams if _has_decoder(s)]):
         raise EOFError("its codec is not supported")
     if not streams:
         kinds = sorted({s.type for s in container.streams if s.type != "video"})
@@ -70,10 +68,14 @@ def is_raw(container: InputContainer) -> bool:
     return bool(form.flags & Flags.no_timestamps.value) or form.name.endswith("_pipe")
 
 
+def _has_decoder(stream: Stream) -> bool:
+    return stream.codec_context is not None
+
+
 def raw_rate(container: InputContainer, stream: av.VideoStream) -> Fraction | None:
     """Return the frames per second that a raw stream states; None for any other file."""
     rate = stream.codec_context.framerate if is_raw(container) else None
-    return rate if rate and rate <= MAX_RAW_RATE else None
+    return Fraction(rate.numerator, rate.denominator) if rate and rate <= MAX_RAW_RATE else None
 
 
 def decoder_of(stream: av.VideoStream) -> av.VideoCodecContext:

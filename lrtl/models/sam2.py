@@ -62,7 +62,7 @@ def build_model(side: int) -> Any:
 
 
 @private_random()
-def load_sam2(weights: Path | None, side: int, device: torch.device) -> "Sam2":
+def load_sam2(weights: Path | None, side: int, device: torch.device) -> Sam2:
     """Load the pretrained model for square inputs whose side is a multiple of 32."""
     model = load_weights(build_model(side), weights, "sam2", WEIGHTS).to(device)
     return Sam2(model, resolve_precision("auto", device))

@@ -17,9 +17,10 @@ def pixel_grid(size: tuple[int, ...], stride: int = 1) -> np.ndarray:
 
 def warp(field: np.ndarray, points: np.ndarray) -> np.ndarray:
     """Sample a field (C, H, W) bilinearly at points (2, m, n), replicating its borders."""
-    sampled = np.empty((len(field), *points.shape[1:]), np.float32)
-    for plane, out in zip(np.asarray(field, np.float32), sampled, strict=True):
-        cv2.remap(plane, points[0], points[1], cv2.INTER_LINEAR, out, cv2.BORDER_REPLICATE)
+    sampled: np.ndarray = np.empty((len(field), *points.shape[1:]), np.float32)
+    planes: np.ndarray = np.asarray(field, np.float32)
+    for n, plane in enumerate(planes):
+        cv2.remap(plane, points[0], points[1], cv2.INTER_LINEAR, sampled[n], cv2.BORDER_REPLICATE)
     return sampled
 
 

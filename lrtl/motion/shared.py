@@ -92,7 +92,7 @@ class Plantation:
         free, sets = np.ones(self.shape[0] * self.shape[1], bool), []
         sources = np.flatnonzero(self.own)
         for source in sources[np.argsort(np.abs(sources - frame), kind="stable")]:
-            if self.serves(source, frame):
+            if self.serves(int(source), frame):
                 first, positions, visibility = self.tracks(int(source))
                 cells = self.cells(positions[frame - first])
                 usable = np.flatnonzero(visibility[frame - first] & free[cells])

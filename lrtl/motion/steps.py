@@ -12,7 +12,7 @@ from lrtl.motion.store import FlowStore
 
 def steps_of(
     flow: FlowStore, kept: int, size: tuple[int, int] | None = None
-) -> tuple["Steps", "Steps"]:
+) -> tuple[Steps, Steps]:
     """Open the forward and the backward flow between all consecutive frames.
 
     Args:

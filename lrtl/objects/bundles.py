@@ -42,7 +42,7 @@ class Trajectories:
         regions: Sequence[np.ndarray],
         components: Sequence[np.ndarray],
         names: np.ndarray,
-    ) -> "Trajectories":
+    ) -> Trajectories:
         """Collect the tracks with some rising names (N,) from frames with regions (h, w)."""
         shape = len(names), len(frames)
         positions, labels, areas = np.full(shape, UNSEEN), np.zeros(shape, int), np.zeros(shape)
@@ -62,7 +62,7 @@ class Trajectories:
             names, positions, labels, areas, colours, totals, find_pieces(positions, regions)
         )
 
-    def only(self, chosen: np.ndarray) -> "Trajectories":
+    def only(self, chosen: np.ndarray) -> Trajectories:
         """Select tracks by a mask (N,). They then stand for the whole area of their regions."""
         some = Trajectories(*(values[chosen] for values in vars(self).values()))
         places = self.regions * self.regions.shape[1] + np.arange(self.regions.shape[1])

@@ -143,7 +143,7 @@ class Groups:
         areas, (first, second), frames = self.areas[[one, other]], self._places(one, other), 0
         nearby = cv2.dilate(areas, np.ones((1, STRIDE_FRAMES), np.uint8)).max(0)
         is_sizeable = is_usual | (areas.min(0) > CLEAR_RATIO * nearby)
-        for t in np.flatnonzero(is_sizeable & ((first * second).sum(1) < 0.1)):
+        for t in np.flatnonzero(is_sizeable & ((first * second).sum(1) < 0.1)).tolist():
             here, there = (self.images[t] == place[t].argmax() for place in (first, second))
             area = 4 * max(nearby[t], here.sum(), there.sum())
             gap = cv2.distanceTransform((~here).view(np.uint8), cv2.DIST_L2, 3)[there].min()
@@ -189,7 +189,7 @@ class Groups:
         if not len(times):
             return End(0, 0, 0), End(len(areas), 0, 0), 0
         first, last = (
-            End(some[0], p[some[0]] / count[some[0]], v[some].sum() / count[some].sum())
+            End(int(some[0]), p[some[0]] / count[some[0]], v[some].sum() / count[some].sum())
             for some in (times[:END_FRAMES], times[::-1][:END_FRAMES])
         )
         return first, last, usual**0.5
@@ -238,11 +238,11 @@ def _detours(groups: Groups, regions: Sequence[np.ndarray], config: ObjectsConfi
             for t, at in zip(times, np.column_stack([course.real, course.imag]), strict=True)
         )
         needed = MIN_LIKENESS if detours[one, other] < MAX_DETOUR else SPLIT_LIKENESS
-        fits = missed < config.gap and groups.likeness(one, other) > needed
+        fits = missed < config.gap and groups.likeness(int(one), int(other)) > needed
         if fits and config.overlap > COURSE_OVERLAP:
             start, end = t0[one, 0], t1[other]
-            moved = groups.cells(one, start) + (end - start) * (v0[one] + v1[other]) / 2
-            shape = groups.cells(other, end)
+            moved = groups.cells(int(one), start) + (end - start) * (v0[one] + v1[other]) / 2
+            shape = groups.cells(int(other), end)
             shared = np.isin(moved.round(), shape).sum()
             fits = shared >= config.overlap * min(len(moved), len(shape))
         possible[one, other] = fits

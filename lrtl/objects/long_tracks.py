@@ -31,11 +31,11 @@ class Tracks(NamedTuple):
     steps: np.ndarray  # (2, N) float32, from the previous frame; NaN if that did not show it
     colours: np.ndarray  # (3, N) float32, weighted CIELAB of 8 bits
 
-    def only(self, chosen: np.ndarray) -> "Tracks":
+    def only(self, chosen: np.ndarray) -> Tracks:
         """Select tracks by their indices or by a mask (N,)."""
         return Tracks(*(values[..., chosen] for values in self))
 
-    def joined(self, other: "Tracks") -> "Tracks":
+    def joined(self, other: Tracks) -> Tracks:
         """Append other tracks."""
         return Tracks(*(np.concatenate(pair, -1) for pair in zip(self, other, strict=True)))
 

@@ -101,7 +101,8 @@ def best_matching(weights: np.ndarray) -> list[tuple[int, int]]:
         from scipy.optimize import linear_sum_assignment
 
         rows, columns = linear_sum_assignment(weights, maximize=True)
-    return sorted(pair for pair in zip(rows, columns, strict=True) if weights[pair])
+    pairs = zip(rows.tolist(), columns.tolist(), strict=True)
+    return sorted(pair for pair in pairs if weights[pair])
 
 
 def _is_still(one: Tracklet, shortest: int) -> bool:

@@ -41,12 +41,12 @@ def clean(soft: np.ndarray) -> np.ndarray:
         point = outlines[index][0, 0].tolist()
         return any(
             -cv2.pointPolygonTest(outlines[other], point, True) < REACH * areas[other] ** 0.5
-            for other in np.flatnonzero(~is_hole & (areas[index] < MAX_FLAW * areas))
+            for other in np.flatnonzero(~is_hole & (areas[index] < MAX_FLAW * areas)).tolist()
         )
 
     specks = filter(is_speck, np.flatnonzero(~is_hole))
     pinholes, soft = np.flatnonzero(is_hole & (areas < MAX_FLAW * areas[parents])), soft.copy()
     for value, flaws in enumerate((specks, pinholes)):
         for index in flaws:
-            cv2.fillPoly(soft, [outlines[index]], value)
+            cv2.fillPoly(soft, [outlines[int(index)]], value)
     return soft

@@ -58,7 +58,7 @@ def never_moves(
             continue
         own, asked = features(index), _thin_out(added > FAINT)
         weights = added * asked  # the rim of a man is partly background, which stays behind
-        votes = np.zeros((len(others), *grid, 3), np.float32)
+        votes: np.ndarray = np.zeros((len(others), *grid, 3), np.float32)
         for vote, other, theirs in zip(votes, others, compared, strict=True):
             match, is_found = match_patches(own, theirs, asked)
             shown = np.c_[is_found, motion[other].flat[match], activity[other].flat[match]]
@@ -92,7 +92,7 @@ def match_patches(own: Tensor, other: Tensor, chosen: np.ndarray) -> tuple[np.nd
         (N,) the index of each match, and (N,) bool whether it leads back to within a patch of its
         origin. A hidden parked car thus has no match on the car that hides it.
     """
-    match = (own[chosen.ravel()] @ other.T).numpy().argmax(1)
+    match: np.ndarray = (own[torch.from_numpy(chosen.ravel())] @ other.T).numpy().argmax(1)
     back = np.unravel_index((other[match] @ own.T).numpy().argmax(1), chosen.shape)
     return match, np.abs(np.subtract(back, chosen.nonzero())).max(0) <= 1
 

@@ -123,7 +123,8 @@ def look_inside(window: Window, field: np.ndarray, propose: Proposer, runner: Ru
 
 def paste(soft: np.ndarray, field: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
     """Place probabilities (F, m, n) of a field's bounding box in whole frames (F, h, w)."""
-    box, pasted = bounding_box(field), np.zeros((len(soft), *size), np.float32)
+    box = bounding_box(field)
+    pasted: np.ndarray = np.zeros((len(soft), *size), np.float32)
     for inner, out in zip(soft, pasted, strict=True):
         whole = np.zeros(field.shape, np.float32)
         whole[box] = cv2.resize(inner, whole[box].shape[::-1])

@@ -57,9 +57,9 @@ def remove_parallax(
     """
     foreground = soft > 0.5
     votes = np.zeros(foreground.shape, np.int8)
-    for t, mask in enumerate(foreground):
+    for t in range(len(foreground)):
         for flow in forward[t : t + 1] or backward[t - 1 : t]:
-            votes[t] = vote(mask, flow)
+            votes[t] = vote(foreground[t], flow)
     if STATIC not in votes:
         return soft
     from scipy.ndimage import label  # a slow import, rarely needed

@@ -68,7 +68,7 @@ def spell_options(options: object) -> str:
         given = json.loads(options) if isinstance(options, str) else options
         if isinstance(given, Mapping) and all(str(key).isidentifier() for key in given):
             return json.dumps(_with_numbers(given), sort_keys=True, separators=(",", ":"))
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         pass
     raise ValueError(
         f"the options {options!r} are not valid; write a mapping of argument names to numbers, "

@@ -61,7 +61,7 @@ def is_template(path: Path) -> bool:
     """Tell whether `read_yaml` would run code of a file, as Snakemake does for a YTE template."""
     try:
         content = parse_yaml(_read_text(path))
-    except (ValueError, OSError, yaml.YAMLError):
+    except ValueError, OSError, yaml.YAMLError:
         return False
     return isinstance(content, dict) and "__use_yte__" in content
 

@@ -21,6 +21,7 @@ from lrtl.synthetic.shapes import (
     capsule,
     filled,
     grid_of,
+    log_triangular,
     log_uniform,
     smooth_noise,
     swirls,
@@ -152,7 +153,7 @@ def _draw_object(
     height = grid.shape[1] / grid.shape[2]
     spread = 1 if rng.random() < 0.5 else 0.4  # people tend to centre their subject
     centre = spread * rng.uniform(-0.5, 0.5, 2) * (1, height)
-    radius = np.exp(rng.triangular(*np.log([0.02, 0.11, 0.5])))
+    radius = log_triangular(rng, 0.02, 0.11, 0.5)
     still = _still(cameras, rng.uniform(0.1, 1.2), grid)
     pace = max(speed, 2.5 * PIXEL) * log_uniform(rng, 0.2, 4)
     angle = rng.normal(0, 0.5) + np.pi * rng.integers(2)
@@ -237,7 +238,7 @@ def _draw_shadow(rng: np.random.Generator, parts: list[Layer]) -> Layer:
 def _silhouette(parts: list[Layer]) -> tuple[np.ndarray, int]:
     """Return the union (h, w) of an object's parts, and its lowest row."""
     inside = np.max([part.inside for part in parts], 0)
-    return inside, np.flatnonzero(inside.max(1) > 0.5).max(initial=0)
+    return inside, int(np.flatnonzero(inside.max(1) > 0.5).max(initial=0))
 
 
 def _draw_reflection(rng: np.random.Generator, parts: list[Layer], size: float) -> Layer:

@@ -77,6 +77,11 @@ def filled(outline: np.ndarray, grid: np.ndarray) -> np.ndarray:
     return inside / np.float32(255)
 
 
+def log_triangular(rng: np.random.Generator, low: float, mode: float, high: float) -> np.float64:
+    """Sample a number whose logarithm has a triangular distribution."""
+    return np.exp(rng.triangular(np.log(low), np.log(mode), np.log(high)))
+
+
 def log_uniform(rng: np.random.Generator, low: float, high: float) -> float:
     """Sample a number whose logarithm is uniformly distributed."""
     return float(np.exp(rng.uniform(np.log(low), np.log(high))))

@@ -42,7 +42,7 @@ def _cells(rng: np.random.Generator, size: int) -> np.ndarray:
     count = max(4, int((size / rng.uniform(8, 40)) ** 2))
     seeds[tuple(rng.integers(0, size, (2, count)))] = 0
     _, cell = cv2.distanceTransformWithLabels(seeds, cv2.DIST_L2, 5)
-    return rng.uniform(-1, 1, cell.max() + 1)[cell]
+    return rng.uniform(-1, 1, int(cell.max()) + 1)[cell.astype(np.intp)]
 
 
 def draw_leaves(rng: np.random.Generator, size: tuple[int, int]) -> np.ndarray:
@@ -60,7 +60,7 @@ def draw_leaves(rng: np.random.Generator, size: tuple[int, int]) -> np.ndarray:
         axes = 1 + np.stack([radii, radii * rng.uniform(0.1, 1, count)], 1).astype(int)
         tilts = rng.choice([0, 90]) + rng.normal(0, log_uniform(rng, 5, 200), count)
         leaves = np.zeros(size, np.float32)
-        for leaf in zip(centres.tolist(), axes.tolist(), tilts, strict=True):
+        for leaf in zip(centres.tolist(), axes.tolist(), tilts.tolist(), strict=True):
             cv2.ellipse(leaves, *leaf, 0, 360, rng.normal(), -1)
         texture = rng.uniform(0, 0.8) * texture + leaves
     texture = (texture - texture.mean()) / texture.std()

@@ -61,7 +61,7 @@ class Source(NamedTuple):
     match: Match | None = None  # the chain has none
 
     @classmethod
-    def of(cls, match: Match, loss: float) -> "Source":
+    def of(cls, match: Match, loss: float) -> Source:
         """Rate a match that loses some certainty for its place."""
         return cls(match.place, MATCH_CERTAINTY - ERROR_WEIGHT * match.error - loss, match)
 

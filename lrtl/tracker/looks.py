@@ -43,7 +43,7 @@ class Match(NamedTuple):
 
     place: np.ndarray  # (2,) x and y
     error: float  # from 0 to 1, relative to the largest that is accepted
-    look: "Look"  # the description, adapted to this match
+    look: Look  # the description, adapted to this match
 
 
 class Look(Protocol):
@@ -56,7 +56,7 @@ class Look(Protocol):
     def find(self, frame: np.ndarray, centre: np.ndarray, reach: float) -> list[Match]:
         """List the matches in a frame (H, W, 3) uint8 within about `reach` pixels of a place."""
 
-    def relit(self, gain: np.ndarray) -> "Look":
+    def relit(self, gain: np.ndarray) -> Look:
         """Return the description after the light has changed by a factor (3,) per colour."""
 
 

@@ -53,7 +53,7 @@ class Surfaces:
             distances = torch.cdist(points[self.anchors], points).square_()
             self.affinity /= distances.div_(tolerance).add_(1).square_()  # (M, N)
 
-    def guess(self, field: Tensor, other: "Surfaces") -> tuple[Tensor, Tensor]:
+    def guess(self, field: Tensor, other: Surfaces) -> tuple[Tensor, Tensor]:
         """Check the chains to another key frame by their features, and guess for all cells.
 
         Args:

@@ -108,7 +108,7 @@ def _report(failure: str) -> None:
 class _Worker:
     """A forked process that sends the batches of its steps in order."""
 
-    def __init__(self, batches: Steps, steps: range, earlier: list["_Worker"]) -> None:
+    def __init__(self, batches: Steps, steps: range, earlier: list[_Worker]) -> None:
         self.socket, theirs = socket.socketpair()
         self.socket.settimeout(POLL_SECONDS)
         inherited = [self.socket, *(worker.socket for worker in earlier)]

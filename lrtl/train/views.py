@@ -118,4 +118,5 @@ def degrade(rng: np.random.Generator, picture: np.ndarray) -> np.ndarray:
 
 
 def _log_uniform(rng: np.random.Generator, ends: tuple[float, float]) -> float:
-    return float(np.exp(rng.uniform(*np.log(ends))))
+    low, high = np.log(ends).tolist()
+    return float(np.exp(rng.uniform(low, high)))

@@ -1,7 +1,6 @@
 """A segmenter in onnxruntime, beside what torch makes of the same frames."""
 
 import numpy as np
-import onnxruntime
 import pandas as pd
 import pytest
 import torch
@@ -12,6 +11,7 @@ from lrtl.masks.shares import SHARES
 from lrtl.settings.methods import SHIPPED
 
 pytestmark = pytest.mark.long
+onnxruntime = pytest.importorskip("onnxruntime", reason="it has no build for Python 3.15")
 
 
 def test_a_network_says_the_same_of_any_frames(untrained, tmp_path):

@@ -21,15 +21,14 @@ def card(name, driver, capability):
 @pytest.mark.parametrize(
     ("packages", "build", "first"),
     [
-        ({"pip": "23.0.1"}, "cu126", ["pip install 'pip>=23.2.1'"]),
-        ({"pip": "23.10"}, "cu126", []),
-        (CUDA_13, "cu130", []),
+        ({}, "cu126", []),
+        (CUDA_13, "cu132", []),
         (CUDA_13, "cu126", ["pip uninstall --yes torch nvidia-cublas nvidia-cudnn-cu13"]),
     ],
 )
-def test_an_old_pip_and_another_builds_libraries_go_first(monkeypatch, packages, build, first):
+def test_another_builds_libraries_go_first(monkeypatch, packages, build, first):
     monkeypatch.setattr(gpu, "installed_packages", lambda: packages)
-    monkeypatch.setattr(gpu, "torch_build", lambda: (f"{gpu.TORCH}+cu130", True))
+    monkeypatch.setattr(gpu, "torch_build", lambda: (f"{gpu.TORCH}+cu132", True))
     assert install_command(build).split(" && ") == [*first, pip_install(build)]
 
 
@@ -63,10 +62,10 @@ def test_the_first_kernels_use_cudnn_cublas_and_cusolver():
 @pytest.mark.parametrize(
     ("cards", "installed", "build"),
     [
-        ([], "2.13.0", "cu126"),
-        ([], "2.13.0+cpu", "cu126"),
-        ([], "2.13.0+cu130", "cu130"),
-        ([card("V100", 580, 7.0)], "2.13.0+cu130", "cu126"),
+        ([], "2.16.0", "cu126"),
+        ([], "2.16.0+cpu", "cu126"),
+        ([], "2.16.0+cu132", "cu132"),
+        ([card("V100", 580, 7.0)], "2.16.0+cu132", "cu126"),
     ],
 )
 def test_conda_environments_get_the_build_of_make_paper(monkeypatch, cards, installed, build):
@@ -85,7 +84,7 @@ def make(tmp_path):
     (tmp_path / "calls").touch()
     scripts = {name: f'echo {name} "$@" >> calls' for name in ("pip", "lrtl")}
     scripts |= {name: f'exec "{sys.executable}" "$@"' for name in ("python", "python3")}
-    scripts |= {"nvidia-smi": "exit 1", "python3.10": "exit 1"}
+    scripts |= {"nvidia-smi": "exit 1", "python3.13": "exit 1"}
     for name, script in scripts.items():
         (programs / name).write_text(f"#!/bin/sh\n{script}\n")
         (programs / name).chmod(0o755)
@@ -100,18 +99,18 @@ def make(tmp_path):
     return call
 
 
-@pytest.mark.parametrize(("value", "build"), [("/usr/local/cuda", "cu126"), ("cu130", "cu130")])
+@pytest.mark.parametrize(("value", "build"), [("/usr/local/cuda", "cu126"), ("cu132", "cu132")])
 def test_only_a_build_is_taken_from_the_variable_cuda(make, value, build):
     status, errors, calls = make("paper", CUDA=value)
-    assert status == 0 and f"torch=={gpu.TORCH}+{build} " in calls, errors
+    assert status == 0 and f"torch=={gpu.torch_version(build)} " in calls, errors
 
 
 @pytest.mark.parametrize(
     ("words", "named"),
     [
         (["paper", "CUDA=12.6"], "cu126"),
-        (["paper", "PYTHON=python3.10"], "3.11"),
-        (["demo", "PYTHON=python3.10", "--always-make"], "3.11"),
+        (["paper", "PYTHON=python3.13"], "3.14"),
+        (["demo", "PYTHON=python3.13", "--always-make"], "3.14"),
     ],
 )
 def test_a_wrong_build_or_python_is_refused_before_anything_is_installed(make, words, named):

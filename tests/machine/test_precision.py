@@ -41,19 +41,6 @@ def test_torch_names_the_features_as_expected():
     assert features.get("architecture") != "x86_64" or {*AMD, *AMX} <= {*features}
 
 
-def test_an_older_torch_gets_the_same_features_from_linux(monkeypatch, tmp_path):
-    names = ("sse4a", "avx2", "avx512_bf16", "amx_bf16")
-    expected = [bool(precision.cpu_features().get(name)) for name in names]
-    monkeypatch.delattr(torch.cpu, "get_capabilities", raising=False)
-    assert [name in precision.cpu_features() for name in names] == expected
-    monkeypatch.setattr(precision, "CPU_INFO", tmp_path / "cpuinfo")
-    assert resolve_precision("auto", CPU) == "float32"
-    for name in precision.ISA_LIMITS:
-        monkeypatch.delenv(name, raising=False)
-    precision.CPU_INFO.write_text("processor\t: 0\nflags\t\t: fpu sse4a avx512_bf16\n")
-    assert resolve_precision("auto", CPU) == "bfloat16"
-
-
 @pytest.mark.parametrize(
     ("capability", "auto", "half"),
     [

@@ -36,7 +36,7 @@ def machine(tmp_path, monkeypatch):
         program = tmp_path / "bin/nvidia-smi"
         program.write_text(f"#!/bin/sh\necho '{cards}'\n")
         program.chmod(0o755)
-        monkeypatch.setattr(gpu, "torch_build", lambda: (f"2+{'cu130' if cuda else 'cpu'}", cuda))
+        monkeypatch.setattr(gpu, "torch_build", lambda: (f"2+{'cu132' if cuda else 'cpu'}", cuda))
         monkeypatch.setattr(gpu, "probe", lambda _: (error, []))
         monkeypatch.setattr(Package, "is_installed", lambda _: installed)
 
@@ -115,7 +115,7 @@ def test_an_old_driver_is_told_the_build_that_suits_it(machine, tmp_path, monkey
     assert "paper CUDA=cu126" in dry_run(tmp_path, TRACKS).text
     monkeypatch.setattr(preflight, "FROM_CHECKOUT", False)  # a wheel has no Makefile
     text = dry_run(tmp_path, TRACKS).text
-    assert "driver is too old" in text and "torch==2.13.0+cu126" in text
+    assert "driver is too old" in text and "torch==2.14.1+cu126" in text
 
 
 @pytest.mark.long
@@ -141,7 +141,7 @@ def test_a_login_node_checks_packages_and_the_build_alone(machine, tmp_path):
 @pytest.mark.parametrize(
     ("driver", "capability", "build"),
     [
-        ("580.65", "8.6", "cu130"),
+        ("580.65", "8.6", "cu132"),
         ("535.10", "8.6", "cu126"),
         ("580.65", "7.0", "cu126"),  # V100
         ("570.86", "12.0", None),  # Blackwell needs CUDA 13
@@ -168,7 +168,7 @@ def test_an_index_among_different_cards_chooses_no_build(machine, monkeypatch):
     monkeypatch.setenv("CUDA_VISIBLE_DEVICES", "0")
     with pytest.raises(SystemExit, match="UUID"):
         gpu._build_to_install(None)
-    for visible, build in (("GPU-a", "cu126"), ("GPU-b", "cu130"), ("MIG-1234", "cu130")):
+    for visible, build in (("GPU-a", "cu126"), ("GPU-b", "cu132"), ("MIG-1234", "cu132")):
         monkeypatch.setenv("CUDA_VISIBLE_DEVICES", visible)
         assert gpu._build_to_install(None) == build
     machine(f"{A100}\n{A100.replace('0, NVIDIA A100, GPU-a', '1, NVIDIA A100, GPU-b')}")
@@ -182,9 +182,9 @@ def test_an_installation_waits_for_a_slow_nvidia_smi_and_never_guesses(
     machine()
     (tmp_path / "bin/nvidia-smi").write_text(f"#!/bin/sh\nsleep 0.3 >&- 2>&-\necho '{A100}'")
     monkeypatch.setattr(gpu, "QUERY_SECONDS", 0.01)
-    assert gpu.list_cards() == [] and gpu._build_to_install(None) == "cu130"
+    assert gpu.list_cards() == [] and gpu._build_to_install(None) == "cu132"
     monkeypatch.setattr(gpu, "PATIENT_SECONDS", 0.01)
-    with pytest.raises(SystemExit, match="CUDA=cu130"):
+    with pytest.raises(SystemExit, match="CUDA=cu132"):
         gpu._build_to_install(None)
     assert gpu._build_to_install("cu126") == "cu126"
 
@@ -232,7 +232,8 @@ def test_make_paper_installs_the_pinned_versions(machine, tmp_path):
     *removals, torch, tracker, check = (tmp_path / "calls").read_text().splitlines()
     # They depend on the build of torch that runs this test.
     assert removals == gpu.install_command("cu126").replace("'", "").split(" && ")[:-1]
-    pinned = f"torch=={gpu.TORCH}"
-    assert f"{pinned}+cu126" in torch and pinned in (ROOT / "envs/constraints.txt").read_text()
+    oldest = gpu.LAST_TORCH["cu126"]
+    assert f"torch=={oldest}+cu126" in torch
+    assert f"torch>={oldest},<={gpu.TORCH} " in (ROOT / "envs/constraints.txt").read_text()
     assert tracker == TRACKER_CODE["cotracker"].install.replace("'", "")
     assert check == f"lrtl plan {TABLE}" and "not for commercial use" in said

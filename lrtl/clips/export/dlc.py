@@ -25,7 +25,7 @@ class Centres(NamedTuple):
     ids: np.ndarray  # (n,)
     values: np.ndarray  # (n, 3) of `COORDS`
 
-    def take(self, index: np.ndarray | slice) -> "Centres":
+    def take(self, index: np.ndarray | slice) -> Centres:
         """Select some centres."""
         return Centres(*(column[index] for column in self))
 
@@ -133,6 +133,7 @@ def _write_table(name: str, in_rows: Centres, rows: range, path: Path) -> None:
             own = slice(starts[row], starts[row + 1])
             # pandas takes a first row without any value for a part of the header.
             cells = [",,0.0" if row == 0 else ",,"] * len(ids)
-            for column, values in zip(columns[own], centres.values[own].tolist(), strict=True):
+            placed = zip(columns[own].tolist(), centres.values[own].tolist(), strict=True)
+            for column, values in placed:
                 cells[column] = "{:.2f},{:.2f},{:.1f}".format(*values)
             file.write(f"{row},{','.join(cells)}\n")

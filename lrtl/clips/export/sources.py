@@ -104,7 +104,7 @@ class SourceFinder:
         if path not in self._contents:
             try:
                 self._contents[path] = content_of(path)
-            except (ValueError, OSError):  # it is gone, or is not a clip
+            except ValueError, OSError:  # it is gone, or is not a clip
                 self._contents[path] = None
         return self._contents[path]
 

@@ -22,7 +22,7 @@ def describe_lost(arrays: Path, names: Sequence[str]) -> str:
         return f"frame {frames[t]}" + ("" if np.isnan(times[t]) else f" ({times[t]:.2f} s)")
 
     lines = [f"{len(lost)} of {len(first)} points were lost for good:"]
-    for n in lost[:MAX_NAMED]:
+    for n in lost[:MAX_NAMED].tolist():
         sides = [f"before {when(first[n])}"] if first[n] > begin[n] else []
         sides += [f"after {when(last[n])}"] if last[n] < end[n] else []
         name = f" {names[n]!r}" if names else ""

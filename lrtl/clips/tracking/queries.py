@@ -24,7 +24,8 @@ class Queries(NamedTuple):
     def refuse(self, is_wrong: np.ndarray, problem: str) -> None:
         """Raise a ValueError that names the first wrong point, if there is one."""
         if len(rows := np.flatnonzero(is_wrong)):
-            row, (x, y) = rows[0], self.points[rows[0]]
+            row = int(rows[0])
+            x, y = self.points[row]
             origin = self.origins[row] if self.origins else f"queries, row {row}"
             frame = "" if self.frames is None else f" in frame {self.frames[row]:g}"
             more = f" ({len(rows)} points have this fault)" * (len(rows) > 1)

@@ -111,8 +111,8 @@ class CoTracker(Learned):
         """Track points ahead in the clip and, reversed, back."""
         lower, upper = released_clip(frame, self.frames)
         clip = np.arange(min(lower, first), max(upper, last + 1))
-        ahead = self._half(points, clip, frame - clip[0], last - frame)
-        behind = self._half(points, clip[::-1], clip[-1] - frame, frame - first)
+        ahead = self._half(points, clip, frame - int(clip[0]), last - frame)
+        behind = self._half(points, clip[::-1], int(clip[-1]) - frame, frame - first)
         return tuple(np.concatenate([b[:0:-1], a]) for a, b in zip(ahead, behind, strict=True))
 
     def _half(self, points: np.ndarray, clip: np.ndarray, query: int, reach: int):

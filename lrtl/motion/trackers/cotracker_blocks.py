@@ -113,7 +113,7 @@ class _DeferredCorrelations:
     @classmethod
     def __torch_function__(
         cls, function: Callable, types: tuple, arguments: tuple, options: dict | None = None
-    ) -> "_DeferredCorrelations":
+    ) -> _DeferredCorrelations:
         if function is not torch.einsum:
             raise TypeError("this version of CoTracker is not supported; install the pinned commit")
         equation, self, support = arguments

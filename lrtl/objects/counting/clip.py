@@ -145,7 +145,7 @@ class Counter:
     def _samples(self, indices: np.ndarray) -> list[Stored]:
         """Read some frames with a foreground, from as many more as it takes to find them."""
         for most in SEARCHED:
-            frames = self._frames(indices[spread_over(len(indices), most)])
+            frames = self._frames(indices[spread_over(len(indices), int(most))])
             found = [one for one in frames if len(one.patch.colours)]
             if 2 * len(found) >= SAMPLES or most >= len(indices):
                 break

@@ -53,14 +53,14 @@ class Biography(NamedTuple):
     sums: np.ndarray  # (n + 1, FEATURES)
 
     @classmethod
-    def of(cls, sightings: Sequence[Sighting], gallery: Gallery) -> "Biography":
+    def of(cls, sightings: Sequence[Sighting], gallery: Gallery) -> Biography:
         """Sum up some sightings in their order."""
         frames, chains = np.array(sightings, int).reshape(-1, 2).T
         seen = np.append(0, gallery.seen[chains].cumsum())
         sums = (gallery.seen[chains, None] * gallery.appearances[chains]).cumsum(0)
         return cls(frames, seen, np.pad(sums, ((1, 0), (0, 0))))
 
-    def around(self, choice: Choice) -> tuple["View", "View"]:
+    def around(self, choice: Choice) -> tuple[View, View]:
         """Give the appearance before a choice, and after it."""
         end = self.frames.searchsorted(choice.first, "right")
         start = self.frames.searchsorted(choice.last)
@@ -68,7 +68,7 @@ class Biography(NamedTuple):
         latest = min(self.seen.searchsorted(self.seen[start] + MAX_SEEN), len(self.frames))
         return self.view(earliest, end), self.view(start, latest)
 
-    def view(self, start: int | np.intp, stop: int | np.intp) -> "View":
+    def view(self, start: int | np.intp, stop: int | np.intp) -> View:
         """Average some sightings."""
         seen = self.seen[stop] - self.seen[start]
         return View((self.sums[stop] - self.sums[start]) / max(seen, 1e-9), seen)

@@ -30,7 +30,7 @@ class Pace(NamedTuple):
     stride: float = 1.0  # `STRIDE_STEPS` usual steps in sides, and at least 1
 
     @classmethod
-    def at(cls, rate: float | None) -> "Pace":
+    def at(cls, rate: float | None) -> Pace:
         """Take the frames a second, if they are known."""
         return cls(float(np.clip((rate or TICKS) / TICKS, *TICK_FRAMES)))
 

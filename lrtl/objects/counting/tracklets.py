@@ -61,7 +61,7 @@ class Pairs(NamedTuple):
     new: np.ndarray
     gaps: np.ndarray
 
-    def where(self, kept: np.ndarray) -> "Pairs":
+    def where(self, kept: np.ndarray) -> Pairs:
         """Select some."""
         return Pairs(self.old[kept], self.new[kept], self.gaps[kept])
 

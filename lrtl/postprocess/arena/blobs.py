@@ -33,7 +33,7 @@ class Blob(NamedTuple):
         extreme = np.minimum if sign == DARK else np.maximum
         scene[self.box][self.inside] = extreme(self.values(scene), self.values(image))
 
-    def grown(self, radius: int, size: tuple[int, ...]) -> "Blob":
+    def grown(self, radius: int, size: tuple[int, ...]) -> Blob:
         """Add the pixels within a square radius, as far as an image of a size (h, w) has them."""
         rows, columns = self.box
         top = min(radius, rows.start)
@@ -47,7 +47,7 @@ class Blob(NamedTuple):
         columns = slice(columns.start - left, columns.stop + right)
         return Blob((rows, columns), inside.view(bool), cv2.countNonZero(inside))
 
-    def ring(self, width: int, size: tuple[int, ...]) -> "Blob":
+    def ring(self, width: int, size: tuple[int, ...]) -> Blob:
         """Return a band around the blob, beyond its blurred edge. It may be empty."""
         near = self.grown(RING_GAP, size)
         far = near.grown(width, size)

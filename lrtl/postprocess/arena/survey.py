@@ -37,7 +37,7 @@ class ArenaSearch(NamedTuple):
     count: int = 0  # the stated number of individuals, or 0
 
     @classmethod
-    def for_settings(cls, config: MergeConfig, count: int = 0) -> "ArenaSearch":
+    def for_settings(cls, config: MergeConfig, count: int = 0) -> ArenaSearch:
         """Leave large animals to a refinement, and all to a network that was trained on masks."""
         if config.fixed_camera != "detect" or config.affinity == BY_LABELS:
             return cls()

@@ -20,7 +20,7 @@ class Place(NamedTuple):
     velocity: np.ndarray  # (2,) px per frame
 
     @classmethod
-    def of(cls, mask: np.ndarray, time: int, other: "Place | None" = None) -> Self:
+    def of(cls, mask: np.ndarray, time: int, other: Place | None = None) -> Self:
         """Locate a mask (H, W) bool. Its velocity comes from its place in another frame."""
         x, y, width, height = cv2.boundingRect(mask.view(np.uint8))
         box = np.array([[x, y], [x + width, y + height]], float)
@@ -42,7 +42,7 @@ class Place(NamedTuple):
         inside = np.ptp(moved.clip(0, size[1::-1]), axis=0).prod()
         return bool(inside < MIN_INSIDE * np.ptp(moved, axis=0).prod())
 
-    def can_reach(self, later: "Place") -> bool:
+    def can_reach(self, later: Place) -> bool:
         """Tell whether an object that was lost here can have moved unseen to a later place."""
         step, reach = later.box.mean(0) - self.box.mean(0), REACH * max(self.side, later.side)
         speed = max(np.hypot(*self.velocity), np.hypot(*later.velocity))

@@ -52,7 +52,7 @@ def regions_apart(moving: np.ndarray, tracked: np.ndarray, motion: np.ndarray | 
     if motion is not None:
         confidence = np.bincount(labels, cv2.resize(motion, moving.shape[::-1])[moving], count)
         is_clear &= (confidence > MIN_CONFIDENCE * areas) & (areas >= MIN_AREA * moving.size)
-    return is_clear[regions] & moving
+    return is_clear[regions.astype(np.intp)] & moving
 
 
 def choose_prompts(

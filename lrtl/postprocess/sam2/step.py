@@ -205,7 +205,7 @@ def _is_covered(
             seen = [one[t] for one in sightings.values() if t in one]
             masks = [_reach(one.patch.in_frame(mask.shape), mask) for one in seen if one.patch]
             followed = any(one.source == source and one.agreement > MIN_IOU for one in seen)
-            covered.append(followed or np.any(masks, 0).mean() > 0.5)
+            covered.append(bool(followed or np.any(masks, 0).mean() > 0.5))
     return bool(np.mean(covered) >= 0.5)
 
 

@@ -200,9 +200,8 @@ class Follower:
         """Tell whether a shape changes too much between two key frames to be interpolated."""
         masks = [patch.in_frame(self.size) for patch in (before, after)]
         first, second = (np.argwhere(mask).mean(0) for mask in masks)
-        return (
-            iou(np.roll(masks[0], (second - first).round().astype(int), (0, 1)), masks[1]) < RIGID
-        )
+        shift = (second - first).round().astype(int).tolist()
+        return iou(np.roll(masks[0], shift, (0, 1)), masks[1]) < RIGID
 
     def _encode(self, t: int, crop: Crop) -> Features:
         return self.sam.encode(crop.cut(self.window.frames[t], self.sam.side))

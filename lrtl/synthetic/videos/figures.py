@@ -147,7 +147,7 @@ def _thing(figure: Builder) -> None:
     for _ in range(rng.integers(5)):
         angles, surface = rng.uniform(0, 7) + rng.normal(0, 0.4, 2), figure.surface(0.5)
         length, radius = rng.uniform(0.15, 0.4), log_uniform(rng, 0.01, 0.07)
-        bones = [(angle, length, radius, surface) for angle in angles]
+        bones = [(angle, length, radius, surface) for angle in angles.tolist()]
         figure.limb(rng.choice(places), bones, swing, rng.uniform(0, 7))
     for place in places:
         wobble = turns(places[0], swing / 3 * np.sin(figure.gait + rng.uniform(0, 7)))

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from lrtl.synthetic.shapes import capsule, log_uniform, smooth_noise
+from lrtl.synthetic.shapes import capsule, log_triangular, log_uniform, smooth_noise
 from lrtl.synthetic.videos import scenery
 from lrtl.synthetic.videos.figures import Builder, draw_kind, person
 from lrtl.synthetic.videos.paint import (
@@ -65,11 +65,11 @@ def draw_video(
     Speeds are meant for frames of about 160 x 288 pixels. A hard video more often has water,
     smoke or many obstacles, and objects that are slower than those.
     """
-    pace = float(np.exp(rng.triangular(*np.log([0.12, 3, 11]))))  # pixels a frame
+    pace = float(log_triangular(rng, 0.12, 3, 11))  # pixels a frame
     light, ground = rng.uniform(40, 190) + rng.normal(0, 14, 3), scenery.draw_ground(rng, size[0])
     is_wet, kind = rng.random() < (0.33 if is_hard else 0.25), draw_kind(rng)
     is_smoky = is_hard and rng.random() < 0.08
-    height = np.exp(rng.triangular(*np.log([0.09, 0.75, 1.7])))  # in heights of the frame
+    height = log_triangular(rng, 0.09, 0.75, 1.7)  # in heights of the frame
     height *= rng.uniform(0.4, 1) if is_wet else 1
     if rng.random() < 0.22 and not is_wet:  # a close-up
         kind = person if rng.random() < 0.6 else kind

@@ -22,7 +22,7 @@ def preview_frames(job: Job, key: str) -> str | None:
         return None
     try:
         return remembered(f"frames {job.name}", f"{key} {lrtl.__version__}", lambda: _frames(job))
-    except (OSError, ValueError):  # the job itself reports this
+    except OSError, ValueError:  # the job itself reports this
         return None
 
 

@@ -196,7 +196,8 @@ def _measure_video(path: Path) -> tuple[int, int]:
     for options in (BOUNDED | HEADER_ONLY, BOUNDED):
         with suppress(*UNDECODABLE), open_video(path, options) as container:
             stream = shown_stream(container, path)
-            pixels, rate = stream.height * stream.width, float(stream.average_rate or 0)
+            pixels = stream.codec_context.height * stream.codec_context.width
+            rate = float(stream.average_rate or 0)
             stated = round((container.duration or 0) / 1e6 * rate) if rate <= MAX_RATE else 0
             if pixels and abs(stream.frames - stated) < stated / 10:
                 return stream.frames, pixels

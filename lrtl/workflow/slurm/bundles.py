@@ -13,7 +13,7 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.costs import START_MINUTES, TIME_MARGIN, estimate_job
@@ -26,8 +26,6 @@ MAX_BUNDLE_SECONDS = 15 * 60  # the estimate of a bundle, whose time limit is th
 MAX_JOBS = 32  # a power of two, so that their fractions of a place in the queue add up exactly
 SIZES = ("runtime", "mem", "disk", "tmpdir")  # resources in which the jobs of a bundle may differ
 IS_BUNDLED = "is_bundled"  # a key in the `aux` of a submitted job
-
-Item = TypeVar("Item", bound=Hashable)
 
 
 def short_seconds(job: Job) -> float | None:
@@ -145,7 +143,9 @@ def _kind(rule: str, resources: Any) -> Hashable:
     return rule, frozenset(shared)
 
 
-def _pack(items: Iterable[Item], seconds: Mapping[Item, float | None]) -> list[list[Item]]:
+def _pack[Item: Hashable](
+    items: Iterable[Item], seconds: Mapping[Item, float | None]
+) -> list[list[Item]]:
     """Divide jobs among submissions. One without `seconds` has its own.
 
     >>> _pack("abcd", {"a": 500, "b": None, "c": 300, "d": 300})
