@@ -68,7 +68,7 @@ STEPS = {  # the step that each is compared with, and what it changes
     "inference_patches": ("all_three", {"scored_size": (560, 1008)}),
     "training_patches": ("all_three", {"input_size": (208, 384)}),
     "both_patches": ("all_three", {"input_size": (208, 384), "scored_size": (560, 1008)}),
-    "tracks": ("all_three", {"reads_tracks": True}),
+    "tracks": ("inference_patches", {"reads_tracks": True}),
 }
 
 

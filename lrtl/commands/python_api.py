@@ -95,7 +95,7 @@ def segment(
     times: str | tuple[float | None, float | None] | None = None,
     fps: float | str | None = None,
     every: int = 1,
-    device: str | torch.device | None = None,
+    device: "str | torch.device | None" = None,
     no_cuts: bool = False,
     count: int | None = None,
 ) -> Segmented:
@@ -192,7 +192,7 @@ def predict_objects(
         return _stream(*_open(run, frames, backbone_weights), count)
 
 
-def _using_device(name: str | torch.device | None = None) -> AbstractContextManager:
+def _using_device(name: "str | torch.device | None" = None) -> AbstractContextManager:
     """Call `using_device`, whose module imports torch. An arena needs neither."""
     from lrtl.machine.device import using_device
 
@@ -203,7 +203,7 @@ def _open(
     run: str | Path | Frames | None,
     frames: str | Path | Frames | None,
     backbone_weights: str | Path | None,
-) -> tuple[Predictor, Path | np.ndarray]:
+) -> tuple["Predictor", Path | np.ndarray]:
     """Load the network and find the frames that the arguments of `predict` name."""
     from lrtl.clips.prediction import Predictor
     from lrtl.commands.predict import find_run
@@ -217,7 +217,7 @@ def _open(
     return Predictor(folder, Path(backbone_weights) if backbone_weights else None), clip
 
 
-def _stream(network: Predictor, clip: Path | np.ndarray, count: int | None = None) -> Segmented:
+def _stream(network: "Predictor", clip: Path | np.ndarray, count: int | None = None) -> Segmented:
     from lrtl.clips.prediction import stated_for
 
     options = Options(
@@ -241,7 +241,7 @@ def _segment(
 
 def load_network(
     run: str | Path | None = None, backbone_weights: str | Path | None = None
-) -> torch.nn.Module:
+) -> "torch.nn.Module":
     """Load the network of a run, on the CPU and in evaluation mode.
 
     It maps RGB frames (B, 3, H, W) in 0..255 to the logits (B, K, h, w) of its components. A

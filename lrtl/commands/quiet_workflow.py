@@ -121,7 +121,7 @@ class QuietCall(logging.Filter):
         self.cleanup.callback(thread.join)
         self.cleanup.callback(ended.set)
 
-    def _estimate(self) -> Progress | None:
+    def _estimate(self) -> "Progress | None":
         """Print the cost of the planned jobs, and make their bar."""
         from lrtl.commands.progress import Progress  # slow imports
         from lrtl.workflow.planning.estimates import describe_total, tabulate
@@ -141,7 +141,7 @@ class QuietCall(logging.Filter):
             logging.lastResort.addFilter(self._clear_bar)
         return self.bar
 
-    def _show(self, bar: Progress | None, descriptor: int, ended: threading.Event) -> None:
+    def _show(self, bar: "Progress | None", descriptor: int, ended: threading.Event) -> None:
         """Print the jobs' warnings and update the bar, until the call ends."""
         is_over, next_line, log = False, LINE_SECONDS, ""
         with open(descriptor, encoding="utf-8", errors="replace") as relayed:

@@ -37,7 +37,7 @@ def prepare(sequence: str, archive: None, out: Path) -> None:
     write_sequence(out, NAME, sequence, frames, masks, {"rendered": True})
 
 
-def scene(index: int) -> Scene:
+def scene(index: int) -> "Scene":
     """Generate the scene of a sequence from a fixed seed."""
     from lrtl.synthetic.sprites import draw_scene
 

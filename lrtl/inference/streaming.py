@@ -95,7 +95,7 @@ class StreamingSegmenter:
         self.has_chained = False  # whether the chain has seen frames of the current shot
 
     @cached_property
-    def proposer(self) -> FlowProposer:
+    def proposer(self) -> "FlowProposer":
         """The flow estimator and the proposer."""
         from lrtl.proposer.proposals import FlowProposer
 
@@ -255,7 +255,7 @@ class StreamingSegmenter:
 
     def _propose(
         self, numbers: np.ndarray, read: Read, first: int, runner: Runner
-    ) -> Iterator[Proposal]:
+    ) -> Iterator["Proposal"]:
         """Yield the proposals of a run from its frame `first` on, as if it were read whole."""
         from lrtl.proposer.inference import REACH
         from lrtl.proposer.proposals import NO_FOREGROUND, Proposal

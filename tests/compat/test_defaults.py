@@ -68,8 +68,9 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             if run.split()[1].removesuffix("_as_paper") in removed.EXPERIMENTS:
                 continue
             keys = differences(describe_run(config, *run.split()), settings)
-            changed |= {(re.sub("(?<=dinov2)_.*", "", run), key) for key in keys}
-    assert changed == set()
+            changed |= {(preset, run.split()[0], key) for key in keys}
+    finer = "flow.size", "flow.updates", "samples.flow_size", "network.inference_scale"
+    assert changed == {("laptop", "davis", key) for key in finer}
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

@@ -43,6 +43,19 @@ def test_a_setting_of_an_experiment_wins_over_its_value_for_a_preset(tmp_path):
     assert settings(tmp_path, stated, "tracks_only")["samples"]["track_count"] == 50
 
 
+def test_a_setting_for_all_datasets_wins_over_the_presets_for_one(tmp_path):
+    flow = settings(tmp_path, {"flow": {"updates": 2}})["flow"]
+    assert (flow["updates"], [*flow["size"]]) == (2, [480, 856])
+
+
+def test_only_davis_has_the_finer_inputs(tmp_path):
+    (tmp_path / "config.yaml").write_text("preset: laptop\ndatasets: {mine: {folder: videos}}")
+    (tmp_path / "videos").mkdir()
+    config = load_config(tmp_path)
+    assert resolve(config, "davis", "lrtl")["flow"]["updates"] == 12
+    assert resolve(config, "mine", "lrtl")["flow"]["updates"] == 5
+
+
 def test_a_users_own_preset_wins_over_their_sections(tmp_path):
     stated = {"flow": {"updates": 2}, "presets": {"laptop": {"flow": {"updates": 3}}}}
     assert settings(tmp_path, stated)["flow"]["updates"] == 3

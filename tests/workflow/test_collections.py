@@ -46,7 +46,8 @@ def plan(project, *targets):
 def test_the_teacher_on_a_gpu_is_that_of_the_laptop(preset):
     config = layered(ROOT, overrides={"preset": preset})
     own = resolve(config, "davis", config["experiments"]["lrtl_self_trained"]["teachers"][1])
-    usual = resolve(layered(ROOT, overrides={"preset": "laptop"}), "davis", "lrtl_rescaled")
+    coarse = layered(ROOT, [ROOT / "examples/coarse.yaml"])  # as on a user's videos
+    usual = resolve(coarse, "davis", "lrtl_rescaled")
     for settings in (own, usual):  # its tracker reads neither
         del settings["tracks"]["coverage"], settings["tracks"]["precision"]
     assert own == usual

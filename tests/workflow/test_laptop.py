@@ -98,7 +98,7 @@ def test_long_flow_reads_the_features_of_training():
     run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
     pattern = "results/features/{dataset}/{sequence}/{features}.zarr"
     assert paths.features(pattern, learnt=True)(run) == [paths.matched(job)["features"]]
-    assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-420x756-0.12.zarr"]
+    assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-560x1008-0.12.zarr"]
 
 
 def test_every_choice_of_foreground_has_a_cost():
