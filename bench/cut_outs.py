@@ -138,7 +138,7 @@ def write(path, clip):
     path.parent.mkdir(parents=True, exist_ok=True)
     with av.open(path.with_suffix(".mp4"), "w") as file:
         stream = file.add_stream("libx264", rate=25, options={"crf": "18", "preset": "veryfast"})
-        stream.height, stream.width = ids[0].shape
+        stream.cctx.height, stream.cctx.width = ids[0].shape
         for frame in (*(av.VideoFrame.from_ndarray(one, "rgb24") for one in frames), None):
             file.mux(stream.encode(frame))
     np.savez_compressed(path, frames=np.arange(len(ids)), ids=np.stack(ids))

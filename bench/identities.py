@@ -39,12 +39,12 @@ def write_variant(clip: Path, variant: str, path: Path) -> None:
         source, scale = given.streams.video[0], SMALLER if variant == "smaller" else 1
         options = {"crf": "22" if scale < 1 else "17", "preset": "superfast"}
         stream = video.add_stream("libx264", rate=source.average_rate, options=options)
-        size = [int(side * scale / 2) * 2 for side in (source.width, source.height)]
-        (stream.width, stream.height), stream.thread_count = size, 1
+        size = [int(side * scale / 2) * 2 for side in (source.cctx.width, source.cctx.height)]
+        (stream.cctx.width, stream.cctx.height), stream.cctx.thread_count = size, 1
         pictures = [frame.to_ndarray(format="yuv420p") for frame in given.decode(source)]
         for planes in pictures[:: -1 if variant == "reverse" else 1]:
-            chroma = planes[source.height :].reshape(-1, source.width // 2)
-            for plane in (planes[: source.height], chroma) if variant == "mirror" else ():
+            chroma = planes[source.cctx.height :].reshape(-1, source.cctx.width // 2)
+            for plane in (planes[: source.cctx.height], chroma) if variant == "mirror" else ():
                 plane[:] = plane[:, ::-1]
             frame = av.VideoFrame.from_ndarray(planes, format="yuv420p")
             video.mux(stream.encode(frame.reformat(*size, interpolation="AREA")))

@@ -60,7 +60,7 @@ def compressed(frames, crf=18):
     options = {"crf": str(crf), "preset": "veryfast", "threads": "1"}
     with av.open(data := BytesIO(), "w", "mp4") as file:
         stream = file.add_stream("libx264", rate=25, options=options)
-        stream.height, stream.width = frames[0].shape[:2]
+        stream.cctx.height, stream.cctx.width = frames[0].shape[:2]
         for frame in (*(av.VideoFrame.from_ndarray(one, "rgb24") for one in frames), None):
             file.mux(stream.encode(frame))
     with av.open(BytesIO(data.getvalue())) as file:

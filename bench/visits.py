@@ -189,7 +189,7 @@ class Recording:
         """Write H.264, and yield the masks of the visit with their frames."""
         with av.open(path, "w") as file:
             stream = file.add_stream("libx264", self.rate, {"crf": "23", "preset": "ultrafast"})
-            stream.width, stream.height, stream.thread_count = *SIZE, 1
+            stream.cctx.width, stream.cctx.height, stream.cctx.thread_count = *SIZE, 1
             draw = lru_cache(1)(self.frame)
             for t, taken in enumerate(self.taken.tolist()):
                 frame, mask = draw(taken)

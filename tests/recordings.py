@@ -78,7 +78,10 @@ def write_h264(path, frames, milliseconds=None):
     with av.open(str(path), "w") as file:
         options = {"crf": "18", "preset": "ultrafast", "threads": "1"}
         stream = file.add_stream("libx264", rate=25, options=options)
-        (stream.height, stream.width), stream.pix_fmt = frames[0].shape[:2], "yuv420p"
+        (stream.cctx.height, stream.cctx.width), stream.cctx.pix_fmt = (
+            frames[0].shape[:2],
+            "yuv420p",
+        )
         stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)
         for t, pixels in enumerate(frames):
             frame = av.VideoFrame.from_ndarray(pixels, format="rgb24")

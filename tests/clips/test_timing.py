@@ -31,7 +31,11 @@ def record(name, rate=10, ticks=range(12)):
     codec, pixels, options = STREAMS.get(name.split(".")[1], ("libx264", "yuv420p", {}))
     with av.open(str(Path(name).absolute()), "w") as file:
         stream = file.add_stream(codec, rate=rate, options=options)
-        stream.height, stream.width, stream.pix_fmt = 64, 96, pixels  # x265 needs 64 px
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = (
+            64,
+            96,
+            pixels,
+        )  # x265 needs 64 px
         for t, tick in enumerate(ticks):
             frame = av.VideoFrame.from_ndarray(picture(t), format="rgb24")
             frame.pts, frame.time_base = tick, 1 / Fraction(rate)

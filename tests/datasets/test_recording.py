@@ -19,7 +19,7 @@ def write(path, damaged=(), keys=10, codec="mpeg4", size=SIZE):
     """Write a video whose frame `t` has the grey level `5 * t`. Some packets hold no picture."""
     with av.open(path, "w") as file:
         stream = file.add_stream(codec, 25, options={"g": str(keys), "sc_threshold": "1e9"})
-        stream.height, stream.width = size
+        stream.cctx.height, stream.cctx.width = size
         greys = (np.full((*size, 3), 5 * t, np.uint8) for t in range(COUNT))
         frames = [*(av.VideoFrame.from_ndarray(grey, format="rgb24") for grey in greys), None]
         for t, packet in enumerate(packet for frame in frames for packet in stream.encode(frame)):

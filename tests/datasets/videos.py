@@ -25,8 +25,8 @@ def find_cuts(frames):
 def write_video(path, frames, pixels="yuv420p", codec="libx264", times=None, rate=25):
     with av.open(path, "w") as video:
         stream = video.add_stream(codec, rate=Fraction(rate))
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
+        stream.cctx.height, stream.cctx.width = frames[0].shape[:2]
+        stream.cctx.pix_fmt = pixels
         for index, frame in enumerate(frames):
             picture = av.VideoFrame.from_ndarray(frame, format="rgb24")
             picture.pts = index if times is None else times[index]

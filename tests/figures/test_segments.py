@@ -197,7 +197,10 @@ def test_pixels_that_are_not_square_are_shown_as_they_are(made, tmp_path):
     draw_overlay(wide, made[1], tmp_path / "wide.mp4")
     with av.open(tmp_path / "wide.mp4") as video:
         stream = video.streams.video[0]
-        assert (stream.height, stream.width) == (wide.height // 2 * 2, wide.width // 2 * 2)
+        assert (stream.cctx.height, stream.cctx.width) == (
+            wide.height // 2 * 2,
+            wide.width // 2 * 2,
+        )
         assert stream.sample_aspect_ratio == 2
     contact_sheet(wide, *made[1:], tmp_path / "wide.png")
     contact_sheet(*made, tmp_path / "square.png")

@@ -28,8 +28,8 @@ def write(path, frames=FRAMES, codec="libx264", pixels="yuv420p", lengths=None, 
     with av.open(path, "w", format=options.pop("format", None)) as video:
         rate = options.pop("rate", 25)
         stream = video.add_stream(codec, rate=rate, options=options.pop("tuning", {}))
-        stream.height, stream.width = frames[0].shape[:2]
-        stream.pix_fmt = pixels
+        stream.cctx.height, stream.cctx.width = frames[0].shape[:2]
+        stream.cctx.pix_fmt = pixels
         for name, value in options.items():
             setattr(stream.codec_context, name, value)
         if lengths:

@@ -32,7 +32,10 @@ def test_hdr_is_shown_as_sdr(tmp_path, capsys, transfer):
     planes = np.tile(np.repeat(64 * codes, 16, 0), (40, 1, 1)).astype(np.uint16)
     with av.open(tmp_path / "phone.mov", "w") as video:
         stream = video.add_stream("libx264", rate=30, options={"qp": "0"})
-        stream.height, stream.width, stream.pix_fmt = *planes.shape[:2], "yuv420p10le"
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = (
+            *planes.shape[:2],
+            "yuv420p10le",
+        )
         frame = av.VideoFrame.from_ndarray(planes, "yuv444p16le").reformat(format="yuv420p10le")
         for tagged in (stream.codec_context, frame):
             tagged.color_trc, tagged.color_primaries, tagged.colorspace = transfer, 9, 9

@@ -64,7 +64,7 @@ def mux(path, side, times):
     """Write a video whose packets are empty PNG files, at some times in units of 1/25 s."""
     with av.open(path, "w") as video:
         stream = video.add_stream("png", rate=25)
-        stream.width, stream.height, stream.pix_fmt = side, side, "rgb24"
+        stream.cctx.width, stream.cctx.height, stream.cctx.pix_fmt = side, side, "rgb24"
         for time in times:
             packet = av.Packet(png(side))
             packet.stream, packet.time_base = stream, Fraction(1, 25)

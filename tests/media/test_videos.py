@@ -65,7 +65,7 @@ def test_an_mp4_that_lacks_its_end_behind_the_index_is_refused(tmp_path):
     frames = [np.random.default_rng(t).integers(0, 255, (60, 98, 3), np.uint8) for t in range(12)]
     with av.open(tmp_path / "a.mp4", "w", container_options={"movflags": "faststart"}) as video:
         stream = video.add_stream("libx264", rate=1)
-        stream.height, stream.width, stream.pix_fmt = 60, 98, "yuv420p"
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = 60, 98, "yuv420p"
         for frame in frames:
             video.mux(stream.encode(av.VideoFrame.from_ndarray(frame, format="rgb24")))
         video.mux(stream.encode())
@@ -99,11 +99,11 @@ def two_streams(path, default):
     with av.open(path, "w") as video:
         streams = [video.add_stream("libx264", rate=25) for _ in range(2)]
         for stream, size in zip(streams, [(60, 98), (30, 48)], strict=True):
-            stream.height, stream.width, stream.pix_fmt = *size, "yuv420p"
+            stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = *size, "yuv420p"
             stream.disposition = Disposition.default if stream.index == default else Disposition(0)
         for frame in FRAMES:
             for stream in streams:
-                small = np.ascontiguousarray(frame[: stream.height, : stream.width])
+                small = np.ascontiguousarray(frame[: stream.cctx.height, : stream.cctx.width])
                 video.mux(stream.encode(av.VideoFrame.from_ndarray(small, format="rgb24")))
         for stream in streams:
             video.mux(stream.encode())
@@ -133,7 +133,7 @@ def add_sound(container, seconds):
 def test_sound_may_be_longer_than_the_video(tmp_path, suffix):
     with av.open(tmp_path / f"a.{suffix}", "w") as video:
         stream = video.add_stream("libx264", rate=25)
-        stream.height, stream.width, stream.pix_fmt = 60, 98, "yuv420p"
+        stream.cctx.height, stream.cctx.width, stream.cctx.pix_fmt = 60, 98, "yuv420p"
         video.add_stream("aac", rate=44100, layout="mono")
         for frame in FRAMES:
             video.mux(stream.encode(av.VideoFrame.from_ndarray(frame, format="rgb24")))
