@@ -26,7 +26,7 @@ samples:
   track_floor: 0.3
   context: 10
   neighbours: 0
-  # These three and `losses` adapt Eq. 4 to such tracks; see docs/reproduce.md.
+  # These three and `losses` adapt Eq. 4 to such tracks; see docs/reference/variants.md.
   window_survival: 0.7
   window_sides: one
   moving_share: 0.5
