@@ -27,7 +27,7 @@ def require_unix(feature: str) -> None:
         remedy = "WSL" if system == "Windows" else "a Linux container"
         raise ValueError(
             f"{feature} needs Linux or macOS, and this is {system}; run it in {remedy}. "
-            "The qualities that do not train, such as the default, work here."
+            "`lrtl segment` works here."
         )
 
 
