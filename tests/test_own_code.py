@@ -32,8 +32,9 @@ SMALLER = SMALL | {"tracks": {"size": [90, 160]}, "samples": {"excerpts": 1}}
 def site(tmp_path_factory):
     """The installed wheel, with smaller sizes for DAVIS."""
     site = install_wheel(tmp_path_factory)
-    with open(site / "lrtl/checkout/workflow/presets/laptop.yaml", "a") as file:
-        yaml.safe_dump({"datasets": {"davis": SMALLER}}, file)
+    preset = site / "lrtl/checkout/workflow/presets/laptop.yaml"
+    smaller = yaml.safe_load(preset.read_text()) | {"datasets": {"davis": SMALLER}}
+    preset.write_text(yaml.safe_dump(smaller, sort_keys=False))
     return site
 
 
