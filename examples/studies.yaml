@@ -1,9 +1,8 @@
 # The settings of the studies of the papers in docs/studies.md. They train on all frames, with the
-# tracker long_flow and the inputs of coarse.yaml. Pass this file to snakemake as --configfile.
+# tracker long_flow and the flow of coarse.yaml. Pass this file to snakemake as --configfile.
 preset: laptop
 complete_stores: true
 flow: {size: [320, 568], updates: 5}
 tracks: {tracker: long_flow, windows: reflected}
 samples: {excerpts: 0, flow_size: [80, 144]}
-network: {inference_scale: 1.5}
 paper_merge: {affinity: dinov2_salience}

@@ -17,7 +17,7 @@ presets:
     flow: {size: [320, 568], updates: 5}
     tracks: {tracker: long_flow, windows: reflected}
     samples: {flow_size: [80, 144]}
-    network: {key_noise: 0.0, logit_range: 0.0, inference_scale: 1.5}
+    network: {key_noise: 0.0, logit_range: 0.0}
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     training: {weight_decay: 0.05}
     merge: {affinity: gap_proposals}

@@ -69,7 +69,7 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
                 continue
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, run.split()[0], key) for key in keys}
-    finer = "flow.size", "flow.updates", "samples.flow_size", "network.inference_scale"
+    finer = "flow.size", "flow.updates", "samples.flow_size"
     assert changed == {("laptop", "davis", key) for key in finer}
 
 

@@ -48,7 +48,7 @@ def test_a_setting_for_all_datasets_wins_over_the_presets_for_one(tmp_path):
     assert (flow["updates"], [*flow["size"]]) == (2, [480, 856])
 
 
-def test_only_davis_has_the_finer_inputs(tmp_path):
+def test_only_davis_has_the_finer_flow(tmp_path):
     (tmp_path / "config.yaml").write_text("preset: laptop\ndatasets: {mine: {folder: videos}}")
     (tmp_path / "videos").mkdir()
     config = load_config(tmp_path)

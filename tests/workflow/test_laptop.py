@@ -10,13 +10,15 @@ from lrtl.commands.init import init
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import read_mask, write_mask
 from lrtl.files.tables import read_csv
+from lrtl.settings.config import check
+from lrtl.settings.layers import layered
 from lrtl.settings.methods import AFFINITIES
 from lrtl.settings.origin import BASELINE, MODIFIED, OURS, PAPERS, origin
 from lrtl.settings.planned import check_run
 from lrtl.settings.resolve import resolve
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.planning.costs import read_costs
-from tests.conftest import snakemake
+from tests.conftest import ROOT, snakemake
 from tests.short_dataset import write_short_dataset
 from tests.small import read_config
 from tests.workflow.helpers import SMALL, save_random_dinov2
@@ -98,7 +100,15 @@ def test_long_flow_reads_the_features_of_training():
     run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
     pattern = "results/features/{dataset}/{sequence}/{features}.zarr"
     assert paths.features(pattern, learnt=True)(run) == [paths.matched(job)["features"]]
-    assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-560x1008-0.12.zarr"]
+    assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-420x756-0.12.zarr"]
+
+
+def test_the_fine_example_reads_more_patches_only_in_inference():
+    check(config := layered(ROOT, [ROOT / "examples/fine.yaml"], {"sequences": "bear"}))
+    paths = Paths(config)
+    run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
+    assert paths.features("{features}")(run) == ["dinov2-560x1008-0.12"]
+    assert paths.features("{features}", learnt=True)(run) == ["dinov2-280x504.3x0-1-5-6"]
 
 
 def test_every_choice_of_foreground_has_a_cost():

@@ -65,12 +65,11 @@ merge:
 # DINOv2's features are stored anyway, so the normalised cut needs no further weights.
 paper_merge: {affinity: dinov2_contrast}
 
-# Finer inputs gain on DAVIS, and take twice as long; see docs/studies.md.
+# Finer flow gains on DAVIS; see docs/studies.md.
 datasets:
   davis:
     flow: {size: [480, 856], updates: 12}
     samples: {flow_size: [120, 216]}
-    network: {inference_scale: 2.0}
 
 # This is `lrtl_on_excerpts` here, and the table shares its run.
 experiments:
