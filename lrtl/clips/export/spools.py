@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any, TextIO
 
+CHUNK_CHARACTERS = 2**16  # of a spool that are in memory at once
+
 
 class Spool:
     """A JSON list whose items wait in a temporary file."""
@@ -46,7 +48,7 @@ def _dump(value: Any, file: TextIO) -> None:
     elif isinstance(value, Spool):
         value.file.seek(0)
         file.write("[")
-        shutil.copyfileobj(value.file, file)
+        shutil.copyfileobj(value.file, file, CHUNK_CHARACTERS)
         file.write("]")
     elif isinstance(value, dict):
         _dump_all(((f"{json.dumps(key)}: ", item) for key, item in value.items()), "{}", file)
