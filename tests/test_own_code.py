@@ -15,6 +15,7 @@ from lrtl.commands.predict import predict_paths
 from lrtl.files.images import encode_jpeg, encode_mask, read_mask
 from lrtl.files.tables import read_csv
 from lrtl.motion.store import TrackStore
+from lrtl.settings.layers import overlay
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 from tests.extending import BLOCK, change, follow, run
@@ -33,7 +34,7 @@ def site(tmp_path_factory):
     """The installed wheel, with smaller sizes for DAVIS."""
     site = install_wheel(tmp_path_factory)
     preset = site / "lrtl/checkout/workflow/presets/laptop.yaml"
-    smaller = yaml.safe_load(preset.read_text()) | {"datasets": {"davis": SMALLER}}
+    smaller = overlay(yaml.safe_load(preset.read_text()), {"datasets": {"davis": SMALLER}})
     preset.write_text(yaml.safe_dump(smaller, sort_keys=False))
     return site
 
