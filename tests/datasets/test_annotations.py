@@ -74,7 +74,8 @@ def cut_out(t):
 
 
 def quantized(draw):
-    return then(draw, Image.Image.quantize)
+    """Median cut keeps every shade. Pillow's default would merge the noise of a JPEG."""
+    return then(draw, lambda image: image.quantize(method=Image.Quantize.MEDIANCUT))
 
 
 def read(folder, draw, frame=None):
