@@ -45,6 +45,9 @@ if TYPE_CHECKING:
     from lrtl.clips.prediction import Predictor
 
 Frames = np.ndarray | Sequence[np.ndarray]
+# These are evaluated lazily, so that reading a signature needs no torch.
+type Device = str | torch.device
+type Module = torch.nn.Module
 
 logger = logging.getLogger(__name__)
 
@@ -95,7 +98,7 @@ def segment(
     times: str | tuple[float | None, float | None] | None = None,
     fps: float | str | None = None,
     every: int = 1,
-    device: "str | torch.device | None" = None,
+    device: Device | None = None,
     no_cuts: bool = False,
     count: int | None = None,
 ) -> Segmented:
@@ -192,7 +195,7 @@ def predict_objects(
         return _stream(*_open(run, frames, backbone_weights), count)
 
 
-def _using_device(name: "str | torch.device | None" = None) -> AbstractContextManager:
+def _using_device(name: Device | None = None) -> AbstractContextManager:
     """Call `using_device`, whose module imports torch. An arena needs neither."""
     from lrtl.machine.device import using_device
 
@@ -241,7 +244,7 @@ def _segment(
 
 def load_network(
     run: str | Path | None = None, backbone_weights: str | Path | None = None
-) -> "torch.nn.Module":
+) -> Module:
     """Load the network of a run, on the CPU and in evaluation mode.
 
     It maps RGB frames (B, 3, H, W) in 0..255 to the logits (B, K, h, w) of its components. A

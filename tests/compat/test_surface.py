@@ -1,9 +1,11 @@
 """The public surface of 0.11.0 is still there, and asks for nothing more."""
 
 import re
+from typing import get_type_hints
 
 import pytest
 
+import lrtl
 from tests.compat.fixtures import HERE, PROMISED, RELEASES
 from tests.compat.surface import surface
 from tests.dry_runs import dry_run
@@ -31,3 +33,8 @@ def test_no_further_flag_argument_or_key_is_required(now):
     owners = {line.removeprefix("python ").rpartition(" ")[0] for line in RELEASED}
     added = {line.removeprefix(REQUIRED) for line in now - RELEASED if line.startswith(REQUIRED)}
     assert {line for line in added if line.rpartition(" ")[0] in owners} == set()
+
+
+@pytest.mark.parametrize("name", ["segment", "predict", "predict_objects", "load_network"])
+def test_the_annotations_of_a_public_function_can_be_read(name):
+    assert "return" in get_type_hints(getattr(lrtl, name))
