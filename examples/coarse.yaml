@@ -1,4 +1,4 @@
-# DAVIS with the coarser flow that `laptop` gives all other videos, in three quarters of the time.
+# DAVIS with the coarser flow that `laptop` gives all other videos.
 # Pass this file to snakemake as --configfile.
 preset: laptop
 flow: {size: [320, 568], updates: 5}
