@@ -171,6 +171,20 @@ def test_labels_cover_nothing_and_clicks_give_a_command(serve):
     assert run(page, "#command") == {"swap": (3, 1), "first": "00008"}
 
 
+def test_no_line_crosses_a_label(serve):
+    page = settled(serve())
+    draw = """labels => {
+        placeLabels = () => labels;
+        drawObjects([], place, { view: "objects", labels: true, marked: [], trails: [] });
+        return [...canvas.getContext("2d").getImageData(...labels[0].box).data];
+    }"""
+    crossed = {"id": 1, "box": [40, 20, 14, 14], "point": [47, 40]}
+    distant = {"id": 2, "box": [80, 20, 14, 14], "point": [10, 27]}
+    alone = page.evaluate(draw, [crossed])
+    assert any(alone)
+    assert page.evaluate(draw, [crossed, distant]) == alone
+
+
 def test_frames_and_files_that_are_not_there_are_explained(serve):
     page = serve("#frame=9999", every=2, lost="a_plain.mp4")
     expect(page.locator("#status")).to_contain_text("no frame 9999")

@@ -89,6 +89,7 @@ function drawObjects(objects, place, { view, paint, labels, marked, trails }) {
   }
   context.restore();
   drawnLabels = labels && view !== "mask" ? placeLabels(context, objects, paths, place, marked) : [];
+  for (const label of drawnLabels) drawLeader(context, label);  // first, so that none crosses a number
   for (const label of drawnLabels) drawLabel(context, label, marked.includes(label.id));
   canvas.setAttribute("aria-label", `Objects in view: ${objects.map(one => one.id).filter(Boolean).join(", ") || "none"}`);
 }
@@ -145,12 +146,16 @@ function endsOf(ring, place) {
   });
 }
 
-function drawLabel(context, { id, box, point }, isMarked) {
+function drawLeader(context, { id, box, point }) {
   const [x, y, width, height] = box, line = new Path2D();
   line.moveTo(...point);
   line.lineTo(Math.max(x, Math.min(x + width, point[0])), Math.max(y, Math.min(y + height, point[1])));
   stroke(context, line, "#fff", 2.5);
   stroke(context, line, colour(id), 1);
+}
+
+function drawLabel(context, { id, box }, isMarked) {
+  const [x, y, width, height] = box;
   context.fillStyle = colour(id);
   context.fillRect(...box);
   context.fillStyle = isMarked ? "#ffe45c" : "#fff";
