@@ -15,6 +15,7 @@ from lrtl.files.sources import Source
 
 _URL = re.compile(r"https://huggingface\.co/([^/]+/[^/]+)/resolve/([^/]+)/([^?#]+)")
 NOT_WRITABLE = (errno.EACCES, errno.EPERM, errno.EROFS, errno.ENOTDIR)
+MAX_TIMEOUT = 24 * 3600  # seconds; users of proxies set decades, which overflow the HTTP library
 
 
 class HubFile(NamedTuple):
@@ -75,8 +76,9 @@ def _or_main(get: Callable[[HubFile], Path], file: HubFile, has_checksum: bool) 
 
 
 def _download(file: HubFile, spare_cache: Path, cache: Path | None = None) -> Path:
-    from huggingface_hub import hf_hub_download  # slow to import
+    from huggingface_hub import constants, hf_hub_download  # slow to import
 
+    constants.HF_HUB_ETAG_TIMEOUT = min(constants.HF_HUB_ETAG_TIMEOUT, MAX_TIMEOUT)
     try:
         return Path(
             hf_hub_download(file.repository, file.filename, revision=file.revision, cache_dir=cache)

@@ -151,6 +151,11 @@ def test_a_mirror_may_replace_some_weights_and_the_official_address_may_not(serv
         assert ("unchecked" in capsys.readouterr().err) == bool(mirror)
 
 
+def test_the_hub_serves_with_a_timeout_of_decades(hub, monkeypatch):
+    monkeypatch.setattr(constants, "HF_HUB_ETAG_TIMEOUT", 1_500_000_000)
+    assert cached_weights("a.pth", on_hub(hub.commit, SUM)).read_bytes() == REAL
+
+
 def test_the_hubs_cache_serves_offline(hub, monkeypatch, tmp_path, folder):
     source = on_hub(hub.commit, SUM)
     path = cached_weights("a.pth", source, str(folder))
