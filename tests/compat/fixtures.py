@@ -8,6 +8,7 @@ from pathlib import Path
 
 import yaml
 
+from lrtl.compat.removed import LOSS_KEYS
 from lrtl.settings.layers import overlay
 from tests.dry_runs import dry_run
 
@@ -18,10 +19,10 @@ VERSIONS = {
     **{FIRST: "pre-release", "4562a2a": "0.1.0", "abf4160": "0.2.0", "ba45d60": "0.3.0"},
     **{"9e50369": "0.4.0", "51f02d0": "0.5.0", "3de4ff5": "0.6.0", "9614b3d": "0.7.0"},
     **{"7ab4b7b": "0.8.0", "0fcc195": "0.9.0", "9b3e7d0": "0.10.0"},
-    "a9c3571": "0.11.0",
+    **{"a9c3571": "0.11.0", "e513a35": "0.12.0"},
 }
 COMMITS = [*VERSIONS]
-PROMISED = "a9c3571"  # the programs of its docs keep working
+PROMISED = "e513a35"  # the programs of its docs keep working
 DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
 SEQUENCE = "results/datasets/demo/comet"
@@ -56,7 +57,14 @@ def unpack(release, folder, name="demo"):
 def lay_out_programs(folder):
     """Give the programs their data: the demo of 0.8.0, and that of 0.1.0 in `first/`."""
     unpack("4562a2a", folder / "first")
-    return unpack("7ab4b7b", folder)
+    unpack("7ab4b7b", folder)
+    # This is the upgrade step of 0.12.0 for calls of `lrtl train`.
+    path = folder / "extra/commands.json"
+    commands = json.loads(path.read_text())
+    flags = tuple(f"--{key.replace('_', '-')}=" for key in LOSS_KEYS)
+    commands["train"] = [word for word in commands["train"] if not word.startswith(flags)]
+    path.write_text(json.dumps(commands))
+    return folder
 
 
 def with_out(words, out):

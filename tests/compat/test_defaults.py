@@ -27,7 +27,6 @@ from tests.compat.fixtures import (
 from tests.dry_runs import dry_run
 
 STUDIES = ROOT / "examples/studies.yaml"
-PAPERS_ROWS_ONLY = ("davis", "segtrackv2", "fbms59")
 
 
 def load(*files, **stated):
@@ -57,20 +56,13 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
     """For a new one, check that a call stops, and give its line in the changelog."""
     changed = set()
     for preset, was in recorded("defaults").items():
-        if preset in removed.PRESETS:
-            continue
         config = load(preset=preset)
-        was["tables"].pop("clips", None)
         for dataset, rows in was["tables"].items():  # a new row would cost a finished project time
-            own = config["tables"][dataset]
-            assert {*own} < {*rows} if dataset in PAPERS_ROWS_ONLY else own == rows
+            assert config["tables"][dataset] == rows
         for run, settings in was["runs"].items():
-            if run.split()[1].removesuffix("_as_paper") in removed.EXPERIMENTS:
-                continue
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, run.split()[0], key) for key in keys}
-    finer = "flow.size", "flow.updates", "samples.flow_size"
-    assert changed == {("laptop", "davis", key) for key in finer}
+    assert changed == set()
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

@@ -37,7 +37,9 @@ def predict():
 
 
 def load_network():
-    frames = torch.tensor(clip()[:1, 24:56, 8:40]).permute(0, 3, 1, 2).float().requires_grad_()
+    # Flat areas would give ties in max pooling, which processors break differently.
+    noise = np.random.RandomState(0).uniform(0, 255, (1, 3, 32, 32))
+    frames = torch.tensor(noise).float().requires_grad_()
     logits = lrtl.load_network(RUN)(frames)
     logits.square().mean().backward()
     return {"logits": logits.detach()[..., ::8, ::8], "gradient": frames.grad[..., ::8, ::8]}
