@@ -21,6 +21,8 @@ from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal, decode, encode
+from lrtl.fixed_camera.arena.survey import NO_ARENAS, ArenaSearch
+from lrtl.fixed_camera.stretches import look_closer
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
@@ -30,9 +32,7 @@ from lrtl.machine.runner import open_no_threads, open_threads
 from lrtl.media.decoding import name_frames
 from lrtl.media.repeats import describe_repeats
 from lrtl.objects.linking import ObjectLinker
-from lrtl.postprocess.arena.survey import NO_ARENAS, ArenaSearch
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.fixed_camera.stretches import look_closer
 from lrtl.postprocess.scene import BY_NETWORK, Scene
 from lrtl.settings.methods import (
     ESTIMATORS,

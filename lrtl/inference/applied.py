@@ -18,11 +18,11 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import with_aspect
+from lrtl.fixed_camera.network.step import FixedCameraNetwork
 from lrtl.masks.pixels import disc, resize_by_halving, resize_flow
 from lrtl.masks.regions import region_means
 from lrtl.postprocess.boundaries import FINE_SIZE
 from lrtl.postprocess.chain import Chain, Masks
-from lrtl.postprocess.fixed_camera.learned import FixedCameraNetwork
 from lrtl.postprocess.scene import CHECK_STRIDE, misses
 from lrtl.postprocess.step import apply_steps
 from lrtl.postprocess.temporal import carry, mix

@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.inference.survey import Survey
 from lrtl.machine.runner import Runner
 from lrtl.machine.system import release_memory
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.motion.points import NO_POINTS, POINTS, Points
 from lrtl.postprocess.chain import Chain
-from lrtl.postprocess.fixed_camera.arena_masks import ArenaMasks
 from lrtl.postprocess.step import NeedsFlow
 from lrtl.postprocess.window import WORKING_AREA, Mask, Stretch
 from lrtl.settings.stages import FlowConfig, MergeConfig

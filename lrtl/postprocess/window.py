@@ -2,13 +2,15 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import NamedTuple, Self
+from typing import TYPE_CHECKING, NamedTuple, Self
 
 import numpy as np
 
 from lrtl.machine.runner import SERIAL as SERIAL
 from lrtl.machine.runner import Runner
-from lrtl.postprocess.arena.model import Arena
+
+if TYPE_CHECKING:
+    from lrtl.fixed_camera.arena.model import Arena
 
 WORKING_AREA = 360 * 640  # pixels to which larger frames are reduced for a background model
 

@@ -6,12 +6,12 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
+from lrtl.fixed_camera.arena.survey import NO_ARENAS
+from lrtl.fixed_camera.background.step import BackgroundSubtraction
+from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
-from lrtl.postprocess.arena.survey import NO_ARENAS
 from lrtl.postprocess.boundaries import BilinearBoundaries
-from lrtl.postprocess.fixed_camera.step import BackgroundSubtraction
-from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.probe import KEY_STRIDE, Patches, refine_by_probe
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from lrtl.settings.stages import ObjectsConfig

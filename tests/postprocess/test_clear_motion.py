@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 import torch
 
+from lrtl.fixed_camera.background.subtraction import redraw
 from lrtl.postprocess.boundaries import ColourBoundaries
 from lrtl.postprocess.clear_motion import never_moves, plainly_moves
-from lrtl.postprocess.fixed_camera.subtraction import redraw
 from lrtl.postprocess.window import SERIAL, Window
 from tests.conftest import merge_config
 
