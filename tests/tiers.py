@@ -40,11 +40,11 @@ GROUPS = {
     ),
     "masks": _group(
         sources="""lrtl/activity/ lrtl/inference/ lrtl/masks/ lrtl/models/ lrtl/objects/
-            lrtl/postprocess/ lrtl/proposer/ lrtl/settings/steps.py
+            lrtl/fixed_camera/ lrtl/postprocess/ lrtl/proposer/ lrtl/settings/steps.py
             docs/tables/footage_clips.csv""",
         tests="""inference/ masks/ models/ objects/ postprocess/ proposer/ test_accuracy.py
             test_footage.py commands/test_instant.py commands/test_recordings.py
-            commands/test_resuming.py""",
+            commands/test_resuming.py fixed_camera/""",
     ),
     "clips": _group(
         sources="""lrtl/activity/ lrtl/clips/ lrtl/commands/ lrtl/figures/ lrtl/media/
@@ -90,7 +90,7 @@ GROUPS = {
             lrtl/commands/command_line.py lrtl/commands/components.py lrtl/commands/job_server.py
             lrtl/files/weights.py lrtl/workflow/local_jobs.py lrtl/workflow/inputs/params.py
             lrtl/workflow/planning/preflight.py workflow/rules/
-            tests/device/ tests/simulated_cuda/""",
+            lrtl/fixed_camera/ tests/device/ tests/simulated_cuda/""",
         tests="device/",
     ),
     "motion": _group(

@@ -18,7 +18,7 @@ from typing import NamedTuple
 import numpy as np
 
 from lrtl.activity.noise import differs
-from lrtl.postprocess.fixed_camera.stretches import StretchFinder
+from lrtl.fixed_camera.stretches import StretchFinder
 from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks

@@ -58,8 +58,8 @@ STEPS = {
     "background": Entry(
         "masks",
         {
-            "model": Method("lrtl.postprocess.fixed_camera.step:BackgroundSubtraction"),
-            "network": Method("lrtl.postprocess.fixed_camera.learned:FixedCameraNetwork"),
+            "model": Method("lrtl.fixed_camera.background.step:BackgroundSubtraction"),
+            "network": Method("lrtl.fixed_camera.network.step:FixedCameraNetwork"),
         },
         lambda c: c.fixed_camera == "detect" and ("network" if c.fixed_camera_weights else "model"),
         takes=("config", "propose", "boundaries"),

@@ -11,6 +11,15 @@ from lrtl.activity.camera import ALIGN_AREA
 from lrtl.datasets.corrections import Correction
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
+from lrtl.fixed_camera.network.empty_scene import KEY_FRAMES, EmptyScene, is_among, layout_of
+from lrtl.fixed_camera.network.step import working_size
+from lrtl.fixed_camera.stretches import (
+    MIN_FRAMES,
+    MIN_STRETCH,
+    SAMPLES,
+    Reference,
+    find_stretches,
+)
 from lrtl.masks.pixels import (
     close,
     difference,
@@ -21,15 +30,6 @@ from lrtl.masks.pixels import (
     resize_by_halving,
 )
 from lrtl.media.spans import spread_over
-from lrtl.postprocess.fixed_camera.empty_scene import KEY_FRAMES, EmptyScene, is_among, layout_of
-from lrtl.postprocess.fixed_camera.learned import working_size
-from lrtl.postprocess.fixed_camera.stretches import (
-    MIN_FRAMES,
-    MIN_STRETCH,
-    SAMPLES,
-    Reference,
-    find_stretches,
-)
 from lrtl.postprocess.window import WORKING_AREA
 from lrtl.train.fixed_camera_crops import Example
 from lrtl.train.footage import Footage

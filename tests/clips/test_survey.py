@@ -7,9 +7,9 @@ import pytest
 from lrtl.clips import survey as survey_module
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.files.journal import Journal
+from lrtl.fixed_camera.stretches import SAMPLES
 from lrtl.inference.survey import IDLE_AFTER
 from lrtl.media.bars import Bars
-from lrtl.postprocess.fixed_camera.stretches import SAMPLES
 from tests.datasets.videos import find_cuts, write_video
 from tests.recordings import CAR, DARK, RED, at_dusk, record, survey_frames, turned, walk, yard
 

@@ -12,11 +12,11 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.journal import decode, encode
 from lrtl.files.runs import CONFIG, FIXED_CAMERA
+from lrtl.fixed_camera.network.step import _moving
+from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.postprocess.chain import build_steps
 from lrtl.postprocess.doubts import doubts_of_network
-from lrtl.postprocess.fixed_camera.learned import _moving
-from lrtl.postprocess.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.window import SERIAL, WORKING_AREA, Mask, Window
 from lrtl.train.fixed_camera import train_fixed_camera
 from lrtl.train.fixed_camera_examples import MIN_AREA, Part, choose_by_scene, collect_examples
@@ -118,7 +118,7 @@ def test_a_car_that_never_moves_is_kept_out_of_the_empty_scene(weights):
 
 @pytest.mark.long
 def test_a_car_that_stops_stays_through_updates_and_interruptions(weights, monkeypatch):
-    monkeypatch.setattr("lrtl.postprocess.fixed_camera.learned.UPDATE_FRAMES", 12)
+    monkeypatch.setattr("lrtl.fixed_camera.network.step.UPDATE_FRAMES", 12)
     frames, truth = record(60, lambda t: [(40 + 10 * min(t, 14), 130, CAR, RED)])
     frames = lit(frames, np.linspace(1, 0.9, 60))
     masks = applied(weights, frames, truth > 0, 12)

@@ -100,7 +100,7 @@ def test_a_record_with_fewer_files_is_compared_by_those_that_it_has():
 @pytest.mark.parametrize(
     ("line", "off", "on", "name"),
     [
-        ("merge --fixed-camera=", "ignore", "detect", "postprocess/fixed_camera/model.py"),
+        ("merge --fixed-camera=", "ignore", "detect", "fixed_camera/background/model.py"),
         ("merge --parallax=", "kept", "background", "postprocess/parallax.py"),
     ],
 )
@@ -119,6 +119,6 @@ def test_the_davis_table_neither_watches_nor_imports_the_tool_for_clips():
     script = f"import sys, lrtl.workflow.setup, lrtl.commands.components, {modules}"
     imported = subprocess.check_output([sys.executable, "-c", f"{script}; print(*sys.modules)"])
     watched = [name for job in [*jobs, job_of("components")] for name in code_of_job(job)["files"]]
-    unused = r"lrtl.(?:objects|clips|media.videos|postprocess.fixed_camera|datasets.annot)"
+    unused = r"lrtl.(?:objects|clips|media.videos|fixed_camera|datasets.annot)"
     assert not re.findall(unused, " ".join(watched))
     assert not re.findall(unused + "|lrtl.synthetic", imported.decode())
