@@ -15,7 +15,7 @@ from lrtl.clips.folder import OutputFolder
 from lrtl.clips.page import VIEWER, Summary, compact, write_page
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.references import without_folder
-from lrtl.clips.staging import ABOVE, collection_around, holding, holding_collection
+from lrtl.clips.shot_data.staging import ABOVE, collection_around, holding, holding_collection
 from lrtl.clips.summary import summarise
 from lrtl.files.collections import KEPT, keep_changes
 from lrtl.files.formats import FORMAT

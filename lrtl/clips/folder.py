@@ -29,8 +29,8 @@ from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
 from lrtl.clips.references import reference_to
 from lrtl.clips.set_aside import free_place, move_outputs
-from lrtl.clips.staging import holding
-from lrtl.clips.store import id_range
+from lrtl.clips.shot_data.staging import holding
+from lrtl.clips.shot_data.store import id_range
 from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED

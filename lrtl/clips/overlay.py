@@ -10,7 +10,7 @@ import av
 import numpy as np
 from PIL import Image
 
-from lrtl.clips.measures import Masks
+from lrtl.clips.shot_data.measures import Masks
 from lrtl.datasets.clips import Shot
 from lrtl.figures.overlays import Plane, draw_patches
 from lrtl.figures.sheets import SHEET_FRAMES, SHEET_WIDTH, spaced, write_sheet

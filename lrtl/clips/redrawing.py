@@ -12,16 +12,16 @@ import numpy as np
 from tqdm import tqdm
 
 from lrtl.clips.clip_masks import NO_MASKS, OUTLINES, PLAIN, TABLE, TIMELINES, Clip
-from lrtl.clips.export.corrections import ShotMasks
 from lrtl.clips.folder import PLACES, RECORDS, OutputFolder
-from lrtl.clips.mask_folder import checksum_of_masks, encode_ids, record_sums
-from lrtl.clips.measures import Masks
 from lrtl.clips.overlay import Overlay
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.shot_data.edits import ShotMasks
+from lrtl.clips.shot_data.mask_folder import checksum_of_masks, encode_ids, record_sums
+from lrtl.clips.shot_data.measures import Masks
+from lrtl.clips.shot_data.staging import holding, stage_removal, staged
+from lrtl.clips.shot_data.store import Store, id_range, read_timeline, write_store
+from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.clips.shots import ShotReader
-from lrtl.clips.staging import holding, stage_removal, staged
-from lrtl.clips.store import Store, id_range, read_timeline, write_store
-from lrtl.clips.timeline import listed_objects, timeline_of
 from lrtl.clips.timing import at_rate
 from lrtl.datasets.clips import Shot
 from lrtl.files.seals import write_sealed

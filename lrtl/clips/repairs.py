@@ -15,14 +15,14 @@ import numpy as np
 
 from lrtl.clips.clip_masks import REPAIRS, TIMELINES
 from lrtl.clips.collection import stage_collection
-from lrtl.clips.export.corrections import ShotMasks
 from lrtl.clips.folder import OutputFolder
-from lrtl.clips.mask_folder import checksum_of_masks, encode_ids, record_sums
-from lrtl.clips.measures import Masks, Measures, relabel
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.redrawing import open_masks, stage_timeline
-from lrtl.clips.staging import stage_removal, staged
-from lrtl.clips.store import Store, read_timeline
+from lrtl.clips.shot_data.edits import ShotMasks
+from lrtl.clips.shot_data.mask_folder import checksum_of_masks, encode_ids, record_sums
+from lrtl.clips.shot_data.measures import Masks, Measures, relabel
+from lrtl.clips.shot_data.staging import stage_removal, staged
+from lrtl.clips.shot_data.store import Store, read_timeline
 from lrtl.clips.summary import stage_viewer
 from lrtl.datasets.clips import Shot
 from lrtl.files.seals import write_sealed

@@ -11,8 +11,8 @@ from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.records import read_json, write_json
-from lrtl.clips.staging import holding, will_exist
-from lrtl.clips.timeline import BRIEF_HINT, has_removals, timeline_of_masks
+from lrtl.clips.shot_data.staging import holding, will_exist
+from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals, timeline_of_masks
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
 from lrtl.files.digests import hash_values

@@ -9,14 +9,14 @@ from tqdm import tqdm
 
 from lrtl.clips.clip_masks import NO_MASKS, OUTLINES, PLAIN, TABLE, TIMELINES
 from lrtl.clips.folder import PLACES, UNREFINED, OutputFolder, remove
-from lrtl.clips.mask_folder import checksum_of_masks, encode_ids
-from lrtl.clips.measures import Masks
 from lrtl.clips.overlay import Overlay
 from lrtl.clips.records import write_json
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.staging import holding
-from lrtl.clips.store import write_store
-from lrtl.clips.timeline import listed_objects, timeline_of
+from lrtl.clips.shot_data.mask_folder import checksum_of_masks, encode_ids
+from lrtl.clips.shot_data.measures import Masks
+from lrtl.clips.shot_data.staging import holding
+from lrtl.clips.shot_data.store import write_store
+from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.datasets.clips import Shot
 from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, listed_sums, whole_file, whole_folder

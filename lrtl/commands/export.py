@@ -8,7 +8,7 @@ from lrtl.clips.clip_masks import COLLECTION, MADE_OF
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
 from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
-from lrtl.clips.staging import holding, holding_collection
+from lrtl.clips.shot_data.staging import holding, holding_collection
 
 JSON = ("coco", "youtube-vis")
 

@@ -15,8 +15,8 @@ from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import edits_of, follow_edits, open_masks
 from lrtl.clips.repairs import Repair, repair_shot, repairs_of, undo_repair
-from lrtl.clips.staging import finish_staged, holding
-from lrtl.clips.store import read_timeline
+from lrtl.clips.shot_data.staging import finish_staged, holding
+from lrtl.clips.shot_data.store import read_timeline
 from lrtl.clips.summary import summarise
 from lrtl.datasets.clips import Shot
 

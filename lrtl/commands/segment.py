@@ -21,8 +21,8 @@ from lrtl.clips.qualities import (
     stated_settings,
 )
 from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.shot_data.staging import finish_staged
 from lrtl.clips.shots import ShotReader
-from lrtl.clips.staging import finish_staged
 from lrtl.clips.summary import report
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import Timing, at_rate, parse_frames

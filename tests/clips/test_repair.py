@@ -15,7 +15,7 @@ import pytest
 from lrtl.clips.clip_masks import STORES
 from lrtl.clips.collection import collect, describe_video
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.staging import holding
+from lrtl.clips.shot_data.staging import holding
 from lrtl.commands import shot_loop
 from lrtl.commands.export import export
 from lrtl.commands.repair import repair

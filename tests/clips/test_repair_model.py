@@ -9,8 +9,8 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from lrtl.clips.outlines import fill
 from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.shot_data.outlines import fill
 from lrtl.commands import shot_loop
 from lrtl.commands.export import export
 from lrtl.commands.repair import repair

@@ -9,9 +9,9 @@ import pytest
 from PIL import Image
 from scipy import ndimage
 
-from lrtl.clips.measures import Masks
-from lrtl.clips.outlines import fill
 from lrtl.clips.regions import touching_pairs
+from lrtl.clips.shot_data.measures import Masks
+from lrtl.clips.shot_data.outlines import fill
 from lrtl.files.images import PALETTE, encode_mask
 
 

@@ -11,7 +11,7 @@ import numpy as np
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.spacing import Spacing, space_rows
 from lrtl.clips.export.videos import TrackIds, Video
-from lrtl.clips.measures import SUBPIXELS
+from lrtl.clips.shot_data.measures import SUBPIXELS
 
 SCORER, BODY_PART, COORDS = "lrtl", "centre", ("x", "y", "likelihood")
 MAX_CELLS = 500_000_000  # of a table; those of absent objects count too

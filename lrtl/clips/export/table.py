@@ -5,7 +5,7 @@ from pathlib import Path
 
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import Shot, TrackIds
-from lrtl.clips.measures import SUBPIXELS
+from lrtl.clips.shot_data.measures import SUBPIXELS
 from lrtl.files.cells import as_text
 
 COLUMNS = "clip,frame,time,id,x,y,left,top,width,height,area,shot,object_id,repeated,contact"

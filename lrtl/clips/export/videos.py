@@ -11,13 +11,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from lrtl.clips.clip_masks import Clip, find_clips
-from lrtl.clips.export.corrections import ShotMasks
 from lrtl.clips.export.sources import Source, SourceFinder
 from lrtl.clips.folder import RECORDS
-from lrtl.clips.measures import Measures
 from lrtl.clips.records import read_json
 from lrtl.clips.regions import Region, regions_of
-from lrtl.clips.store import id_range, read_timeline
+from lrtl.clips.shot_data.edits import ShotMasks
+from lrtl.clips.shot_data.measures import Measures
+from lrtl.clips.shot_data.store import id_range, read_timeline
 from lrtl.datasets.clips import Shot as RecordedShot
 from lrtl.files.images import natural
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source

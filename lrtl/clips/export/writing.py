@@ -17,7 +17,7 @@ from lrtl.clips.export.videos import Video
 from lrtl.clips.export.yolo import write_yolo
 from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
-from lrtl.clips.timeline import BRIEF_HINT, has_removals
+from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals
 from lrtl.clips.waiting import refusals, unfinished
 from lrtl.files.whole import PARTIAL
 

@@ -8,7 +8,7 @@ import pytest
 from PIL import Image
 
 from lrtl.clips.clip_masks import find_clips
-from lrtl.clips.export.corrections import ShotMasks
+from lrtl.clips.shot_data.edits import ShotMasks
 from lrtl.files.images import write_mask
 from lrtl.files.whole import write_sums
 from tests.clips.export.outputs import FORMATS, SIZE, add_shot, exported, ids, video

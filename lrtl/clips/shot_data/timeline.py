@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.clips.measures import Masks, Measures
+from lrtl.clips.shot_data.measures import Masks, Measures
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.media.spans import spans
 

@@ -14,11 +14,11 @@ from zipfile import BadZipFile, ZipFile
 import numpy as np
 
 from lrtl.clips.clip_masks import NO_MASKS, OBJECTS, REPAIRS, Clip, has_masks, read_sources
-from lrtl.clips.mask_folder import MaskFolder, checksum_of_masks
-from lrtl.clips.measures import Masks, Measures, lacks_ids
-from lrtl.clips.outlines import fill, ids_in
 from lrtl.clips.records import read_json
-from lrtl.clips.store import Store, id_range
+from lrtl.clips.shot_data.mask_folder import MaskFolder, checksum_of_masks
+from lrtl.clips.shot_data.measures import Masks, Measures, lacks_ids
+from lrtl.clips.shot_data.outlines import fill, ids_in
+from lrtl.clips.shot_data.store import Store, id_range
 from lrtl.figures.overlays import object_areas
 from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
 from lrtl.files.whole import SUMS

@@ -15,9 +15,9 @@ from zipfile import BadZipFile
 import numpy as np
 
 from lrtl.clips.clip_masks import OBJECTS, OUTLINES, TABLE, TIMELINES
-from lrtl.clips.measures import Changes, Masks, Measures
-from lrtl.clips.outlines import fill, ids_in
 from lrtl.clips.records import read_json
+from lrtl.clips.shot_data.measures import Changes, Masks, Measures
+from lrtl.clips.shot_data.outlines import fill, ids_in
 from lrtl.objects.labels import OBJECTS_FILE
 
 VERSION_DIGITS = 12

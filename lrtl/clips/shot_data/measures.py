@@ -6,8 +6,8 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from lrtl.clips.outlines import trace
 from lrtl.clips.regions import Region, regions_of, touching_pairs
+from lrtl.clips.shot_data.outlines import trace
 
 FIELDS = ("frame", "id", "x", "y", "left", "top", "width", "height", "area")
 ROW = np.dtype([(name, "<i4") for name in FIELDS])
@@ -37,7 +37,7 @@ class Masks(NamedTuple):
         )
 
     def outline(self) -> str:
-        """Encode both masks as a line of `lrtl.clips.outlines`."""
+        """Encode both masks as a line of `lrtl.clips.shot_data.outlines`."""
         return trace(self.with_unlabelled)
 
 

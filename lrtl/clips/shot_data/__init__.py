@@ -1,0 +1,1 @@
+"""The stored results of a shot: masks, measurements, times and repairs."""
