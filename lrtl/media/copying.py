@@ -1,5 +1,7 @@
 """Copy the pictures of a video for a browser, which is many times faster than encoding them."""
 
+from collections.abc import Iterator
+from itertools import chain
 from pathlib import Path
 
 import av
@@ -47,12 +49,26 @@ def copy_video(path: Path, out: Path) -> None:
     with open_video(path) as source, av.open(out.absolute(), "w", "mp4") as target:
         stream = shown_stream(source, path)
         copy = target.add_stream_from_template(stream)
-        origin = None
-        for packet in source.demux(stream):
-            if packet.pts is None or packet.dts is None:  # the end of the stream
-                continue
-            origin = packet.pts if origin is None else origin
-            packet.pts -= origin
-            packet.dts -= origin
+        # The packet that ends a stream has no times.
+        packets = (p for p in source.demux(stream) if p.pts is not None and p.dts is not None)
+        for packet in _retimed(packets):
             packet.stream = copy
             target.mux(packet)
+
+
+def _retimed(packets: Iterator[av.Packet]) -> Iterator[av.Packet]:
+    """Make the first frame begin at 0, and the stated duration reach the last frame's end.
+
+    MP4 states the span of the decoding times. With B-frames and a falling rate, that span ends
+    before the last frame is shown, and a browser cannot seek beyond it.
+    """
+    held = next(packets)
+    origin, first_decoded, end = held.pts or 0, held.dts or 0, 0
+    for following in chain(packets, [None]):
+        shown, decoded = held.pts or 0, held.dts or 0
+        end = max(end, shown - origin + (held.duration or 1))
+        if following is None:
+            held.duration = max(held.duration or 1, end - (decoded - first_decoded))
+        held.pts, held.dts = shown - origin, decoded - origin
+        yield held
+        held = following or held

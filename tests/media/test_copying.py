@@ -29,6 +29,15 @@ def test_a_copy_has_the_pictures_and_times_of_its_source(tmp_path, any_size, len
         assert np.array_equal(frame.to_ndarray(), original.pixels.frame.to_ndarray())
 
 
+@pytest.mark.parametrize("lengths", [[33] * 6 + [67] * 6, [20] * 9 + [500] * 3, [90] * 6 + [9] * 6])
+def test_a_copy_lasts_beyond_the_start_of_its_last_frame(tmp_path, lengths):
+    source = write(tmp_path / "a.mp4", lengths=lengths, tuning={"bf": "3", "b_strategy": "0"})
+    copy_video(source, tmp_path / "copy.mp4")
+    with av.open(tmp_path / "copy.mp4") as video:
+        assert video.duration / av.time_base > sum(lengths[:-1]) / 1000
+        assert len([*video.decode(video=0)]) == COUNT
+
+
 def test_what_a_browser_would_show_otherwise_is_not_copied(tmp_path, any_size):
     turned = write(tmp_path / "turned.mp4")
     set_matrix(turned, 0, 1, -1, 0)
