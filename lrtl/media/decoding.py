@@ -13,6 +13,7 @@ import numpy as np
 
 from lrtl.files.limits import check_frames
 from lrtl.files.whole import sha256_of
+from lrtl.media.index import MAX_REORDERING, index_of
 from lrtl.media.paths import frames_of, gaps
 from lrtl.media.pictures import is_picture, others_of, page_times, pages_of, stored_pictures
 from lrtl.media.streams import Say, quiet
@@ -31,6 +32,7 @@ from lrtl.media.videos import (
 )
 
 MAX_NAMED_RANGES = 10  # of damaged frames in one message
+MIN_INTACT_FRAMES = 8  # of a range that a message advises; among damaged frames, some are intact
 
 
 @dataclass(frozen=True, eq=False)
@@ -211,18 +213,50 @@ def _check_size(clip: Path, number: int, pixels: Pixels, size: tuple[int, ...]) 
 
 def _refusal(clip: Path, damaged: Stored, later: Iterable[Stored], first: int) -> ValueError:
     """Make the error for a damaged frame, which names the intact frames on both sides of it."""
-    number, after = damaged.number, None
-    with suppress(LostEnd):
-        after = next((one.number for one in later if not one.damage), None)
-    ranges = [*[f"{first}:{number}"] * (number > first + 1), *[f"{after}:"] * (after is not None)]
+    number, after = damaged.number, _start_of_intact(later)
+    is_video = not (clip.is_dir() or is_picture(clip))
+    lost_end = index_of(clip).lost_end if is_video else None
+    ranges = [f"{first}:{number}"] * (number > first + 1)
+    if after is not None and not lost_end:
+        ranges.append(f"{after}:")
+    elif after is not None and (end := _end_of_intact(clip, after)) > after + 1:
+        ranges.append(f"{after}:{end}")
     choices = chain(["--skip-damaged"], (f"--frames {part}" for part in ranges))
     remedy = f"lrtl segment can use the intact frames with {' or '.join(choices)}"
     is_local = number > 1 or after is not None
-    if clip.is_dir() or is_picture(clip):  # the reason names the file and its remedy
+    if not is_video:  # the reason names the file and its remedy
         return ValueError(f"{damaged.damage}{f'; otherwise {remedy}' * is_local}")
     if not is_local:
         return unreadable(clip, str(damaged.damage), number)
-    return ValueError(f"{clip}: frame {number} cannot be decoded ({damaged.damage}); {remedy}")
+    reason = f"({damaged.damage})"
+    if lost_end and lost_end != damaged.damage:
+        reason += f", and later frames are lost ({lost_end})"
+    return ValueError(f"{clip}: frame {number} cannot be decoded {reason}; {remedy}")
+
+
+def _start_of_intact(frames: Iterable[Stored]) -> int | None:
+    """Find the first of `MIN_INTACT_FRAMES` intact frames in a row, or of fewer at the end."""
+    start = None
+    with suppress(LostEnd):
+        for frame in frames:
+            if frame.damage:
+                start = None
+            elif start is None:
+                start = frame.number
+            elif frame.number - start + 1 >= MIN_INTACT_FRAMES:
+                break
+    return start
+
+
+def _end_of_intact(clip: Path, first: int) -> int:
+    """Find where the intact frames of a truncated video end. Only its last frames are decoded."""
+    start = end = max(first, len(index_of(clip).starts) - MAX_REORDERING)
+    with suppress(LostEnd):
+        for frame in read_video(clip, quiet, first=start):
+            if frame.number >= start and frame.damage:
+                return frame.number
+            end = frame.number + 1
+    return end
 
 
 def _report_files(clip: Path, files: list[Path], say: Say) -> None:

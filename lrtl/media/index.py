@@ -262,7 +262,9 @@ def _lost_end(
         end = min(end, starts.min(initial=0.0) + lengths.sum())
     slack = usual / 2 if whole is False else 2 * steps.max(initial=0.0)
     if stated > end + slack:
-        return f"the file ends at {end:.2f} of {stated:.2f} s"
+        is_counted = container.format.name.startswith("mov") and stream.frames > len(starts)
+        frames = f", and lacks {stream.frames - len(starts)} of its {stream.frames} frames"
+        return f"the file ends at {end:.2f} of {stated:.2f} s{frames * is_counted}"
     if whole is False and not stated:
         return f"the file ends at {end:.2f} s and is truncated"
     return None

@@ -1,5 +1,6 @@
 """Damage stays local, frames keep their numbers and times, and late frames are reached quickly."""
 
+import re
 from fractions import Fraction
 
 import av
@@ -35,10 +36,10 @@ KINDS = {
 VARIABLE = [*range(25), *range(25, 150, 5)]  # in 25ths of a second
 
 
-def write(path, ticks=range(50), spoil=None):
+def write(path, ticks=range(50), spoil=None, **muxing):
     """Write a kind of video; `spoil` changes the data of the packet of a frame."""
     codec, options = KINDS[path.name]
-    with av.open(path, "w") as video:
+    with av.open(path, "w", container_options=muxing) as video:
         stream = video.add_stream(codec, 25, options=options)
         stream.codec_context.height, stream.codec_context.width = FRAMES[0].shape[:2]
         packets = []
@@ -173,6 +174,21 @@ def test_the_frames_before_a_lost_end_are_readable(tmp_path):
             list(read_frames(path, first))
     assert 25 < len(list(read_frames(path, skip_damaged=True, say=said.append))) < 50
     assert "lost" in said[0]
+
+
+@pytest.mark.parametrize("spoil", [None, {12: noise}])
+@pytest.mark.parametrize("kept", [40, 42, 44])
+def test_a_truncated_mp4_states_its_loss_and_only_ranges_that_can_be_read(tmp_path, kept, spoil):
+    path = write(tmp_path / "reordered.mp4", spoil=spoil, movflags="faststart")
+    with av.open(path) as video:
+        cut = [packet.pos + packet.size // 2 for packet in video.demux() if packet.size][kept]
+    path.write_bytes(path.read_bytes()[:cut])
+    with pytest.raises(ValueError, match=f"lacks {49 - kept} of its 50 frames") as refusal:
+        list(read_frames(path))
+    ranges = re.findall(r"--frames (\d+):(\d*)", str(refusal.value))
+    assert len(ranges) == (2 if spoil else 1)
+    for first, end in ranges:
+        assert len(list(read_frames(path, int(first), int(end)))) == int(end) - int(first)
 
 
 def test_a_damaged_file_of_a_folder_is_one_damaged_frame(tmp_path):
