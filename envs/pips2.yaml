@@ -7,4 +7,4 @@ dependencies:
   - pip=26.2
   - pip:
       - einops==0.8.2
-      - prettytable==3.18.0
+      - prettytable==3.19.0
