@@ -1,14 +1,16 @@
 # make demo and make test set everything up on a bare machine with Python 3.14 or later.
 PYTHON ?= python3
 SHELL := bash
-BIN := .venv/bin
-export PATH := $(CURDIR)/$(BIN):$(PATH)
+# For a second Python, name another folder, as in: make test PYTHON=python3.15 VENV=.venv/3.15
+VENV := .venv
+BIN := $(VENV)/bin
+export PATH := $(abspath $(BIN)):$(PATH)
 # Tests and the demo start hundreds of processes, which should not each compile the package again.
 unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: python-version demo paper report test test-long lint bench site gallery clean
 
-demo: .venv/installed  ## the embedded demo, from videos to results/demo_table.csv and pictures
+demo: $(VENV)/runtime  ## the embedded demo, from videos to results/demo_table.csv and pictures
 	@mkdir -p logs && echo "Running the demo. Its full log is logs/demo.log."
 	@set -o pipefail; snakemake --cores 2 demo --config preset=cpu 2>&1 | tee logs/demo.log | while read -r line; do \
 		case $$line in *" steps ("*") done") printf '\r%s' "$$line";; esac; done || \
@@ -23,26 +25,28 @@ report: demo  ## the demo's tables, pictures and videos in one file, report.html
 # CUDA=cu126 or CUDA=cu132 chooses the build of torch, for a login node that has no GPU to ask.
 # Other software sets CUDA in the environment to a folder; such a value is ignored.
 BUILD = $(if $(filter environment,$(origin CUDA)),$(filter cpu cu1% rocm%,$(CUDA)),$(CUDA))
-paper: python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
-	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
-	python -m lrtl.machine.gpu $(BUILD) > .venv/install-torch.sh && sh -x .venv/install-torch.sh
-	$(MAKE) .venv/installed
-	@echo "CoTracker's code and weights are under CC BY-NC 4.0. They are not for commercial use."
-	pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)'
+paper: | $(BIN)/pip python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
+	@python -m lrtl.machine.gpu $(BUILD) > $(VENV)/install-torch.sh
+	@echo "Installing $$(grep -o "torch==[^']*" $(VENV)/install-torch.sh). The log is $(LOG)."
+	@sh -x $(VENV)/install-torch.sh $(LOGGED)
+	@$(MAKE) --no-print-directory $(VENV)/runtime
+	@echo "Installing CoTracker. Its code and weights are under CC BY-NC 4.0: they are not for commercial use."
+	@pip install '$(shell grep -o 'git+.*' envs/cotracker.yaml)' $(LOGGED)
 	lrtl plan results/davis_table.csv
 
 # A test that hangs ends its worker, and a new worker would start the same test again.
-PYTEST = pytest --dist loadfile --no-loadscope-reorder --max-worker-restart 0
-test: .venv/installed  ## unit tests, which download nothing; tests/tiers.py assigns the tiers
+# Some tests call make, which must not inherit this call's variables.
+PYTEST = MAKEFLAGS= pytest --dist loadfile --no-loadscope-reorder --max-worker-restart 0
+test: $(VENV)/installed  ## unit tests, which download nothing; tests/tiers.py assigns the tiers
 	$(PYTEST) --numprocesses 2 -m "not long"
 
 # TIER=integration, TIER=faults or TIER=slurm selects a part, and so does TESTS with files or tests.
 # The Slurm tests mostly wait.
-test-long: .venv/installed  ## all other tests: the workflow, training, real data, injected faults, Slurm
+test-long: $(VENV)/installed  ## all other tests: the workflow, training, real data, injected faults, Slurm
 	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long) \
 		$(if $(filter command line,$(origin TESTS)),$(TESTS))
 
-lint: .venv/installed  ## style of Python and Snakemake files, types, imports
+lint: $(VENV)/installed  ## style of Python and Snakemake files, types, imports
 	ruff check .
 	ruff format --check .
 	ty check lrtl
@@ -51,14 +55,14 @@ lint: .venv/installed  ## style of Python and Snakemake files, types, imports
 	snakemake --lint
 	mkdocs build --strict
 
-bench: .venv/installed  ## speed and error figures into results/benchmarks.csv
+bench: $(VENV)/installed  ## speed and error figures into results/benchmarks.csv
 	python -m bench
 
-site: .venv/installed  ## the documentation as a site, in site/
+site: $(VENV)/installed  ## the documentation as a site, in site/
 	mkdocs build --strict
 
 SPRITES = results/pictures/sprites/gap_proposals/seed0/sprites01.png
-gallery: .venv/installed  ## the pictures of the README and the manual
+gallery: $(VENV)/installed  ## the pictures of the README and the manual
 	snakemake --cores 2 $(SPRITES) --config preset=cpu
 	python -c "import PIL.Image; PIL.Image.open('$(SPRITES)').convert('RGB').save('docs/gallery/sprites01.jpg')"
 	python -m bench.footage gallery docs/gallery
@@ -72,16 +76,35 @@ gallery: .venv/installed  ## the pictures of the README and the manual
 	python -c "import av, numpy, PIL.Image; shown = [f.to_ndarray(format='rgb24') for f in av.open('results/readme_tracks/box_tracks.mp4').decode()]; \
 		PIL.Image.fromarray(numpy.hstack([shown[0], shown[len(shown) // 2], shown[-1]])).save('docs/gallery/tracks.jpg')"
 
+LOG = $(VENV)/install.log
+LOGGED = >> $(LOG) 2>&1 || { tail -n 20 $(LOG); echo "The installation has failed. See $(LOG)."; exit 1; } >&2
+INSTALL = pip install --constraint envs/constraints.txt
+
 # The constraints pin every package; torch comes first, so that its pinned build is taken as it is.
-.venv/installed: pyproject.toml envs/constraints.txt | python-version
-	$(PYTHON) -m venv .venv
-	pip install --constraint envs/constraints.txt torch
-	pip install --constraint envs/constraints.txt --editable '.[dev]'
-	touch $@
+$(VENV)/runtime: pyproject.toml envs/constraints.txt | $(BIN)/pip python-version
+	@echo "Installing lrtl for $$(python --version) into $(VENV), which takes some minutes. The log is $(LOG)."
+	@$(INSTALL) torch $(LOGGED)
+	@$(INSTALL) --editable '.[backbones]' $(LOGGED)
+	@touch $@
+
+$(VENV)/installed: $(VENV)/runtime
+	@echo "Installing the test tools into $(VENV). The log is $(LOG)."
+	@$(INSTALL) --editable '.[dev]' $(LOGGED)
+	@touch $@
+
+# In this folder, pyenv runs only the version in .python-version, which a user may not have.
+PRINT_PYTHON = $(PYTHON) -c 'import sys; print(sys.executable) if sys.version_info >= (3, 14) else sys.exit(1)'
+FIND_PYTHON = { $(PRINT_PYTHON) || (cd / && $(PRINT_PYTHON)); } 2>/dev/null
+MINOR_VERSION = -c 'import sys; print(*sys.version_info[:2], sep=".")'
+
+$(BIN)/pip: | python-version
+	@"$$($(FIND_PYTHON))" -m venv $(VENV)
 
 python-version:
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 14))' || \
-		{ echo "lrtl needs Python 3.14 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.14 $(MAKECMDGOALS)" >&2; exit 1; }
+	@python=$$($(FIND_PYTHON)) || \
+		{ echo "lrtl needs Python 3.14 or later, and $(PYTHON) is not. Name one, as in: make PYTHON=python3.15 $(MAKECMDGOALS)" >&2; exit 1; }; \
+	[ ! -e $(BIN)/python ] || [ "$$($(BIN)/python $(MINOR_VERSION))" = "$$("$$python" $(MINOR_VERSION))" ] || \
+		{ echo "$(VENV) has another version of Python than $(PYTHON). Delete that folder, or name another one with VENV=." >&2; exit 1; }
 
 clean:  ## remove the environment and every product, not what was downloaded
-	rm -rf .venv results logs benchmarks report.html .snakemake
+	rm -rf $(VENV) results logs benchmarks report.html .snakemake

@@ -21,6 +21,8 @@ jobs:
       - uses: actions/checkout@v6
         with: {fetch-depth: 0}  # `changed` needs the history
       - uses: actions/setup-python@v6
+        with: {python-version: "3.15"}  # for the demo; the next one becomes the default
+      - uses: actions/setup-python@v6
         with: {python-version-file: .python-version}
       - run: make .venv/installed
       # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
