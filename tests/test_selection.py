@@ -85,8 +85,10 @@ def test_changes_are_those_of_the_branch_and_the_working_tree(tmp_path):
 def ci(tmp_path):
     """Call a copy of `.ci/run` with a mock of make, which fails on one target."""
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
+    shutil.copy(ROOT / ".python-version", tmp_path)
     (tools := tmp_path / ".venv/bin").mkdir(parents=True)
     scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
+    scripts |= {name: f"echo /bin/{name}" for name in ("python3.14", "python3.15")}
     for name, script in (scripts | dict.fromkeys(["chromium", "g++", "slurmctld"], "")).items():
         (tools / name).write_text(f"#!/bin/sh\n{script}\n")
         (tools / name).chmod(0o755)
@@ -107,7 +109,9 @@ def test_the_script_runs_the_selection_and_fails_with_any_step(ci):
     assert "tests/parity/test_network.py" in core.stdout
     assert describe_left_out(select([])) in core.stdout
     assert "TESTS=tests " in whole.stdout and "TIER=faults" in tiers.stdout
-    for target in (".venv/installed", "lint", "test", "test-long", "demo"):
+    assert "make demo PYTHON=/bin/python3.15 " in core.stdout
+    assert ["make test PYTHON=/bin/python3.15 " in run.stdout for run in (core, whole)] == [0, 1]
+    for target in (".venv/installed", ".venv/3.15/runtime", "lint", "test", "test-long", "demo"):
         assert ci(failing=target).returncode, target
     assert ci("changed").returncode == ci("changed", "no-such-commit").returncode == 2
 

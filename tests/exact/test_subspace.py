@@ -1,10 +1,14 @@
 """SSC, LRR and LSR against a convex solver on points of known subspaces."""
 
-import cvxpy as cp
 import numpy as np
 import pytest
 
 from lrtl.exact.subspace import least_squares, low_rank, sparse
+
+
+@pytest.fixture
+def cp():
+    return pytest.importorskip("cvxpy", reason="cvxpy needs osqp, which has no build for 3.15")
 
 
 def subspaces(seed=0, count=8, dimension=2, ambient=9, noise=0.05):
@@ -20,7 +24,7 @@ def subspaces(seed=0, count=8, dimension=2, ambient=9, noise=0.05):
 
 @pytest.mark.long
 @pytest.mark.parametrize("affine", [False, True])
-def test_sparse_is_the_convex_solution(affine):
+def test_sparse_is_the_convex_solution(cp, affine):
     data, _ = subspaces()
     count = data.shape[1]
     products = np.abs(data.T @ data) - np.diag((data**2).sum(0))
@@ -43,7 +47,7 @@ def test_sparse_is_the_convex_solution(affine):
 
 
 @pytest.mark.long
-def test_low_rank_is_the_convex_solution():
+def test_low_rank_is_the_convex_solution(cp):
     data, _ = subspaces(1)
     data[:, 5] += 2  # an outlier
     z = cp.Variable((data.shape[1], data.shape[1]))
@@ -59,7 +63,7 @@ def test_low_rank_is_the_convex_solution():
     np.testing.assert_allclose(found, z.value, atol=2e-3)
 
 
-def test_least_squares_is_the_convex_solution():
+def test_least_squares_is_the_convex_solution(cp):
     data, _ = subspaces(2)
     c = cp.Variable((data.shape[1], data.shape[1]))
     value = cp.sum_squares(data - data @ c) + 0.3 * cp.sum_squares(c)

@@ -224,7 +224,7 @@ def test_make_paper_installs_the_pinned_versions(machine, tmp_path):
     for name in ("Makefile", "envs", "lrtl", "pyproject.toml"):
         (tmp_path / name).symlink_to(ROOT / name)
     (tmp_path / ".venv/bin").mkdir(parents=True)
-    (tmp_path / ".venv/installed").touch()
+    (tmp_path / ".venv/runtime").touch()
     for name in ("pip", "lrtl"):
         (tmp_path / ".venv/bin" / name).write_text(f'#!/bin/sh\necho {name} "$@" >> calls\n')
         (tmp_path / ".venv/bin" / name).chmod(0o755)
