@@ -163,6 +163,16 @@ def pip_install(build: str) -> str:
     return f"pip install 'torch=={torch_version(build)}' --index-url {INDEX}/{build}"
 
 
+def pip_install_torchvision(torch: str) -> str:
+    """Give the command that installs the torchvision for a torch, such as `2.14.1+cu126`.
+
+    torchvision imports only beside a torch of its own build. Naming torch keeps it in place.
+    """
+    build = torch.partition("+")[2]  # PyPI's build has no such suffix
+    index = f" --index-url {INDEX}/{build}" if build else ""
+    return f"pip install 'torch=={torch}' torchvision{index}"
+
+
 def install_command(build: str) -> str:
     """Give the shell command that installs a CUDA build of torch in place of this Python's build.
 

@@ -1,17 +1,28 @@
 """Packages that are not installed with lrtl, because few people need them."""
 
 from importlib import import_module
+from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, NamedTuple
+
+from lrtl.machine.gpu import pip_install_torchvision
 
 
 class Package(NamedTuple):
     """Code that a method imports."""
 
     module: str
-    install: str  # the shell command
+    command: str  # for a shell
     licence: str
+    needs_torchvision: bool = False
+
+    @property
+    def install(self) -> str:
+        """The shell command that installs the package beside this Python's torch."""
+        if not self.needs_torchvision:
+            return self.command
+        return f"{pip_install_torchvision(version('torch'))} && {self.command}"
 
     def is_installed(self) -> bool:
         """Look for the module without importing anything."""
@@ -64,8 +75,9 @@ TRACKER_CODE = {
     ),
     "alltracker": Package(
         "nets.alltracker",
-        _checkout("alltracker", "c1ed462b7cfe9b4c6d07d8880ae5ed103b0848e0", "einops torchvision"),
+        _checkout("alltracker", "c1ed462b7cfe9b4c6d07d8880ae5ed103b0848e0", "einops"),
         "MIT",
+        needs_torchvision=True,
     ),
 }
 TRANSFORMERS = Package("transformers", "pip install 'transformers>=5.23,<6'", "Apache 2.0")

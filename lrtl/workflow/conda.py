@@ -10,21 +10,36 @@ import sys
 from importlib.metadata import requires, version
 from pathlib import Path
 
-from lrtl.machine.gpu import MIN_DRIVER, Card, list_cards, pip_install, suitable_build
+from lrtl.machine.gpu import (
+    MIN_DRIVER,
+    TORCH,
+    Card,
+    list_cards,
+    pip_install,
+    pip_install_torchvision,
+    suitable_build,
+    torch_version,
+)
 from lrtl.settings.layers import PACKAGE, ROOT
 
 
-def install(prefix: Path) -> None:
+def install(prefix: Path, with_torchvision: bool = False) -> None:
     """Install the pinned dependencies into an environment, and link lrtl and its command there."""
     python = prefix / "bin/python"
     cards = list_cards(patient=True)
+    torch = TORCH
     if build := torch_build_for(cards):
         command = [python, "-m", *shlex.split(pip_install(build))]
         if subprocess.run(command, check=bool(cards)).returncode:  # a CPU runs any build
             print(f"The build {build} of torch is not available; using PyPI's", file=sys.stderr)
+        else:
+            torch = torch_version(build)
     needed = [line for line in requires("lrtl") or [] if "extra ==" not in line]
     pinned = ["--constraint", ROOT / "envs/constraints.txt"]
     subprocess.run([python, "-m", "pip", "install", *pinned, *needed], check=True)
+    if with_torchvision:
+        command = [python, "-m", *shlex.split(pip_install_torchvision(torch))]
+        subprocess.run([*command, *pinned], check=True)
     link(python)
 
 
@@ -48,4 +63,4 @@ def link(python: Path) -> None:
 
 
 if __name__ == "__main__":
-    install(Path(sys.argv[1]))
+    install(Path(sys.argv[1]), with_torchvision="--torchvision" in sys.argv[2:])
