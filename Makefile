@@ -27,7 +27,7 @@ report: demo  ## the demo's tables, pictures and videos in one file, report.html
 BUILD = $(if $(filter environment,$(origin CUDA)),$(filter cpu cu1% rocm%,$(CUDA)),$(CUDA))
 paper: | $(BIN)/pip python-version  ## everything that the papers' setting needs: torch for this GPU, CoTracker, the preflight check
 	@python -m lrtl.machine.gpu $(BUILD) > $(VENV)/install-torch.sh
-	@echo "Installing $$(grep -o "torch==[^']*" $(VENV)/install-torch.sh). The log is $(LOG)."
+	@echo "Installing $$(grep -o "torch==[^']*" $(VENV)/install-torch.sh | head -n 1). The log is $(LOG)."
 	@sh -x $(VENV)/install-torch.sh $(LOGGED)
 	@$(MAKE) --no-print-directory $(VENV)/runtime
 	@echo "Installing CoTracker. Its code and weights are under CC BY-NC 4.0: they are not for commercial use."

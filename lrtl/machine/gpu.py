@@ -178,11 +178,17 @@ def install_command(build: str) -> str:
 
     The libraries of CUDA 12 and 13 are different packages that write the same files. pip would
     keep one of them although the other has overwritten it, so all are uninstalled first.
+    An installed torchvision is replaced too.
     """
-    libraries = sorted(filter(CUDA_LIBRARY.match, installed_packages()))
-    if libraries and torch_build()[0] != torch_version(build):
-        return f"pip uninstall --yes torch {' '.join(libraries)} && {pip_install(build)}"
-    return pip_install(build)
+    installed, torch = installed_packages(), torch_version(build)
+    libraries = sorted(filter(CUDA_LIBRARY.match, installed))
+    commands = [pip_install(build)]
+    if torch_build()[0] != torch:
+        if libraries:
+            commands.insert(0, f"pip uninstall --yes torch {' '.join(libraries)}")
+        if "torchvision" in installed:
+            commands += ["pip uninstall --yes torchvision", pip_install_torchvision(torch)]
+    return " && ".join(commands)
 
 
 def installed_packages() -> dict[str, str]:

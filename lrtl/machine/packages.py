@@ -22,7 +22,7 @@ class Package(NamedTuple):
         """The shell command that installs the package beside this Python's torch."""
         if not self.needs_torchvision:
             return self.command
-        return f"{pip_install_torchvision(version('torch'))} && {self.command}"
+        return f"{self.command} && {pip_install_torchvision(version('torch'))}"
 
     def is_installed(self) -> bool:
         """Look for the module without importing anything."""

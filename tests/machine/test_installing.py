@@ -32,6 +32,15 @@ def test_another_builds_libraries_go_first(monkeypatch, installed, build, first)
     assert install_command(build).split(" && ") == [*first, pip_install(build)]
 
 
+def test_torchvision_changes_its_build_with_torch(monkeypatch):
+    monkeypatch.setattr(gpu, "installed_packages", lambda: CUDA_13 | {"torchvision": "0.29.2"})
+    monkeypatch.setattr(gpu, "torch_build", lambda: (f"{gpu.TORCH}+cu132", True))
+    *_, removal, installation = install_command("cu126").split(" && ")
+    assert removal == "pip uninstall --yes torchvision"
+    assert "torchvision" in installation and installation.endswith("/whl/cu126")
+    assert "torchvision" not in install_command("cu132")
+
+
 def test_installed_packages_have_normalised_names():
     assert {"torch", "typing-extensions", "pyyaml"} <= gpu.installed_packages().keys()
 
