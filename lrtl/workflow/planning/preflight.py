@@ -71,7 +71,8 @@ def _with_one_remedy(findings: list[Finding]) -> list[Finding]:
     """In a checkout, name `make paper` in place of the pip commands that it runs."""
     if not FROM_CHECKOUT:
         return findings
-    built = (found[0] for one in findings for found in [CUDA_BUILD.findall(one.fix)] if found)
+    # The GPU's finding comes last. AllTracker's names the installed build, which may be wrong.
+    built = (build for one in reversed(findings) for build in CUDA_BUILD.findall(one.fix))
     where = "" if Path.cwd() == ROOT else f" -C {shlex.quote(str(ROOT))}"
     make = f"make{where} paper" + next((f" CUDA={build}" for build in built), "")
 
