@@ -23,14 +23,16 @@ CLUSTER = "\n## Scale up"  # this section needs Slurm
 BROWSERS = "chromium-headless-shell", "chromium", "google-chrome"
 
 
-def install_movement() -> Path:
-    """Install movement into a folder of its own, because its dependencies conflict with ours."""
-    site = Path(sys.prefix, "analysis")
-    with FileLock(site.with_suffix(".lock")):
-        if not (site / "movement").exists():
-            pip = sys.executable, "-m", "pip", "install", "--quiet", "--no-compile"
-            subprocess.run([*pip, "--target", site, "movement"], check=True, capture_output=True)
-    return site
+def install_movement(environment: dict[str, str]) -> Path:
+    """Give movement an environment as the tutorial does, but keep it. Return its `bin` folder."""
+    prefix = Path(sys.prefix, "movement")
+    with FileLock(prefix.with_suffix(".lock")):
+        if not (prefix / "installed").exists():
+            subprocess.run(["python3.14", "-m", "venv", prefix], env=environment, check=True)
+            pip = prefix / "bin/pip", "install", "--quiet", "--no-compile"
+            subprocess.run([*pip, "movement"], check=True, capture_output=True)
+            (prefix / "installed").touch()
+    return prefix / "bin"
 
 
 class Step(NamedTuple):
@@ -51,7 +53,7 @@ def follow(folder: Path, page: str, **variables: str) -> Iterator[Step]:
             config.write_text(config.read_text().replace(old, new))
             continue
         if kind == "console":  # the installation of movement, which the following blocks use
-            environment |= {"PYTHONPATH": str(install_movement())}
+            environment |= {"PATH": f"{install_movement(environment)}:{path}", "PYTHONPATH": ""}
             continue
         script = f"python - <<'END'\n{body}END\n" if kind == "python" else body
         call, before = ["bash", "-euc", f"exec 2>&1\n{script}pwd"], sum(os.times()[2:4])

@@ -1,6 +1,7 @@
 """The tutorial, and the page on training with fewer steps, followed with the wheel."""
 
 import re
+import shutil
 
 import numpy as np
 import pandas as pd
@@ -26,6 +27,7 @@ def check_printed(step):
         assert re.search(pattern.replace("…", ".*"), step.printed), step.printed
 
 
+@pytest.mark.skipif(not shutil.which("python3.14"), reason="movement needs Python 3.14")
 def test_the_tutorial_ends_with_the_true_distances_of_the_mice(tmp_path, tmp_path_factory):
     site = str(install_wheel(tmp_path_factory))
     for step in follow(tmp_path, TUTORIAL.read_text(), PYTHONPATH=site, LRTL_TEST_COPY=site):
