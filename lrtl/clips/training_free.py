@@ -21,8 +21,7 @@ from lrtl.clips.results import Results, View
 from lrtl.clips.segmentation import Segmentation
 from lrtl.datasets.clips import Shot
 from lrtl.files.journal import Journal, decode, encode
-from lrtl.fixed_camera.arena.survey import NO_ARENAS, ArenaSearch
-from lrtl.fixed_camera.stretches import look_closer
+from lrtl.fixed_camera.choice import Candidates
 from lrtl.inference.streaming import FrameResult, StreamingSegmenter
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
@@ -53,7 +52,7 @@ if TYPE_CHECKING:
 
 Pictures = Callable[[Shot, Iterable[int]], Iterator[np.ndarray]]  # by their numbers in the clip
 
-STATE_FORMAT = 7  # of unfinished work; a call with another format starts the shot again
+STATE_FORMAT = 8  # of unfinished work; a call with another format starts the shot again
 FIRST_ESTIMATE = 24  # frames between two updates of the progress bar
 MIN_FIXED = 0.8  # fraction of a shot with a background model, from which its frames are reduced
 
@@ -107,11 +106,12 @@ class TrainingFree:
             merge = replace(merge, prior_weights=PRETRAINED_WEIGHTS)
         if options.network and (small := options.network.fixed_camera):
             merge = replace(merge, fixed_camera="detect", fixed_camera_weights=small)
-        chain, self.search = Chain, ArenaSearch.for_settings(merge, self.objects.count)
+        self.candidates = Candidates.of(merge, self.objects.count, bool(options.network))
+        chain = Chain
         if options.network:
             from lrtl.inference.applied import NetworkChain
 
-            chain, self.search = NetworkChain, NO_ARENAS
+            chain = NetworkChain
         self.segmenter = StreamingSegmenter(flow, merge, self.objects.gap, chain)
         has_networks = OUTLINES[merge.outlines].weights or TRACKING[merge.tracking].weights
         self.may_reduce = merge.fixed_camera == "detect" and not (
@@ -136,7 +136,7 @@ class TrainingFree:
         """
         if survey.repeats:
             logger.info(f"{shot.name}: {describe_repeats(len(survey.repeats), shot.length)}")
-        survey = self._look_closer(shot, survey, pictures)
+        survey = self._choose_methods(shot, survey, pictures)
         area = shot.height * shot.width
         # Frames that are much larger than a background model would add only cost.
         needed = max((one.area for one in survey.stretches), default=area)
@@ -175,18 +175,18 @@ class TrainingFree:
             repeats=None if self.options.keeps_repeats else survey.repeats,
         )
 
-    def _look_closer(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
-        """Find the arenas among the stretches, and give small objects a larger model."""
+    def _choose_methods(self, shot: Shot, survey: Survey, pictures: Pictures) -> Survey:
+        """Give each stretch of a survey its method."""
         size, numbers = shot.picture_size, shot.numbers
         view = View(shot, size[0] * size[1], self.options.ignored)
 
         def read(indices: list[int]) -> Iterator[np.ndarray]:
             return map(view.prepare, pictures(shot, (numbers[index] for index in indices)))
 
-        look, stretches = self.clock.timed("background", look_closer), []
+        choose, stretches = self.clock.timed("background", self.candidates.choose), []
         for one in survey.stretches:
             active = survey.active[slice(*survey.active.searchsorted(one[:2]))]
-            stretches.append(look(one, size, active, read, self.search))
+            stretches.append(choose(one, size, active, read))
         return survey._replace(stretches=stretches)
 
     def _finish(

@@ -24,8 +24,6 @@ from lrtl.activity.camera import (
     match_exposure,
     to_reference,
 )
-from lrtl.fixed_camera.arena.survey import NO_ARENAS, ArenaSearch, Read, find_arena
-from lrtl.fixed_camera.detail import in_detail
 from lrtl.masks.pixels import difference, reduce
 from lrtl.media.spans import spread_over
 from lrtl.postprocess.window import WORKING_AREA, Pair, Stretch
@@ -216,16 +214,7 @@ class StretchFinder:
             self._compare(frame)
 
 
-def look_closer(
-    stretch: Stretch, size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
-) -> Stretch:
-    """Give a stretch its arena, or else the detail that its objects need; see `find_arena`."""
-    if arena := find_arena(size, numbers, read, search):
-        return stretch._replace(arena=arena, area=arena.area)
-    return in_detail(stretch, size[0] * size[1], numbers, read)
-
-
-def find_stretches(frames: Sequence[np.ndarray], search: ArenaSearch = NO_ARENAS) -> list[Stretch]:
+def find_stretches(frames: Sequence[np.ndarray]) -> list[Stretch]:
     """List the stretches of a shot. They hold no samples, but read them from the frames."""
 
     def read(first: int, end: int) -> list[Pair]:
@@ -237,8 +226,7 @@ def find_stretches(frames: Sequence[np.ndarray], search: ArenaSearch = NO_ARENAS
     for number, frame in enumerate(frames):
         finder.add(number, image := reduce(frame, WORKING_AREA), reduce(image, ALIGN_AREA))
     finder.close()
-    size, whole = frames[0].shape[:2], lambda wanted: (frames[t] for t in wanted)
-    return [look_closer(one, size, np.arange(*one[:2]), whole, search) for one in found]
+    return found
 
 
 def _unsettled(frames: list[tuple[int, Change]]) -> int:

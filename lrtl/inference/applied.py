@@ -18,7 +18,8 @@ import cv2
 import numpy as np
 
 from lrtl.files.images import with_aspect
-from lrtl.fixed_camera.network.step import FixedCameraNetwork
+from lrtl.fixed_camera.network.masks import FixedCameraNetwork
+from lrtl.fixed_camera.step import FixedCamera
 from lrtl.masks.pixels import disc, resize_by_halving, resize_flow
 from lrtl.masks.regions import region_means
 from lrtl.postprocess.boundaries import FINE_SIZE
@@ -74,8 +75,9 @@ class NetworkChain(Chain):
         stands = [any(s.first <= n < s.end for s in window.stretches or ()) for n in numbers]
         background = self.steps.get("background")
         is_video = any(stands) or (window.has_flow and not _are_photos(window))
-        if isinstance(background, FixedCameraNetwork):
-            background.decoder = runner.on_device(lambda f: self.network.soft(f, NO_FOREGROUND))
+        small = background.methods.get("network") if isinstance(background, FixedCamera) else None
+        if isinstance(small, FixedCameraNetwork):
+            small.decoder = runner.on_device(lambda f: self.network.soft(f, NO_FOREGROUND))
         if background and all(stands):  # the network for fixed cameras needs no foreground
             self.steps["boundaries"].restore(deepcopy(self.fresh[0]))
             later = [step for name, step in self.steps.items() if name != "boundaries"]

@@ -6,11 +6,10 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
-from typing import Annotated, Any, cast
+from typing import cast
 
 import numpy as np
-from cyclopts import Parameter
-from pydantic import PositiveInt
+from pydantic import NonNegativeInt, PositiveInt
 from tqdm import tqdm
 
 from lrtl.datasets import layout
@@ -39,16 +38,17 @@ from lrtl.settings.steps import flow_readers
 logger = logging.getLogger(__name__)
 
 WINDOW_FRAMES = 300  # frames output per window; each takes about 0.5 MB
-REQUIRED: Any = None  # the default of a required argument that follows an optional one
 
 
 def write_foreground(
     components: Path,
     sequence: Path,
     flow: Path | None = None,
-    out: Annotated[Path, Parameter(required=True)] = REQUIRED,
-    config: Annotated[MergeConfig, Parameter(required=True)] = REQUIRED,
+    *,
+    out: Path,
+    config: MergeConfig,
     gap: PositiveInt = 1,
+    count: NonNegativeInt = 0,
 ) -> None:
     """Select a sequence's foreground components, post-process them, and write a PNG per frame.
 
@@ -63,19 +63,18 @@ def write_foreground(
         out: the folder to write, `results/masks/{dataset}/{experiment}/seed{seed}/{sequence}`.
         config: how components are grouped, and the post-processing steps.
         gap: the frame gap of the flow that is used to separate motions.
+        count: the number of individuals before a fixed camera, if it is known.
 
     Raises:
         ValueError: the settings need flow, and none is given.
     """
-    if out is REQUIRED or config is REQUIRED:
-        raise TypeError("write_foreground needs the arguments `out` and `config`")
     if flow is None and (readers := flow_readers(config)):
         raise ValueError(f"flow is needed by {' and '.join(readers)}; pass --flow")
     if (small := config.fixed_camera_weights) and not load_fixed_camera_net(small):
         config = replace(config, fixed_camera_weights=None)
     store, video = ComponentStore.open(components), layout.Sequence.distinct(sequence)
     whole = read_window(store, video, FlowStore.open(flow) if flow else None, gap, config)
-    chain, scene, tracked = Chain(config, FlowProposer()), Scene(), Packed()
+    chain, scene, tracked = Chain(config, FlowProposer(), count=count), Scene(), Packed()
     with job_runner() as runner, whole_folder(out) as folder:
         bar = tqdm(total=len(video.frames), desc=f"masks {video.name}")
         for window in split_window(whole, config, chain.steps.values()):

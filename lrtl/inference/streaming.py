@@ -160,7 +160,7 @@ class StreamingSegmenter:
 
     def _is_arena(self, stretch: Stretch) -> bool:
         """Tell whether contrast alone segments a stretch. A tracking step needs flow there too."""
-        return stretch.arena is not None and self.merge.tracking == "none"
+        return stretch.method == "arena" and self.merge.tracking == "none"
 
     def _arena_at(self, survey: Survey) -> Stretch | None:
         """Find the arena that holds the next frame, if any."""
@@ -181,7 +181,7 @@ class StreamingSegmenter:
                 waiting.append(frame)
                 yield frame
 
-        masks = self.arenas.segment(arena, numbers.tolist(), frames(), runner)
+        masks = self.arenas.stream(arena, numbers.tolist(), frames(), runner)
         is_refined = self.merge.refinement != "none"
         return (
             FrameResult(

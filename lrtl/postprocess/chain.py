@@ -29,12 +29,15 @@ class Masks(NamedTuple):
     """The result of the static-scene check, if it ran; see `measure_motion`."""
 
 
-def build_steps(config: MergeConfig, propose: Proposer, *stages: Stage) -> dict[str, Step]:
+def build_steps(
+    config: MergeConfig, propose: Proposer, *stages: Stage, count: int = 0
+) -> dict[str, Step]:
     """Build the enabled steps of some stages, by name."""
     steps: dict[str, Step] = {}
     for name, method in enabled_steps(config).items():
         if STEPS[name].stage in stages:
-            parts = {"config": config, "propose": propose, "inside": _of(steps, "inside"), **steps}
+            parts: dict[str, Any] = {"config": config, "propose": propose, "count": count}
+            parts |= {"inside": _of(steps, "inside"), **steps}
             steps[name] = method(*(parts[part] for part in STEPS[name].takes))
     return steps
 
@@ -46,6 +49,7 @@ class Chain:
         config: the settings, with the paths of any pretrained weights.
         propose: segments the frames inside a masked field of view, and a background's samples.
         keep_unrefined: whether to compute the masks without the refinement step too.
+        count: the user-specified number of individuals, for steps that survey a sequence.
     """
 
     reads_proposals = True
@@ -54,10 +58,10 @@ class Chain:
     """Limits on the frames of a stream's window, and on those that also begin the next one."""
 
     def __init__(
-        self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False
+        self, config: MergeConfig, propose: Proposer, keep_unrefined: bool = False, count: int = 0
     ) -> None:
         self.config, self.unrefined_steps = config, dict[str, Step]()
-        self.steps = build_steps(config, propose, "inside", "motion", "draw", "masks")
+        self.steps = build_steps(config, propose, "inside", "motion", "draw", "masks", count=count)
         if keep_unrefined and config.refinement != "none":
             # Running a pretrained network twice would double the cost, for a by-product.
             outlines = "appearance" if OUTLINES[config.outlines].weights else config.outlines

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, NamedTuple, Self
+from typing import TYPE_CHECKING, Literal, NamedTuple, Self
 
 import numpy as np
 
@@ -30,7 +30,8 @@ class Stretch(NamedTuple):
     end: int
     samples: Callable[[], Sequence[Pair]]  # reads pairs from all over the stretch, in order
     area: int = WORKING_AREA  # pixels of those frames and of the model, at most
-    arena: Arena | None = None  # if its animals are found by their contrast
+    method: Literal["arena", "background", "network"] = "background"  # see `Candidates.choose`
+    arena: Arena | None = None  # the model of the first of these
 
 
 class Mask(NamedTuple):

@@ -9,8 +9,8 @@ import pytest
 from lrtl.fixed_camera.background.estimation import find_swaying
 from lrtl.fixed_camera.background.key_motion import KeyMotion
 from lrtl.fixed_camera.background.model import fit_model, key_frames_suffice, motion_matters
-from lrtl.fixed_camera.background.step import BackgroundSubtraction
 from lrtl.fixed_camera.background.subtraction import redraw, subtract
+from lrtl.fixed_camera.step import FixedCamera
 from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.window import SERIAL, Mask, Window
 from tests.conftest import merge_config
@@ -144,11 +144,11 @@ def test_key_frames_remove_a_shadow_of_more_than_half_the_object():
     soft = [mask_of(one) / np.float32(255) for one in bodies]
     window = Window(frames, np.stack(soft), [], [], propose_at=lambda _, t: soft[t])
     window = replace(window, numbers=range(len(frames)), stretches=find_stretches(frames))
-    step = BackgroundSubtraction(
+    step = FixedCamera(
         merge_config(outlines="learned"), None, lambda one, _: replace(one, masks=map(Mask, soft))
     )
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("lrtl.fixed_camera.background.step.motion_matters", lambda *_: True)
+        patch.setattr("lrtl.fixed_camera.background.masks.motion_matters", lambda *_: True)
         first, *_ = step(window, SERIAL).masks
     assert first.soft[[35, 58], 18].tolist() == [1, 0]
 

@@ -88,7 +88,7 @@ def test_an_object_that_mostly_rests_neither_fades_nor_leaves_a_ghost(rests):
 @pytest.mark.long
 @pytest.mark.parametrize("rests", [range(12, 48), range(38), range(8, 40)])
 def test_an_object_stays_through_windows_in_which_it_never_moves(rests, monkeypatch):
-    monkeypatch.setattr("lrtl.fixed_camera.background.step.UPDATE_FRAMES", 24)
+    monkeypatch.setattr("lrtl.fixed_camera.background.masks.UPDATE_FRAMES", 24)
     frames, truth = scenes.walker(rests=rests, frames=48)
     assert min(map(jaccard, subtracted(frames, length=12), truth > 0)) > 0.85
 

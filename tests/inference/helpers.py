@@ -13,7 +13,7 @@ from lrtl.postprocess.window import Window
 
 def merged(store, sequence, flow, config, out, gap=1) -> np.ndarray:
     """The masks (F, H, W) of a sequence."""
-    write_foreground(store.path, sequence.folder, flow, out, config, gap)
+    write_foreground(store.path, sequence.folder, flow, out=out, config=config, gap=gap)
     return np.stack([read_mask(out / f"{name}.png") for name in sequence.frames])
 
 

@@ -6,8 +6,7 @@ import numpy as np
 import torch
 import torch.nn.functional as F
 
-from lrtl.fixed_camera.arena.survey import NO_ARENAS
-from lrtl.fixed_camera.background.step import BackgroundSubtraction
+from lrtl.fixed_camera.step import FixedCamera
 from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.motion.points import NO_POINTS
 from lrtl.objects.linking import ObjectLinker
@@ -32,12 +31,17 @@ def subtracted(frames, moving=None, length=None, arenas=False, **merge):
     return np.stack([one.soft > 0.5 for one in found]) if found[0].fixed_camera else None
 
 
-def subtraction(arenas=False, **merge):
+class BackgroundOnly(FixedCamera):
+    """Keep plain scenes from the arena detector."""
+
+    def survey(self, whole):
+        return replace(super().survey(replace(whole, from_flow=False)), from_flow=whole.from_flow)
+
+
+def subtraction(arenas=False, count=0, **merge):
     config = merge_config(fixed_camera="detect", **merge)
-    step = BackgroundSubtraction(config, no_motion, BilinearBoundaries(config))
-    if not arenas:  # or plain scenes would not reach the background model
-        step.search = NO_ARENAS
-    return step
+    step = FixedCamera if arenas else BackgroundOnly
+    return step(config, no_motion, BilinearBoundaries(config), count)
 
 
 def no_motion(frames, *_):

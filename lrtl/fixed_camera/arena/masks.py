@@ -1,5 +1,6 @@
 """Segment the frames of an arena in order, while its empty scene follows slow changes."""
 
+from collections import deque
 from collections.abc import Iterable, Iterator
 from functools import partial
 from itertools import groupby
@@ -12,7 +13,7 @@ from lrtl.activity.camera import to_frame
 from lrtl.fixed_camera.arena.blobs import Blob, draw
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.masks.pixels import disc
-from lrtl.postprocess.window import Mask, Runner, Stretch
+from lrtl.postprocess.window import Mask, Runner, Stretch, Window
 
 UPDATE_FRAMES = 25  # from one update of the scene to the next
 UPDATE_WEIGHT = 0.25  # of a frame in an update; raising it also absorbs animals that are missed
@@ -24,11 +25,21 @@ class ArenaMasks:
     """The masks of the arenas of one clip at a time."""
 
     def __init__(self) -> None:
+        self.reset()
+
+    def reset(self) -> None:
+        """Forget all earlier frames."""
         self.scene: np.ndarray | None = None  # as it is now
         self.first = -1  # the first frame of its stretch
         self.period = -1  # of its last update, in `UPDATE_FRAMES` since then
 
-    def segment(
+    def segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
+        """Give the masks of a window within an arena."""
+        assert window.numbers
+        deque(window.masks, 0)  # the boundary step needs every frame
+        return self.stream(stretch, window.numbers, window.frames, runner)
+
+    def stream(
         self, stretch: Stretch, numbers: Iterable[int], frames: Iterable[np.ndarray], runner: Runner
     ) -> Iterator[Mask]:
         """Yield the masks of the next frames (H, W, 3) uint8 of an arena, given their indices."""

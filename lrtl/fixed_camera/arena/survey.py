@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Callable, Iterable
-from typing import NamedTuple
 
 import numpy as np
 
@@ -16,8 +15,6 @@ from lrtl.fixed_camera.arena.shake import aligned, stabiliser_if_shaking
 from lrtl.fixed_camera.arena.still import with_still_animals
 from lrtl.masks.pixels import reduce, reduced_size
 from lrtl.media.spans import spread_over
-from lrtl.settings.methods import BY_LABELS
-from lrtl.settings.stages import MergeConfig
 
 Read = Callable[[list[int]], Iterable[np.ndarray]]  # frames (H, W, 3) uint8, by rising indices
 
@@ -27,28 +24,10 @@ MAX_AREA = 2 * 1080 * 1920  # pixels of an arena's model
 PICTURE_AREA = 360 * 640  # pixels at which the samples keep their colours
 MAX_SAMPLE_PIXELS = SAMPLES * 1080 * 1920  # bounds the memory; larger frames give fewer samples
 BODY_PIXELS = 2000  # to which a larger animal is reduced; raising it keeps finer legs and tails
-MAX_REFINED_BODY = 0.001  # fraction of the frame; DINOv2's patches resolve a larger animal
-
-
-class ArenaSearch(NamedTuple):
-    """The arenas that a method looks for."""
-
-    max_body: float = 0.0  # the largest usual animal, as a fraction of the frame; 0 finds none
-    count: int = 0  # the stated number of individuals, or 0
-
-    @classmethod
-    def for_settings(cls, config: MergeConfig, count: int = 0) -> ArenaSearch:
-        """Leave large animals to a refinement, and all to a network that was trained on masks."""
-        if config.fixed_camera != "detect" or config.affinity == BY_LABELS:
-            return cls()
-        return cls(1.0 if config.refinement == "none" else MAX_REFINED_BODY, count)
-
-
-NO_ARENAS = ArenaSearch()
 
 
 def find_arena(
-    size: tuple[int, ...], numbers: np.ndarray, read: Read, search: ArenaSearch
+    size: tuple[int, ...], numbers: np.ndarray, read: Read, max_body: float, count: int
 ) -> Arena | None:
     """Fit an arena to the frames of a fixed camera, or return None if they show none.
 
@@ -56,9 +35,10 @@ def find_arena(
         size: (H, W) of the frames.
         numbers: the rising indices of those that may be samples.
         read: yields them.
-        search: the arenas that count.
+        max_body: the largest usual animal, as a fraction of the frame.
+        count: the user-specified number of individuals, or 0.
     """
-    if not search.max_body or len(numbers) < MIN_SAMPLES:
+    if not max_body or len(numbers) < MIN_SAMPLES:
         return None
     area = min(math.prod(size), MAX_AREA)
     chosen = numbers[spread_over(len(numbers), min(SAMPLES, MAX_SAMPLE_PIXELS // area))]
@@ -77,7 +57,7 @@ def find_arena(
     few = [greys[n] for n in spread_over(len(greys), MIN_SAMPLES)]
     rough = fit_arena(in_one_light([log_light(one, one.shape) for one in few]))
     body = rough.kinds[0].area if rough else 0
-    if body > search.max_body * area:
+    if body > max_body * area:
         return None
     if body > BODY_PIXELS:
         area = round(area * BODY_PIXELS / body)
@@ -89,5 +69,5 @@ def find_arena(
     arena = with_all_kinds(refit_scene(arena, samples), samples)
     if not explains(arena, samples, pictures):
         return None
-    arena = with_still_animals(arena, samples, search.count)
+    arena = with_still_animals(arena, samples, count)
     return arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)

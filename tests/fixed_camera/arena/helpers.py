@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.masks import ArenaMasks
-from lrtl.fixed_camera.arena.survey import ArenaSearch, find_arena
+from lrtl.fixed_camera.arena.survey import find_arena
 from lrtl.machine.runner import SERIAL
 from lrtl.postprocess.window import Stretch
 
@@ -79,14 +79,14 @@ def survey(frames, count=0):
     def read(indices):
         return (frames[t] for t in indices)
 
-    arena = find_arena(frames[0].shape[:2], np.arange(len(frames)), read, ArenaSearch(1.0, count))
-    return arena and Stretch(0, len(frames), list, arena=arena)
+    arena = find_arena(frames[0].shape[:2], np.arange(len(frames)), read, 1.0, count)
+    return arena and Stretch(0, len(frames), list, method="arena", arena=arena)
 
 
 def segment(frames, count=0):
     stretch = survey(frames, count)
     assert stretch, "the frames were not taken for an arena"
-    masks = ArenaMasks().segment(stretch, range(len(frames)), frames, SERIAL)
+    masks = ArenaMasks().stream(stretch, range(len(frames)), frames, SERIAL)
     return np.stack([mask.soft > 0.5 for mask in masks])
 
 

@@ -15,7 +15,7 @@ from lrtl.files.images import read_mask
 from lrtl.inference import streaming
 from lrtl.postprocess.window import SERIAL, Mask
 from tests.datasets.videos import write_video
-from tests.fixed_camera.arena.helpers import PAIR, Animal, film, worst_iou
+from tests.fixed_camera.arena.helpers import PAIR, Animal, blob_counts, film, worst_iou
 from tests.postprocess.helpers import no_motion, subtraction
 
 STILL = Animal((40, 100), radius=0, turn=0)
@@ -35,6 +35,14 @@ def test_the_workflow_gives_the_masks_of_a_clip(length):
     np.testing.assert_array_equal([mask.soft > 0.5 for mask in masks], np.asarray(result.masks))
     assert worst_iou(np.asarray(result.masks), truth) > 0.7
     assert np.asarray(result.objects).max() == 2
+
+
+@pytest.mark.parametrize(("count", "found"), [(0, 2), (3, 3)])
+def test_the_workflow_finds_the_still_animal_of_a_count(count, found):
+    window = no_motion(film([*PAIR, STILL])[0])
+    window = replace(window, masks=map(Mask, window.foreground))
+    masks = subtraction(arenas=True, count=count)(window, SERIAL).masks
+    assert blob_counts(mask.soft > 0.5 for mask in masks) == {found}
 
 
 def test_a_trained_network_keeps_its_masks_in_an_arena():

@@ -127,7 +127,7 @@ def test_the_ghost_of_something_that_was_taken_away_fades():
     animals = [one._replace(colour=10) for one in PAIR]
     stretch = survey(film(animals, floor(70, 2), under=lay_paper)[0])
     frames, _ = film(animals, floor(70, 2), count=150)
-    masks = [*ArenaMasks().segment(stretch, range(150), frames, SERIAL)]
+    masks = [*ArenaMasks().stream(stretch, range(150), frames, SERIAL)]
     assert [blob_counts([masks[t].soft > 0.5]) for t in (0, -1)] == [{3}, {2}]
 
 
@@ -143,9 +143,9 @@ def test_only_large_animals_are_reduced():
 def test_the_masks_do_not_depend_on_where_a_window_ends():
     frames, _ = film(count=80)
     stretch, first, second = survey(frames), ArenaMasks(), ArenaMasks()
-    masks = [*first.segment(stretch, range(37), frames[:37], SERIAL)]
+    masks = [*first.stream(stretch, range(37), frames[:37], SERIAL)]
     second.restore(first.state())
-    masks += second.segment(stretch, range(37, 80), frames[37:], SERIAL)
+    masks += second.stream(stretch, range(37, 80), frames[37:], SERIAL)
     np.testing.assert_array_equal([one.soft > 0.5 for one in masks], segment(frames))
 
 

@@ -1,7 +1,8 @@
-"""The step in which a run's network for fixed cameras replaces background subtraction."""
+"""Segment the windows of an interval with a run's network for fixed cameras."""
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
 from typing import Any
 
 import cv2
@@ -11,7 +12,7 @@ import torch
 from lrtl.activity.camera import Stabiliser, match_exposure
 from lrtl.files.images import with_aspect
 from lrtl.fixed_camera.background.estimation import MIN_BLOB, Background
-from lrtl.fixed_camera.background.step import UPDATE_FRAMES, UPDATE_SAMPLES, BackgroundSubtraction
+from lrtl.fixed_camera.background.masks import UPDATE_FRAMES, UPDATE_SAMPLES
 from lrtl.fixed_camera.network.empty_scene import KEY_FRAMES, EmptyScene, is_among
 from lrtl.fixed_camera.stretches import SAMPLES
 from lrtl.machine.device import device
@@ -20,9 +21,7 @@ from lrtl.masks.regions import region_means
 from lrtl.media.spans import spread_over
 from lrtl.models.fixed_camera_net import MULTIPLE, load_fixed_camera_net
 from lrtl.postprocess.scene import CHECK_STRIDE, misses
-from lrtl.postprocess.step import Step
-from lrtl.postprocess.window import Mask, ProposeAt, Proposer, Runner, Stretch, Window
-from lrtl.settings.stages import MergeConfig
+from lrtl.postprocess.window import Mask, Proposer, Runner, Stretch, Window
 
 CONTEXT = 24  # pixels around a change that the network gets too
 MIN_CHANGE = 0.6  # of a pixel's tolerance; the network runs only around such changes
@@ -31,48 +30,33 @@ REST_GAP, MIN_STIRRED = 6, 0.1  # frames within which this fraction of a moving 
 CONFIDENT = 0.8  # probability that `MIN_BLOB` pixels of a region must have
 
 
-class FixedCameraNetwork(BackgroundSubtraction):
+class FixedCameraNetwork:
     """Replace the masks of the stretches in which the camera stands."""
 
     decoder: Callable[[np.ndarray], np.ndarray] | None = None
     """Computes a key frame's probabilities. Without it, the window has the decoder's."""
 
-    def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
-        super().__init__(config, propose, boundaries)
-        assert config.fixed_camera_weights
-        network = load_fixed_camera_net(config.fixed_camera_weights)
+    def __init__(self, weights: Path, propose: Proposer) -> None:
+        self.propose = propose
+        self.first = self.updated = 0  # the first frame of its stretch, and of its last update
+        network = load_fixed_camera_net(weights)
         assert network
         self.area, self.layouts = int(network.area), network.layouts.numpy()
         self.network = network.to(device())
         self.scene: EmptyScene | None = None
 
-    def __call__(self, window: Window, runner: Runner) -> Window:
-        """Replace the window's masks."""
-        if window.start == 0:
-            self.scene = None
-        return super().__call__(window, runner)
+    def reset(self) -> None:
+        """Forget all earlier windows."""
+        self.scene = None
 
-    def _without_flow(
-        self, window: Window, propose_at: ProposeAt, runner: Runner
-    ) -> Iterator[Mask]:
-        assert window.numbers and window.stretches
+    def segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
+        """Give the masks of a window within a stretch."""
+        assert window.numbers
         span = window.numbers[0], window.numbers[-1] + 1
-        stretch = next(one for one in window.stretches if one.first <= span[0] < one.end)
-        return self._correct(stretch, span, window, (), runner)
-
-    def _correct(
-        self,
-        stretch: Stretch,
-        span: tuple[int, int],
-        window: Window,
-        masks: Iterable[np.ndarray],
-        runner: Runner,
-    ) -> Iterator[Mask]:
-        """Segment a window that has the frames `span` of a stretch."""
         whole, predict = window.frames[0].shape[:2], runner.on_device(self._predict)
         chosen = spread_over(len(window), SAMPLES)
         keys = [chosen[n] for n in spread_over(len(chosen), KEY_FRAMES)]
-        deque(masks, 0)  # the boundary step needs every frame
+        deque(window.masks, 0)  # the boundary step needs every frame
         if self.scene is None or self.first != stretch.first:
             decoded = [window.foreground[t] for t in keys]
             if self.decoder:

@@ -1,17 +1,15 @@
-"""The post-processing step that combines a background model with the motion masks."""
+"""Segment the windows of an interval with a background model and the motion masks."""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from functools import cache, partial
-from itertools import chain, groupby, islice, repeat, tee
+from itertools import chain, repeat, tee
 from typing import Any
 
 import cv2
 import numpy as np
 
 from lrtl.activity.camera import Stabiliser
-from lrtl.fixed_camera.arena.masks import ArenaMasks
-from lrtl.fixed_camera.arena.survey import NO_ARENAS, ArenaSearch
 from lrtl.fixed_camera.background.estimation import NO_SWAYING, Background, find_swaying
 from lrtl.fixed_camera.background.key_motion import KeyMotion
 from lrtl.fixed_camera.background.model import (
@@ -22,7 +20,7 @@ from lrtl.fixed_camera.background.model import (
     motion_matters,
 )
 from lrtl.fixed_camera.background.trust import find_bare, is_overlooked, unmoved_fraction
-from lrtl.fixed_camera.stretches import SAMPLES, find_stretches
+from lrtl.fixed_camera.stretches import SAMPLES
 from lrtl.masks.pixels import reduced_size
 from lrtl.media.spans import spread_over
 from lrtl.postprocess.step import NeedsFlow, Step
@@ -39,7 +37,7 @@ LEARNED_OVERLAP, REFINED_OVERLAP, DRAWN_OVERLAP = 0.7, 0.25, 0.5
 FAST_FRAMES = 3  # a change is new if it was absent this many frames earlier
 
 
-class BackgroundSubtraction(Step):
+class BackgroundSubtraction:
     """Correct the masks of the stretches in which the camera stands.
 
     A stretch that is longer than its window starts with a model of samples from all of it. Later
@@ -51,8 +49,6 @@ class BackgroundSubtraction(Step):
         boundaries: the step that draws the motion masks, which a window without flow lacks.
     """
 
-    needs_flow = False
-
     def __init__(self, config: MergeConfig, propose: Proposer, boundaries: Step) -> None:
         self.propose, self.boundaries = propose, boundaries
         unrefined = LEARNED_OVERLAP if config.outlines == "learned" else 1
@@ -61,60 +57,29 @@ class BackgroundSubtraction(Step):
         self.model: Model | None = None
         self.first = self.updated = 0  # the first frame of its stretch, and of its last update
         self.surveyed: tuple[Stretch, Model, bool] | None = None  # the last result of `_survey`
-        self.search, self.arenas = ArenaSearch.for_settings(config), ArenaMasks()
 
-    def survey(self, whole: Window) -> Window:
-        """Find the stretches in which the camera stands."""
-        return replace(whole, numbers=range(len(whole)), stretches=self._find_stretches(whole))
-
-    def _find_stretches(self, window: Window) -> list[Stretch]:
-        """Look for arenas too, unless a trained network has given the foreground."""
-        return find_stretches(window.frames, self.search if window.from_flow else NO_ARENAS)
-
-    def __call__(self, window: Window, runner: Runner) -> Window:
-        """Replace the window's masks, unless its field of view is masked."""
-        if window.start == 0 or window.field is not None:
-            self.model, self.arenas = None, ArenaMasks()
-        if window.field is not None:
-            return window
+    def segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
+        """Give the masks of a window within a stretch. One without flow may raise `NeedsFlow`."""
+        assert window.numbers
+        span = window.numbers[0], window.numbers[-1] + 1
         if window.propose_at:
-            return replace(window, masks=self._without_flow(window, window.propose_at, runner))
-        return replace(window, masks=self._with_flow(window, runner))
+            return self._without_flow(stretch, span, window, window.propose_at, runner)
+        return self._correct(stretch, span, window, (one.soft for one in window.masks), runner)
 
-    def _with_flow(self, window: Window, runner: Runner) -> Iterator[Mask]:
-        """Yield the mask of each frame before a window's lookahead."""
-        masks, numbers = (one.soft for one in window.masks), window.numbers or range(len(window))
-        every = window.stretches
-        if every is None:
-            every = runner.timed("background", self._find_stretches)(window)
-        stretches = [one for one in every if one.first <= numbers[-1] and one.end > numbers[0]]
-
-        def stretch_of(t: int) -> Stretch | None:
-            return next((one for one in stretches if one.first <= numbers[t] < one.end), None)
-
-        for stretch, group in groupby(range(len(window) - window.lookahead), stretch_of):
-            part = [*group]
-            own = islice(masks, len(part))
-            if stretch is None:
-                yield from map(Mask, own)
-            elif stretch.arena:
-                frames = (window.frames[t] for t in part)
-                found = self.arenas.segment(stretch, (numbers[t] for t in part), frames, runner)
-                yield from (mask for mask, _ in zip(found, own, strict=True))
-            else:
-                span = numbers[part[0]], numbers[part[-1]] + 1
-                cropped = window.crop(part[0], part[-1] + 1)
-                yield from self._correct(stretch, span, cropped, own, runner)
+    def reset(self) -> None:
+        """Forget all earlier windows."""
+        self.model = None
 
     def _without_flow(
-        self, window: Window, propose_at: ProposeAt, runner: Runner
+        self,
+        stretch: Stretch,
+        span: tuple[int, int],
+        window: Window,
+        propose_at: ProposeAt,
+        runner: Runner,
     ) -> Iterator[Mask]:
-        """Segment a window that has no flow and lies within one stretch, or raise `NeedsFlow`."""
-        assert window.numbers and window.stretches is not None
-        frames, span = window.frames, (window.numbers[0], window.numbers[-1] + 1)
-        stretch = next((one for one in window.stretches if one.first <= span[0] < one.end), None)
-        if stretch is None:  # a single frame between two stretches
-            return iter([Mask(np.zeros(frames[0].shape[:2], np.float32))])
+        """Segment a window that has the frames `span` of a stretch, and no flow."""
+        frames = window.frames
         keys = self._fit_to_keys(stretch, span, window, propose_at, runner)
         small = _working_size(window, stretch)
         model = self.model
@@ -148,18 +113,16 @@ class BackgroundSubtraction(Step):
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""
-        arenas = {"arenas": self.arenas.state()}
         if self.model is None:
-            return arenas
+            return {}
         background, stabiliser, *others = self.model
         parts = [background, stabiliser.reference, *others]
-        return arenas | {"model": parts, "first": self.first, "updated": self.updated}
+        return {"model": parts, "first": self.first, "updated": self.updated}
 
     def restore(self, state: dict[str, Any]) -> None:
         """Continue from a result of `state`."""
         self.model = None
-        self.arenas.restore(state["arenas"])
-        if "model" in state:
+        if state:
             background, reference, *others = state["model"]
             self.model = Model(Background(*background), Stabiliser(reference), *others)
             self.first, self.updated = state["first"], state["updated"]
