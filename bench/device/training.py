@@ -182,7 +182,7 @@ def score(run: Path, folders: list[Path], settings: Settings, by: Path | None = 
         flow, masks = folder / "flow.zarr", folder / "masks"
         write_components(run / "weights.safetensors", frames, components, flow=flow)
         merge = replace(settings.merge, proposals=folder / f"{(by or run).name}.zarr")
-        write_foreground(components, frames, flow, masks, merge)
+        write_foreground(components, frames, flow, out=masks, config=merge)
         rows = score_sequence(frames, masks)
         counted = [row["J"] for row in rows if row["benchmark"]]
         values.append(100 * sum(counted) / len(counted))

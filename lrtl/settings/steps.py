@@ -25,7 +25,7 @@ class Entry(NamedTuple):
     when: Callable[[Any], Any]
     """Maps a `MergeConfig` to whether the step runs, or to a key of that table."""
     takes: tuple[str, ...] = ("config",)
-    """Its arguments, among `config`, `propose`, `inside` and the names of earlier steps."""
+    """Its arguments, among `config`, `propose`, `count`, `inside` and the earlier steps."""
 
 
 def looks_again(config: Any) -> bool:
@@ -57,12 +57,9 @@ STEPS = {
     "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
     "background": Entry(
         "masks",
-        {
-            "model": Method("lrtl.fixed_camera.background.step:BackgroundSubtraction"),
-            "network": Method("lrtl.fixed_camera.network.step:FixedCameraNetwork"),
-        },
-        lambda c: c.fixed_camera == "detect" and ("network" if c.fixed_camera_weights else "model"),
-        takes=("config", "propose", "boundaries"),
+        "lrtl.fixed_camera.step:FixedCamera",
+        lambda c: c.fixed_camera == "detect",
+        takes=("config", "propose", "boundaries", "count"),
     ),
     "second_look": Entry(
         "masks",

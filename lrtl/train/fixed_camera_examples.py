@@ -11,8 +11,9 @@ from lrtl.activity.camera import ALIGN_AREA
 from lrtl.datasets.corrections import Correction
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
+from lrtl.fixed_camera.choice import Candidates
 from lrtl.fixed_camera.network.empty_scene import KEY_FRAMES, EmptyScene, is_among, layout_of
-from lrtl.fixed_camera.network.step import working_size
+from lrtl.fixed_camera.network.masks import working_size
 from lrtl.fixed_camera.stretches import (
     MIN_FRAMES,
     MIN_STRETCH,
@@ -156,7 +157,7 @@ def choose_by_scene(parts: Sequence[Part]) -> list[Part]:
 def _parts_of(footage: Footage) -> list[Part]:
     """Find a video's stretches. A correction belongs to the one whose view it shows, if any."""
     clips = footage.clips
-    stretches = find_stretches(OnDemand(clips.frame, range(len(clips.frames))))
+    stretches = Candidates().survey(OnDemand(clips.frame, range(len(clips.frames))))
     parts = [Part(footage, range(one.first, one.end), [], one.area) for one in stretches]
     views = [part.middle() for part in parts] if footage.corrections else []
     for one in footage.corrections if parts else ():

@@ -69,7 +69,7 @@ def test_a_snapshot_scores_as_a_run_that_ended_there(
     write_components(shorter / WEIGHTS, short.folder, components)
     write_exact_flow("comet", flow, 6)
     config = merge_config(**cut, features=store, grouping="normalised_cut", decision="frame")
-    write_foreground(components, short.folder, flow, masks, config)
+    write_foreground(components, short.folder, flow, out=masks, config=config)
     rows = score([short.folder], [masks], [components]).query("released")
     expected = 100 * rows[["J_gt_choice", "J_soft_union"]].mean().to_numpy()
     assert curve.loc[9, ["J_as_paper", "J_oracle"]].tolist() == pytest.approx(expected, abs=0.1)

@@ -58,7 +58,7 @@ def results(tmp_path_factory) -> Path:
     train([motion], samples, NETWORK, LOSSES, replace(TRAINING, steps=2), 0, folder / "run")
     masks, components = folder / "masks", folder / "components.zarr"
     write_components(folder / "run/weights.safetensors", sequence.folder, components)
-    write_foreground(components, sequence.folder, flow, masks, merge_config())
+    write_foreground(components, sequence.folder, flow, out=masks, config=merge_config())
     write_csv(score([sequence.folder], [masks], [components]), folder / "scores" / "seed0.csv")
     (folder / "flow.zarr" / STAMP).touch()
     return folder

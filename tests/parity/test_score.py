@@ -60,7 +60,7 @@ def test_merged_masks_have_their_score(videos, tmp_path):
             store.write(frame, cut_inputs(index)[0].numpy())
         store.finish()
         write_exact_flow("comet", flow, len(video.frames))  # the cut does not read it
-        write_foreground(soft, video.folder, flow, masks, CUT)
+        write_foreground(soft, video.folder, flow, out=masks, config=CUT)
         rows = score([video.folder], [masks], [soft]).query("released")
         means.append(100 * rows[["J_gt_choice", "J_soft_union"]].mean())
     ours, oracle = np.mean(means, 0)

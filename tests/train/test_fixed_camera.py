@@ -12,7 +12,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.files.images import encode_jpeg, write_mask
 from lrtl.files.journal import decode, encode
 from lrtl.files.runs import CONFIG, FIXED_CAMERA
-from lrtl.fixed_camera.network.step import _moving
+from lrtl.fixed_camera.network.masks import _moving
 from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.models.fixed_camera_net import load_fixed_camera_net
 from lrtl.postprocess.chain import build_steps
@@ -69,12 +69,13 @@ def applied(weights, frames, decoded, length=None, resumes=False, field=None):
         length or len(frames),
     )
     whole = Window(frames, np.float32(decoded), [], [], numbers=range(len(frames)))
-    whole, step, found = replace(whole, stretches=find_stretches(frames)), None, []
+    stretches = [one._replace(method="network") for one in find_stretches(frames)]
+    whole, step, found = replace(whole, stretches=stretches), None, []
     for t in range(0, len(frames), length):
         if resumes or not step:
             state = step and decode(encode(step.state()))
             step = build_steps(config, no_motion, "draw", "masks")["background"]
-            step.restore(state)
+            step.restore(state or step.state())
         masks = map(Mask, decoded[t : t + length].astype(np.float32))
         found += step(replace(whole.crop(t, t + length), masks=masks), SERIAL).masks
     return np.stack([getattr(one, field) if field else one.soft > 0.5 for one in found])
@@ -118,7 +119,7 @@ def test_a_car_that_never_moves_is_kept_out_of_the_empty_scene(weights):
 
 @pytest.mark.long
 def test_a_car_that_stops_stays_through_updates_and_interruptions(weights, monkeypatch):
-    monkeypatch.setattr("lrtl.fixed_camera.network.step.UPDATE_FRAMES", 12)
+    monkeypatch.setattr("lrtl.fixed_camera.network.masks.UPDATE_FRAMES", 12)
     frames, truth = record(60, lambda t: [(40 + 10 * min(t, 14), 130, CAR, RED)])
     frames = lit(frames, np.linspace(1, 0.9, 60))
     masks = applied(weights, frames, truth > 0, 12)

@@ -38,7 +38,9 @@ def jaccard_after(motions, comet, tmp_path):
         run, components, masks = (tmp_path / name for name in ("run", "components.zarr", "masks"))
         train(motions, samples, NETWORK, losses, training, seed, run)
         write_components(run / WEIGHTS, comet.folder, components)
-        write_foreground(components, comet.folder, motions[0].flow.path, masks, merge_config())
+        write_foreground(
+            components, comet.folder, motions[0].flow.path, out=masks, config=merge_config()
+        )
         return score([comet.folder], [masks])["J"].mean()
 
     return run
