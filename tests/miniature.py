@@ -1,21 +1,28 @@
 """The paper's setting at a small size."""
 
+import zipfile
+
+import cv2
+import numpy as np
 import pandas as pd
 import pytest
 import torch
 import yaml
+from PIL import Image
 
-from lrtl.datasets import davis
+from lrtl.datasets import davis, davis_1080p
 from lrtl.files.images import encode_jpeg
 from lrtl.machine.packages import TRACKER_CODE
 from lrtl.models.dino import DinoKeys
-from lrtl.motion.estimators.raft import Raft
-from lrtl.motion.store import TrackStore
+from lrtl.motion.estimators.raft import Raft, load_raft
+from lrtl.motion.store import FLOW_SCALE, FlowStore, TrackStore
 from lrtl.workflow.cache.records import read_record
 from tests.datasets.images import encoded, write_archive
+from tests.motion.helpers import reduced_like_the_authors
 
 TABLE = "results/davis_table.csv"
 FRAMES, STEPS = 5, 2
+LARGE_SIZE = (200, 352)  # of the frames that stand for those of 1080p
 HAS_COTRACKER = TRACKER_CODE["cotracker"].is_installed()
 TRACKER = "cotracker2" if HAS_COTRACKER else "chained_flow"
 ROWS = ["proposals", "probed", "lrtl", "lrtl_averaged"]
@@ -56,7 +63,7 @@ MINIATURE = {
 
 
 def lay_out_miniature(folder, comet):
-    """Write the config, and a mirror with a synthetic archive and random checkpoints."""
+    """Write the config, and a mirror with an archive of both sizes and random checkpoints."""
     from transformers import Dinov2Config, Dinov2Model
 
     (folder / "config.yaml").write_text(yaml.safe_dump(MINIATURE))
@@ -64,6 +71,8 @@ def lay_out_miniature(folder, comet):
     files = {}
     for t in range(FRAMES):
         files[f"{davis.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(comet.frame(t))
+        large = cv2.resize(comet.frame(t), LARGE_SIZE[::-1], interpolation=cv2.INTER_CUBIC)
+        files[f"{davis_1080p.FRAMES}/dog/{t:05d}.jpg"] = encode_jpeg(large)
         files[f"{davis.MASKS}/dog/{t:05d}.png"] = encoded(255 * (comet.mask(t) > 0), "PNG")
     write_archive(mirror / davis.ARCHIVE, files)
     torch.manual_seed(0)
@@ -79,6 +88,20 @@ def lay_out_miniature(folder, comet):
     small = Dinov2Config(hidden_size=384, num_attention_heads=6, image_size=518, patch_size=14)
     Dinov2Model(small).save_pretrained(weights)
     (weights / "model.safetensors").rename(weights / "dinov2_small.safetensors")
+
+
+def assert_the_flow_is_reduced_from_the_large_frames(folder):
+    """Compare a stored pair with RAFT on the archive's large frames, reduced as by the authors."""
+    store = FlowStore.open(folder / "results/flow/davis/dog/raft_large.zarr")
+    model = load_raft(False, folder / "mirror/raft-things.pth")
+    with zipfile.ZipFile(folder / "mirror" / davis.ARCHIVE) as archive, torch.inference_mode():
+        files = (archive.open(f"DAVIS/JPEGImages/1080p/dog/{t:05d}.jpg") for t in (3, 1))
+        images = (torch.from_numpy(np.array(Image.open(file))) for file in files)
+        pair = [model.encode(image.permute(2, 0, 1)[None]) for image in images]
+        flow = model.flow(*pair, LARGE_SIZE, store.attributes["updates"])[0].numpy()
+    expected = reduced_like_the_authors(flow, MINIATURE["flow"]["size"])
+    assert expected.std((1, 2)).min() > 4 * FLOW_SCALE  # a constant flow would prove nothing
+    np.testing.assert_allclose(store.read(3, -2), expected, atol=FLOW_SCALE)
 
 
 def assert_the_curve_scores_the_run(folder, row):
@@ -105,6 +128,7 @@ def assert_whole_table(folder):
     assert scores["proposals"] > 90 and scores["lrtl_averaged"] > 50, scores
     assert_the_curve_scores_the_run(folder, table.set_index("experiment").loc["lrtl"])
     assert set(table["network"]) == {"flow_unet", "maskformer_dino"}
+    assert_the_flow_is_reduced_from_the_large_frames(folder)
     tracks = TrackStore.open(folder / f"results/tracks/davis/dog/{TRACKER}.zarr")
     assert tracks.attributes["frames"] == FRAMES and tracks.read(2)[0].std() > 0
     metrics = pd.read_csv(folder / "results/runs/davis/lrtl/seed0/metrics.csv")

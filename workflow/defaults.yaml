@@ -45,6 +45,9 @@ flow:
   # RAFT refines its estimate this many times.
   updates: 20
   precision: float32
+  # With 1080p, raft_large runs on those frames of DAVIS, and its flow is reduced to `size`, as in the
+  # authors' code. The presets paper and gpu do so. Other estimators and datasets ignore this.
+  davis_frames: 480p
 
 tracks:
   # The paper uses cotracker2. It and cotracker3_offline and cotracker3_online are not for commercial
@@ -82,7 +85,8 @@ samples:
   # The two pairs of a quad are this many frames apart.
   quad_offset: 5
   # independent samples each quad on its own, shuffled goes through all quads in epochs (released),
-  # and frames samples single frames (Guess What Moves).
+  # and frames samples single frames (Guess What Moves). The presets paper and gpu shuffle on the
+  # papers' three benchmarks.
   batches: independent
   # A quad is mirrored with this probability.
   flip: 0.5
@@ -91,7 +95,8 @@ samples:
   flow_clip: 20.0
   # median subtracts the frame's median flow before clipping, which helps with a fast camera.
   flow_centre: none
-  # This many tracks are sampled per frame (released: 70000). The losses are scaled by the count.
+  # This many tracks are sampled per frame. The authors' code samples 70000, as the preset paper does
+  # on their benchmarks. The losses are scaled by the count.
   track_count: 25000
   # A track must be visible in this fraction of the window. The paper states no value.
   track_visibility: 0.1
@@ -143,6 +148,7 @@ network:
   # At inference, a network on stored features takes frames with sides this many times as long.
   inference_scale: 1.5
   # area averages pixels. released uses bicubic filters, which differ for training and inference.
+  # The presets paper and gpu use those on the papers' three benchmarks.
   resize: area
   # released pads MaskFormer's last layers by one pixel, shares their normalisation and freezes
   # Swin's patch embedding. The U-Net ignores this setting. auto is released for maskformer_dino,

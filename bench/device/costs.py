@@ -22,7 +22,7 @@ import torch
 
 from bench.device import tracker_costs
 from bench.device.tracing import GIB, META, cuda_autocast, traced
-from lrtl.datasets import davis
+from lrtl.datasets import davis, davis_1080p
 from lrtl.files.images import with_aspect
 from lrtl.inference.components import BATCH as FRAMES_AT_ONCE
 from lrtl.models import backbones, dino
@@ -39,6 +39,7 @@ from lrtl.train.objective import loss_terms
 
 ROOT = Path(__file__).parents[2]
 PRECISIONS = ("float32", "bfloat16")  # float16 takes the same memory and FLOPs as bfloat16
+CUDA_CONTEXT_BYTES = GIB // 2
 TRAINED = ("flow_only", "tracks_only", "flow_and_tracks", "lrtl")
 
 
@@ -63,17 +64,19 @@ def network(experiment):
 
 
 def flow():
-    """A batch of pairs, with the encoding of one frame per gap's worth of pairs."""
+    """A batch of pairs, with the encodings of the frames that `lrtl flow` holds meanwhile."""
     config, model = settings("flow"), raft.Raft(small=False).to(META).eval()
-    for precision in PRECISIONS:
-        with traced(model) as trace, torch.inference_mode(), cuda_autocast(META, precision):
-            frames = raft.BATCH // len(config.gaps)
-            encoded = [model.encode(empty(1, 3, *config.size)) for _ in range(frames)]
-            batches = (zip(*encoded * len(config.gaps), strict=True) for _ in range(2))
-            pairs = [raft.Encoding(*map(torch.cat, batch)) for batch in batches]
-            model.flow(*pairs, config.size, config.updates, budget=2**40)
-        case = f"raft_large, {raft.BATCH} pairs at once, {precision}"
-        yield case, trace.peak, trace.flops / raft.BATCH, "pair"
+    cases = [("480p", config.size, 24), *(("1080p", davis_1080p.SIZE, gib) for gib in (24, 8))]
+    for name, size, card_gib in cases:
+        batch, budget = raft.gpu_batch(size, card_gib * GIB - CUDA_CONTEXT_BYTES)
+        new_frames = max(batch // len(config.gaps), 1)
+        with traced(model) as trace, torch.inference_mode(), cuda_autocast(META, config.precision):
+            held = [model.encode(empty(1, 3, *size)) for _ in range(len(config.gaps) + new_frames)]
+            encoding_flops, trace.flops = trace.flops / len(held), 0
+            pairs = [raft.Encoding(*(torch.cat([x] * batch) for x in held[t])) for t in range(2)]
+            model.flow(*pairs, size, config.updates, budget)
+        flops = trace.flops / batch + encoding_flops / len(config.gaps)
+        yield f"raft_large at {name} on {card_gib} GiB, batch of {batch}", trace.peak, flops, "pair"
 
 
 def tracks():
@@ -124,8 +127,8 @@ def shared(changes, archive, *sequences):
         yield case, None, tracker_costs.sequence_flops(config, frames, queries), unit
 
 
-def trace_step(models, objective, training, precision):
-    """Trace a training step in which the optimiser's state and the last gradients exist."""
+def trace_step(models, objective, batch, training, precision):
+    """Trace a training step in which the batch, the optimiser's state and old gradients exist."""
     model = models[0].train()
     groups = loop.parameter_groups(model, training.weight_decay)
     optimizer = Muon(groups) if training.optimizer == "muon" else torch.optim.AdamW(groups)
@@ -136,6 +139,7 @@ def trace_step(models, objective, training, precision):
 
     with traced(*models) as trace:
         average = deepcopy(model)
+        trace.hold(*batch.values())
         for _ in range(2):
             trace.flops = 0
             loop.take_step(model, optimizer, objective(forward)["loss"], 1e-4, training)
@@ -146,19 +150,21 @@ def trace_step(models, objective, training, precision):
 def train():
     samples, size = settings("samples"), settings("network").input_size
     images, count, window = 4 * samples.quads, samples.track_count, 2 * samples.context + 1
+    batch = {
+        "frames": empty(images, 3, *size),
+        "flow": empty(images, 2, *samples.flow_size),
+        "points": empty(images, 2, count),
+        "later_points": empty(images, 2, count),
+        "tracks": empty(images, window, 2, count),
+        "visible": empty(images, count, dtype=torch.bool),
+        "valid": empty(images, window - 1, count, dtype=torch.bool),
+    }
     for experiment, precision in [(each, "float32") for each in TRAINED] + [("lrtl", "bfloat16")]:
 
         def objective(forward, losses=settings("losses", experiment)):  # noqa: B008
-            batch = {
-                "flow": empty(images, 2, *samples.flow_size),
-                "points": empty(images, 2, count),
-                "later_points": empty(images, 2, count),
-                "tracks": empty(images, window, 2, count),
-                "visible": empty(images, count, dtype=torch.bool),
-            }
-            return loss_terms(forward(empty(images, 3, *size)).float().softmax(1), batch, losses)
+            return loss_terms(forward(batch["frames"]).float().softmax(1), batch, losses)
 
-        trace = trace_step(network(experiment), objective, settings("training"), precision)
+        trace = trace_step(network(experiment), objective, batch, settings("training"), precision)
         yield f"{experiment}, {precision}", trace.peak, trace.flops, "step"
 
 
@@ -193,7 +199,7 @@ def train_synthetic():
         return fields.foreground_objective(forward, batch, 0)
 
     training = settings("training", "proposals")
-    trace = trace_step(network("proposals"), objective, training, "float32")
+    trace = trace_step(network("proposals"), objective, batch, training, "float32")
     yield "proposals", trace.peak, trace.flops, "step"
 
 

@@ -4,7 +4,7 @@ import logging
 from functools import cache
 from pathlib import Path
 
-from lrtl.datasets import davis
+from lrtl.datasets import davis, davis_1080p
 from lrtl.datasets.folder import source_of
 from lrtl.datasets.folder_rules import ANNOTATIONS, FRAMES, LayoutError
 from lrtl.datasets.layout import write_sequence
@@ -45,6 +45,38 @@ def prepare_copy(sequence: str, out: Path, folders: list[Path]) -> None:
     write_sequence(out, davis.NAME, sequence, jpegs, davis.foregrounds(sequence, ids), source)
 
 
+def large_folder(folder: Path, sequence: str) -> Path:
+    """Find the folder of a sequence's 1080p frames in a copy.
+
+    Raises:
+        LayoutError: a 480p frame has no 1080p frame.
+    """
+    frames = _root(folder.resolve()) / FRAMES
+    large = frames / davis_1080p.LEVEL / sequence
+    for path in _jpegs(frames / LEVEL / sequence):
+        if not (large / path.name).is_file():
+            problem = f"the 1080p frame {large / path.name} is missing"
+            raise LayoutError(f"{problem}; {davis_1080p.REMEDY}")
+    return large
+
+
+def prepare_large_copy(sequence: str, folder: Path, out: Path) -> None:
+    """Copy a sequence's 1080p frames from its `large_folder`, or from the folder of the whole copy.
+
+    Raises:
+        ValueError: a frame is missing or damaged.
+    """
+    frames = _jpegs(folder) or _jpegs(large_folder(folder, sequence))
+    for path in frames:
+        check_bytes(path.stat().st_size, path, AGAIN)
+    jpegs = ((path.stem, path.read_bytes()) for path in frames)
+    write_sequence(out, davis.NAME, sequence, jpegs, (), source_of(frames, [], []))
+
+
+def _jpegs(folder: Path) -> list[Path]:
+    return [path for path in frames_in(folder) if path.suffix.lower() == ".jpg"]
+
+
 @cache
 def _root(folder: Path) -> Path:
     for root in (folder, folder / "DAVIS"):
@@ -60,7 +92,7 @@ def _root(folder: Path) -> Path:
 
 
 def _files(frame_folder: Path, mask_folder: Path) -> tuple[list[Path], list[Path]]:
-    frames = [path for path in frames_in(frame_folder) if path.suffix.lower() == ".jpg"]
+    frames = _jpegs(frame_folder)
     masks = [path for path in masks_in(mask_folder) if path.suffix.lower() == ".png"]
     if not frames:
         remedy = f"{AGAIN}, or restrict the run with --config sequences=NAME,NAME"

@@ -22,9 +22,19 @@ from functools import cache
 from os.path import expanduser
 from pathlib import Path
 from types import ModuleType
-from typing import Any
+from typing import Any, Literal
 
-from lrtl.datasets import clips, davis, davis17m, demo, fbms59, segtrackv2, sprites, ytvos18m
+from lrtl.datasets import (
+    clips,
+    davis,
+    davis17m,
+    davis_1080p,
+    demo,
+    fbms59,
+    segtrackv2,
+    sprites,
+    ytvos18m,
+)
 from lrtl.datasets.extents import Extent
 from lrtl.datasets.layout import Sequence
 from lrtl.datasets.stills import BENCHMARKS
@@ -112,6 +122,7 @@ def prepare(
     archive: list[Path] | None = None,
     *,
     skip_repeats: bool = False,
+    davis_frames: Literal["480p", "1080p"] = "480p",
 ) -> None:
     """Write the frames and ground truth of a sequence in the common layout.
 
@@ -126,10 +137,23 @@ def prepare(
             davis, the folder of an unpacked copy may take the archive's place.
         skip_repeats: note the frames of a user's video that only repeat a picture. Later steps
             then measure motion between the others.
+        davis_frames: with 1080p, write those frames of davis and no masks, for `lrtl flow`.
     """
+    if davis_frames == davis_1080p.LEVEL:
+        return _lay_out_1080p(dataset, sequence, out, archive)
     _lay_out(dataset, sequence, out, archive, skip_repeats)
     if extent_of(dataset, sequence):
         warn_if_altered(Sequence.open(out))
+
+
+def _lay_out_1080p(dataset: str, sequence: str, out: Path, archive: list[Path] | None) -> None:
+    if dataset != davis.NAME or not archive:
+        raise ValueError(f"1080p frames need --dataset davis and --archive {davis.ARCHIVE}")
+    if archive[0].is_dir():
+        from lrtl.datasets.davis_copy import prepare_large_copy
+
+        return prepare_large_copy(sequence, archive[0], out)
+    davis_1080p.prepare(sequence, archive[0], out)
 
 
 def _lay_out(

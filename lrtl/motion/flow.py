@@ -1,5 +1,6 @@
 """The flow of a sequence at several frame gaps."""
 
+from dataclasses import replace
 from itertools import chain
 from pathlib import Path
 from typing import Annotated, Any
@@ -35,6 +36,7 @@ def estimate_flow(
     excerpts: str | None = None,
     only_quads: bool = False,
     positions: Path | None = None,
+    large_frames: Path | None = None,
 ) -> None:
     """Estimate the flow of every frame of a sequence at every gap into a Zarr store.
 
@@ -49,6 +51,7 @@ def estimate_flow(
         excerpts: COUNTxFRAMES, such as 3x0-1-5-6, to store only those frames of COUNT excerpts.
         only_quads: of the excerpts, store only the pairs of frames that quads of these gaps have.
         positions: the file of `lrtl excerpts` that places them. Without it, they lie as in 0.7.0.
+        large_frames: for `--davis-frames 1080p`, the sequence that `lrtl prepare` writes with that.
 
     Raises:
         ValueError: a flow is not finite or out of range; the pair is named.
@@ -59,7 +62,9 @@ def estimate_flow(
     count, size, gaps = len(frames.frames), tuple(config.size), list(config.gaps)
     starts = first_frames(frames, excerpts, positions)
     pairs = _wanted_pairs(count, gaps, excerpts, starts, only_quads)
-    with open_workers(config, threads) as workers:
+    source = _frames_to_estimate(frames, config, large_frames)
+    input_size = size if source is frames else source.size
+    with open_workers(replace(config, size=input_size), threads) as workers:
         made_by = {
             "estimator": config.estimator,
             "weights_sha256": checked_sha256(config.weights),
@@ -71,10 +76,37 @@ def estimate_flow(
             "opencv_version": cv2.__version__,
         }
         made_by |= describe(excerpts, starts, positions) | frames.skipped
+        if source is not frames:
+            made_by |= {"davis_frames": config.davis_frames, "large_content": source.content}
         store = FlowStore.build(out, count, size, made_by)
-        _fill(store, frames, share.of(count), pairs, workers)
+        _fill(store, source, input_size, share.of(count), pairs, workers)
     if share.is_all:
         store.finish()
+
+
+def reduce_flow(flow: np.ndarray, size: tuple[int, int]) -> np.ndarray:
+    """Resize flow (2, H, W) to (2, h, w) as the authors of LRTL and GWM do, in px of that size.
+
+    Pixel (x, y) takes the vector at (floor(x W / w), floor(y H / h)), so boundaries stay sharp.
+    """
+    if flow.shape[1:] == size:
+        return flow
+    scales = size[1] / flow.shape[2], size[0] / flow.shape[1]
+    planes = (cv2.resize(plane, size[::-1], interpolation=cv2.INTER_NEAREST) for plane in flow)
+    return np.stack([plane * scale for plane, scale in zip(planes, scales, strict=True)])
+
+
+def _frames_to_estimate(frames: Sequence, config: FlowConfig, folder: Path | None) -> Sequence:
+    """Choose a sequence's own frames, or the 1080p frames of the same names in a folder."""
+    if (config.davis_frames == "1080p") != (folder is not None):
+        raise ValueError("pass both --davis-frames 1080p and --large-frames, or neither")
+    if folder is None:
+        return frames
+    large = Sequence.open(folder)
+    if large.name != frames.name or not {*frames.frames} <= {*large.frames}:
+        remedy = "write it with `lrtl prepare --davis-frames 1080p` from the same archive"
+        raise ValueError(f"{folder} does not have the frames of {frames.folder}; {remedy}")
+    return replace(large, frames=frames.frames)
 
 
 def _wanted_pairs(
@@ -91,6 +123,7 @@ def _wanted_pairs(
 def _fill(
     store: FlowStore,
     frames: Sequence,
+    input_size: tuple[int, int],
     sources: range,
     wanted: set[tuple[int, int]],
     workers: Workers,
@@ -106,7 +139,7 @@ def _fill(
     encodings: dict[int, Any] = {}
 
     def encode(estimator: Any, frame: int) -> Any:
-        return estimator.encode(resize_frame(frames.frame(frame), size))
+        return estimator.encode(resize_frame(frames.frame(frame), input_size))
 
     def estimate(estimator: Any, batch: list[tuple[int, int]]) -> np.ndarray:
         return estimator.flow(*([encodings[t] for t in side] for side in zip(*batch, strict=True)))
@@ -118,7 +151,7 @@ def _fill(
             encodings.update(zip(new, workers.map(encode, new), strict=True))
             flows = chain.from_iterable(workers.map(estimate, _split(some, workers.batch)))
             for (frame, other), flow in zip(some, flows, strict=True):
-                store.write(gaps.index(other - frame), frame, flow)
+                store.write(gaps.index(other - frame), frame, reduce_flow(flow, size))
             for frame in [t for t in encodings if t < some[-1][0] - max(map(abs, gaps))]:
                 del encodings[frame]
             bar.update(len(some))

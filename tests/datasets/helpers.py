@@ -8,9 +8,11 @@ from PIL import Image
 from lrtl.datasets import davis, fbms59, segtrackv2
 from tests.datasets.images import box, encoded, scene
 
+LARGE_SIZE = (96, 144)
 
-def make_archive(path, frames=3, masks=(0, 1, 2), size=(24, 32), mode="L"):
-    """An archive in the official layout with one sequence, `dog`."""
+
+def make_archive(path, frames=3, masks=(0, 1, 2), size=(24, 32), mode="L", large=()):
+    """An archive in the official layout with one sequence, `dog`, and `large` frames as 1080p."""
     truth = np.zeros(size, np.uint8)
     truth[4:12, 6:20] = 255
     if mode == "RGBA":
@@ -19,6 +21,9 @@ def make_archive(path, frames=3, masks=(0, 1, 2), size=(24, 32), mode="L"):
         for i in range(frames):
             jpeg = encoded(np.full((24, 32, 3), 40 * i, np.uint8), "JPEG")
             archive.writestr(f"{davis.FRAMES}/dog/{i:05d}.jpg", jpeg)
+        for i in large:
+            noise = np.random.default_rng(i).integers(256, size=(*LARGE_SIZE, 3), dtype=np.uint8)
+            archive.writestr(f"DAVIS/JPEGImages/1080p/dog/{i:05d}.jpg", encoded(noise, "JPEG"))
         for i in masks:
             archive.writestr(f"{davis.MASKS}/dog/{i:05d}.png", encoded(truth, "PNG"))
     return path

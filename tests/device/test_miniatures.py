@@ -16,7 +16,13 @@ from PIL import Image
 
 from lrtl.files.images import write_mask
 from tests.conftest import command_line
-from tests.miniature import HAS_COTRACKER, MINIATURE, TABLE, lay_out_miniature
+from tests.miniature import (
+    HAS_COTRACKER,
+    MINIATURE,
+    TABLE,
+    assert_the_flow_is_reduced_from_the_large_frames,
+    lay_out_miniature,
+)
 from tests.recordings import walk
 from tests.simulated_cuda import log
 
@@ -99,6 +105,7 @@ def test_the_preset_paper_reaches_its_table(project, simulated):
     status, said = run_workflow(project, simulated, TABLE, "paper")
     assert status == 0, said
     assert_healthy_training(project, said, "float32")
+    assert_the_flow_is_reduced_from_the_large_frames(project)
     table = pd.read_csv(project / TABLE).query("source == 'measured'").set_index("experiment")
     assert table.index.tolist() == ROWS and table["J"].between(0, 100).all()
     assert table["J"]["proposals"] > 90 and table["J"]["lrtl_averaged"] > 50, table["J"]
@@ -113,6 +120,7 @@ def test_the_preset_gpu_reaches_its_curve_after_a_kill(project, simulated):
     assert status == 0, said
     assert "resuming from step" in said and "rule tracks:" not in said
     assert_healthy_training(project, before + said, "bfloat16")
+    assert_the_flow_is_reduced_from_the_large_frames(project)
     assert_jobs_used_the_card(simulated, kernels_of_a_curve("bfloat16"))
 
 

@@ -23,3 +23,18 @@ samples:
 training:
   ema_cap: 0.99
   precision: auto
+
+# The remaining keys lie over the top-level keys of the same name when this preset is chosen.
+
+# Where the paper's text is silent, its benchmarks follow the authors' code.
+datasets:
+  davis:
+    flow: {davis_frames: 1080p}
+    samples: {batches: shuffled}
+    network: {resize: released}
+  segtrackv2:
+    samples: {batches: shuffled}
+    network: {resize: released}
+  fbms59:
+    samples: {batches: shuffled}
+    network: {resize: released}

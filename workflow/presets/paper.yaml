@@ -1,4 +1,4 @@
-# The papers' setting, which is that of ../defaults.yaml.
+# The papers' setting. Most of it is that of ../defaults.yaml.
 
 seeds: [0, 1, 2]
 # Jobs that run a network ask for a GPU.
@@ -10,3 +10,22 @@ tracks:
 training:
   # This is the cap of the authors' training command.
   ema_cap: 0.99
+
+# The remaining keys lie over the top-level keys of the same name when this preset is chosen.
+
+# Where the paper's text is silent, its benchmarks follow the authors' code.
+datasets:
+  davis:
+    flow: {davis_frames: 1080p}
+    samples: {batches: shuffled, track_count: 70000}
+    network: {resize: released}
+  segtrackv2:
+    samples: {batches: shuffled, track_count: 70000}
+    network: {resize: released}
+  fbms59:
+    samples: {batches: shuffled, track_count: 70000}
+    network: {resize: released}
+
+# It reads no tracks, and would be trained again for another count.
+experiments:
+  lrtl_self_trained: {samples: {track_count: 25000}}

@@ -1,4 +1,5 @@
 # Published files -> frames and masks in one common layout.
+from lrtl.workflow.inputs.large_frames import source_of_large_frames
 
 
 rule fetch:
@@ -58,6 +59,35 @@ rule prepare:
             --out {output:q} \
             {params.archive} \
             {params.repeats} \
+            2>&1 | tee {log:q}
+        """
+
+
+rule prepare_1080p:
+    """Unpack the 1080p frames of one sequence of DAVIS, on which its flow is estimated."""
+    input:
+        archive=lambda wildcards: source_of_large_frames(paths, wildcards),
+    output:
+        directory("results/datasets/{dataset}/@1080p/{sequence}"),
+    log:
+        "logs/prepare_1080p/{dataset}/{sequence}.log",
+    wildcard_constraints:
+        dataset="davis",
+        sequence=WHOLE,
+    priority: 3
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1500),
+        runtime=time_limit("prepare", lambda _job: "--davis-frames=1080p"),
+    shell:
+        r"""
+        lrtl prepare \
+            --dataset {wildcards.dataset} \
+            --sequence={wildcards.sequence:q} \
+            --out {output:q} \
+            --archive {input.archive:q} \
+            --davis-frames=1080p \
             2>&1 | tee {log:q}
         """
 

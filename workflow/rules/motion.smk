@@ -1,10 +1,16 @@
 # Frames -> flow at several gaps and point tracks, one Zarr store per sequence. Both may be shared
 # between workflows with `--cache flow tracks`, which a `benchmark` would forbid.
+from lrtl.workflow.inputs.large_frames import large_frames
 from lrtl.workflow.inputs.own_motion import Imported
 
 own_flow, own_tracks = Imported(paths, "flow"), Imported(paths, "tracks")
 tracker_of = partial(paths.method, "tracks")
 flow_gpu = lambda wildcards: int(ON_GPU and bool(paths.weights("flow")(wildcards)))
+frames_1080p = lambda wildcards: large_frames(paths, wildcards)
+# On a CPU, each thread holds up to 4 GiB of the correlations of such frames.
+cpu_flow_memory = lambda job: (
+    6000 * cores_per_sequence(job) if frames_1080p(job) else 2000
+)
 # A user's own tracker may run a network too.
 is_learned = (
     lambda job: tracker_of(job).weights or tracker_of(job) not in TRACKERS.values()
@@ -20,6 +26,7 @@ rule flow:
     """Estimate the optical flow of one sequence at every gap."""
     input:
         sequence="results/datasets/{dataset}/{sequence}",
+        large_frames=frames_1080p,
         weights=paths.weights("flow"),
         imported=own_flow.files,
         positions=paths.positions,
@@ -34,13 +41,13 @@ rule flow:
     threads: cores_per_sequence if not ON_GPU else 4
     resources:
         gpu=flow_gpu,
-        mem_mb=memory(8000 if ON_GPU else 2000),
+        mem_mb=memory(8000 if ON_GPU else cpu_flow_memory),
         runtime=time_limit("flow", paths.flags("flow"), flow_gpu, config["split"]),
     params:
         device=device_flag,
         settings=paths.flags("flow"),
         folder=own_flow.folder,
-        weights=given("weights", "positions"),
+        weights=given("weights", "positions", "large_frames"),
         store=lambda wildcards, output: output[0],
         part="",
     shell:
@@ -61,6 +68,7 @@ use rule flow as flow_part with:
     # One of the jobs that share a sequence; they fill one partial store, which `flow` finishes.
     input:
         sequence="results/datasets/{dataset}/{sequence}",
+        large_frames=frames_1080p,
         weights=paths.weights("flow"),
         imported=own_flow.files,
         positions=paths.positions,
@@ -74,7 +82,7 @@ use rule flow as flow_part with:
         device=device_flag,
         settings=paths.flags("flow"),
         folder=own_flow.folder,
-        weights=given("weights", "positions"),
+        weights=given("weights", "positions", "large_frames"),
         store="results/flow/{dataset}/{sequence}/{flow}.zarr",
         part=lambda wildcards: f"--part {wildcards.part}/{config['split']}",
 

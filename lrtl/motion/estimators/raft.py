@@ -145,6 +145,14 @@ def upsample_convex(flow: Tensor, weights: Tensor) -> Tensor:
 BATCH = 8  # pairs at once on a GPU, at most; a CPU is fastest with one, which fits its cache
 
 
+def gpu_batch(size: tuple[int, int], free_bytes: int) -> tuple[int, int]:
+    """Choose the pairs that a GPU takes at once, and the bytes of correlations that it holds."""
+    budget = free_bytes // 2
+    pixels = math.ceil(size[0] / 8) * math.ceil(size[1] / 8)
+    pairs = budget // (4 * pixels * pyramid_bytes(pixels))  # leaves room for activations
+    return min(max(pairs, 1), BATCH), budget
+
+
 class RaftFlow:
     """RAFT (Teed and Deng 2020); a frame is encoded once for all the pairs it is in."""
 
@@ -152,12 +160,9 @@ class RaftFlow:
         self.device, self.precision = device(), config.precision
         self.model = shared_raft(config.estimator != "raft_large", config.weights, self.device)
         self.updates, self.size = config.updates, config.size
-        on_gpu = self.device.type == "cuda"
-        free = torch.cuda.mem_get_info(self.device)[0] // 2 if on_gpu else HELD_BYTES
-        pixels = math.ceil(self.size[0] / 8) * math.ceil(self.size[1] / 8)
-        self.budget, pair = free, pixels * pyramid_bytes(pixels)
-        most = BATCH if on_gpu else 1
-        self.batch = min(max(free // (4 * pair), 1), most)  # leaves room for activations
+        self.batch, self.budget = 1, HELD_BYTES
+        if self.device.type == "cuda":
+            self.batch, self.budget = gpu_batch(self.size, torch.cuda.mem_get_info(self.device)[0])
 
     @torch.inference_mode()
     def encode(self, frame: np.ndarray) -> Encoding:
