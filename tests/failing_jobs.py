@@ -22,6 +22,7 @@ CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES},walk", ALONE, MINE]
 TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",
     "prepare": "results/datasets/fbms59/bear01",
+    "prepare_1080p": "results/datasets/davis/@1080p/dog",
     "annotated_frames": "results/datasets/fbms59/@annotated/cars1",
     "excerpts": "results/excerpts/fbms59/cars1/3x0-1-5-6.json",
     "excerpt_sheet": "results/pictures/fbms59/excerpts/cars2/3x0-1-5-6.png",

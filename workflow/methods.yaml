@@ -58,9 +58,11 @@ experiments:
     tracks: laptop
     samples: {
       quad_gaps: [1], flow_size: [80, 144], flow_centre: median, track_count: 1024, neighbours: 0,
-      excerpts: 3,
+      excerpts: 3, batches: independent,
     }
-    network: {network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12}
+    network: {
+      network: dino_decoder, width: 16, input_size: [160, 288], encoded_fraction: 0.12, resize: area,
+    }
     losses: {track_scale: 12000.0, flow_loss: gwm_paper, flow_scale: 16.0, smoothness_ramp: 600}
     training: {
       steps: 600, optimizer: muon, learning_rate: 1.0e-2, weight_decay: 0.05, warmup_steps: 20,
@@ -79,7 +81,7 @@ experiments:
     samples: {batches: frames, quads: 1}
     network: {
       network: dino_decoder, width: 16, components: 4, encoded_fraction: 0.12, key_noise: 0.0,
-      logit_range: 0.0,
+      logit_range: 0.0, resize: area,
     }
     losses: {
       flow_weight: 0.0, trajectory_weight: 0.0, smoothness_weight: 0.0, target_weight: 1.0,

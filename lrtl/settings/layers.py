@@ -120,8 +120,9 @@ def layered(
         own = read_yaml(path)
         top_level = {key: own.pop(key) for key in WHEN_CHOSEN if key in own}
         config = overlay(config, {"presets": {path.stem: own}})
-        if path.stem == preset:
-            datasets = unstated(top_level.get("datasets", {}), [one for _, one in layers], preset)
+        if path.stem == (preset or config["preset"]):
+            written = [layer for _, layer in layers]
+            datasets = unstated(top_level.get("datasets", {}), written, path.stem)
             config = overlay(config, top_level | {"datasets": datasets})
     for source, stated in layers:
         layer, old_keys = migrate(stated, preset)

@@ -37,6 +37,7 @@ WHY_REPLACED = {
     "excerpts": "the pseudo-labels of a single experiment, trackers that follow stored flow, and "
     "networks without stored features need all frames",
     "affinity": "this dataset has no stored features",
+    "davis_frames": "only raft_large on davis takes 1080p frames",
 }
 
 Layer = tuple[tuple[str, ...], dict]  # its keys in the config, and its sections
@@ -88,6 +89,8 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
         own["clips"] = samples["excerpts"] = own["clips"] or samples["excerpts"]
     elif samples.get("excerpts") and needs_all:
         samples["excerpts"] = 0
+    if (dataset, settings["flow"]["estimator"]) != ("davis", "raft_large"):
+        settings["flow"]["davis_frames"] = "480p"
     network["decoder"] = choose_decoder(network["network"], network["decoder"])
     if _lacks_features(config, dataset) and settings["merge"]["affinity"] == "attention":
         settings["merge"]["affinity"] = "motion"

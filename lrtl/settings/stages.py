@@ -64,6 +64,11 @@ class FlowConfig:
     """Precision of RAFT's networks; auto uses bfloat16 where it is faster. Flow is float32."""
     weights: Path | None = None
     """The estimator's pretrained weights, if it has any."""
+    davis_frames: Literal["480p", "1080p"] = "480p"
+    """With 1080p, flow is estimated on those frames of DAVIS, and reduced to `size`.
+
+    The workflow applies this only to raft_large, the papers' estimator.
+    """
 
     def __post_init__(self) -> None:
         least = RAFT_LEAST if ESTIMATORS[self.estimator].weights else 16

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+from itertools import product
 
 import pytest
 import yaml
@@ -62,7 +63,10 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
             changed |= {(preset, run.split()[0], key) for key in keys}
-    assert changed == set()
+    benchmarks = "davis", "segtrackv2", "fbms59"
+    expected = {*product(["paper", "gpu"], benchmarks, ["samples.batches", "network.resize"])}
+    expected |= {*product(["paper"], benchmarks, ["samples.track_count"])}
+    assert changed == expected | {*product(["paper", "gpu"], ["davis"], ["flow.davis_frames"])}
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

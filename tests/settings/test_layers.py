@@ -22,7 +22,9 @@ def test_the_config_of_the_checkout_states_only_defaults():
 
 
 def test_one_line_changes_one_setting(tmp_path):
-    assert load(tmp_path, "preset: cpu") == load_config() | {"preset": "cpu"}
+    assert load(tmp_path, "split: 2") == load_config() | {"split": 2}
+    assert load(tmp_path, "preset: paper") == load_config()
+    assert load(tmp_path, "preset: cpu") == load(tmp_path, "preset: fast") | {"preset": "cpu"}
 
 
 @pytest.mark.parametrize("text", ["", "# nothing\n", "experiments:\nflow:\n"])

@@ -262,6 +262,7 @@ def test_costs_are_of_what_there_is():
         "second_look",
         "checkpoint",
         "pixels",
+        "1080p",
         "fixed_camera",
         "tracks",
     }

@@ -32,9 +32,13 @@ def _frames(job: Job) -> str | None:
     archives = [*map(Path, command.flags.get("archive", []))]
     with tempfile.TemporaryDirectory() as folder:
         out = Path(folder, "sequence")
-        skips = "skip_repeats" in command.flags
         prepare(
-            command.value("dataset"), command.value("sequence"), out, archives, skip_repeats=skips
+            command.value("dataset"),
+            command.value("sequence"),
+            out,
+            archives,
+            skip_repeats="skip_repeats" in command.flags,
+            davis_frames="1080p" if command.value("davis_frames") == "1080p" else "480p",
         )
         digest = digest_of(out)
     return digest.frames if digest else None

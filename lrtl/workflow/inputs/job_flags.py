@@ -23,6 +23,8 @@ class JobFlags(JobSettings):
             if "training" in sections:
                 stated[sections.index("training")] = self.training(wildcards)
             store = wildcards.get("flow") or wildcards.get("tracks") or ""
+            if stated[0].get("davis_frames") == "480p":  # so flow in a bucket stays current
+                stated[0] = {key: stated[0][key] for key in stated[0] if key != "davis_frames"}
             if gaps := gaps_in(store):
                 stated = [stated[0] | {"gaps": gaps}]
             if excerpts := split_name(store)[1]:

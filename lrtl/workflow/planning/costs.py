@@ -6,7 +6,7 @@ FLOPs and GPU memory are traced on meta tensors by `python -m bench.device.costs
 `tracks` is that of the losses on tracks. `second_look` is added to that of components.
 `fixed_camera` is the further network of self-training, and `checkpoint` is the scoring of a single
 converted network. The cost of a frame is for 854 x 480 pixels, and `pixels` is that of each further
-megapixel in the prepared frames.
+megapixel in the prepared frames. `1080p` is the work on those frames of DAVIS.
 `calibration.py` adapts CPU times to a processor.
 """
 
@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from lrtl.datasets import davis_1080p
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
 from lrtl.settings.subcommands import STEPS, step_of
@@ -144,11 +145,16 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     method = Path(command.value(command.step.method)).name
     if "checkpoint" in job.wildcards:  # one network, in place of a run's snapshots
         method = "checkpoint"
+    if command.value("davis_frames") == davis_1080p.LEVEL:
+        method = davis_1080p.LEVEL
     main = costs.get((command.verb, method, device)) or costs.get((command.verb, "any", device))
     if main is None:
         return []
     if command.step.unit == "point" and main.seconds and main.gflop:
         factor = _tracking_factor(command, count_frames(job, folder))
+        main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
+    if method == davis_1080p.LEVEL and main.seconds and main.gflop:  # only the store has `size`
+        factor = math.prod(davis_1080p.SIZE) / _pixels(command, "size")
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
     if method == "long_dis" and main.seconds:  # its time is that of the frames in its windows
         tracked = _stored_frames(job, folder, 2 * command.number("radius") + KEY_FRAME_MARGIN)

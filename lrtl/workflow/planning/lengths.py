@@ -40,7 +40,7 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
         is_copy = (
             dataset == davis.NAME and command.step.output == "sequence" and Path(source).is_dir()
         )
-        if source and (is_copy or dataset not in DATASETS):
+        if source and "davis_frames" not in command.flags and (is_copy or dataset not in DATASETS):
             sources[dataset, job.wildcards["sequence"]] = Path(source)
     return [_with_footage(job, lambda *key: sources.get(key)) for job in jobs]
 

@@ -22,6 +22,7 @@ from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.layers import FROM_CHECKOUT, ROOT
 from lrtl.settings.methods import TRACKERS
 from lrtl.settings.subcommands import step_of
+from lrtl.workflow.inputs.large_frames import missing_large_frames
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.cheaper import advise
 from lrtl.workflow.planning.costs import estimate_job, hours_without_gpu
@@ -62,6 +63,8 @@ def preflight(
     findings = [] if conda else [*_missing_packages(jobs)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
+    if missing := missing_large_frames(jobs):
+        findings.append(Finding(*missing))
     if advice := config and advise(jobs, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
     return [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs)]
