@@ -15,6 +15,7 @@ import numpy as np
 
 from lrtl.clips.clip_masks import REPAIRS, TIMELINES
 from lrtl.clips.collection import stage_collection
+from lrtl.clips.contacts import changes_of
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.redrawing import open_masks, stage_timeline
@@ -45,9 +46,7 @@ class Repair(NamedTuple):
     @property
     def changes(self) -> dict[int, int]:
         """The new number of each id that changes; 0 is none."""
-        one, other = self.ids[0], self.ids[-1]
-        kinds = {"swap": {one: other, other: one}, "join": {other: one}, "remove": {one: 0}}
-        return kinds[self.kind]
+        return changes_of(self.kind, self.ids)
 
     def __str__(self) -> str:
         return f"--{self.kind} {' '.join(map(str, self.ids))} --from {self.first}"

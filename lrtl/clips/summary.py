@@ -1,17 +1,25 @@
 """Tell what was found in the shots of an output folder: in words, and as a page to look at."""
 
 import logging
+from functools import partial
+from math import prod
 from pathlib import Path
 from statistics import median
 from typing import Any
 
+import numpy as np
+
+from lrtl.clips.contacts import count_open, describe_contacts
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
+from lrtl.clips.paths import is_fixed, trace_paths
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.shot_data.measures import Measures
 from lrtl.clips.shot_data.staging import holding, will_exist
+from lrtl.clips.shot_data.store import Store
 from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals, timeline_of_masks
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
@@ -102,13 +110,13 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         notes.append(f"Repairs of the ids: {len(repairs)}.")
     elif doubts := doubts_of_ids(scene, len(summary["objects"])):
         status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
-    if uncertain := about.get("uncertain"):
-        index = {frame: t for t, frame in enumerate(summary["frames"])}
-        own = [[index[one["first"]], index[one["last"]]] for one in uncertain]
-        summary["doubtful"] = sorted(summary["doubtful"] + own)
-        swaps = ((index[one["swap_from"]], one["ids"]) for one in uncertain)
-        summary["uncertain"] = [[*span, *swap] for span, swap in zip(own, swaps, strict=True)]
-        notes.append(UNCERTAIN.format(len(uncertain)))
+    rows = partial(_read_rows, out, name, stage)
+    summary |= describe_contacts(about, summary["frames"], rows)
+    contacts = [contact[:2] for contact in summary.get("uncertain", ())]
+    summary["doubtful"] = sorted(summary["doubtful"] + contacts)
+    paths = summary.pop("paths", None)  # which 0.12.0 did not store
+    if store and is_fixed(scene.get("fixed_camera", ()), len(summary["frames"])):
+        summary["paths"] = paths or trace_paths(rows(), prod(store["size"]))
     record = read_json(out.path / RECORDS / f"{name}.json")
     if shot := record.get("shot"):
         summary["numbers"] = {key: shot.get(key, []) for key in ("first", "every", "damaged")}
@@ -124,6 +132,11 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
         notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
+
+
+def _read_rows(out: OutputFolder, name: str, stage: Path | None) -> np.ndarray:
+    store = Store.open(out.path, name, stage)
+    return (store.measures if store else Measures.of([])).rows
 
 
 def describe_bars(bars: Bars) -> str:
@@ -144,7 +157,9 @@ def describe(out: OutputFolder, summary: Summary) -> str:
     if not summary.get("no_masks"):
         line += f" Masks are in {masks}/"
         line += f", object ids in {objects}/" if summary["has_ids"] else ""
-    return f"{line}\n  {summary['remark']}" if summary["remark"] else line
+    uncertain = count_open(summary)
+    remark = f"{summary['remark']} {UNCERTAIN.format(uncertain) if uncertain else ''}".strip()
+    return f"{line}\n  {remark}" if remark else line
 
 
 def write_viewer(out: OutputFolder, summaries: list[Summary], to: Path | None = None) -> None:

@@ -12,7 +12,7 @@ NOTES = {  # on the findings of `lrtl.postprocess.scene`
     "fell_back": "In {} SAM 2.1 did not hold an object, which has its motion mask there.",
 }
 LOOKALIKES = (
-    "Things that resemble the animals but never move get no id, and there are {}. "
+    "Things that resemble the animals but never move get no id ({} found). "
     "If they are animals, state the number of all with --count."
 )
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from lrtl.clips.paths import trace_paths
 from lrtl.clips.shot_data.measures import Masks, Measures
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.media.spans import spans
@@ -45,6 +46,7 @@ def timeline_of(
         "area": [round(peak, 5) for peak in peaks.tolist()],
         "doubtful": spans(_doubtful(foreground).tolist()),
         "objects": [*_objects(measures.rows, names, times, pixels)],
+        "paths": trace_paths(measures.rows, pixels),
     }
 
 
