@@ -18,7 +18,10 @@ Summary = dict[str, Any]
 
 VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
 CHECKSUM_MARK = b"<!-- sha256 "  # begins the last line of a viewer, and tells whether it was edited
-SCRIPTS = ("common", "overview", "drawing", "shot", "contacts", "player")  # in this order
+SCRIPTS = (  # in this order
+    *("common", "commands", "outlines", "labels", "drawing", "paths", "contacts", "repairs"),
+    *("overview", "shot", "zoom", "player", "input", "route"),
+)
 MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those of the frames
 
 
@@ -30,10 +33,15 @@ def write_page(viewer: Path, summaries: list[Summary], damage: Sequence[str] = (
     data = {"shots": shots, "colours": colours, "min_stability": MIN_STABILITY, "damage": damage}
     text = json.dumps(data, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     page = _source("page.html").replace("{{style}}", _source("style.css"))
-    page = page.replace("{{script}}", "\n".join(_source(f"{name}.js") for name in SCRIPTS))
+    page = page.replace("{{script}}", script())
     content = page.replace("{{data}}", text).encode("utf-8", "backslashreplace")
     with whole_file(viewer, record=False) as path:
         path.write_bytes(_with_checksum(content))
+
+
+def script() -> str:
+    """Join the viewer's scripts, because a page on disk cannot import modules."""
+    return "\n".join(_source(f"{name}.js") for name in SCRIPTS)
 
 
 def is_viewer(page: Path) -> bool:

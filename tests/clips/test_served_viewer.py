@@ -30,6 +30,7 @@ def walkers(shot, *_):
     ids = np.zeros((shot.length, *SIZE), np.uint8)
     for t, one in zip(shot.numbers, ids, strict=True):
         one[40:60, 4 * t :][:, :12], one[28:40, 22:34], one[:10, 50:60] = 1, 2, 3
+    ids[10:12, :10] = 0  # a gap of object 3
 
     def uncertain(names):
         keys = "first", "last", "swap_from"
@@ -39,7 +40,8 @@ def walkers(shot, *_):
         )
 
     sheet = {"write_motion_sheet": lambda path: write_mask(path, ids[0])}
-    return Segmentation(ids > 0, ids, 0.9, **sheet, uncertain=uncertain)
+    scene = {"fixed_camera": [[0, shot.length - 1]]}
+    return Segmentation(ids > 0, ids, 0.9, **sheet, uncertain=uncertain, scene=scene)
 
 
 @pytest.fixture
@@ -130,7 +132,7 @@ def test_a_reload_shows_a_repair_and_how_to_take_it_back(serve, no_masks):
     Path("index.html").touch()
     page.reload()
     page.get_by_label("Enlarge").uncheck()
-    assert seen(page) == (15, 15, 2) and page.inner_text("#contacts") == "3 uncertain, 1 repaired"
+    assert seen(page) == (15, 15, 2) and page.inner_text("#contacts") == "2 uncertain, 1 repaired"
     assert run(page, "#contact code") == {"undo": True}
 
 
@@ -168,7 +170,7 @@ def test_labels_cover_nothing_and_clicks_give_a_command(serve):
     for point in ([55, 5], [38, 50]):
         x, y = page.evaluate("point => place.point(...point)", point)
         page.locator("#drawing").click(position={"x": x, "y": y})
-    assert run(page, "#command") == {"swap": (3, 1), "first": "00008"}
+    assert run(page, "#command code") == {"swap": (3, 1), "first": "00008"}
 
 
 def test_no_line_crosses_a_label(serve):
@@ -197,7 +199,61 @@ def test_frames_and_files_that_are_not_there_are_explained(serve):
     page.wait_for_function("frame > 4")
 
 
-def test_the_overview_counts_uncertain_ids(serve):
+def test_the_overview_counts_uncertain_ids_and_draws_paths(serve):
     page = serve("#all")
     assert "1 with uncertain ids" in page.inner_text("#totals")
-    assert page.inner_text(".card .badge") == "3 uncertain"
+    assert page.locator(".card .badge").all_inner_texts()[-2:] == ["3 uncertain", "1 gap"]
+    colour_at = """([x, y]) => {
+        const canvas = document.querySelector("canvas[data-drawn]"), scale = canvas.width / 96;
+        return [...canvas.getContext("2d").getImageData(x * scale, y * scale, 1, 1).data];
+    }"""
+    page.wait_for_selector("canvas[data-drawn]")
+    for x in (10, 45, 78):  # the walker's path is red, and the scene beside it is grey
+        assert page.evaluate(colour_at, [x, 50])[:3] == pytest.approx([128, 0, 0], abs=10)
+        assert np.ptp(page.evaluate(colour_at, [x, 46])[:3]) < 10
+
+
+def test_a_chosen_id_has_a_trail_and_a_strip_and_a_gap_can_be_visited(serve):
+    page = settled(serve("#frame=18"))
+    is_drawn = "canvas.getContext('2d').getImageData(...place.point(20, 50), 1, 1).data[3] > 0"
+    assert not page.evaluate(is_drawn)
+    page.locator("tbody .id").first.click()
+    assert page.evaluate(is_drawn) and page.inner_text("#chosen-rows").strip() == "Object 1"
+    page.locator("#chosen-rows .id").click()
+    page.get_by_role("button", name="Paths").click()
+    x, y = page.evaluate("place.point(55, 5)")
+    page.locator("#drawing").click(position={"x": x, "y": y})
+    expect(page.locator("output")).to_have_text("00012")
+    assert page.locator("#chosen-rows path").get_attribute("d").count("M") == 2
+
+
+def test_any_frame_can_be_zoomed_dragged_and_shown_on_the_full_screen(serve):
+    page = settled(serve("#frame=18"))
+    stage = page.locator("#drawing").bounding_box()
+    x, y = np.add(page.evaluate("place.point(50, 30)"), [stage["x"], stage["y"]]).round()
+    under = f"([x, y]) => place.inFrame(x - {stage['x']}, y - {stage['y']})"
+    page.keyboard.press("+")
+    page.mouse.move(x, y)
+    held = page.evaluate(under, [x, y])
+    page.mouse.wheel(0, -100)
+    page.wait_for_function("place.zoom > 2.5")
+    page.mouse.down()
+    page.mouse.move(x - 60, y + 40, steps=3)
+    page.mouse.up()
+    assert page.evaluate(under, [x - 60, y + 40]) == pytest.approx(held, abs=0.2)
+    assert not page.evaluate("isPlaying")
+    page.get_by_role("button", name="Fit").click()
+    page.get_by_role("button", name="Full screen").click()
+    page.wait_for_function(f"document.fullscreenElement && canvas.clientHeight > {stage['height']}")
+    assert page.evaluate("place.zoom") == 1
+
+
+def test_the_keyboard_copies_a_command(serve):
+    page = settled(serve("#frame=15"))
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    page.get_by_role("button", name="After").focus()
+    page.keyboard.press("Tab")
+    page.keyboard.press("Enter")
+    expect(page.locator("#contact button")).to_have_text("Copied")
+    copied = page.evaluate("navigator.clipboard.readText()")
+    assert copied == "lrtl repair ./a --swap 1 2 --from 00015"

@@ -93,6 +93,14 @@ def test_it_opens_on_the_playing_overlay_with_its_controls_in_view(visit, pages,
 
 
 @pytest.mark.long
+def test_a_phone_held_sideways_gives_the_picture_its_whole_height(visit, pages):
+    page = visit(pages[0], 740, 340)
+    assert page.locator("#stage").bounding_box()["height"] == 340
+    assert page.locator("#play").bounding_box()["y"] < 300
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+@pytest.mark.long
 def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
     page = visit(pages[0], reduced_motion="reduce")
     page.wait_for_function("document.querySelector('video').readyState > 1")
@@ -115,7 +123,7 @@ def test_the_timeline_and_the_keyboard_go_to_frames(visit, pages):
 @pytest.mark.long
 def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
     page = visit(pages[0], reduced_motion="reduce")
-    page.locator("tbody tr").nth(1).get_by_role("button").first.click()
+    page.locator("tbody tr").nth(1).get_by_role("button").nth(1).click()
     page.wait_for_function("(v => v.readyState > 1 && !v.seeking)(document.querySelector('video'))")
     expect(page.locator("#drawing")).to_have_attribute("aria-label", "Objects in view: 1, 2")
     page.locator("#picture").screenshot(path=tmp_path / "shown.png")
@@ -133,7 +141,7 @@ def test_objects_have_one_colour_and_names_stay_text(visit, pages, tmp_path):
     assert page.inner_text("#remark") == SOURCE and f"{NAME}_objects/" in page.inner_text("aside")
     for option in page.locator("#format option").all():
         page.select_option("#format", option.get_attribute("value"))
-        _, given = parse(shlex.split(page.inner_text("#export"))[1:])
+        _, given = parse(shlex.split(page.inner_text("#export code"))[1:])
         assert given.args[0] == pages[0]
 
 
@@ -234,10 +242,11 @@ def test_the_page_follows_a_variable_rate_and_lists_many_objects(visit, crowd):
         page.locator("tbody tr").last.scroll_into_view_if_needed()
         page.wait_for_function(f"document.querySelector('tbody').children.length > {count}")
     assert page.locator("tbody tr").count() == 340
-    (first := page.locator("tbody tr").nth(200).get_by_role("button").first).click()
+    (first := page.locator("tbody tr").nth(200).get_by_role("button").nth(1)).click()
     expect(page.locator("output")).to_have_text("00013")
     assert first.inner_text() == "1:44.00"
     assert 4 < page.evaluate("document.querySelector('video').currentTime") < 5
+    assert page.evaluate("[0.000033, 0.0052, 0.174].map(percent)") == ["0.0033%", "0.52%", "17.4%"]
     assert page.evaluate("[0.05, 0.9, 4.2].map(time => frameAt(time, shot))") == [1, 9, 13]
 
 

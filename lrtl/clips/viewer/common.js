@@ -1,46 +1,47 @@
+// The page's data, and helpers for frames, elements and the timeline's bars.
+// lrtl/clips/page.py joins all scripts into one, so they share their top-level names.
+
 // Names come from users' files, so they enter the page only as text and as encoded URLs.
-const $ = selector => document.querySelector(selector);
+const $ = (selector) => document.querySelector(selector);
 const { shots, colours, min_stability, damage } = JSON.parse($("#data").textContent);
 const ON_DISK = location.protocol === "file:";
 
 const url = (...parts) => parts.map(encodeURIComponent).join("/");
-const file = (one, ...parts) => url(...one.folder ?? [], ...parts);
+const file = (one, ...parts) => url(...(one.folder ?? []), ...parts);
 const counted = (count, noun) => `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
-const colour = id => `rgb(${colours[(id - 1) % colours.length]})`;
-const link = one => `#clip=${url(one.name)}`;
+const colour = (id) => `rgb(${colours[(id - 1) % colours.length]})`;
+const link = (one) => `#clip=${url(one.name)}`;
 // An address changes with its file's content, so that no cache shows ids that have been repaired.
 const picture = (one, ending) => `${file(one, one.name + ending)}?${one.revision ?? ""}`;
-const stored = (one, ending) => `${file(one, "pipeline", "shots.stores", one.name + ending)}?${one.store.version}`;
+const stored = (one, ending) =>
+  `${file(one, "pipeline", "shots.stores", one.name + ending)}?${one.store.version}`;
 // An earlier release stored no outlines, and no video without paint.
-const videoOf = one => one.store ? stored(one, "_plain.mp4") : picture(one, ".mp4");
-const isNumber = text => /^\d+$/.test(text);
-const hasWideIds = one => one.objects.length > 0 && one.objects.at(-1).id > colours.length;
+const videoOf = (one) => (one.store ? stored(one, "_plain.mp4") : picture(one, ".mp4"));
+const isNumber = (text) => /^\d+$/.test(text);
+const hasWideIds = (one) => one.objects.length > 0 && one.objects.at(-1).id > colours.length;
 
 // Numbered frames are stated by their count, and regular times by their step.
-const series = (length, at) => new Proxy({}, { get: (_, key) => key === "length" ? length : at(Number(key)) });
+const series = (length, at) =>
+  new Proxy({}, { get: (_, key) => (key === "length" ? length : at(Number(key))) });
 for (const one of shots) {
   const { frames, times } = one;
-  if (typeof frames === "number") one.frames = series(frames, index => String(index).padStart(5, "0"));
-  if (typeof times === "number") one.times = series(one.frames.length, index => index * times);
-  one.contacts = contactsOf(one);
-}
-
-// List the uncertain contacts and gaps. One is repaired if ids were changed from a frame within it.
-function contactsOf(one) {
-  const starts = (one.repairs ?? []).map(({ first }) => indexOf(one, first));
-  return (one.uncertain ?? []).toSorted((a, b) => a[0] - b[0]).map(([first, last, change, ids]) => {
-    const repairs = (one.repairs ?? []).filter((repair, n) =>
-      first <= starts[n] && starts[n] <= last && repair.ids.some(id => ids.includes(id)));
-    const [a, b] = repairs.slice(-2);
-    const isReversed = b?.kind === "swap" && a.kind === "swap" && a.first === b.first && a.ids.every(id => b.ids.includes(id));
-    return { first, last, change, ids, repair: isReversed && repairs.length % 2 === 0 ? undefined : repairs.at(-1) };
-  });
+  if (typeof frames === "number")
+    one.frames = series(frames, (index) => String(index).padStart(5, "0"));
+  if (typeof times === "number") one.times = series(one.frames.length, (index) => index * times);
 }
 
 // Find a frame by its name, which may lack leading zeros; -1 if there is none.
 function indexOf({ frames }, text) {
-  const plain = name => name.trim().replace(/\.png$/, "").replace(/^0+(?=\d+$)/, ""), wanted = plain(text);
-  if (Array.isArray(frames)) return frames.includes(text) ? frames.indexOf(text) : frames.findIndex(name => plain(name) === wanted);
+  const plain = (name) =>
+      name
+        .trim()
+        .replace(/\.png$/, "")
+        .replace(/^0+(?=\d+$)/, ""),
+    wanted = plain(text);
+  if (Array.isArray(frames))
+    return frames.includes(text)
+      ? frames.indexOf(text)
+      : frames.findIndex((name) => plain(name) === wanted);
   return isNumber(wanted) && Number(wanted) < frames.length ? Number(wanted) : -1;
 }
 
@@ -56,25 +57,30 @@ function numbersOf(one) {
 
 // The video begins at the shot's first frame. Without stored times it has a constant rate.
 function timeOf(index, { times, frames }, duration) {
-  if (!times) return (index + 0.5) / frames.length * duration;
-  const start = times[index] - times[0], end = index + 1 < times.length ? times[index + 1] - times[0] : duration;
+  if (!times) return ((index + 0.5) / frames.length) * duration;
+  const start = times[index] - times[0],
+    end = index + 1 < times.length ? times[index + 1] - times[0] : duration;
   return Math.min((start + end) / 2, start + 0.5);
 }
 
 function frameAt(time, { times, frames }, duration) {
-  if (!times) return Math.floor(time / duration * frames.length);
-  let low = 0, high = times.length;
+  if (!times) return Math.floor((time / duration) * frames.length);
+  let low = 0,
+    high = times.length;
   while (high - low > 1) {
     const middle = (low + high) >> 1;
-    if (times[middle] - times[0] <= time) low = middle; else high = middle;
+    if (times[middle] - times[0] <= time) low = middle;
+    else high = middle;
   }
   return low;
 }
 
 function clock(seconds) {
-  const total = Math.round(100 * seconds), two = value => String(Math.floor(value)).padStart(2, "0");
-  const hours = Math.floor(total / 360000), minutes = Math.floor(total / 6000) % 60;
-  return `${hours ? `${hours}:${two(minutes)}` : minutes}:${two(total / 100 % 60)}.${two(total % 100)}`;
+  const total = Math.round(100 * seconds),
+    two = (value) => String(Math.floor(value)).padStart(2, "0");
+  const hours = Math.floor(total / 360000),
+    minutes = Math.floor(total / 6000) % 60;
+  return `${hours ? `${hours}:${two(minutes)}` : minutes}:${two((total / 100) % 60)}.${two(total % 100)}`;
 }
 
 function make(tag, properties, ...children) {
@@ -83,34 +89,37 @@ function make(tag, properties, ...children) {
   return element;
 }
 
-const swatch = id => make("span", { className: "swatch", style: `background: ${colour(id)}` });
+const swatch = (id) => make("span", { className: "swatch", style: `background: ${colour(id)}` });
 
 // A bar of the timeline. Each layer is a colour and an SVG path in a box of `width` by 1.
 function track(width, ...layers) {
-  const paths = layers.map(([fill, d]) =>
-    `<path d="${d}" fill="${fill}" stroke="${fill}" vector-effect="non-scaling-stroke"/>`);
+  const paths = layers.map(
+    ([fill, d]) =>
+      `<path d="${d}" fill="${fill}" stroke="${fill}" vector-effect="non-scaling-stroke"/>`,
+  );
   const innerHTML = `<svg viewBox="0 0 ${width} 1" preserveAspectRatio="none">${paths.join("")}</svg>`;
   return make("span", { className: "track", innerHTML });
 }
 
 const spanPath = (spans, lane = 0, lanes = 1) =>
-  spans.map(([first, last]) => `M${first} ${lane / lanes}H${last + 1}v${1 / lanes}H${first}z`).join("");
-
-const UNCERTAIN_COLOUR = "#c0362c", REPAIRED_COLOUR = "#1d8a4a";
-const openContacts = one => one.contacts.filter(({ repair }) => !repair);
-const contactPath = contacts => spanPath(contacts.map(({ first, last }) => [first, last]));
+  spans
+    .map(([first, last]) => `M${first} ${lane / lanes}H${last + 1}v${1 / lanes}H${first}z`)
+    .join("");
 
 const MAX_LANES = 40;
 
 // One bar for all objects. Objects that are never present together share a lane.
 function lanesTrack({ objects, frames }) {
-  const ends = [], paths = new Map();
-  const placed = objects.toSorted((a, b) => a.spans[0][0] - b.spans[0][0]).map(one => {
-    let lane = ends.findIndex(end => end < one.spans[0][0]);
-    if (lane < 0) lane = ends.length < MAX_LANES ? ends.length : ends.indexOf(Math.min(...ends));
-    ends[lane] = Math.max(ends[lane] ?? 0, one.spans.at(-1)[1]);
-    return [one, lane];
-  });
+  const ends = [],
+    paths = new Map();
+  const placed = objects
+    .toSorted((a, b) => a.spans[0][0] - b.spans[0][0])
+    .map((one) => {
+      let lane = ends.findIndex((end) => end < one.spans[0][0]);
+      if (lane < 0) lane = ends.length < MAX_LANES ? ends.length : ends.indexOf(Math.min(...ends));
+      ends[lane] = Math.max(ends[lane] ?? 0, one.spans.at(-1)[1]);
+      return [one, lane];
+    });
   for (const [{ id, spans }, lane] of placed)
     paths.set(colour(id), (paths.get(colour(id)) ?? "") + spanPath(spans, lane, ends.length));
   return track(frames.length, ...paths);
@@ -118,29 +127,6 @@ function lanesTrack({ objects, frames }) {
 
 function areaPath(area) {
   const highest = Math.max(...area);
-  const bars = area.map((value, x) => value ? `M${x} 1V${1 - value / highest}h1V1z` : "");
+  const bars = area.map((value, x) => (value ? `M${x} 1V${1 - value / highest}h1V1z` : ""));
   return bars.join("");
-}
-
-// Name the page's folder, or a path in it, for a shell.
-function shellPath(...parts) {
-  let folder = ".";
-  try {
-    if (ON_DISK) folder = decodeURIComponent(location.pathname.replace(/\/[^/]*$/, ""));
-  } catch { /* a path that is not UTF-8 */ }
-  const path = [folder, ...parts].join("/");
-  if (/^\/[a-z]:\//i.test(path)) return `"${path.slice(1)}"`;  // on Windows
-  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-}
-
-const repairOf = one => `lrtl repair ${shellPath(...one.folder ?? [], one.name)}`;
-
-function repairCommand(one, kind, ids, from) {
-  const flag = /^\w[\w.-]*$/.test(from) ? `--from ${from}` : `--from='${from.replaceAll("'", "'\\''")}'`;
-  return `${repairOf(one)} --${kind} ${ids.join(" ")} ${flag}`;
-}
-
-function exportCommand(format) {
-  const target = ["coco", "youtube-vis"].includes(format) ? `${format}.json` : format === "csv" ? "objects.csv" : format;
-  return `lrtl export ${shellPath()} --to ${format} -o ${target}`;
 }

@@ -1,50 +1,124 @@
-// Visit the doubtful frames, let a person decide a contact, and give the commands that repair ids.
+// Visit the doubtful frames, and let a person decide a contact.
+// lrtl/clips/contacts.py tells from the ids which contacts are repaired.
 
-const MAX_SWAPS = 6;  // commands for one contact
-const MAX_SEARCH = 250;  // frames before and after a contact in which its objects may have parted
-const MIN_GAP = 0.25;  // between two objects that are apart, as a fraction of the smaller one's length
-const MARGIN = 0.3;  // around enlarged objects, as a fraction of their box
+const MAX_SEARCH = 250; // frames before and after a contact in which its objects may have parted
+const MIN_GAP = 0.25; // between two objects that are apart, as a fraction of the smaller one's length
+const MARGIN = 0.3; // around enlarged objects, as a fraction of their box
 const MAX_TRAIL_POINTS = 40;
-let stops = [];  // contacts, and other spans of doubtful frames, in the order of time
-let stop;  // the one that is being visited
+const UNCERTAIN_COLOUR = "#c0362c";
+const SETTLED_COLOUR = "#1d8a4a";
+let stops = []; // contacts, and other spans of doubtful frames, in the order of time
+let visited; // the one that is being visited
+
+for (const one of shots) one.contacts = contactsOf(one);
+
+// List the uncertain contacts and gaps. A `key` names one by its frames, which no repair changes.
+function contactsOf(one) {
+  const counts = new Map();
+  const listed = (one.uncertain ?? []).toSorted((a, b) => a[0] - b[0]);
+  return listed.map(([first, last, change, ids, repairedFrom]) => {
+    const frames = `${first}-${change}-${last}`;
+    counts.set(frames, (counts.get(frames) ?? 0) + 1);
+    const contact = {
+      first,
+      last,
+      change,
+      ids,
+      repairedFrom,
+      key: `${frames}.${counts.get(frames)}`,
+    };
+    return {
+      ...contact,
+      isChecked: withStorage((storage) => storage.getItem(checkKey(one, contact))),
+    };
+  });
+}
+
+// The page cannot write to its folder, so the browser remembers which contacts were found right.
+// The mark lapses if one of the ids is later swapped in the contact, or shortly before it.
+function checkKey(one, { key, ids, first, last }) {
+  const isNear = ([frame, id]) => ids.includes(id) && first - MAX_SEARCH <= frame && frame <= last;
+  const swaps = (one.swaps ?? []).filter(isNear);
+  return JSON.stringify(["lrtl checked", one.name, one.store?.version, key, ids, swaps]);
+}
+
+function withStorage(use) {
+  try {
+    return use(localStorage);
+  } catch {
+    return undefined; // the browser forbids it, or it is full
+  }
+}
+
+const isRepaired = (contact) => contact.repairedFrom !== undefined;
+const isOpen = (contact) => !isRepaired(contact) && !contact.isChecked;
+const openContacts = (one) => one.contacts.filter(isOpen);
+const contactPath = (contacts) => spanPath(contacts.map(({ first, last }) => [first, last]));
 
 function listStops() {
-  const others = shot.doubtful.filter(([first, last]) => !shot.contacts.some(one => one.first === first && one.last === last));
-  stops = [...shot.contacts, ...others.map(([first, last]) => ({ first, last }))].sort((a, b) => a.first - b.first);
-  stop = undefined;
-  const repaired = shot.contacts.length - openContacts(shot).length;
-  $("#doubts").hidden = !stops.length;
+  const isContact = ([first, last]) =>
+    shot.contacts.some((one) => one.first === first && one.last === last);
+  const others = shot.doubtful
+    .filter((span) => !isContact(span))
+    .map(([first, last]) => ({ first, last }));
+  stops = [...shot.contacts, ...others].sort((a, b) => a.first - b.first);
+  visited = undefined;
+  $("#review").hidden = !stops.length;
   $("#before").hidden = $("#after").hidden = !shot.contacts.length;
-  $("#contacts").textContent = shot.contacts.length ? `${shot.contacts.length} uncertain, ${repaired} repaired` : "";
+  countContacts();
+}
+
+function countContacts() {
+  const open = openContacts(shot).length;
+  const repaired = shot.contacts.filter(isRepaired).length;
+  const checked = shot.contacts.length - open - repaired;
+  const counts = [
+    `${open} uncertain`,
+    repaired && `${repaired} repaired`,
+    checked && `${checked} right`,
+  ];
+  $("#contacts").textContent = shot.contacts.length ? counts.filter(Boolean).join(", ") : "";
 }
 
 function areApart(index, ids) {
-  const objects = objectsAt(shot, index).filter(({ id }) => ids.includes(id));
+  const objects = objectsAt(shot, index, ids);
   const length = ({ box }) => Math.max(box[2] - box[0], box[3] - box[1]);
   const isClear = (a, b) => {
-    const gap = MIN_GAP * Math.min(length(a), length(b)), others = b.rings.flat();
-    return a.rings.flat().every(([x, y]) => others.every(([u, v]) => (x - u) ** 2 + (y - v) ** 2 > gap ** 2));
+    const gap = MIN_GAP * Math.min(length(a), length(b)),
+      others = b.rings.flat();
+    return a.rings
+      .flat()
+      .every(([x, y]) => others.every(([u, v]) => (x - u) ** 2 + (y - v) ** 2 > gap ** 2));
   };
-  return objects.length === ids.length && objects.every((a, n) => objects.slice(n + 1).every(b => isClear(a, b)));
+  return (
+    objects.length === ids.length &&
+    objects.every((a, n) => objects.slice(n + 1).every((b) => isClear(a, b)))
+  );
 }
 
 // Find the frames around a contact in which its objects are apart, and their trails in between.
 function examine(contact) {
   if (contact.trails || !contact.ids || !shot.outlines) return;
   const search = (start, step) => {
-    for (let index = start; Math.abs(index - start) <= MAX_SEARCH && index >= 0 && index < shot.frames.length; index += step)
+    for (
+      let index = start;
+      Math.abs(index - start) <= MAX_SEARCH && index >= 0 && index < shot.frames.length;
+      index += step
+    )
       if (areApart(index, contact.ids)) return index;
     return start;
   };
-  const before = contact.before = search(contact.first, -1), after = contact.after = search(contact.last, 1);
-  const count = Math.min(after - before + 1, MAX_TRAIL_POINTS), corners = [];
-  contact.trails = new Map(contact.ids.map(id => [id, []]));
+  const before = search(contact.first, -1);
+  const after = search(contact.last, 1);
+  Object.assign(contact, { before, after });
+  contact.trails = new Map(contact.ids.map((id) => [id, []]));
+  const count = Math.min(after - before + 1, MAX_TRAIL_POINTS);
+  const corners = [];
   for (let n = 0; n < count; n++) {
-    const index = before + Math.round(n * (after - before) / Math.max(count - 1, 1));
-    for (const { id, box, rings } of objectsAt(shot, index).filter(({ id }) => contact.ids.includes(id))) {
-      const points = rings.flat();
-      contact.trails.get(id).push([0, 1].map(axis => points.reduce((sum, point) => sum + point[axis], 0) / points.length));
-      corners.push(box.slice(0, 2), box.slice(2));
+    const index = before + Math.round((n * (after - before)) / Math.max(count - 1, 1));
+    for (const object of objectsAt(shot, index, contact.ids)) {
+      contact.trails.get(object.id).push(centreOf(object));
+      corners.push(object.box.slice(0, 2), object.box.slice(2));
     }
   }
   if (corners.length) contact.box = withMargin(boxAround(corners));
@@ -55,71 +129,108 @@ function withMargin([left, top, right, bottom]) {
   return [left - margin, top - margin, right + margin, bottom + margin];
 }
 
-const isAround = (one, index) => (one.before ?? one.first) <= index && index <= (one.after ?? one.last);
+const isAround = (one, index) =>
+  (one.before ?? one.first) <= index && index <= (one.after ?? one.last);
 
 // Keep the stop that is being visited while the frame lies around it; else take that of the frame.
 function followStops() {
-  if (!stop || !isAround(stop, wanted)) stop = isPlaying ? undefined : shot.contacts.find(one => one.first <= wanted && wanted <= one.last);
-  if (stop) examine(stop);
-  return stop?.ids ? stop : undefined;
+  if (visited) examine(visited);
+  const isPending = visited?.ids && !visited.trails && shot.store && !shot.outlines; // its span is not known yet
+  if (!visited || !(isPending || isAround(visited, wanted))) {
+    visited = isPlaying
+      ? undefined
+      : shot.contacts.find((one) => one.first <= wanted && wanted <= one.last);
+    if (visited) examine(visited);
+  }
+  return visited?.ids ? visited : undefined;
 }
 
 function visit(step) {
-  const ahead = hasJumped ? stops.findIndex(one => one.first >= wanted) : 0;
-  const place = stop ? stops.indexOf(stop) + step : (ahead < 0 ? stops.length : ahead) - (step < 0);
-  stop = stops.at(place % stops.length);
-  examine(stop);
-  jump(stop.change ?? stop.first);
+  const ahead = hasJumped ? stops.findIndex((one) => one.first >= wanted) : 0;
+  const place = visited
+    ? stops.indexOf(visited) + step
+    : (ahead < 0 ? stops.length : ahead) - (step < 0);
+  visited = stops.at(place % stops.length);
+  examine(visited);
+  if ($("#zoom").checked && visited.ids) camera = undefined;
+  jump(visited.change ?? visited.first);
 }
 
 function describeContact(contact) {
   $("#before").disabled = $("#after").disabled = $("#contact").hidden = !contact;
   if (!contact || describeContact.shown === contact) return;
-  const { ids, change, repair } = describeContact.shown = contact, from = shot.frames[change];
-  const pairs = ids.flatMap((id, n) => ids.slice(n + 1).map(other => [id, other]));
-  const title = make("b", {}, `${pairs.length ? "Contact" : "Gap"} ${shot.contacts.indexOf(contact) + 1} of ${shot.contacts.length}. `);
-  const doubt = pairs.length ? `The ids ${ids.join(", ")} may be swapped. Compare Before with After. If they are, run:` :
-    `The id ${ids[0]} may be wrong after this gap. If it is, press After, click the object that should have it, and run the command for a swap.`;
-  const isLast = repair === shot.repairs?.at(-1);
-  const done = repair && `Repaired with ${repairText(repair)}. ${isLast ? "To take that back:" : ""}`;
-  const commands = repair ? isLast ? [`${repairOf(shot)} --undo`] : [] : pairs.slice(0, MAX_SWAPS).map(pair => repairCommand(shot, "swap", pair, from));
-  $("#contact").className = repair ? "repaired" : "";
-  $("#contact").replaceChildren(make("p", {}, title, done || doubt), ...commands.map(text => make("code", {}, text)));
-  if (!pairs.length) [$("#one").value, $("#other").value] = [ids[0], ""];
+  describeContact.shown = contact;
+  const kind = contact.ids.length > 1 ? "Contact" : "Gap";
+  const title = `${kind} ${shot.contacts.indexOf(contact) + 1} of ${shot.contacts.length}. `;
+  const [text, ...rest] = isRepaired(contact) ? aboutRepaired(contact) : aboutUnrepaired(contact);
+  $("#contact").className = isOpen(contact) ? "" : "settled";
+  $("#contact").replaceChildren(make("p", {}, make("b", {}, title), text), ...rest);
+  if (contact.ids.length === 1) setChosen(contact.ids);
 }
 
-const repairText = ({ kind, ids, first }) => `--${kind} ${ids.join(" ")} --from ${first}`;
-const chosenIds = () => [$("#one"), $("#other")].filter(input => !input.hidden && input.value).map(input => Number(input.value));
-
-function describeRepairs() {
-  const repairs = shot.repairs ?? [];
-  $("#repair").hidden = !shot.has_ids || !(shot.objects.length || repairs.length);
-  $("#one").value = $("#other").value = "";
-  $("#repairs").hidden = !repairs.length;
-  $("#repairs h2").textContent = counted(repairs.length, "repair");
-  $("#repairs ol").replaceChildren(...repairs.map(one => make("li", {}, repairText(one))));
-  $("#repairs code").textContent = `${repairOf(shot)} --undo`;
+// Give a sentence on a contact, and the elements that follow it.
+function aboutUnrepaired(contact) {
+  const { ids, change, isChecked } = contact;
+  const box = make("input", { type: "checkbox", checked: Boolean(isChecked) });
+  box.onchange = () => check(contact, box.checked);
+  const mark = make(
+    "label",
+    { title: "Only this browser remembers it" },
+    box,
+    " The ids are right",
+  );
+  if (isChecked)
+    return [`You found ${ids.length > 1 ? "the ids" : "the id"} ${ids.join(" and ")} right.`, mark];
+  if (ids.length === 1) {
+    const remedy =
+      "If it is, press After, click the object that should have it, and run the command for a swap.";
+    return [`The id ${ids[0]} may be wrong after this gap. ${remedy}`, mark];
+  }
+  const warning = reversalWarning(ids, change);
+  return [
+    `The ids ${ids.join(" and ")} may be swapped. Compare Before with After. If they are, run:`,
+    commandBox(repairCommand(shot, "swap", ids, shot.frames[change])),
+    make("p", { className: "warning", hidden: !warning }, warning),
+    mark,
+  ];
 }
 
-function showCommand() {
-  const kind = $("#kind").value, ids = chosenIds();
-  $("#command").hidden = new Set(ids).size < (kind === "remove" ? 1 : 2);
-  $("#command").textContent = repairCommand(shot, kind, ids, shot.frames[frame]);
+function aboutRepaired({ ids, first, last, change, repairedFrom }) {
+  const name = (index) => shot.frames[index];
+  const what = ids.length > 1 ? `the ids ${ids.join(" and ")} are swapped` : "the id is changed";
+  const parts = [`Repaired: ${what} from frame ${name(repairedFrom)}.`];
+  const isDirect = swapsOf(ids).includes(repairedFrom);
+  if (isDirect && (repairedFrom < first || repairedFrom > last)) {
+    const [early, late] = [Math.min(change, repairedFrom), Math.max(change, repairedFrom)];
+    const frames =
+      late - early > 1 ? `frames ${name(early)} to ${name(late - 1)}` : `frame ${name(early)}`;
+    const text = `They probably changed at ${name(change)}, which leaves ${frames} wrong. To move the swap there:`;
+    const swaps = [late, early].map((index) => repairCommand(shot, "swap", ids, name(index)));
+    parts.push(make("p", { className: "warning" }, text), commandBox(swaps.join(" && ")));
+  }
+  const latest = shot.repairs.at(-1);
+  if (latest.first === name(repairedFrom) && ids.every((id) => latest.ids.includes(id))) {
+    parts.push(
+      make("p", {}, "To take back the last repair:"),
+      commandBox(`${repairOf(shot)} --undo`),
+    );
+  }
+  return parts;
 }
 
-// A click on an object makes it the first id, and the next click makes another the second.
-function choose(id) {
-  const isSecond = !$("#other").hidden && $("#one").value && !$("#other").value && Number($("#one").value) !== id;
-  [$("#one").value, $("#other").value] = isSecond ? [$("#one").value, id] : [id, ""];
+function check(contact, isChecked) {
+  const key = checkKey(shot, contact);
+  const hadFocus = $("#contact input").matches(":focus-visible");
+  withStorage((storage) => (isChecked ? storage.setItem(key, "yes") : storage.removeItem(key)));
+  contact.isChecked = isChecked;
+  describeContact.shown = undefined;
+  countContacts();
+  describeDoubts();
   render();
+  if (hadFocus) $("#contact input").focus();
 }
 
 $("#next-doubtful").onclick = () => visit(1);
 $("#previous-doubtful").onclick = () => visit(-1);
-$("#before").onclick = () => jump(stop.before ?? stop.first);
-$("#after").onclick = () => jump(stop.after ?? stop.last);
-$("#one").oninput = $("#other").oninput = () => render();
-$("#kind").onchange = () => {
-  $("#other").hidden = $("#kind").value === "remove";
-  render();
-};
+$("#before").onclick = () => jump(visited.before ?? visited.first);
+$("#after").onclick = () => jump(visited.after ?? visited.last);

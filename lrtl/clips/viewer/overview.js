@@ -1,14 +1,18 @@
 // The cards of all clips.
 
+const CARD_SIZE = [400, 300]; // of its picture, in the units of the paths' lines
+
 // One video element draws all thumbnails in turn, because browsers limit their number.
 const thumbnailer = make("video", { muted: true, preload: "metadata" });
 let thumbnails = Promise.resolve();
 
 function drawThumbnail(canvas, one) {
-  return new Promise(finish => {
+  return new Promise((finish) => {
     const draw = (image, width, height) => {
-      canvas.height = Math.ceil(canvas.width * height / width);
-      canvas.getContext("2d").drawImage(image, 0, 0, canvas.width, canvas.height);
+      canvas.height = Math.ceil((canvas.width * height) / width);
+      const context = canvas.getContext("2d");
+      if (image) context.drawImage(image, 0, 0, canvas.width, canvas.height);
+      if (one.paths) drawAllPaths(context, one);
       canvas.dataset.drawn = true;
       finish();
     };
@@ -17,55 +21,101 @@ function drawThumbnail(canvas, one) {
       return make("img", { onload, onerror: finish, src: picture(one, ".png") });
     }
     const largest = one.area.indexOf(Math.max(...one.area));
-    thumbnailer.onloadedmetadata = () =>
-      thumbnailer.currentTime =
-        timeOf(Math.floor((largest + 0.5) / one.area.length * one.frames.length), one, thumbnailer.duration);
+    const index = Math.floor(((largest + 0.5) / one.area.length) * one.frames.length);
+    thumbnailer.onloadedmetadata = () => {
+      thumbnailer.currentTime = timeOf(index, one, thumbnailer.duration);
+    };
     thumbnailer.onseeked = () => draw(thumbnailer, thumbnailer.videoWidth, thumbnailer.videoHeight);
-    thumbnailer.onerror = finish;
-    thumbnailer.src = one.overlay ? picture(one, ".mp4") : videoOf(one);
+    thumbnailer.onerror = one.paths
+      ? () => draw(undefined, ...one.store.size.toReversed())
+      : finish;
+    thumbnailer.src = one.overlay && !one.paths ? picture(one, ".mp4") : videoOf(one);
   });
 }
 
+function drawAllPaths(context, { paths, store }) {
+  const { width, height } = context.canvas;
+  const ratio = Math.max(width / CARD_SIZE[0], height / CARD_SIZE[1]); // so that lines are equally wide on all cards
+  const size = [width / ratio, height / ratio];
+  const point = (x, y) => [(x * size[0]) / store.size[1], (y * size[1]) / store.size[0]];
+  context.scale(ratio, ratio);
+  context.lineJoin = context.lineCap = "round";
+  drawPaths(context, paths, { size, point });
+}
+
 function card(one) {
-  const canvas = make("canvas", { width: 480 });
-  const watcher = new IntersectionObserver(entries => {
-    if (!entries.some(entry => entry.isIntersecting)) return;
-    watcher.disconnect();
-    thumbnails = thumbnails.then(() => drawThumbnail(canvas, one));
-  }, { rootMargin: "300px" });
+  const canvas = make("canvas", { width: 640 });
+  const watcher = new IntersectionObserver(
+    (entries) => {
+      if (!entries.some((entry) => entry.isIntersecting)) return;
+      watcher.disconnect();
+      thumbnails = thumbnails.then(() => drawThumbnail(canvas, one));
+    },
+    { rootMargin: "300px" },
+  );
   watcher.observe(canvas);
   const open = openContacts(one);
-  const badge = [one.status, one.damage && "damaged", open.length && `${open.length} uncertain`].filter(Boolean)
-    .flatMap(words => [" ", make("span", { className: `badge ${words.split(" ").at(-1)}` }, words)]);
-  return make("a", { className: "card", href: link(one) },
+  const badge = [
+    one.status,
+    one.damage && "damaged",
+    open.length && `${open.length} uncertain`,
+    ...(one.paths ? describeMarks(one.paths) : []),
+  ]
+    .filter(Boolean)
+    .flatMap((words) => [
+      " ",
+      make("span", { className: `badge ${words.split(" ").at(-1)}` }, words),
+    ]);
+  return make(
+    "a",
+    { className: "card", href: link(one) },
     canvas,
     lanesTrack(one),
     track(one.frames.length, [UNCERTAIN_COLOUR, contactPath(open)]),
-    make("div", { className: "text" },
+    make(
+      "div",
+      { className: "text" },
       make("h2", { dir: "auto" }, one.name),
-      make("p", {}, `${counted(one.objects.length, "object")}, ${counted(one.frames.length, "frame")}`, ...badge),
-      make("p", { className: "note", style: "margin: 0", dir: "auto" }, one.source)));
+      make(
+        "p",
+        {},
+        `${counted(one.objects.length, "object")}, ${counted(one.frames.length, "frame")}`,
+        ...badge,
+      ),
+      make("p", { className: "note", style: "margin: 0", dir: "auto" }, one.source),
+    ),
+  );
 }
 
 function showOverview() {
   document.title = "Moving objects";
-  if ($("#totals").textContent) return;
+  const uncertainty = String(shots.map((one) => openContacts(one).length));
+  if (showOverview.shown === uncertainty) return;
+  showOverview.shown = uncertainty;
   $("#damage").hidden = !damage.length;
   $("#damage h2").textContent = counted(damage.length, "skipped or damaged video");
-  $("#damage").append(...damage.map(text => make("p", { dir: "auto" }, text)));
+  $("#damage div").replaceChildren(...damage.map((text) => make("p", { dir: "auto" }, text)));
   if (shots[0]?.folder) $("#place").textContent = "in videos/NAME/";
-  const some = shots.filter(one => one.objects.length).length;
-  const doubtful = shots.filter(one => one.status === "doubtful").length;
-  const uncertain = shots.filter(one => openContacts(one).length).length;
+  const some = shots.filter((one) => one.objects.length).length;
+  const doubtful = shots.filter((one) => one.status === "doubtful").length;
+  const uncertain = shots.filter((one) => openContacts(one).length).length;
   $("#totals").textContent =
     `${counted(shots.length, "clip")}: ${some} with objects, ${doubtful} doubtful, ${uncertain} with uncertain ids`;
-  $("#where-masks").hidden = shots.every(one => one.no_masks);
-  $("#export-all").textContent = exportCommand("csv");
-  $("#cards").append(...shots.map(card));
+  $("#where-masks").hidden = shots.every((one) => one.no_masks);
+  $("#about-paths").hidden = !shots.some((one) => one.paths);
+  setCommand($("#export-all"), exportCommand("csv"));
+  $("#cards").replaceChildren(...shots.map(card));
+  filterCards();
 }
 
-$("#search").oninput = $("#with-objects").oninput = () => {
-  const plain = text => text.normalize().toLowerCase(), wanted = plain($("#search").value);
-  shots.forEach((one, index) => $("#cards").children[index].hidden =
-    !plain(`${one.name} ${one.source}`).includes(wanted) || ($("#with-objects").checked && !one.objects.length));
-};
+function filterCards() {
+  const plain = (text) => text.normalize().toLowerCase();
+  const words = plain($("#search").value);
+  for (const [index, one] of shots.entries()) {
+    const lacksObjects = $("#with-objects").checked && !one.objects.length;
+    $("#cards").children[index].hidden =
+      lacksObjects || !plain(`${one.name} ${one.source}`).includes(words);
+  }
+}
+
+$("#search").oninput = $("#with-objects").oninput = filterCards;

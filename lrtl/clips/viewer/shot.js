@@ -1,26 +1,88 @@
 // The timeline, the table and the links of one shot.
 
-const MAX_ROWS = 200;  // objects that get a row each in the timeline; more share its lanes
-const TABLE_CHUNK = 100;  // rows that are added when the table is scrolled to its end
+const MAX_ROWS = 200; // objects that get a row each in the timeline; more share its lanes
+const TABLE_CHUNK = 100; // rows that are added when the table is scrolled to its end
 
 function row(label, bar) {
-  const point = event => {
+  const point = (event) => {
     const box = bar.getBoundingClientRect();
-    jump(Math.floor((event.clientX - box.left) / box.width * shot.frames.length));
+    jump(Math.floor(((event.clientX - box.left) / box.width) * shot.frames.length));
   };
   bar.onclick = point;
-  bar.onpointermove = event => event.buttons && point(event);
+  bar.onpointermove = (event) => event.buttons && point(event);
   return make("div", { className: "row" }, make("span", {}, ...label), bar);
+}
+
+// A button that chooses an id.
+const idButton = (id, text) =>
+  make(
+    "button",
+    { className: "id", title: "Show its trail", onclick: () => choose(id) },
+    swatch(id),
+    text,
+  );
+
+// A strip that shows when an id has rows, and where it jumps.
+function stripOf({ id, spans }) {
+  const jumps = marksOf(shot.paths, [id])
+    .filter(({ kind }) => kind === "jumps")
+    .map(({ last }) => [last, last]);
+  const layers = [[colour(id), spanPath(spans)]];
+  if (jumps.length)
+    layers.push([MARK_COLOURS.jumps, spanPath(jumps, 0, 2)], ["#000", spanPath(jumps, 1, 2)]);
+  return row([idButton(id, `Object ${id}`)], track(shot.frames.length, ...layers));
+}
+
+// Repeat the strips of the chosen ids above the others, among which they may be out of view.
+function describeChosen(ids) {
+  const key = `${shot.name}/${ids}`;
+  if (describeChosen.shown === key) return;
+  describeChosen.shown = key;
+  $("#chosen-rows").replaceChildren(
+    ...shot.objects.filter(({ id }) => ids.includes(id)).map(stripOf),
+  );
+}
+
+function describeDoubts() {
+  const settled = shot.contacts.filter((one) => !isOpen(one));
+  const layers = [
+    ["#e39400", spanPath(shot.doubtful)],
+    [SETTLED_COLOUR, contactPath(settled)],
+    [UNCERTAIN_COLOUR, contactPath(openContacts(shot))],
+  ];
+  $("#shot-rows").replaceChildren(
+    row(["Foreground"], track(shot.area.length, ["#8d97a3", areaPath(shot.area)])),
+    row(["Doubtful"], track(shot.frames.length, ...layers)),
+  );
+}
+
+// Give a fraction in percent, with two significant digits if it is small.
+function percent(fraction) {
+  if (!fraction) return "<0.0001%";
+  return `${fraction < 0.01 ? Number((100 * fraction).toPrecision(2)) : (100 * fraction).toFixed(1)}%`;
 }
 
 function objectRow({ id, spans, first, last, frames, missed, share }) {
   const end = (name, index) => {
-    const onclick = () => { jump(index); $("#stage").scrollIntoView({ block: "nearest" }); };
-    return make("button", { title: `Frame ${name}`, onclick }, shot.times ? clock(shot.times[index]) : name.length > 9 ? `…${name.slice(-8)}` : name);
+    const onclick = () => {
+      jump(index);
+      $("#stage").scrollIntoView({ block: "nearest" });
+    };
+    return make(
+      "button",
+      { title: `Frame ${name}`, onclick },
+      shot.times ? clock(shot.times[index]) : name.length > 9 ? `…${name.slice(-8)}` : name,
+    );
   };
-  const cells = [[swatch(id), id], [end(first, spans[0][0])], [end(last, spans.at(-1)[1])], [frames], [missed],
-    [`${(100 * share).toFixed(share < 0.01 ? 2 : 1)}%`]];
-  return make("tr", {}, ...cells.map(cell => make("td", {}, ...cell)));
+  const cells = [
+    [idButton(id, id)],
+    [end(first, spans[0][0])],
+    [end(last, spans.at(-1)[1])],
+    [frames],
+    [missed],
+    [percent(share)],
+  ];
+  return make("tr", {}, ...cells.map((cell) => make("td", {}, ...cell)));
 }
 
 function extendTable() {
@@ -32,20 +94,25 @@ function describeShot(index) {
   const { name, objects, frames, stability } = shot;
   document.title = `${name}: moving objects`;
   $("#name").textContent = name;
-  $("#about").textContent = `${counted(objects.length, "object")} in ${counted(frames.length, "frame")} of ${shot.source}`;
+  $("#about").textContent =
+    `${counted(objects.length, "object")} in ${counted(frames.length, "frame")} of ${shot.source}`;
+  if (shot.paths) $("#about").append(["", ...describeMarks(shot.paths)].join(", "));
   $("#shots").hidden = shots.length < 2 && !damage.length;
   $("#previous-shot").href = link(shots.at(index - 1));
   $("#next-shot").href = link(shots[(index + 1) % shots.length]);
-  Object.assign($("#remark"), { textContent: shot.remark, hidden: !shot.remark, className: `panel ${shot.status}` });
-  $("#shot-rows").replaceChildren(
-    row(["Foreground"], track(shot.area.length, ["#8d97a3", areaPath(shot.area)])),
-    row(["Doubtful"], track(frames.length, ["#e39400", spanPath(shot.doubtful)],
-      [UNCERTAIN_COLOUR, contactPath(openContacts(shot))], [REPAIRED_COLOUR, contactPath(shot.contacts.filter(one => one.repair))])));
+  Object.assign($("#remark"), {
+    textContent: shot.remark,
+    hidden: !shot.remark,
+    className: `panel ${shot.status}`,
+  });
+  describeDoubts();
   $("#object-rows").classList.toggle("lanes", objects.length > MAX_ROWS);
-  $("#object-rows").replaceChildren(...objects.length > MAX_ROWS ? [row(["Objects"], lanesTrack(shot))] :
-    objects.map(({ id, spans }) => row([swatch(id), `Object ${id}`], track(frames.length, [colour(id), spanPath(spans)]))));
+  $("#object-rows").replaceChildren(
+    ...(objects.length > MAX_ROWS ? [row(["Objects"], lanesTrack(shot))] : objects.map(stripOf)),
+  );
   $("#folders").hidden = shot.no_masks;
-  for (const option of $("#format").options) option.disabled = shot.no_masks && !["csv", "dlc"].includes(option.value);
+  for (const option of $("#format").options)
+    option.disabled = shot.no_masks && !["csv", "dlc"].includes(option.value);
   if ($("#format").selectedOptions[0].disabled) $("#format").value = "csv";
   $("#format").onchange();
   $("#wide-ids").hidden = !hasWideIds(shot);
@@ -54,21 +121,40 @@ function describeShot(index) {
   $("#objects").hidden = !objects.length;
   $("tbody").replaceChildren();
   extendTable();
-  $("#stability").replaceChildren(...stability === null ? [] : [make("b", {}, `Stability ${stability.toFixed(2)}`),
-    ` is how well the foreground follows tracked points, from 0 to 1. Below ${min_stability} it is doubtful.`]);
-  for (const [id, folder] of [["#mask-folder", name], ["#object-folder", `${name}_objects`]]) {
-    if (ON_DISK) $(id).href = `${file(shot, folder)}/`;  // a server may not list folders
-    $(`${id} code`).textContent = `${[...shot.folder ?? [], folder].join("/")}/`;
+  $("#stability").replaceChildren(
+    ...(stability === null
+      ? []
+      : [
+          make("b", {}, `Stability ${stability.toFixed(2)}`),
+          ` is how well the foreground follows tracked points, from 0 to 1. Below ${min_stability} it is doubtful.`,
+        ]),
+  );
+  for (const [id, folder] of [
+    ["#mask-folder", name],
+    ["#object-folder", `${name}_objects`],
+  ]) {
+    if (ON_DISK) $(id).href = `${file(shot, folder)}/`; // a server may not list folders
+    $(`${id} code`).textContent = `${[...(shot.folder ?? []), folder].join("/")}/`;
   }
-  for (const [id, ending, alt] of [["sheet", "", "Frames"], ["motion_sheet", "_motion", "Flow and tracks"]]) {
+  for (const [id, ending, alt] of [
+    ["sheet", "", "Frames"],
+    ["motion_sheet", "_motion", "Flow and tracks"],
+  ]) {
     $(`#${id}`).hidden = !shot[id];
     if (shot[id]) $(`#${id} img`).src = $(`#${id} a`).href = picture(shot, `${ending}.png`);
     $(`#${id} img`).alt = `${alt} of ${name}`;
   }
-  $("#renumbered").hidden = !shots.slice(0, index).some(one => one.source === shot.source &&
-    one.name.replace(/_\d+$/, "") === name.replace(/_\d+$/, "") && one.objects.at(-1)?.id >= objects[0]?.id);
+  $("#renumbered").hidden = !shots
+    .slice(0, index)
+    .some(
+      (one) =>
+        one.source === shot.source &&
+        one.name.replace(/_\d+$/, "") === name.replace(/_\d+$/, "") &&
+        one.objects.at(-1)?.id >= objects[0]?.id,
+    );
 }
 
-$("#format").onchange = () => $("#export").textContent = exportCommand($("#format").value);
-$(".scroll").onscroll = ({ target }) => target.scrollTop + 3 * target.clientHeight > target.scrollHeight && extendTable();
+$("#format").onchange = () => setCommand($("#export"), exportCommand($("#format").value));
+$(".scroll").onscroll = ({ target }) =>
+  target.scrollTop + 3 * target.clientHeight > target.scrollHeight && extendTable();
 $("#where").hidden = ON_DISK;

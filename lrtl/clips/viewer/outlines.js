@@ -1,0 +1,66 @@
+// Read the objects of a frame from their outlines, whose format lrtl/clips/shot_data/outlines.py describes.
+
+const FIRST_CODE = 40;
+
+// The outlines are in a script, which a page on disk may load, unlike any other file.
+function loadOutlines(one, done) {
+  const finish = ({ target, type }) => {
+    target.remove();
+    one.outlines = type === "load" ? window.outlines : undefined;
+    done();
+  };
+  document.head.append(
+    make("script", { src: stored(one, ".js"), onload: finish, onerror: finish }),
+  );
+}
+
+// List the objects of a frame with their present ids, their rings and boxes. The id 0 is none.
+// With `ids`, only those are decoded.
+function objectsAt(one, index, ids) {
+  if (!one.store) return [];
+  const edited = one.store.edited[one.frames[index]],
+    objects = new Map();
+  const changes = edited === undefined ? one.store.changes.filter(([start]) => start <= index) : [];
+  for (const text of (edited ?? one.outlines?.[index] ?? "").split("!").filter(Boolean)) {
+    const [first, left, top, steps] = text.split(" ");
+    const id = changes.reduce(
+      (now, [, pairs]) => pairs.find(([old]) => old === now)?.[1] ?? now,
+      Number(first),
+    );
+    if (ids && !ids.includes(id)) continue;
+    const ring = [[Number(left), Number(top)]];
+    for (const character of steps) {
+      const code = character.charCodeAt(0) - FIRST_CODE;
+      for (const step of [Math.floor(code / 9), code % 9]) {
+        const [x, y] = ring.at(-1);
+        ring.push([x + (step % 3) - 1, y + Math.floor(step / 3) - 1]);
+      }
+    }
+    if (!objects.has(id)) objects.set(id, { id, rings: [] });
+    objects.get(id).rings.push(ring);
+  }
+  return [...objects.values()].map((object) => ({
+    ...object,
+    box: boxAround(object.rings.flat()),
+  }));
+}
+
+function boxAround(points) {
+  const widen = ([left, top, right, bottom], [x, y]) => [
+    Math.min(left, x),
+    Math.min(top, y),
+    Math.max(right, x + 1),
+    Math.max(bottom, y + 1),
+  ];
+  return points.reduce(widen, [Infinity, Infinity, -Infinity, -Infinity]);
+}
+
+const middleOf = ([left, top, right, bottom]) => [(left + right) / 2, (top + bottom) / 2];
+
+// Average the points of an object's outline.
+function centreOf({ rings }) {
+  const points = rings.flat();
+  return [0, 1].map(
+    (axis) => points.reduce((sum, point) => sum + point[axis], 0) / points.length + 0.5,
+  );
+}

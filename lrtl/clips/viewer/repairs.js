@@ -1,0 +1,63 @@
+// Choose ids, and give the command that repairs them.
+
+const repairText = ({ kind, ids, first }) => `--${kind} ${ids.join(" ")} --from ${first}`;
+
+const chosenIds = () =>
+  [$("#one"), $("#other")]
+    .filter((input) => !input.hidden && input.value)
+    .map((input) => Number(input.value));
+
+function setChosen([one = "", other = ""]) {
+  $("#one").value = one;
+  $("#other").value = other;
+}
+
+// A click on an object makes it the first id, and the next click makes another the second.
+// A click on a chosen one lets it go.
+function choose(id) {
+  const ids = chosenIds();
+  if (ids.includes(id)) setChosen(ids.filter((other) => other !== id));
+  else setChosen(ids.length === 1 && !$("#other").hidden ? [ids[0], id] : [id]);
+  render();
+}
+
+// List the frames at which repairs have passed one of two ids to the object of the other.
+function swapsOf(ids) {
+  const own = (shot.swaps ?? []).filter(([, old, now]) => ids.includes(old) && ids.includes(now));
+  return [...new Set(own.map(([index]) => index))];
+}
+
+// Say so if a swap of two ids from a frame would reverse the nearest earlier repair of them.
+function reversalWarning(ids, index) {
+  const [nearest] = swapsOf(ids).sort((a, b) => Math.abs(a - index) - Math.abs(b - index));
+  if (nearest === undefined) return "";
+  const done = `${ids.join(" and ")} are already swapped from frame ${shot.frames[nearest]}.`;
+  return `${done} This command reverses that repair from frame ${shot.frames[Math.max(nearest, index)]} on.`;
+}
+
+function describeRepairs() {
+  const repairs = shot.repairs ?? [];
+  $("#repair").hidden = !shot.has_ids || !(shot.objects.length || repairs.length);
+  setChosen([]);
+  $("#repairs").hidden = !repairs.length;
+  $("#repairs h2").textContent = counted(repairs.length, "repair");
+  $("#repairs ol").replaceChildren(
+    ...repairs.map((one) => make("li", {}, ...unbroken(repairText(one)))),
+  );
+  setCommand($("#undo"), `${repairOf(shot)} --undo`);
+}
+
+function showCommand() {
+  const kind = $("#kind").value;
+  const ids = chosenIds();
+  const isComplete = new Set(ids).size === (kind === "remove" ? 1 : 2);
+  setCommand($("#command"), isComplete ? repairCommand(shot, kind, ids, shot.frames[frame]) : "");
+  $("#reversal").textContent = isComplete && kind === "swap" ? reversalWarning(ids, frame) : "";
+  $("#reversal").hidden = !$("#reversal").textContent;
+}
+
+$("#one").oninput = $("#other").oninput = () => render();
+$("#kind").onchange = () => {
+  $("#other").hidden = $("#kind").value === "remove";
+  render();
+};
