@@ -15,10 +15,10 @@ import numpy as np
 
 from lrtl.clips.clip_masks import REPAIRS, TIMELINES
 from lrtl.clips.collection import stage_collection
-from lrtl.clips.contacts import changes_of
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.redrawing import open_masks, stage_timeline
+from lrtl.clips.shot_data.contacts import changes_of
 from lrtl.clips.shot_data.edits import ShotMasks
 from lrtl.clips.shot_data.mask_folder import checksum_of_masks, encode_ids, record_sums
 from lrtl.clips.shot_data.measures import Masks, Measures, relabel

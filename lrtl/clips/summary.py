@@ -9,15 +9,15 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.clips.contacts import count_open, describe_contacts
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
-from lrtl.clips.paths import is_fixed, trace_paths
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.shot_data.contacts import count_open, describe_contacts
 from lrtl.clips.shot_data.measures import Measures
+from lrtl.clips.shot_data.paths import is_fixed, trace_paths
 from lrtl.clips.shot_data.staging import holding, will_exist
 from lrtl.clips.shot_data.store import Store
 from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals, timeline_of_masks

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from lrtl.clips.contacts import IdHistory, changes_of, count_open, describe_contacts
+from lrtl.clips.shot_data.contacts import IdHistory, changes_of, count_open, describe_contacts
 from lrtl.clips.shot_data.measures import ROW, Measures
 
 FRAMES = [f"{t:05d}" for t in range(100)]

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from scipy.spatial import KDTree
 
-from lrtl.clips.paths import GRID, MAX_MARKS, MAX_POINTS, is_fixed, trace_paths
 from lrtl.clips.shot_data.measures import ROW, SUBPIXELS
+from lrtl.clips.shot_data.paths import GRID, MAX_MARKS, MAX_POINTS, is_fixed, trace_paths
 
 
 def traced(*objects):

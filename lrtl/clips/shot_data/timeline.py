@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from lrtl.clips.paths import trace_paths
 from lrtl.clips.shot_data.measures import Masks, Measures
+from lrtl.clips.shot_data.paths import trace_paths
 from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.media.spans import spans
 

@@ -1,5 +1,5 @@
 // Visit the doubtful frames, and let a person decide a contact.
-// lrtl/clips/contacts.py tells from the ids which contacts are repaired.
+// lrtl/clips/shot_data/contacts.py tells from the ids which contacts are repaired.
 
 const MAX_SEARCH = 250; // frames before and after a contact in which its objects may have parted
 const MIN_GAP = 0.25; // between two objects that are apart, as a fraction of the smaller one's length

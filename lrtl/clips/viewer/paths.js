@@ -1,4 +1,4 @@
-// Draw whole paths, whose format lrtl/clips/paths.py describes, and the trails of chosen ids.
+// Draw whole paths, whose format lrtl/clips/shot_data/paths.py describes, and the trails of chosen ids.
 
 const TRAIL_FRAMES = 100; // before the shown frame
 const TRAIL_STEP = 2; // frames between the points of a trail
