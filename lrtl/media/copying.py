@@ -7,6 +7,7 @@ from pathlib import Path
 import av
 import numpy as np
 
+from lrtl.media.bursts import spread_bursts
 from lrtl.media.decoding import read_frames
 from lrtl.media.index import Index, index_of
 from lrtl.media.streams import open_video, shown_stream
@@ -40,6 +41,8 @@ def can_copy(path: Path, length: int) -> bool:
 def _is_whole(index: Index, length: int) -> bool:
     """Tell whether each packet is one of so many frames, and the first is shown first."""
     if index.numbers is None or index.gaps or index.lost_end:
+        return False
+    if spread_bursts(stamps := index.times().tolist()) != stamps:  # the copy would keep them
         return False
     return len(index.numbers) == length and index.numbers[0] == 0 and index.numbers.min() == 0
 

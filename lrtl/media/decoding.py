@@ -270,4 +270,4 @@ def _report_files(clip: Path, files: list[Path], say: Say) -> None:
     behind = gaps([path.stem for path in files])
     if behind:
         after = f"{len(behind)}, the first behind {behind[0]}"
-        say(f"{clip}: gaps in the numbers of its frames: {after}; each counts as one step")
+        say(f"{clip}: gaps in the numbers of its frames: {after}; they count as missing time")

@@ -109,7 +109,13 @@ def mask_file(folder: Path, frame: str) -> Path:
 
 
 def gaps(names: list[str]) -> list[str]:
-    """List the names of frames after which their numbers do not go on by the usual step.
+    """List the names of frames after which their numbers do not go on by the usual step."""
+    numbers = frame_numbers(names)
+    return [names[index] for index in _uneven_steps(numbers)] if numbers else []
+
+
+def frame_numbers(names: list[str]) -> list[int]:
+    """Read the numbers that count some frames; empty if their names have none.
 
     The first number that varies counts the frames, by any step. It may also be a time as HHMMSS.
     """
@@ -118,12 +124,11 @@ def gaps(names: list[str]) -> list[str]:
     if not varying or not varying[0][0].isdecimal() or len({*varying[0]}) < len(names):
         return []
     numbers = [*map(int, varying[0])]
-    uneven = _uneven_steps(numbers)
     if all(n >= 10_000 and n % 100 < 60 and n % 10_000 < 6000 for n in numbers):
         seconds = [n // 10_000 * 3600 + n // 100 % 100 * 60 + n % 100 for n in numbers]
-        uneven = min(uneven, _uneven_steps(seconds), key=len)
-    is_counter = len(varying) == 1 or 2 * len(uneven) < len(names) - 1
-    return [names[index] for index in uneven] if is_counter else []
+        numbers = min(numbers, seconds, key=lambda counted: len(_uneven_steps(counted)))
+    is_counter = len(varying) == 1 or 2 * len(_uneven_steps(numbers)) < len(names) - 1
+    return numbers if is_counter else []
 
 
 def _uneven_steps(numbers: list[int]) -> list[int]:
