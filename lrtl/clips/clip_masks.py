@@ -4,21 +4,36 @@ import json
 import os
 from contextlib import suppress
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from lrtl.clips.records import read_json
+from lrtl.clips.records import read_record, write_json
 from lrtl.clips.references import locate
+from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
-from lrtl.files.whole import PARTIAL
+from lrtl.files.whole import PARTIAL, SUMS, listed_sums
 
 OBJECTS = "_objects"  # behind the name of a clip: the folder with ids of its objects
 WORK = "pipeline"  # beside them: what masks are made from
 MADE_OF = f"{WORK}/shots.json"  # says what they were made of
 TIMELINES = f"{WORK}/shots.timelines"  # no clip has such a name
+RECORDS = f"{WORK}/shots.records"
 REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
 STORES = f"{WORK}/shots.stores"  # for each shot, three files that do not depend on its repairs
-OUTLINES, TABLE, PLAIN = (f"{STORES}/{{}}{end}" for end in (".js", ".npz", "_plain.mp4"))
+DAMAGED = f"{WORK}/shots.damaged"  # files that were replaced, and may have had changes of the user
+# The files of a shot, given its name.
+TIMELINE = TIMELINES + "/{}.json"
+PLACES = TIMELINES + "/{}.js"  # for the viewer of 0.11.0
+RECORD = RECORDS + "/{}.json"
+ARCHIVE = REPAIRS + "/{}/{}.zip"  # and the number of a repair
+OUTLINES = STORES + "/{}.js"
+TABLE = STORES + "/{}.npz"
+PLAIN = STORES + "/{}_plain.mp4"
 NO_MASKS = "no_masks.txt"  # stands for the masks in the folder of a shot of --no-masks
+NO_MASKS_NOTE = (
+    b"To get this clip's masks, repeat the command without --no-masks. Repairs are kept.\n"
+)
+CHECKSUM_DIGITS = 12  # of an entry in `MADE_OF`
+SUMMARY = "summary.json"  # in the output folder of a collection's video
 # A collection lists its videos in this file, and has an output folder for each in that folder.
 COLLECTION, VIDEOS = "videos.json", "videos"
 
@@ -41,25 +56,63 @@ class Clip(NamedTuple):
 def read_sources(folder: Path) -> dict[str, list[str]]:
     """Map each shot in a folder to the reference to its clip, and that clip's checksum.
 
-    The folder may be from a stranger: names that lead out of it are none.
+    Damaged entries are left out. So are names that lead out of a stranger's folder.
     """
-    made = folder / MADE_OF
-    known = json.loads(made.read_text("utf-8")) if made.exists() else {}
-    inside = (name for name in known if name not in ("", "..") and name == Path(name).name)
-    return {name: known[name] for name in inside}
+    known = {}
+    with suppress(FileNotFoundError, NotADirectoryError, ValueError):
+        known = json.loads((folder / MADE_OF).read_bytes())
+    return {
+        name: entry[:2]
+        for name, entry in (known.items() if isinstance(known, dict) else ())
+        if name not in ("", "..") and name == Path(name).name
+        if entry[2:] in ([], [_checksum(name, entry)])  # 0.12.0 stored none
+    }
+
+
+def write_sources(folder: Path, sources: dict[str, list[str]]) -> None:
+    """Write what `read_sources` reads."""
+    entries = {name: [*entry, _checksum(name, entry)] for name, entry in sources.items()}
+    write_json(folder / MADE_OF, entries)
+
+
+def _checksum(name: str, entry: list[str]) -> str:
+    return hash_values([name, *entry[:2]])[:CHECKSUM_DIGITS]
+
+
+def recorded_names(folder: Path) -> list[str]:
+    """List the shots that an output folder has a record of."""
+    return sorted(path.stem for path in (folder / RECORDS).glob("[!.]*.json"))
+
+
+def has_shots(folder: Path) -> bool:
+    """Tell whether a folder is an output folder with an index or records of shots."""
+    return (folder / MADE_OF).exists() or (folder / RECORDS).is_dir()
 
 
 def has_masks(folder: Path) -> bool:
-    """Tell whether a folder has a mask, or the note that stands for its masks."""
+    """Tell whether a folder has a mask, or has had the note that stands for its masks."""
     with suppress(OSError), os.scandir(folder) as entries:
         names = (entry.name for entry in entries if not entry.name.startswith("."))
-        return any(name.endswith(".png") or name == NO_MASKS for name in names)
+        if any(name.endswith(".png") or name == NO_MASKS for name in names):
+            return True
+        return NO_MASKS in (listed_sums(folder / SUMS) or ())
     return False
+
+
+def read_collection(folder: Path) -> dict[str, Any]:
+    """Read the list of a collection's videos. It is empty for any other folder.
+
+    Raises:
+        ValueError: it is damaged.
+    """
+    if (listed := read_record(folder / COLLECTION) if (folder / VIDEOS).is_dir() else {}) is None:
+        raise ValueError(f"{folder / COLLECTION} is damaged; delete it, and run snakemake again")
+    return listed
 
 
 def _collected(folder: Path) -> list[str]:
     """List the videos of a collection that have masks. Any other folder has none."""
-    listed = read_json(folder / COLLECTION).get("videos") if (folder / VIDEOS).is_dir() else None
+    listed = read_collection(folder).get("videos")
     present = {path.name for path in (folder / VIDEOS).iterdir()} if listed else ()
     return [name for name in listed or () if isinstance(name, str) and name in present]
 
@@ -79,7 +132,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
     whole = (path for path in folder.glob("*") if path.suffix != PARTIAL)
     inside = {path for path in whole if path.is_dir() and has_masks(path)}
     own = folder.absolute()
-    if not inside and (own.parent / MADE_OF).exists():
+    if not inside and has_shots(own.parent):
         names = own.name, own.name.removesuffix(OBJECTS)
         if known := [clip for clip in find_clips(own.parent, objects) if clip.name in names]:
             return known
@@ -92,7 +145,7 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         name = name if path in parted else name.removesuffix(OBJECTS)
         source = paths[sources[name][0]] if name in sources else None
         masks = sorted((found or path).glob("[!.]*.png"), key=lambda mask: natural(mask.stem))
-        clips.append(Clip(name, masks or [*path.glob(NO_MASKS)], source))
+        clips.append(Clip(name, masks or [path / NO_MASKS] * (path in inside), source))
     if not clips[0].masks and sources:
         remedy = "repeat the command that wrote it to finish them"
         raise ValueError(f"{folder} has no finished masks of {', '.join(sources)}; {remedy}")

@@ -6,14 +6,15 @@ has the video's rows of the table, and its entries in the viewer.
 
 import logging
 from pathlib import Path
+from typing import Any
 
-from lrtl.clips.clip_masks import COLLECTION, VIDEOS
+from lrtl.clips.clip_masks import COLLECTION, SUMMARY, VIDEOS, read_collection
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.page import VIEWER, Summary, compact, write_page
-from lrtl.clips.records import read_json, write_json
+from lrtl.clips.records import read_record, write_record
 from lrtl.clips.references import without_folder
 from lrtl.clips.shot_data.staging import ABOVE, collection_around, holding, holding_collection
 from lrtl.clips.summary import summarise
@@ -21,7 +22,7 @@ from lrtl.files.collections import KEPT, keep_changes
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_file
 
-TABLE, SUMMARY = "objects.csv", "summary.json"
+TABLE = "objects.csv"
 
 logger = logging.getLogger(__name__)
 
@@ -46,22 +47,23 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
             else:
                 path.write_text(f"{COLUMNS}\n", "utf-8", newline="")
         about = {"shots": entries, "damage": damage, "table": sha256_of(folder / TABLE)}
-        write_json(folder / SUMMARY, {"format": FORMAT} | about)
+        write_record(folder / SUMMARY, {"format": FORMAT} | about)
     return damage
 
 
 def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     """Add the tables and pages of any collection around a video to a stage with its new ids."""
-    if not (about := read_json(out.path / SUMMARY)):
+    if not (out.path / SUMMARY).exists():
         return
+    about = _read_summary(out.path)
     entry = compact(summarise(out, name, stage))
     shots = [
         {"source": one["source"]} | entry if one["name"] == name else one for one in about["shots"]
     ]
     videos = find_videos(out.path, [], DEFAULT_SUFFIX, False, stage)
     write_csv(Request(videos, stage / TABLE), stage / TABLE)
-    write_json(stage / SUMMARY, about | {"shots": shots, "table": sha256_of(stage / TABLE)})
-    if (root := collection_around(out.path)) and (listed := read_json(root / COLLECTION)):
+    write_record(stage / SUMMARY, about | {"shots": shots, "table": sha256_of(stage / TABLE)})
+    if (root := collection_around(out.path)) and (listed := read_collection(root)):
         keep_changes(root)
         folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
         _join(folders | {out.path.resolve().name: stage}, stage / ABOVE)
@@ -80,6 +82,12 @@ def collect(out: Path, names: list[str]) -> None:
     logger.info(f"{finished} of {len(names)} videos have masks")
 
 
+def _read_summary(folder: Path) -> dict[str, Any]:
+    if not (about := read_record(folder / SUMMARY)):
+        raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run snakemake again")
+    return about
+
+
 def _join(folders: dict[str, Path], out: Path) -> int:
     """Join the tables and summaries in the folders of some videos, and count those with masks."""
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
@@ -87,8 +95,9 @@ def _join(folders: dict[str, Path], out: Path) -> int:
     with whole_file(out / TABLE, record=False) as path, path.open("wb") as table:
         table.write(f"{COLUMNS}\n".encode())
         for name, folder in folders.items():
-            if not (about := read_json(folder / SUMMARY)):
-                raise ValueError(f"{folder / SUMMARY} is damaged; delete it, and run this again")
+            about = _read_summary(folder)
+            if "table" in about and sha256_of(folder / TABLE) != about["table"]:
+                raise ValueError(f"{folder / TABLE} is damaged; delete it, and run snakemake again")
             shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
             doubtful |= {
                 x["name"]: x["remark"] for x in about["shots"] if x["status"] == "doubtful"
@@ -103,5 +112,5 @@ def _join(folders: dict[str, Path], out: Path) -> int:
     write_page(out / VIEWER, shots, [*damaged.values()])
     remarks = {"damaged": damaged, "doubtful": doubtful}
     sums = {"checksums": {name: sha256_of(out / name) for name in KEPT}}
-    write_json(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks | sums)
+    write_record(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks | sums)
     return len(finished)

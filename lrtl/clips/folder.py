@@ -2,6 +2,7 @@
 
 import json
 import logging
+import re
 import shutil
 from collections import Counter
 from collections.abc import Iterable
@@ -12,25 +13,38 @@ from unicodedata import normalize
 
 import lrtl
 from lrtl.clips.clip_masks import (
-    MADE_OF,
-    NO_MASKS,
     OBJECTS,
     OUTLINES,
+    PLACES,
     PLAIN,
+    RECORD,
     REPAIRS,
     TABLE,
-    TIMELINES,
+    TIMELINE,
     WORK,
+    has_shots,
     read_sources,
+    recorded_names,
+    write_sources,
 )
 from lrtl.clips.failures import Failures
-from lrtl.clips.naming import choose_names, earlier_outputs
+from lrtl.clips.frame_clock import at_rate
+from lrtl.clips.naming import choose_names, earlier_outputs, renamed_outputs
 from lrtl.clips.qualities import RUN, Options
-from lrtl.clips.records import Record, edited_file, read_json, why_outdated, write_json
-from lrtl.clips.references import reference_to
-from lrtl.clips.set_aside import free_place, move_outputs
-from lrtl.clips.shot_data.staging import holding
-from lrtl.clips.shot_data.store import id_range
+from lrtl.clips.records import (
+    Record,
+    edited_file,
+    read_json,
+    read_record,
+    why_outdated,
+    write_json,
+    write_record,
+)
+from lrtl.clips.references import GONE, reference_to
+from lrtl.clips.set_aside import free_place, say_moved
+from lrtl.clips.shot_data.faults import DamageError
+from lrtl.clips.shot_data.shot import ShotData
+from lrtl.clips.shot_data.staging import commit, holding, stage_move, stage_removal, staged
 from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED
@@ -45,8 +59,6 @@ STREAMING = "instant"  # the work folder of the training-free qualities, in `WOR
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
-RECORDS = f"{WORK}/shots.records"  # no clip has such a name
-PLACES = TIMELINES + "/{}.js"  # for the viewer of 0.11.0
 MOTION_SHEET = "_motion.png"
 ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 
@@ -64,11 +76,14 @@ def check_folder_format(folder: Path) -> None:
 
 
 def _is_ours(folder: Path) -> bool:
-    return (folder / MADE_OF).exists() or any(folder.glob(f"{WORK}/*/.lrtl"))
+    return has_shots(folder) or any(folder.glob(f"{WORK}/*/.lrtl"))
 
 
 def _is_empty(folder: Path) -> bool:
-    return all(path.name == WAITING for path in folder.iterdir())
+    """Tell whether a folder has no more than a call leaves that is killed at its start."""
+    has_work = any(not path.is_dir() for path in (folder / WORK).rglob("*"))
+    own = {folder / WAITING} | ({folder / WORK} if (folder / WORK).is_dir() else set())
+    return not has_work and own.issuperset(folder.iterdir())
 
 
 def records_for(shots: Iterable[Shot], options: Options) -> dict[Shot, Record]:
@@ -129,6 +144,7 @@ class OutputFolder:
         self.no_masks = no_masks
         self.former: dict[str, list[str]] = {}  # by a clip's path, shots that it no longer has
         self.reasons: dict[str, str] = {}  # why `plan` has a shot made again
+        self.damaged: set[str] = set()  # the shots that are made again only to restore lost files
         self.places: dict[str, Path] = {}  # by a clip's path, where its earlier results go
 
     def files(self, name: str) -> list[Path]:
@@ -144,9 +160,6 @@ class OutputFolder:
         masks, objects, video, sheet, _ = self.files(name)
         if (masks / OBJECTS_FILE).exists() or (masks / PREDICTED).exists():
             return [masks, video if video.exists() else sheet]
-        if (masks / NO_MASKS).exists():
-            stored = OUTLINES.format(name), TABLE.format(name), f"{TIMELINES}/{name}.json"
-            return [masks, objects, *(self.path / file for file in stored)]
         return [masks, objects]
 
     def is_photo(self, name: str) -> bool:
@@ -156,19 +169,33 @@ class OutputFolder:
 
     def highest_id(self, names: Iterable[str]) -> int:
         """Find the highest object id of some finished shots."""
-        return max((number for name in names for number in id_range(self.path, name)), default=0)
+        return max((number for name in names for number in self.shot(name).id_range), default=0)
+
+    def shot(self, name: str, stage: Path | None = None) -> ShotData:
+        """Open the results of a shot, with any changes in a stage."""
+        return ShotData(self.path, name, stage)
 
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the reference to its clip, and its checksum, which may be empty."""
         sources = {**self.predicted}
-        if (self.path / MADE_OF).exists():
-            sources |= self._without_overwritten(read_sources(self.path))
+        if has_shots(self.path):
+            indexed = read_sources(self.path)
+            sources |= self._without_overwritten(indexed | self._lost_sources(indexed))
         else:
             for name, clip in earlier_releases.first_release_clips(self.work).items():
                 sources[name] = [clip, ""]
                 with suppress(ValueError, OSError):
                     sources[name][1] = content_of(Path(clip))
         return {name: [reference_to(clip), *rest] for name, (clip, *rest) in sources.items()}
+
+    def _lost_sources(self, indexed: dict[str, list[str]]) -> dict[str, list[str]]:
+        """Find the shots that a damaged index lacks. Their clips are known as moved ones are."""
+        lost = {}
+        for name in (name for name in recorded_names(self.path) if name not in indexed):
+            if shot := (read_record(self._record_file(name)) or {}).get("shot"):
+                folder = GONE / re.sub(r"_\d+$", "", name)
+                lost[name] = [str(folder / Path(shot["clip"]).name), shot["content"]]
+        return lost
 
     def _without_overwritten(self, sources: dict[str, list[str]]) -> dict[str, list[str]]:
         """Drop the shots that an earlier release overwrote with one of the same `folded` name."""
@@ -190,10 +217,12 @@ class OutputFolder:
         def files_of(clip: Path, name: str) -> set[str]:
             return {shot.name + ending for shot in renamed(clip, name) for ending in ENDINGS}
 
+        contents = {clip: clips[clip][0].content for clip in clips}
+        self._follow_renamed(contents)
         sources = self.sources()
         present = [name for name in sources if any(path.exists() for path in self.files(name))]
         taken = {name + ending: name for name in present for ending in ENDINGS} | {WORK: ""}
-        earlier = earlier_outputs({clip: clips[clip][0].content for clip in clips}, sources)
+        earlier = earlier_outputs(contents, sources)
         if self.name and len(clips) == 1 and folded(self.name) != WORK:
             names = dict.fromkeys(clips, self.name)
         else:
@@ -203,6 +232,31 @@ class OutputFolder:
         for clip, shots in named.items():
             self.former[shots[0].clip] = [name for name in earlier[clip] if name not in current]
         return named
+
+    def _follow_renamed(self, contents: dict[Path, str]) -> None:
+        """Give the outputs of renamed clips their new names, where those are free."""
+        sources = self.sources()
+        if self.name or not (renamed := renamed_outputs(contents, sources, self.path)):
+            return
+        leaving = {name for names in renamed.values() for name in names}
+        own = {folded(path.name) for name in leaving for path in self.files(name)}
+        taken = {folded(path.name) for path in self.path.iterdir()} - own
+        taken |= {folded(name) for name in sources.keys() - leaving}
+        files = {
+            c: [folded(n + e) for n in v.values() for e in ENDINGS] for c, v in renamed.items()
+        }
+        counts = Counter(file for own in files.values() for file in own)
+        is_free = all(counts[file] == 1 and file not in taken for file in counts)
+        index = {name: source for name, source in sources.items() if name not in leaving}
+        with holding(self.path), staged(self.path) as stage:
+            for clip, names in renamed.items():
+                logger.info(f"{clip} was renamed, and keeps the results of {', '.join(names)}")
+                for old, new in (names if is_free else {name: name for name in names}).items():
+                    index[new] = [reference_to(clip), sources[old][1]]
+                    for pair in zip(self._all_files(old), self._all_files(new), strict=True):
+                        if (self.path / pair[0]).exists():
+                            stage_move(stage, *pair)
+            write_sources(stage, index)
 
     def keep_earlier_cuts(self, shots: list[Shot], options: Options) -> list[Shot]:
         """Return the finished shots of a clip, if a release that cut it elsewhere made them.
@@ -233,7 +287,7 @@ class OutputFolder:
             made = shot.name in sources and (self.path / shot.name).exists()
             content = sources[shot.name][1] if made else ""
             sources[shot.name] = [reference_to(shot.clip), content or shot.content]
-        write_json(self.path / MADE_OF, sources)
+        write_sources(self.path, sources)
         write_json(self.path / FORMAT_FILE, {"format": FORMAT})
 
     def check_free(self, shots: list[Shot], sources: dict[str, list[str]]) -> None:
@@ -255,7 +309,7 @@ class OutputFolder:
 
     def _is_predicted(self, name: str) -> bool:
         """Tell whether `lrtl predict` wrote a shot, or else may have begun to."""
-        settings = read_json(self._record_file(name)).get("settings")
+        settings = (read_record(self._record_file(name)) or {}).get("settings")
         return RUN in settings if settings else True
 
     def plan(
@@ -277,6 +331,11 @@ class OutputFolder:
         for shot, record in wanted.items():
             files = self.needed(shot.name)
             reason = why_outdated(earlier[shot], record, files) or self._lost_mask(shot.name)
+            if not forced and (damage := self._damage(shot, earlier[shot], record)):
+                pending[shot], self.reasons[shot.name] = record, f"{damage.path} is {damage.fault}"
+                logger.warning(f"{self.reasons[shot.name]}, so {shot.name} is segmented again")
+                self.damaged.add(shot.name)
+                continue
             if not (reason := "the job is forced" if forced else reason):
                 done.add(shot)
                 continue
@@ -307,6 +366,17 @@ class OutputFolder:
             logger.info(f"Kept {len(done)} of {len(wanted)} shots from an earlier call")
         return pending, done
 
+    def _damage(self, shot: Shot, earlier: Record | None, wanted: Record) -> DamageError | None:
+        """Find a lost file of a shot that is otherwise as wanted, as far as is known."""
+        is_other = earlier is not None and earlier.difference(wanted)
+        if is_other or not all(map(Path.exists, self.needed(shot.name))):
+            return None
+        return ShotData(self.path, shot.name, trusts_dates=False).needs_segmenting()
+
+    def is_restored(self, name: str) -> bool:
+        """Tell whether `add` has kept a shot, and has only restored its lost files."""
+        return name in self.damaged
+
     def _of_other_files(self, earlier: dict[Shot, Record | None]) -> dict[str, str]:
         """Find the unedited outputs of clips whose content has changed, with the clips' paths."""
         made_of = {name: source[1] for name, source in self.sources().items()}
@@ -319,22 +389,38 @@ class OutputFolder:
             if not self.edit_of(name)
         }
 
-    def make_room(self, shot: Shot, new: list[Path]) -> None:
-        """Set a shot's outputs aside, unless they have the masks that are in the folders `new`.
+    def add(self, shot: Shot, record: Record | None, stage: Path, new: list[Path]) -> None:
+        """Commit a stage of `new_shot`, whose masks are in the folders `new`.
 
         Raises:
-            ValueError: the user has changed them in the meantime.
+            ValueError: the user has changed the shot's earlier outputs in the meantime.
         """
-        self._check_unedited(shot.name)
+        with holding(self.path):
+            self.record(shot, record, stage)
+            is_damaged = shot.name in self.damaged
+            if not (is_damaged and self.shot(shot.name).stage_restored(stage)):
+                self.damaged.discard(shot.name)
+                self._make_room(shot, stage, new, is_damaged)
+                remove(self.path / UNREFINED / shot.name)
+                stage_removal(stage, PLACES.format(shot.name))
+            commit(self.path, stage)
+
+    def _make_room(self, shot: Shot, stage: Path, new: list[Path], is_damaged: bool) -> None:
+        """Set a shot's outputs aside, unless they have the masks that are in the folders `new`."""
+        if not is_damaged:
+            self._check_unedited(shot.name)
+        elif self.edit_of(shot.name):
+            self.reasons[shot.name] += ", and its repairs and edits do not fit the new masks"
         masks, objects, video, sheet, motion_sheet = self.files(shot.name)
         old = [path for path in (masks, objects) if path.exists()]
         is_same = old and {*map(sha256_of_folder, old)} <= {*map(sha256_of_folder, new)}
         # A single frame has one picture, so any other is not replaced by its like.
         has_more = len(new) == 1 and sum(map(Path.exists, (video, sheet, motion_sheet))) > 1
-        is_same = is_same and not (masks / NO_MASKS).exists()  # no checksums tell its masks
+        outlines = [root / OUTLINES.format(shot.name) for root in (self.path, stage)]
+        if is_same and not any(masks.glob("*.png")):  # no checksums of masks tell them
+            is_same = outlines[0].exists() and sha256_of(outlines[0]) == sha256_of(outlines[1])
         if not is_same or has_more or self.edit_of(shot.name):
             self._set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
-        self.record(shot, None)
 
     def _set_aside(self, name: str, clip: str, reason: str) -> None:
         """Move a shot to an output folder within this one, with the other shots of its clip."""
@@ -346,18 +432,20 @@ class OutputFolder:
             own |= {other for other, source in sources.items() if source[0] == reference_to(clip)}
             present = [path.name for one in own for path in self.files(one) if path.exists()]
             self.places[clip] = free_place(self.path, present)
-        place, (masks, *others) = self.places[clip], self._all_files(name)
-        moved = {name: sources.get(name, [reference_to(clip), ""])}
-        write_json(place / MADE_OF, read_sources(place) | moved)
-        write_json(place / FORMAT_FILE, {"format": FORMAT})
-        with holding(self.path):
-            move_outputs(masks, others, place, reason)
+        place = self.places[clip]
+        inside, moved = place.relative_to(self.path), sources.get(name, [reference_to(clip), ""])
+        say_moved(self.path / name, place, reason)
+        with holding(self.path), staged(self.path) as stage:
+            write_sources(stage / inside, read_sources(place) | {name: moved})
+            write_json(stage / inside / FORMAT_FILE, {"format": FORMAT})
+            for file in (file for file in self._all_files(name) if (self.path / file).exists()):
+                stage_move(stage, file, f"{inside.as_posix()}/{file}")
 
-    def _all_files(self, name: str) -> list[Path]:
-        records = (self.path / folder / f"{name}.json" for folder in (RECORDS, TIMELINES))
-        others = f"{UNREFINED}/{name}", f"{REPAIRS}/{name}"
-        others += tuple(file.format(name) for file in (PLACES, OUTLINES, TABLE, PLAIN))
-        return [*self.files(name), *(self.path / other for other in others), *records]
+    def _all_files(self, name: str) -> list[str]:
+        """List the files and folders that a shot may have, relative to the output folder."""
+        stored = (file.format(name) for file in (PLACES, OUTLINES, TABLE, PLAIN, RECORD, TIMELINE))
+        outputs = (name + ending for ending in ENDINGS)
+        return [*outputs, f"{UNREFINED}/{name}", f"{REPAIRS}/{name}", *stored]
 
     def _check_same_cuts(self, shot: Shot, wanted: Iterable[Shot]) -> None:
         """Raise ValueError if a clip's new shots would have frames of one that the user changed."""
@@ -393,39 +481,48 @@ class OutputFolder:
     def edit_of(self, name: str) -> Path | None:
         """Find a changed mask of a shot, its repaired ids, or a changed overlay of `predict`."""
         masks, objects, video, *_ = self.files(name)
-        stated = (read_json(masks / PREDICTED) or read_json(self._record_file(name))).get("overlay")
+        record = read_json(masks / PREDICTED) or read_record(self._record_file(name)) or {}
+        stated = record.get("overlay")
         overlay = video if objects.exists() else self.needed(name)[-1]
         if stated and overlay.exists() and sha256_of(overlay) != stated:
             return overlay
+        with suppress(ValueError):  # its timeline is damaged, and `objects.json` then tells
+            if objects.exists() and self.shot(name).repairs:
+                return objects
         if read_json(objects / OBJECTS_FILE).get("repairs"):
             return objects
         return edited_file([masks, objects], or_removed=not self.name)
 
-    def record(self, shot: Shot, record: Record | None) -> None:
-        """Mark a shot as done, or with None as being written."""
-        about = replace(shot, clip=Path(shot.clip).name).to_json()
+    def record(self, shot: Shot, record: Record | None, stage: Path | None = None) -> None:
+        """Mark a shot as done, or with None as unfinished, in the folder or in a stage."""
+        root, about = stage or self.path, replace(shot, clip=Path(shot.clip).name).to_json()
         done = {"version": lrtl.__version__, "shot": about, **record._asdict()} if record else {}
         flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
         if record and self.predicts:
-            *_, video, sheet, _ = self.files(shot.name)
+            video, sheet = (root / f"{shot.name}{ending}" for ending in (".mp4", ".png"))
             overlay = video if video.exists() else sheet
             flags["overlay"] = sha256_of(overlay) if overlay.exists() else None
-        write_json(self._record_file(shot.name), {"format": FORMAT} | done | flags)
+        write_record(root / RECORD.format(shot.name), {"format": FORMAT} | done | flags)
         source = [reference_to(shot.clip), shot.content]
         if record and (sources := self.sources()).get(shot.name) != source:
-            write_json(self.path / MADE_OF, sources | {shot.name: source})
+            write_sources(root, sources | {shot.name: source})
 
     def amend(self, shot: Shot, lost_end: str | None) -> None:
-        """Note a lost end in a finished shot's record, and drop the path of an earlier release."""
-        if "shot" in (stored := read_json(path := self._record_file(shot.name))):
-            amended = stored | {"shot": stored["shot"] | {"clip": Path(shot.clip).name}}
+        """Note a lost end in a finished shot's record, and the present names of shot and clip."""
+        if "shot" in (stored := read_record(path := self._record_file(shot.name)) or {}):
+            names = {"name": shot.name, "clip": Path(shot.clip).name}
+            amended = stored | {"shot": stored["shot"] | names}
             if (amended := amended | ({"lost_end": lost_end} if lost_end else {})) != stored:
-                write_json(path, amended)
+                write_record(path, amended)
 
     def recorded_shots(self, names: Iterable[str]) -> list[Shot]:
         """List the finished shots of some names. They have only the names of their clips."""
-        records = (read_json(self._record_file(name)) for name in names)
-        return [Shot.from_json(record["shot"]) for record in records if "shot" in record]
+        shots = []
+        for name in names:
+            if "shot" in (record := read_record(self._record_file(name)) or {}):
+                shot = replace(Shot.from_json(record["shot"]), name=name)
+                shots += at_rate([shot], record["settings"].get("fps"))  # 0.12.0 stored no rate
+        return shots
 
     def clear_former(self, failed: list[Shot]) -> None:
         """Set unedited shots aside that their clip no longer has, unless it has failed."""
@@ -438,20 +535,20 @@ class OutputFolder:
                     continue
                 self._set_aside(name, clip, reason)
                 gone.add(name)
-                for path in self._all_files(name):  # records whose outputs were deleted
-                    remove(path)
+                for file in self._all_files(name):  # records whose outputs were deleted
+                    remove(self.path / file)
         if gone:
             left = {name: source for name, source in self.sources().items() if name not in gone}
-            write_json(self.path / MADE_OF, left)
+            write_sources(self.path, left)
 
     def _record_file(self, name: str) -> Path:
-        return self.path / RECORDS / f"{name}.json"
+        return self.path / RECORD.format(name)
 
     def _record(self, shot: Shot, wanted: Record) -> Record | None:
         """Read the record of a shot in the form of any release."""
         about = read_json((masks := self.path / shot.name) / PREDICTED)
         if (path := self._record_file(shot.name)).exists():
-            stored = read_json(path)
+            stored = read_record(path) or {}
             complete = stored.keys() >= {*Record._fields}
             if complete and self.predicts and stored.get("no_cuts", False) != self.no_cuts:
                 return Record(stored["settings"] | {"no_cuts": not self.no_cuts}, ["no_cuts"])

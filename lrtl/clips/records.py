@@ -1,14 +1,16 @@
 """Records of what outputs were made from, which tell whether a call has to make them again."""
 
 import json
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lrtl.files.digests import hash_values
 from lrtl.files.formats import check_format
+from lrtl.files.images import natural
 from lrtl.files.verify import faults_of
 from lrtl.files.whole import whole_file
 
+FIRST_CHECKED = "0.13"  # the first version whose records have a checksum
 REASONS = {  # for settings whose values are hashes
     "content": "the input file has changed",
     "training clips": "its quality, which trained a network, is gone",
@@ -27,11 +29,6 @@ class Record(NamedTuple):
 
     settings: dict[str, Any]  # JSON values
     chosen: list[str]  # keys of the input, and of settings that are not at their default
-
-    def with_outcome(self, used: Mapping[str, Any]) -> Record:
-        """Replace the defaults by the settings that were really used."""
-        defaults = {key: value for key, value in used.items() if key not in self.chosen}
-        return self._replace(settings=self.settings | defaults)
 
     def difference(self, wanted: Record) -> str | None:
         """Say why an output of this record is not the wanted one; None if it is."""
@@ -74,6 +71,28 @@ def read_json(path: Path) -> dict[str, Any]:
     content = content if isinstance(content, dict) else {}
     check_format(content, path)
     return content
+
+
+def read_record(path: Path) -> dict[str, Any] | None:
+    """Read a file of `write_record`; None if it is damaged, and empty if it is missing."""
+    record = read_json(path)
+    if "checksum" in record:
+        return record if record["checksum"] == _checksum(record) else None
+    is_earlier = record and natural(str(record.get("version", ""))) < natural(FIRST_CHECKED)
+    return record if is_earlier or not path.exists() else None
+
+
+def write_record(path: Path, content: dict[str, Any]) -> None:
+    """Write a JSON object with a checksum of its content."""
+    write_json(path, content | {"checksum": _checksum(content)})
+
+
+def _checksum(record: dict[str, Any]) -> str:
+    """Hash a record, except for what says where a shot and its clip are."""
+    content = record | {"checksum": None}
+    if isinstance(shot := record.get("shot"), dict):
+        content["shot"] = shot | {"clip": None, "name": None}
+    return hash_values(content)
 
 
 def write_json(path: Path, content: dict[str, Any]) -> None:

@@ -21,11 +21,9 @@ class Segmentation(NamedTuple):
         None  # (H, W) uint8 probabilities, where they were asked for
     )
     unrefined: Sequence[np.ndarray] = ()  # the masks before refinement, if there was one
-    notes: Mapping[str, bytes] = {}  # files that go beside the masks
     scene: Mapping[str, Any] = {}  # see `lrtl.postprocess.scene`
     uncertain: Callable[[Sequence[str]], Any] = lambda _names: ()  # see `ObjectLinker.uncertain`
     journal: Journal | None = None  # from which the masks are read, until they are delivered
-    settings: Mapping[str, Any] = {}  # with which a network was really trained, for the record
     repeats: Sequence[int] | None = None  # the frames that only repeat a picture, if that is known
 
     def numbered_after(self, offset: int) -> Segmentation:

@@ -16,15 +16,20 @@ def free_place(out: Path, names: list[str]) -> Path:
     return next(one for one in places if not any((one / name).exists() for name in names))
 
 
+def say_moved(masks: Path, place: Path, reason: str) -> None:
+    """Tell the user where earlier results go."""
+    logger.warning(
+        f"{masks} is moved to {place}, because {reason}. "
+        "Delete that folder if you need only the new results."
+    )
+
+
 def move_outputs(masks: Path, others: Iterable[Path], place: Path, reason: str) -> None:
     """Move the masks of a clip and its other files, and keep their layout.
 
     The masks go last, so that a later call finishes a move that was interrupted.
     """
-    logger.warning(
-        f"{masks} is moved to {place}, because {reason}. "
-        "Delete that folder if you need only the new results."
-    )
+    say_moved(masks, place, reason)
     for path in (path for path in (*others, masks) if path.exists()):
         target = place / path.relative_to(masks.parent)
         target.parent.mkdir(parents=True, exist_ok=True)

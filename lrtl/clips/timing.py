@@ -3,18 +3,20 @@
 import logging
 import math
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from contextlib import suppress
-from dataclasses import replace
 from fractions import Fraction
 from numbers import Real
 from pathlib import Path
 from typing import NamedTuple, Self
 
+import numpy as np
+
+from lrtl.clips.frame_clock import at_rate, corrected_times, exact_slots, frame_slots
 from lrtl.clips.survey import Selection, Surveys, parse_range
 from lrtl.datasets.clips import Shot
-from lrtl.media.decoding import Frame, frame_names, time_source, times_of
-from lrtl.media.paths import gaps
+from lrtl.media.decoding import frame_names, time_source, times_of
+from lrtl.media.paths import MAX_JITTER
 from lrtl.media.pictures import is_picture
 
 Times = str | tuple[float | None, float | None]
@@ -77,7 +79,7 @@ class Timing(NamedTuple):
             not self.fps and not (clip.is_dir() or is_picture(clip)) and time_source(clip) == "none"
         ):
             logger.warning(f"{clip} states no frame rate, so it has no times; give it with --fps")
-        return shots
+        return at_rate(shots, self.rate_of(clip))
 
     def select_in(self, clip: Path, selection: Selection) -> Selection:
         """Narrow a selection to the frames of a file or folder that lie in the range.
@@ -85,10 +87,14 @@ class Timing(NamedTuple):
         Raises:
             ValueError: as for `select`, or `fps` would give wrong times to the frames of a folder.
         """
-        has_times = self.selects and not self.rate_of(clip)
-        selection = self.select(selection, clip, times_of(clip) if has_times else None)
+        times = None
+        if self.selects and not self.rate_of(clip):
+            times = corrected_times(clip) or times_of(clip)
+        elif self.selects and self.fps and clip.is_dir():
+            times = [slot / self.fps for slot in frame_slots([*frame_names(clip)])]
+        selection = self.select(selection, clip, times)
         if self.fps and clip.is_dir():
-            _check_no_gap(clip, selection.end)
+            _check_steps(clip, selection.end)
         return selection
 
     def select(
@@ -147,22 +153,15 @@ def parse_frames(frames: Frames, timing: Timing, name: str = "--frames") -> tupl
     return first, end
 
 
-def at_rate(frames: Iterable[Frame], fps: float) -> Iterator[Frame]:
-    """Give frames the times of a constant rate."""
-    return (replace(frame, time=round(frame.number / fps, 6)) for frame in frames)
-
-
-def _check_no_gap(folder: Path, end: int | None) -> None:
-    """Raise ValueError if the numbers of a folder's frames have a gap before the position `end`."""
+def _check_steps(folder: Path, end: int | None) -> None:
+    """Raise ValueError if a folder's numbers do not tell the time of its frames before `end`."""
     names = [*frame_names(folder)]
-    for after in (names.index(name) + 1 for name in gaps(names)[:1]):
-        if end is None or after < end:
-            raise ValueError(
-                f"{folder}: the numbers of its frames have a gap or an uneven step between "
-                f"{names[after - 1]} and {names[after]}, so --fps would give wrong times. Restore "
-                "the missing frames, put each unbroken run in its own folder, or leave out --fps. "
-                "If no frame is missing, number the files consecutively."
-            )
+    for after in np.flatnonzero(np.diff(exact_slots(names)[:end]) < 1 / MAX_JITTER)[:1] + 1:
+        raise ValueError(
+            f"{folder}: the numbers of its frames have an uneven step between {names[after - 1]} "
+            f"and {names[after]}, so --fps would give wrong times. Number the files by their "
+            "frames, put each even run in its own folder, or leave out --fps."
+        )
 
 
 def _seconds(text: str | None) -> float | None:

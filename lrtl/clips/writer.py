@@ -7,27 +7,26 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import NO_MASKS, OUTLINES, PLAIN, TABLE, TIMELINES
-from lrtl.clips.folder import PLACES, UNREFINED, OutputFolder, remove
+from lrtl.clips.clip_masks import NO_MASKS, NO_MASKS_NOTE, OBJECTS, PLAIN
+from lrtl.clips.folder import MOTION_SHEET, UNREFINED, OutputFolder
+from lrtl.clips.frame_clock import NO_CLOCK, FrameClock, stamped
 from lrtl.clips.overlay import Overlay
-from lrtl.clips.records import write_json
+from lrtl.clips.records import Record, write_json
 from lrtl.clips.segmentation import Segmentation
-from lrtl.clips.shot_data.mask_folder import checksum_of_masks, encode_ids
+from lrtl.clips.shot_data.manifest import Timeline
+from lrtl.clips.shot_data.mask_folder import encode_ids
 from lrtl.clips.shot_data.measures import Masks
-from lrtl.clips.shot_data.staging import holding
+from lrtl.clips.shot_data.staging import new_shot
 from lrtl.clips.shot_data.store import write_store
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
+from lrtl.clips.shot_data.updating import stage_new
 from lrtl.datasets.clips import Shot
 from lrtl.files.seals import write_sealed
-from lrtl.files.whole import SUMS, listed_sums, whole_file, whole_folder
+from lrtl.files.whole import whole_folder
 from lrtl.media.decoding import Frame
 from lrtl.media.paths import mask_file
 from lrtl.media.spans import spans
 from lrtl.objects.labels import OBJECTS_FILE
-
-NO_MASKS_NOTE = (
-    "To get this clip's masks, repeat the command without --no-masks. Repairs are kept.\n"
-)
 
 
 class MaskWriter:
@@ -57,62 +56,50 @@ def write_shot(
     out: OutputFolder,
     cores: int,
     title: str | None = None,
+    record: Record | None = None,
+    clock: FrameClock = NO_CLOCK,
 ) -> None:
     """Write the outputs of a shot, given its frames; arrays (H, W, 3) uint8 have no times.
 
-    The overlay is drawn after segmentation, because only then are the ids of objects known. Earlier
-    masks stay until all new ones are written. A single frame gets no folder of objects, because
-    they are the regions of its mask, and so it always gets that mask. With a `title`, there is a
-    progress bar.
+    All files appear at once, with the `record` that marks the shot as done. The overlay is drawn
+    after segmentation, because only then are the ids of objects known. A single frame gets no
+    folder of objects, because they are the regions of its mask, and so it always gets that mask.
+    With a `title`, there is a progress bar.
     """
     name, names, is_single = shot.name, shot.names(), shot.length == 1
-    mask_folder, object_folder, *_, motion_sheet = out.files(name)
-    unrefined_folder = out.path / UNREFINED / name
     overlay, has_masks = Overlay(shot, names), is_single or not out.no_masks
-    with ExitStack() as held:
+    with new_shot(out.path) as stage:
+        folders = [stage / name] if is_single else [stage / name, stage / f"{name}{OBJECTS}"]
+        plain = None if overlay.is_photo else stage / PLAIN.format(name)
+        painted = stage / overlay.file_name if has_masks else None
         with ExitStack() as new:
-
-            def file(path: str) -> Path:
-                return new.enter_context(whole_file(out.path / path, record=False))
-
-            painted = file(overlay.file_name) if has_masks else None
-            plain = None if overlay.is_photo else file(PLAIN.format(name))
-            store_files = file(OUTLINES.format(name)), file(TABLE.format(name))
-            folders = [mask_folder] if is_single else [mask_folder, object_folder]
             pair = [new.enter_context(whole_folder(folder)) for folder in folders]
             written = [*pair] if has_masks else []
             if has_masks and result.unrefined:
-                written.append(new.enter_context(whole_folder(unrefined_folder)))
-            drawn = overlay.draw(
-                frames, MaskWriter(result, written, names).write, plain, painted, cores
-            )
+                written.append(new.enter_context(whole_folder(stage / UNREFINED / name)))
+            (stage / PLAIN.format(name)).parent.mkdir(parents=True, exist_ok=True)
+            masks_of = MaskWriter(result, written, names).write
+            drawn = overlay.draw(stamped(frames, clock.times), masks_of, plain, painted, cores)
             is_quiet = is_single or not title
             with tqdm(drawn, title, shot.length, False, disable=is_quiet, unit=" frames") as bar:
-                measures, version = write_store(bar, *store_files)
-            timeline = timeline_of(measures, names, overlay.times, shot.height * shot.width)
-            write_json(pair[-1] / OBJECTS_FILE, _about(shot, result, timeline))
-            notes = {} if has_masks else {NO_MASKS: NO_MASKS_NOTE.encode()}
-            for note, content in {**result.notes, **notes}.items():
-                (pair[0] / note).write_bytes(content)
-            held.enter_context(holding(out.path))
-            out.make_room(shot, pair)
-            for path in (unrefined_folder, out.path / PLACES.format(name)):
-                remove(path)
-        ids = [one["id"] for one in timeline["objects"]]
-        timeline["repeated"] = None if result.repeats is None else spans(result.repeats)
-        timeline["store"] = {
-            "version": version + shot.content[: len(version)],
-            "size": [shot.height, shot.width],
-            "ids": ids[:1] + ids[-1:],
-            "sums": checksum_of_masks(listed_sums(folder / SUMS) or {} for folder in folders),
-            "changes": [],
-            "edited": {},
-        }
-        flags = {} if has_masks else {"no_masks": True}
-        write_json(out.path / TIMELINES / f"{name}.json", timeline | flags)
-        overlay.write_sheet(out.path)
-    if not is_single:
-        result.write_motion_sheet(motion_sheet)
+                manifest, measures = write_store(stage, shot, bar)
+            summary = timeline_of(measures, names, overlay.times, shot.height * shot.width)
+            write_json(pair[-1] / OBJECTS_FILE, _about(shot, result, summary))
+            if not has_masks:
+                (pair[0] / NO_MASKS).write_bytes(NO_MASKS_NOTE)
+        repeated = None if result.repeats is None else spans(result.repeats)
+        timeline = Timeline(
+            **summary,
+            slots=clock.slots or [],
+            repeated=repeated,
+            no_masks=not has_masks,
+            store=manifest,
+        )
+        stage_new(stage, name, timeline, folders)
+        overlay.write_sheet(stage)
+        if not is_single:
+            result.write_motion_sheet(stage / f"{name}{MOTION_SHEET}")
+        out.add(shot, record, stage, folders)
 
 
 def _about(shot: Shot, result: Segmentation, timeline: dict) -> dict:

@@ -4,7 +4,7 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Literal
 
-from lrtl.clips.clip_masks import COLLECTION, MADE_OF
+from lrtl.clips.clip_masks import COLLECTION, has_shots
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
 from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
@@ -75,4 +75,4 @@ def _holding(masks: Path) -> AbstractContextManager[None]:
     """Hold a collection, an output folder, or the one around a shot's masks."""
     if (masks / COLLECTION).exists():
         return holding_collection(masks)
-    return holding(masks if (masks / MADE_OF).exists() else masks.absolute().parent)
+    return holding(masks if has_shots(masks) else masks.absolute().parent)

@@ -17,6 +17,7 @@ import numpy as np
 from lrtl.clips.clip_masks import WORK
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_one_clip
+from lrtl.clips.frame_clock import at_rate
 from lrtl.clips.qualities import DEFAULT_QUALITY, Options, stated_count, stated_settings
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shots import ShotReader
@@ -118,8 +119,8 @@ def segment(
         span: use only the frames FIRST:END, such as `"0:100"` or `slice(0, 100)`. If the clip is
             passed by position, this may be written `frames="0:100"`, as in the command.
         times: use only the times START-END, such as `"1:30-2:00"` or `(90, 120)` in seconds.
-        fps: the frames per second by which `times` is read, for a clip without timestamps: a raw
-            stream, a folder of frames or an array.
+        fps: the frames per second of a clip without timestamps: a raw stream, a folder of frames
+            or an array.
         every: use one of this many frames.
         device: such as `cpu` or `cuda:1`; by default a usable GPU, else the CPU.
         no_cuts: take the clip for one shot, however suddenly its picture changes.
@@ -279,7 +280,8 @@ def _shots_of(
     least = 1 if surveys.selection.whole else 2
     require(len(array) >= least, "number of frames", len(array), f"{least} or more")
     part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
-    return part.cut_array(array), lambda _shot, numbers: (array[t] for t in numbers)
+    shots = at_rate(part.cut_array(array), timing.fps)
+    return shots, lambda _shot, numbers: (array[t] for t in numbers)
 
 
 def _collect(shots: list[Shot], source: Source, work: Path, options: Options) -> Segmented:

@@ -10,14 +10,13 @@ from typing import Annotated, NamedTuple
 from cyclopts import Parameter
 from pydantic import PositiveInt
 
-from lrtl.clips.clip_masks import COLLECTION, MADE_OF, OBJECTS, PLAIN, VIDEOS, Clip
+from lrtl.clips.clip_masks import COLLECTION, OBJECTS, PLAIN, VIDEOS, Clip, has_shots
 from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
-from lrtl.clips.redrawing import edits_of, follow_edits, open_masks
-from lrtl.clips.repairs import Repair, repair_shot, repairs_of, undo_repair
+from lrtl.clips.redrawing import follow_edits
+from lrtl.clips.repairs import repair_shot, undo_repair
+from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.staging import finish_staged, holding
-from lrtl.clips.shot_data.store import read_timeline
-from lrtl.clips.summary import summarise
 from lrtl.datasets.clips import Shot
 
 MAX_NAMED = 5  # clips in a message
@@ -37,11 +36,7 @@ class Candidate(NamedTuple):
     def ids(self) -> set[int]:
         """Read the ids that an export would have."""
         with holding(self.out.path):
-            summary = summarise(self.out, self.name)
-            listed, masks = {one["id"] for one in summary["objects"]}, open_masks(*self)
-            if edits_of(masks) == read_timeline(self.out.path, self.name).get("edits", ""):
-                return listed
-            return {*masks.measure(summary["frames"]).rows["id"].tolist()}
+            return self.out.shot(self.name).ids()
 
 
 def repair(
@@ -85,19 +80,21 @@ def repair(
         raise ValueError("--undo takes back a whole repair; leave out --from")
     out, name = chosen = _choose(masks, ids)
     with holding(out.path, with_collection=True):
-        shot, frames = _shot(chosen), summarise(out, name)["frames"]
-        had_overlay = out.files(name)[2].exists()
-        current = open_masks(out, name)
-        if not (current.store and (out.path / PLAIN.format(name)).exists()):
-            out.no_masks = not current.has_files
+        data, had_overlay = out.shot(name), out.files(name)[2].exists()
+        if damage := data.needs_segmenting():
+            raise damage
+        shot, frames = _shot(chosen), data.stored_timeline().frames
+        if not (data.is_stored and (out.path / PLAIN.format(name)).exists()):
+            out.no_masks = not data.has_masks
             follow_edits(out, _with_clip(out, shot, clip or []), with_overlay=False)
-            current = open_masks(out, name)
+            data = out.shot(name)
         if undo:
             _choose(out.path / name, [])  # another call may have taken it back meanwhile
-            logger.info(f"{name}: took back {undo_repair(out, shot, current)}")
+            logger.info(f"{name}: took back {undo_repair(out, shot, data)}")
         else:
-            change = Repair(kinds[0], ids, frames[0] if first is None else _frame(first, frames))
-            count = repair_shot(out, shot, current, change)
+            start = frames[0] if first is None else _frame(first, frames)
+            change = Repair.model_validate({"kind": kinds[0], "ids": ids, "first": start})
+            count = repair_shot(out, shot, data, change)
             logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
             back = f"lrtl repair {chosen} --undo"
             logger.info(f"Reload the viewer to check it. To take it back: {back}")
@@ -111,14 +108,14 @@ def _candidates(path: Path) -> list[Candidate]:
     name = None
     if (path / COLLECTION).exists():
         folders = sorted((path / VIDEOS).glob("*/"))
-    elif (path / MADE_OF).exists():
+    elif has_shots(path):
         folders = [path]
     else:
         path = path if path.name else path.absolute()
         name, beside = path.name.removesuffix(OBJECTS), path.parent
         folders = [beside / VIDEOS / name if (beside / COLLECTION).exists() else beside]
     found = []
-    for folder in (folder for folder in folders if (folder / MADE_OF).exists()):
+    for folder in filter(has_shots, folders):
         finish_staged(folder)
         out = OutputFolder(folder)
         found += [Candidate(out, one) for one in out.sources() if out.files(one)[1].is_dir()]
@@ -138,7 +135,7 @@ def _choose(path: Path, ids: list[int]) -> Candidate:
     shots = _candidates(path)
     known = [one.ids() if ids else set() for one in shots]
     pairs = zip(shots, known, strict=True)
-    fitting = [one for one, own in pairs if ({*ids} <= own if ids else repairs_of(*one))]
+    fitting = [s for s, own in pairs if ({*ids} <= own if ids else s.out.shot(s.name).repairs)]
     if len(fitting) > 1:
         named = ", ".join(map(str, fitting[:MAX_NAMED])) + ", ..." * bool(fitting[MAX_NAMED:])
         raise ValueError(f"{len(fitting)} clips in {path} fit; name one of them: {named}")
@@ -155,7 +152,7 @@ def _shot(chosen: Candidate) -> Shot:
     if not (shots := chosen.out.recorded_shots([chosen.name])):
         remedy = "repeat the command that wrote it, which keeps its masks, and then repair it"
         raise ValueError(f"{chosen} is unfinished or from an early release; {remedy}")
-    return replace(shots[0], name=chosen.name)
+    return shots[0]
 
 
 def _with_clip(out: OutputFolder, shot: Shot, given: list[Path]) -> Shot:

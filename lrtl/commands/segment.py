@@ -2,18 +2,20 @@
 
 import logging
 import os
-from dataclasses import replace
 from pathlib import Path
 from typing import Annotated
 
 from cyclopts import Group, Parameter
 from pydantic import PositiveInt
 
+from lrtl.clips.clip_masks import has_shots
 from lrtl.clips.damage import lost_ends
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_all_clips, find_all_shots
 from lrtl.clips.folder import STREAMING, UNFINISHED, OutputFolder, records_for, remove
+from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.ignored import Ignored
+from lrtl.clips.page import VIEWER
 from lrtl.clips.qualities import (
     DEFAULT_QUALITY,
     QUALITIES,
@@ -21,11 +23,12 @@ from lrtl.clips.qualities import (
     stated_settings,
 )
 from lrtl.clips.segmentation import Segmentation
+from lrtl.clips.set_aside import places_in
 from lrtl.clips.shot_data.staging import finish_staged
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.summary import report
 from lrtl.clips.survey import Selection, Surveys
-from lrtl.clips.timing import Timing, at_rate, parse_frames
+from lrtl.clips.timing import Timing, parse_frames
 from lrtl.clips.waiting import expect, settle
 from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
@@ -156,8 +159,9 @@ def segment_paths(
         folder.amend(shot, ends.get(shot))
     settle(out, {shot.clip for shot in done}, failures.by_clip)
     folder.clear_former([shot for shot in shots if shot not in done])
-    for place in {*folder.places.values()}:
-        report([], OutputFolder(place))
+    for place in filter(has_shots, places_in(out)):
+        if place in folder.places.values() or not (place / VIEWER).exists():
+            report([], OutputFolder(place))
     report([shot.name for shot in shots if shot in done], folder)
     failures.raise_any(len(done))
     return shots
@@ -183,11 +187,10 @@ def _segment(
         earlier = (one.name for one in done if one.clip == shot.clip and one.first < shot.first)
         result = result.numbered_after(folder.highest_id(earlier))
         title = f"{numbers[shot]} writing {shot.name}"
-        frames, shown = second_pass.frames(shot), shot
-        if fps := options.timing.rate_of(Path(shot.clip)):
-            frames, shown = at_rate(frames, fps), replace(shot, rate=fps / shot.every)
-        write_shot(shown, result, frames, folder, options.cores, title)
-        folder.record(shot, pending[shot].with_outcome(result.settings))
+        frames, clock = second_pass.frames(shot), FrameClock.of(shot, options.timing.fps)
+        write_shot(shot, result, frames, folder, options.cores, title, pending[shot], clock)
+        if folder.is_restored(shot.name):
+            follow_edits(folder, shot)
         done.add(shot)
 
     source = Source(surveys.of, first_pass.pictures, lambda s: f"{numbers[s]} segmenting {s.name}")
@@ -197,6 +200,7 @@ def _segment(
         for shot in done:
             with failures.caught(shot.name):
                 follow_edits(folder, shot)
+            remove(folder.work / UNFINISHED / f"{shot.name}.masks")  # if a call died just then
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         segment_shots(shots, pending, source, deliver, folder.work, options, failures)
     finally:

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import STREAMING, UNFINISHED, remove
+from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.qualities import Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.training_free import Pictures, TrainingFree
@@ -56,6 +57,9 @@ def segment_shots(
             for shot in filter(pending.__contains__, shots):
                 with failures.caught(shot.name):
                     survey, title = source.survey(shot), source.title(shot)
+                    frame_clock = FrameClock.of(shot, options.timing.fps)
+                    if (pauses := frame_clock.pauses(shot.every)) is not None:
+                        survey = survey._replace(pauses=pauses)
                     _hand_over(shot, method.segment(shot, survey, source.pictures, title), deliver)
         if not options.keep_work and len(failures) == failed_before:
             _clear(work / STREAMING, shots)

@@ -1,8 +1,9 @@
 """Checking a folder of products against the checksums they were written with."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
+from typing import NamedTuple
 
 from tqdm import tqdm
 
@@ -11,23 +12,18 @@ from lrtl.files.whole import RECORD, STAMP, SUMS, WARNINGS, check_record, sum_of
 UNFINISHED = (".partial", ".whole", ".checkpoint")
 
 
-def verify_products(results: Path) -> None:
-    """Check every product of a folder against its checksum.
+class Finding(NamedTuple):
+    """The state of one file."""
 
-    Args:
-        results: a folder of outputs, such as results/.
-
-    Raises:
-        ValueError: one is damaged or missing.
-    """
-    counts = verify(results)
-    if counts["damaged"] or counts["missing"]:
-        raise ValueError(f"{results} has damaged or missing files, listed above")
+    path: Path
+    fault: str | None  # "damaged", "missing", "unrecorded", or None if it is intact
+    remedy: str = ""
 
 
-def verify(results: Path) -> Counter:
+def verify(results: Path, checked: Mapping[Path, Iterable[Finding]] = {}) -> Counter:
     """Print every damaged, missing and unrecorded file of a folder, and their numbers.
 
+    `checked` has the findings of products that their owner checks, in place of the usual ones.
     What is still being made, partial stores and checkpoints, is left out, and what is hidden.
 
     Returns:
@@ -39,18 +35,22 @@ def verify(results: Path) -> Counter:
     if not results.is_dir():
         raise ValueError(f"{results} is not a folder")
     counts: Counter = Counter()
-    bar = tqdm(list(products(results)), "verify", unit="product")
+    bar = tqdm([*dict.fromkeys([*products(results), *checked])], "verify", unit="product")
     for product in bar:
-        for path, fault in faults_of(product):
+        for path, fault, remedy in checked[product] if product in checked else _findings(product):
             counts[fault] += 1
             if fault:
-                remedy = f"delete {product} and make it again, unless you changed it"
-                if path == product and fault == "unrecorded":
-                    remedy = "it has no checksum"
                 bar.write(f"{fault}: {path}; {remedy}")
     faults = ", ".join(f"{counts[fault]} {fault}" for fault in ("damaged", "missing", "unrecorded"))
     print(f"{results}: {counts.total()} files, {faults}")
     return counts
+
+
+def _findings(product: Path) -> Iterator[Finding]:
+    for path, fault in faults_of(product):
+        remedy = f"delete {product} and make it again, unless you changed it"
+        is_unrecorded = path == product and fault == "unrecorded"
+        yield Finding(path, fault, "it has no checksum" if is_unrecorded else remedy)
 
 
 def products(folder: Path, editable: bool = False) -> Iterator[Path]:
@@ -58,7 +58,9 @@ def products(folder: Path, editable: bool = False) -> Iterator[Path]:
 
     In the `editable` output of `lrtl segment`, pictures and records have no checksum on purpose.
     """
-    editable = editable or any(folder.glob("pipeline/*/.lrtl"))
+    editable = (
+        editable or any(folder.glob("pipeline/*/.lrtl")) or any(folder.glob("pipeline/shots.*"))
+    )
     if (folder / SUMS).exists():
         yield folder
         return

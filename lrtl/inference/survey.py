@@ -6,7 +6,7 @@
 - A stretch of at least 100 other frames gets flow and the proposer in every tenth frame only. It
   gets neither if its samples show that they add nothing: their masks with and without them have a
   mean IoU of 0.9. `--refine`, `sam` and `sam2` use the flow of every frame.
-- A jump in the frames' times is a pause of the recording. Linking counts it as hidden frames.
+- A jump in the frames' times or numbers is a pause. Linking counts it as hidden frames.
 - Frames above 460,800 pixels are reduced to 360 x 640 if the camera stands in 80 % of the shot,
   except with `sam` and `sam2`. The background model has that size anyway.
 """
@@ -19,10 +19,12 @@ import numpy as np
 
 from lrtl.activity.noise import differs
 from lrtl.fixed_camera.stretches import StretchFinder
+from lrtl.media.bursts import MIN_BURSTS, PAUSE_SECONDS
 from lrtl.postprocess.window import Stretch
 
 IDLE_AFTER = 12  # frames without a change that are still segmented; later ones repeat the masks
 MIN_PAUSE = 4  # usual intervals between two frames; a variable rate has shorter ones
+MAX_UNEVEN = 1.9  # ratio of the mean interval to the median, above which the median is no period
 
 
 class Survey(NamedTuple):
@@ -81,9 +83,16 @@ def find_pauses(times: Sequence[float]) -> dict[int, int]:
 
     >>> find_pauses([0.0, 0.1, 0.2, 0.4, 60.4, 60.5])
     {4: 599}
+    >>> find_pauses([0.0, 0.02, 0.04, 0.6, 0.62, 0.64, 1.2, 1.22, 1.24, 1.8, 1.82])
+    {}
     """
-    steps = np.diff(times)
-    if not (steps > 0).any():
+    intervals = np.diff(times)
+    if not (intervals > 0).any():
         return {}
-    steps = np.rint(steps / np.quantile(steps[steps > 0], 0.5, method="lower"))
-    return {int(t) + 1: int(steps[t]) - 1 for t in np.flatnonzero(steps >= MIN_PAUSE)}
+    period = np.quantile(intervals[intervals > 0], 0.5, method="lower")
+    shortest, running = (MIN_PAUSE - 0.5) * period, intervals[intervals < PAUSE_SECONDS]
+    is_frequent = np.count_nonzero(running >= shortest) >= MIN_BURSTS - 1
+    if is_frequent and running.mean() > MAX_UNEVEN * period:  # the frames come in bursts
+        period, shortest = running.mean(), PAUSE_SECONDS
+    pauses = np.flatnonzero(intervals >= shortest)
+    return {int(t) + 1: round(intervals[t] / period) - 1 for t in pauses}

@@ -10,8 +10,8 @@ from PIL import Image
 
 import lrtl
 from lrtl.clips import qualities, writer
-from lrtl.clips.clip_masks import MADE_OF, find_clips
-from lrtl.clips.folder import FORMAT_FILE, RECORDS
+from lrtl.clips.clip_masks import MADE_OF, RECORDS, find_clips
+from lrtl.clips.folder import FORMAT_FILE
 from lrtl.commands import shot_loop
 from lrtl.commands.segment import segment_clips
 from lrtl.files.images import write_mask
@@ -131,14 +131,14 @@ def test_a_call_keeps_what_it_replaces_and_says_why(segmented, caplog, monkeypat
     assert "out/a " in warnings(caplog) and segmented == ["a_1", "a_2", *"aaaa"]
 
 
-def test_an_interrupted_call_leaves_nothing_that_seems_done(segmented, monkeypatch):
+def test_an_interrupted_call_leaves_the_earlier_shot_whole(segmented, monkeypatch):
     segment(clip := clip_at(Path("a.mp4"), 4))
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
         patch.setattr("lrtl.clips.overlay.write_sheet", stop)
         segment(clip, frames="0:2")
-    assert len([*OUT.glob("a/*.png")]) == 2
-    segment(clip)
     assert len([*OUT.glob("a/*.png")]) == 4
+    segment(clip)
+    assert len([*OUT.glob("a/*.png")]) == 4 and not (OUT / "earlier.results").exists()
 
 
 @pytest.mark.long

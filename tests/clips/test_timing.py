@@ -2,6 +2,7 @@
 
 import csv
 import json
+import shutil
 from fractions import Fraction
 from pathlib import Path
 
@@ -12,7 +13,7 @@ import pytest
 from PIL import Image
 
 import lrtl
-from lrtl.clips.folder import TIMELINES
+from lrtl.clips.clip_masks import STORES, TIMELINES
 from lrtl.clips.timing import Timing
 from lrtl.commands.export import export
 from lrtl.media.decoding import frame_rate, frame_times, read_frames
@@ -84,15 +85,24 @@ def test_a_rate_applies_to_a_folder_but_not_to_timestamps(segmented, caplog):
     assert [one["times"][1] for one in stored] == [0.1, 0.25]
 
 
-def test_a_rate_is_refused_from_a_gap_in_the_frame_numbers_on(segmented):
-    clip = frames(Path("a"), [f"{n:05d}.png" for n in (0, 1, 2, 7, 8, 9)])
-    for flags in ({}, {"frames": "3:"}, {"frames": "0:4"}, {"times": "0.3-0.5"}):
-        with pytest.raises(ValueError, match=r"gap .*00002 and 00007.*--fps"):
-            segment(clip, fps=10, **flags)
-    segment(clip, fps=10, frames="0:3")
-    assert times() == {0: 0, 1: 0.1, 2: 0.2}
+def test_missing_numbers_are_missing_time(segmented):
+    numbers = 0, 1, 2, 7, 8, 9
+    clip = frames(Path("a"), [f"{n:05d}.png" for n in numbers])
+    for flags, used in (({}, range(6)), ({"frames": "3:"}, [3, 4, 5]), ({"every": 2}, [0, 2, 4])):
+        segment(clip, fps=10, **flags)
+        assert times() == {t: numbers[t] / 10 for t in used}
+    segment(clip, fps=10, times="0.2-0.8")
+    assert times() == {2: 0.2, 3: 0.7}
     segment(clip)
     assert times() == dict.fromkeys(range(6))
+
+
+def test_a_rate_is_refused_from_a_short_step_in_the_frame_numbers_on(segmented):
+    clip = frames(Path("a"), [f"{n:05d}.png" for n in (0, 10, 20, 23, 33, 43)])
+    with pytest.raises(ValueError, match=r"step .*00020 and 00023.*--fps"):
+        segment(clip, fps=10)
+    segment(clip, fps=10, frames="0:3")
+    assert times() == {0: 0, 1: 0.1, 2: 0.2}
 
 
 def test_evenly_spaced_numbers_are_consecutive_frames(segmented):
@@ -100,17 +110,22 @@ def test_evenly_spaced_numbers_are_consecutive_frames(segmented):
     assert times() == {0: 0, 1: 0.1, 2: 0.2}
 
 
-def test_times_that_an_earlier_release_counted_across_a_gap_are_not_exported(segmented):
-    segment(frames(Path("a"), [f"{n}.png" for n in (0, 1, 2, 7)]))
+def store_as_release_11(times):
     timeline = json.loads((path := OUT / TIMELINES / "a.json").read_bytes())
-    path.write_text(json.dumps(timeline | {"times": [0, 0.1, 0.2, 0.3]}))
-    assert times() == {0: 0, 1: 0.1, 2: 0.2, 3: None}
+    del timeline["store"], timeline["slots"]
+    shutil.rmtree(OUT / STORES)
+    path.write_text(json.dumps(timeline | {"times": times}))
+
+
+def test_times_that_an_earlier_release_counted_across_a_gap_are_corrected(segmented):
+    segment(frames(Path("a"), [f"{n}.png" for n in (0, 1, 2, 7)]))
+    store_as_release_11([0, 0.1, 0.2, 0.3])
+    assert times() == {0: 0, 1: 0.1, 2: 0.2, 3: 0.7}
 
 
 def test_the_export_names_times_that_an_earlier_release_assumed(segmented, capsys):
     segment(record("a.mjpeg"))
-    timeline = json.loads((path := OUT / TIMELINES / "a.json").read_bytes())
-    path.write_text(json.dumps(timeline | {"times": [t / 25 for t in range(12)]}))
+    store_as_release_11([t / 25 for t in range(12)])
     assert times()[9] == 0.36 and "assume" in capsys.readouterr().out
 
 

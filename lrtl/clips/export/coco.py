@@ -61,7 +61,7 @@ def _add_instances(request: Request, images: Spool, annotations: Spool) -> list[
                 images.append({"id": images.count + 1, **file, "video_id": video_id, **time})
                 for region in regions:
                     track = track_ids.of(shot, region)
-                    tracks[track] = about | {"shot": shot.masks.name, "object_id": region.id}
+                    tracks[track] = about | {"shot": shot.data.name, "object_id": region.id}
                     ids = {"id": annotations.count + 1, "image_id": images.count, "track_id": track}
                     annotations.append(ids | about | _shape(region, request.polygons) | score)
     return [{"id": track, **about} for track, about in sorted(tracks.items())]
@@ -83,7 +83,7 @@ def write_youtube_vis(request: Request, path: Path) -> str:
     for video_id, video in enumerate(request.videos, 1):
         folder = video.name if "/" in video.folder else video.folder  # TrackEval's key of a video
         files = [f"{folder}/{frame.file}" for frame in video.frames]
-        height, width = video.shots[0].masks.size(video.frames[0].name)
+        height, width = video.shots[0].data.size(video.frames[0].name)
         size = {"height": height, "width": width}
         videos.append({"id": video_id, **size, "length": len(files), "file_names": files})
         if request.with_frames:

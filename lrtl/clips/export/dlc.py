@@ -56,6 +56,8 @@ def write_dlc(request: Request, path: Path) -> str:
             raise ValueError(f"{problem}; {use_folder}")
         in_rows = _in_rows(in_frames, spacing)
         _explain(video.name, spacing)
+        if any(video.slots(shot)[-1] != shot.frames[-1].position for shot in video.shots):
+            print(f"{video.name}: the frames that are missing from its folder have empty rows")
         for rows in spacing.parts:
             parts = () if is_file else (f"{video.name}{_ending(rows, spacing)}.csv",)
             _write_table(video.name, in_rows, rows, path.joinpath(*parts))
@@ -76,8 +78,10 @@ def _explain(name: str, spacing: Spacing) -> None:
 
 def _ending(rows: range, spacing: Spacing) -> str:
     """Give the end of a table's name, which has the time of its first row."""
-    if not rows.start or spacing.rate is None:
+    if not rows.start:
         return ""
+    if spacing.rate is None:
+        return f"_from_row_{rows.start}"
     return f"_from_{rows.start / spacing.rate:.3f}s"
 
 
@@ -85,7 +89,7 @@ def _centres(video: Video) -> Centres:
     """List every object in every frame."""
     parts, track_ids, before = [], TrackIds(), 0
     for shot in video.shots:
-        rows = shot.measures().rows
+        rows = shot.data.measure().rows
         ids = rows["id"] + track_ids.offset(shot, int(rows["id"].max(initial=0)))
         values = rows["x"] / SUBPIXELS, rows["y"] / SUBPIXELS, np.full(len(rows), MEASURED)
         parts.append(Centres(before + rows["frame"], ids, np.stack(values, 1)))

@@ -77,7 +77,7 @@ def _mots_lines(video: Video, consecutive: bool) -> Iterator[str]:
 def _write_sequence(video: Video, folder: Path) -> None:
     """Write the numbered frames and `seqinfo.ini` of a MOTSChallenge sequence."""
     first, count = video.frames[0], len(video.frames)
-    suffix, (height, width) = Path(first.file).suffix.lower(), video.shots[0].masks.size(first.name)
+    suffix, (height, width) = Path(first.file).suffix.lower(), video.shots[0].data.size(first.name)
     write_frames(video, folder / "img1", [f"{n:06d}{suffix}" for n in range(1, count + 1)])
     about = {"name": video.name.replace("%", "%%"), "imDir": "img1", "imExt": suffix}
     rate = round(_rate(video, video.shots[0]) or FRAME_RATE) or 1
@@ -90,7 +90,7 @@ def write_cvat(request: Request, folder: Path) -> str:
     """Write "CVAT for images 1.1": a file per shot, or one for all with the frames."""
     if not request.with_frames:
         for shot in (shot for video in request.videos for shot in video.shots):
-            _write_xml([(shot, None)], folder / f"{shot.masks.name}.xml")
+            _write_xml([(shot, None)], folder / f"{shot.data.name}.xml")
         return (
             "In CVAT, upload a file to the task of its clip in the format 'CVAT 1.1'; "
             "--with-frames writes a dataset with frames."
@@ -145,7 +145,7 @@ def write_colmap(request: Request, folder: Path) -> str:
         masks = folder / "masks" / video.folder if request.with_frames else folder / video.folder
         masks.mkdir(parents=True, exist_ok=True)
         for shot in video.shots:
-            for frame, (_, moving) in zip(shot.frames, shot.masks.read(), strict=True):
+            for frame, (_, moving) in zip(shot.frames, shot.data.read(), strict=True):
                 Image.fromarray(np.uint8(255) * ~moving).save(masks / f"{frame.file}.png")
         if request.with_frames:
             write_frames(video, folder / "images" / video.folder)
@@ -171,7 +171,7 @@ def _usable_images(video: Video) -> Path | None:
     frame = video.frames[0]
     if frame.original is None or frame.original.name != frame.file:
         return None
-    fits = is_plain(frame.original, video.shots[0].masks.size(frame.name))
+    fits = is_plain(frame.original, video.shots[0].data.size(frame.name))
     return frame.original.parent if fits else None
 
 
@@ -185,9 +185,9 @@ def write_alpha(request: Request, folder: Path) -> str:
         frames = read_frames(video, video.frames)
         aspect = aspect_of(video.source.path) if video.source else 1.0
         for shot in video.shots:
-            pairs = zip(shot.masks.read(), islice(frames, len(shot.frames)), strict=True)
+            pairs = zip(shot.data.read(), islice(frames, len(shot.frames)), strict=True)
             pictures = (cut_out_frame(rgb, ids > 0) for (ids, _), rgb in pairs)
-            path, times = folder / f"{shot.masks.name}.webm", video.times(shot)
+            path, times = folder / f"{shot.data.name}.webm", video.times(shot)
             if len(shot.frames) == 1:
                 [((ids, _), rgb)], clip = pairs, video.source.path if video.source else None
                 photo = cut_out(rgb, ids > 0, shot.frames[0].original or clip)
@@ -198,7 +198,7 @@ def write_alpha(request: Request, folder: Path) -> str:
                 print(f"{path.name} begins at {times[0]:.3f} s of its clip")
     if all(len(video.frames) == 1 for video in request.videos):
         return "Each cut-out is a PNG with a transparent background."
-    first = request.shell(f"{request.videos[0].shots[0].masks.name}.webm")
+    first = request.shell(f"{request.videos[0].shots[0].data.name}.webm")
     return f"Chrome and Firefox play it. FFmpeg needs its other decoder: -c:v libvpx-vp9 -i {first}"
 
 

@@ -29,7 +29,7 @@ def write_frames(video: Video, folder: Path, files: list[str] | None = None) -> 
     for (shot, frame), name in zip(frames, names, strict=True):
         original, path = frame.original, folder / name
         same_format = original and original.suffix.lower() == path.suffix.lower()
-        if original and same_format and is_plain(original, shot.masks.size(frame.name)):
+        if original and same_format and is_plain(original, shot.data.size(frame.name)):
             copy_image(original, path)
         else:
             left[frame] = name
@@ -48,7 +48,7 @@ def read_frames(video: Video, frames: list[Frame]) -> Iterator[np.ndarray]:
     if video.source is None or video.problem:
         raise ValueError(video.problem)
     path, wanted = video.source.path, set(frames)
-    sizes = (s.masks.size(f.name) for s in video.shots for f in s.frames if f in wanted)
+    sizes = (s.data.size(f.name) for s in video.shots for f in s.frames if f in wanted)
     first_size = next(sizes)
     read = partial(decoding.read_frames, path, frames[0].position, skip_damaged=True)
     # Earlier releases ignored a container's crop, so their masks fit the stored frames.

@@ -38,11 +38,12 @@ class Spacing(NamedTuple):
 
 def space_rows(video: Video) -> Spacing:
     """Choose the rate of a video's rows, which is that of most of its frames."""
-    positions = np.array([frame.position for frame in video.frames])
-    steps = np.diff(positions)
+    steps = np.diff([frame.position for frame in video.frames])
     every = max(int(steps.min()), 1) if len(steps) else 1
     is_bridged = np.append(steps == every, False)  # else a mask was deleted, or a frame is damaged
+    positions = np.array([slot for shot in video.shots for slot in video.slots(shot)])
     places, rate = positions / every, None
+    is_bridged[:-1] &= np.diff(places) < 2  # else files are missing, for an unknown time
     times = np.array([time for shot in video.shots for time in video.times(shot)], float)
     if not np.isnan(times).any() and times[-1] > 0 and positions[-1]:
         period = times[-1] / positions[-1]
@@ -54,7 +55,7 @@ def space_rows(video: Video) -> Spacing:
             is_on_row = np.abs(places - places.round()) < min(MAX_TIME_ERROR * rate, USUAL_SPREAD)
             places = np.where(is_on_row, places.round(), places)
             is_bridged[:-1] &= ~_is_pause(intervals)
-    parts = _parts(places, positions / every, is_bridged)
+    parts = _parts(places, np.array([frame.position for frame in video.frames]) / every, is_bridged)
     return Spacing(rate, every, places, is_bridged, parts)
 
 

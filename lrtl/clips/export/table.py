@@ -33,14 +33,14 @@ def write_csv(request: Request, path: Path) -> str:
     if assumed := [video.name for video in request.videos if video.has_assumed_times]:
         lines.append(f"The times of {', '.join(assumed)} assume 25 frames a second; {remedy}.")
     lines.append(f"Open it in a spreadsheet, or with pandas: read_csv({request.python()})")
-    is_ascii = all(shot.masks.name.isascii() for video in request.videos for shot in video.shots)
+    is_ascii = all(shot.data.name.isascii() for video in request.videos for shot in video.shots)
     return "\n".join(lines if is_ascii else [*lines, EXCEL])
 
 
 def _lines(
     clip: str, shot: Shot, times: Sequence[float | None], track_ids: TrackIds
 ) -> Iterator[str]:
-    measures, name, repeated = shot.measures(), as_text(shot.masks.name), shot.repeated()
+    measures, name, repeated = shot.data.measure(), as_text(shot.data.name), shot.data.repeated()
     offset = track_ids.offset(shot, int(measures.rows["id"].max(initial=0)))
     in_contact = measures.in_contact()
     for start in range(0, len(measures.rows), CHUNK_ROWS):

@@ -3,26 +3,24 @@
 import os
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import pairwise
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from lrtl.clips.clip_masks import Clip, find_clips
 from lrtl.clips.export.sources import Source, SourceFinder
-from lrtl.clips.folder import RECORDS
-from lrtl.clips.records import read_json
+from lrtl.clips.frame_clock import frame_slots
 from lrtl.clips.regions import Region, regions_of
-from lrtl.clips.shot_data.edits import ShotMasks
-from lrtl.clips.shot_data.measures import Measures
-from lrtl.clips.shot_data.store import id_range, read_timeline
-from lrtl.datasets.clips import Shot as RecordedShot
+from lrtl.clips.shot_data.faults import UnfinishedError
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.files.images import natural
+from lrtl.media.bursts import spread_bursts
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source
-from lrtl.media.paths import folded, frames_of, gaps
-from lrtl.objects.labels import OBJECTS_FILE
+from lrtl.media.paths import folded, frames_of
 
 CLASS = "object"  # lrtl does not classify
 DEFAULT_SUFFIX = ".jpg"
@@ -42,31 +40,15 @@ class Frame(NamedTuple):
 class Shot(NamedTuple):
     """The frames between two cuts."""
 
-    masks: ShotMasks
+    data: ShotData
     frames: list[Frame]
     former_folder: str  # see `Clip.folder`
     series: object = None  # shared by successive shots whose ids count on
 
-    def measures(self) -> Measures:
-        """Measure the objects of its frames."""
-        return self.masks.measure(self.masks.frames)
-
     def objects(self) -> Iterator[tuple[Frame, tuple[int, int], list[Region]]]:
         """Yield each frame with its height and width and its objects."""
-        for frame, (ids, _) in zip(self.frames, self.masks.read(), strict=True):
+        for frame, (ids, _) in zip(self.frames, self.data.read(), strict=True):
             yield frame, ids.shape, regions_of(ids)
-
-    def repeated(self) -> set[str] | None:
-        """Name the frames that only repeat a picture; None if its release did not record them."""
-        timeline = self.timeline()
-        if (listed := timeline.get("repeated")) is None:
-            return None
-        return {name for first, last in listed for name in timeline["frames"][first : last + 1]}
-
-    def timeline(self) -> dict[str, Any]:
-        """Read what its output folder has recorded about its frames."""
-        store = self.masks.store
-        return store.timeline if store else read_timeline(self.masks.out, self.masks.name)
 
 
 @dataclass
@@ -89,12 +71,11 @@ class Video:
         The output folder has them, unless an earlier release wrote it. They are then read from the
         clip. Without either, or if the clip has no times, they are None.
         """
-        timeline = shot.timeline()
-        stored = dict(zip(timeline.get("frames", ()), timeline.get("times") or (), strict=False))
-        if stored and self._first_gap is not None:  # earlier releases counted it as one step
-            stored = {
-                f.name: stored.get(f.name) for f in shot.frames if f.position <= self._first_gap
-            }
+        stored, timeline = shot.data.times(), shot.data.timeline
+        if stored and timeline and timeline.slots is None:  # 0.11.0 counted a gap as one step
+            for frame, slot in zip(shot.frames, self.slots(shot), strict=True):
+                if frame.name in stored and slot != frame.position and frame.position:
+                    stored[frame.name] = round(stored[frame.name] * slot / frame.position, 6)
         if all(frame.name in stored for frame in shot.frames):
             return [stored[frame.name] for frame in shot.frames]
         known = self._source_times
@@ -103,22 +84,35 @@ class Video:
             for f in shot.frames
         ]
 
+    def slots(self, shot: Shot) -> list[int]:
+        """Return the slot of each frame of a shot; see `lrtl.clips.frame_clock`."""
+        timeline, known = shot.data.timeline, {}
+        if timeline and timeline.slots is not None:
+            known = dict(zip(timeline.frames, timeline.slots, strict=False))
+        elif self.source and self.source.is_folder and not self.source.by_index:
+            known = self._source_slots
+        return [known.get(frame.name, frame.position) for frame in shot.frames]
+
     @property
     def has_assumed_times(self) -> bool:
         """Whether an earlier release stored times for a raw stream that states no rate."""
         if self.source is None or self.problem or None in self.times(shot := self.shots[0]):
             return False
-        root = shot.masks.objects.path.absolute().parent
-        settings = read_json(root / RECORDS / f"{shot.masks.name}.json").get("settings", {})
         with suppress(ValueError, OSError):  # it is no longer a clip
-            return "fps" not in settings and time_source(self.source.path) == "none"
+            is_raw = time_source(self.source.path) == "none"
+            return is_raw and "fps" not in shot.data.record.get("settings", {})
         return False
 
     @cached_property
-    def _first_gap(self) -> int | None:
-        """The position of the first image file after which numbers are missing."""
+    def _source_slots(self) -> dict[str, int]:
+        """The slots of a folder's frames. Without the folder, the names of the masks tell them."""
         names = [] if self.problem else [image.stem for image in _images_of(self.source)]
-        return next(map(names.index, gaps(names)), None)
+        if {frame.name for frame in self.frames} <= {*names}:
+            return dict(zip(names, frame_slots(names), strict=True))
+        names, positions = [f.name for f in self.frames], [f.position for f in self.frames]
+        every = min((b - a for a, b in pairwise(positions)), default=1)
+        slots = (positions[0] + every * slot for slot in frame_slots(names))
+        return dict(zip(names, map(max, slots, positions), strict=True))
 
     @cached_property
     def _source_times(self) -> list[float]:
@@ -126,7 +120,7 @@ class Video:
             return []
         with suppress(ValueError, OSError):  # it is no longer a clip
             if self.source.content in (None, content_of(self.source.path)):
-                return frame_times(self.source.path) or []
+                return spread_bursts(frame_times(self.source.path) or [])
         return []
 
     @property
@@ -181,7 +175,8 @@ def find_videos(
     videos = []
     for key, group in by_source.items():
         source = key if isinstance(key, Source) else None
-        videos += _videos_of(source, _shots_of(source, group, suffix, with_frames, stage))
+        indexed = {clip.name for clip in group if clip.source}
+        videos += _videos_of(source, _shots_of(source, group, suffix, with_frames, stage, indexed))
     if not videos:
         raise ValueError(f"{masks} has no masks left; run `lrtl segment` again")
     _make_distinct(videos)
@@ -189,25 +184,38 @@ def find_videos(
 
 
 def _shots_of(
-    source: Source | None, clips: list[Clip], suffix: str, written: bool, stage: Path | None
+    source: Source | None,
+    clips: list[Clip],
+    suffix: str,
+    written: bool,
+    stage: Path | None,
+    indexed: Container[str],
 ) -> list[Shot]:
     """Match the masks of a source's shots with its frames."""
     images = _images_of(source)
     numbered = source is not None and (source.by_index or not (source.is_folder or images))
     positions = {image.stem: position for position, image in enumerate(images)}
 
-    if not (numbered or (written and images)):  # the folder may have lost or gained frames
-        for clip in clips:
-            positions |= _recorded_positions(clip)
-    files = {image.stem: image for image in images}
-
     def position_of(name: str) -> int | None:
         return (int(name) if name.isdecimal() else None) if numbered else positions.get(name)
 
-    shots, count = [], 0
+    def is_frame(name: str) -> bool:
+        return position_of(name) is not None
+
+    opened = []
     for clip in sorted(clips, key=lambda clip: natural(clip.name)):
-        masks, frames = ShotMasks(clip, lambda name: position_of(name) is not None, stage=stage), []
-        for name in masks.frames:
+        found = clip.masks[0].parent
+        data = ShotData(found.absolute().parent, clip.name, stage, found=found, is_frame=is_frame)
+        with suppress(UnfinishedError):  # the export names it
+            data.check_index(indexed)
+            if not (numbered or (written and images)):  # the folder may have other frames now
+                positions |= data.positions()
+            opened.append((clip, data))
+    files = {image.stem: image for image in images}
+    shots, count = [], 0
+    for clip, data in opened:
+        frames = []
+        for name in data.frames:
             position = position_of(name)
             is_indexed = numbered and position is not None and position < len(images)
             original = images[position] if is_indexed else files.get(name)
@@ -217,17 +225,8 @@ def _shots_of(
                 Frame(name, file, count if position is None else position, original, known)
             )
             count += 1
-        shots += [Shot(masks, frames, clip.folder)] if frames else []
+        shots += [Shot(data, frames, clip.folder)] if frames else []
     return sorted(shots, key=lambda shot: shot.frames[0].position)
-
-
-def _recorded_positions(clip: Clip) -> dict[str, int]:
-    """Map the frames of a shot to the positions that they had in its source."""
-    root = clip.masks[0].absolute().parents[1]
-    names = read_timeline(root, clip.name).get("frames", ())
-    record = read_json(root / RECORDS / f"{clip.name}.json")
-    numbers = RecordedShot.from_json(record["shot"]).numbers if "shot" in record else ()
-    return dict(zip(names, numbers, strict=True)) if len(names) == len(numbers) else {}
 
 
 def _images_of(source: Source | None) -> list[Path]:
@@ -256,7 +255,7 @@ def _videos_of(source: Source | None, shots: list[Shot]) -> list[Video]:
         runs[-1].append(shot)
     videos = []
     for run in runs:
-        name = run[0].masks.name
+        name = run[0].data.name
         name = re.sub(r"(?<=.)_\d+$", "", name) if len(run) > 1 else name
         folder = source and (source.path.name if source.is_folder else source.path.stem)
         usable = folder and folder != ".." and not re.search(r"[\0-\x1f\ud800-\udfff]", folder)
@@ -268,9 +267,8 @@ def _in_series(shots: list[Shot]) -> list[Shot]:
     """Mark the shots whose ids count on. Releases before 0.11.0 began again after each cut."""
     marked, series, highest = [], object(), 0
     for shot in shots:
-        lowest, own = id_range(shot.masks.out, shot.masks.name) or (None, 0)
-        is_listed = (shot.masks.objects.path / OBJECTS_FILE).exists()
-        if not is_listed or (lowest is not None and lowest <= highest):
+        lowest, own = shot.data.id_range or (None, 0)
+        if not shot.data.lists_ids or (lowest is not None and lowest <= highest):
             series, highest = object(), 0
         marked.append(shot._replace(series=series))
         highest = max(highest, own)
@@ -282,7 +280,7 @@ def _make_distinct(videos: list[Video]) -> None:
     names = Counter(folded(video.name) for video in videos)
     folders = Counter(folded(video.folder) for video in videos)
     for video in videos:
-        video.name = video.name if names[folded(video.name)] == 1 else video.shots[0].masks.name
+        video.name = video.name if names[folded(video.name)] == 1 else video.shots[0].data.name
     alike = [video for video in videos if folders[folded(video.folder)] > 1]
     real = _endings({v.name: v.source.path for v in alike if v.source and v.source.is_folder})
     taken = {folder for folder, count in folders.items() if count == 1}

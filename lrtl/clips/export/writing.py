@@ -17,7 +17,7 @@ from lrtl.clips.export.videos import Video
 from lrtl.clips.export.yolo import write_yolo
 from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
-from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals
+from lrtl.clips.shot_data.timeline import BRIEF_HINT
 from lrtl.clips.waiting import refusals, unfinished
 from lrtl.files.whole import PARTIAL
 
@@ -43,8 +43,8 @@ def write_export(request: Request, to: str) -> None:
     Raises:
         ValueError: the export needs frames or masks that are not available.
     """
-    shots = (shot.masks for video in request.videos for shot in video.shots)
-    if to not in TABLES and (bare := [masks.name for masks in shots if not masks.has_files]):
+    shots = (shot.data for video in request.videos for shot in video.shots)
+    if to not in TABLES and (bare := [shot.name for shot in shots if not shot.has_masks]):
         remedy = (
             "repeat that command without the flag, which only writes them and keeps all repairs"
         )
@@ -68,7 +68,7 @@ def write_export(request: Request, to: str) -> None:
 
 def report_missing(masks: Path, videos: list[Video]) -> None:
     """Warn of the clips of an output folder that an export lacks, given those that it has."""
-    shots = {shot.masks.name for video in videos for shot in video.shots}
+    shots = {shot.data.name for video in videos for shot in video.shots}
     if names := unfinished(masks, shots, (v.source.path for v in videos if v.source)):
         errors = refusals(masks)
         again = "To finish interrupted clips, repeat the command that wrote them, and export again."
@@ -83,8 +83,12 @@ def report_missing(masks: Path, videos: list[Video]) -> None:
 def _report_unlabelled(videos: list[Video]) -> None:
     counts = {}
     for video in videos:
-        shots = (shot.masks for shot in video.shots)
-        counts[video.name] = sum(one.unlabelled for one in shots if not has_removals(one.about))
+        shots = (shot.data for shot in video.shots)
+        counts[video.name] = sum(
+            shot.masks.unlabelled
+            for shot in shots
+            if not any(repair.kind == "remove" for repair in shot.repairs)
+        )
     for name, count in counts.items():
         if count:
             frames = f"{count} frame{'s' * (count > 1)}"

@@ -11,14 +11,17 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 
-from lrtl.clips.clip_masks import COLLECTION, MADE_OF, VIDEOS, WORK
+from lrtl.clips.clip_masks import COLLECTION, VIDEOS, WORK, has_shots
 from lrtl.files.locks import locked
-from lrtl.files.whole import SUMS, whole_folder
+from lrtl.files.whole import PARTIAL, SUMS, whole_folder
 
 STAGE = f"{WORK}/shots.staged"
-LOCK, COLLECTION_LOCK = f"{WORK}/shots.lock", ".lock"
+NEW_SHOT = f"{WORK}/shots.new{PARTIAL}"  # a stage that is written while the folder is not held
+LOCK = f"{WORK}/shots.lock"
+COLLECTION_LOCK = ".lock"
 ABOVE = "collection.staged"  # in a stage: the files of the collection around the output folder
 REMOVED = ".removed"  # in a stage, behind the name of a file that is to be deleted
+MOVED = ".moved"  # in a stage, behind the new name of a file; it holds the old name
 REPLACED = ".replaced"  # in a stage of 0.11.0: a folder of ids that has been taken out
 
 _held = ContextVar("held", default=frozenset[Path]())
@@ -41,7 +44,7 @@ def holding(out: Path, with_collection: bool = False) -> Generator[None]:
     with ExitStack() as stack:
         if root:
             stack.enter_context(holding_collection(root))
-        if (out / MADE_OF).exists():
+        if has_shots(out):
             stack.enter_context(_lock(out / LOCK))
             _move_staged(out)
         yield
@@ -71,6 +74,29 @@ def staged(out: Path) -> Generator[Path]:
     _move_staged(out)
 
 
+@contextmanager
+def new_shot(out: Path) -> Generator[Path]:
+    """Give an empty stage for `commit`, to the one call that segments into an output folder."""
+    shutil.rmtree(stage := out / NEW_SHOT, ignore_errors=True)
+    stage.mkdir(parents=True)
+    try:
+        yield stage
+    finally:
+        shutil.rmtree(stage, ignore_errors=True)
+
+
+def commit(out: Path, stage: Path) -> None:
+    """Let the files of `new_shot` take their places in a folder that is held."""
+    stage.rename(out / STAGE)
+    _move_staged(out)
+
+
+def stage_move(stage: Path, old: str, new: str) -> None:
+    """Have a file or folder of the output folder moved before a stage's other changes."""
+    (stage / new).parent.mkdir(parents=True, exist_ok=True)
+    (stage / f"{new}{MOVED}").write_bytes(os.fsencode(old))
+
+
 def stage_removal(stage: Path, name: str) -> None:
     """Have a file of the output folder deleted together with a stage's changes."""
     (stage / name).parent.mkdir(parents=True, exist_ok=True)
@@ -98,20 +124,27 @@ def _lock(path: Path) -> Generator[None]:
 
 
 def _move_staged(out: Path) -> None:
+    """Finish a committed stage. Every step may be interrupted and repeated."""
     if not (stage := out / STAGE).is_dir():
         return
-    files = [path for path in stage.rglob("*") if path.is_file()]
-    for path in sorted(files, key=lambda path: (path.suffix != REMOVED, path.name == SUMS)):
-        top, *below = path.relative_to(stage).parts
-        if top == REPLACED:
-            continue
-        target = (
-            out.resolve().parent.parent / path.name if top == ABOVE else out.joinpath(top, *below)
-        )
-        if path.suffix == REMOVED:
-            target.with_suffix("").unlink(missing_ok=True)
-            path.unlink()
-        else:
-            target.parent.mkdir(parents=True, exist_ok=True)
-            path.replace(target)
+    for marker in [*stage.rglob(f"*{MOVED}")]:
+        source = out / os.fsdecode(marker.read_bytes())
+        if source.exists() and source.parent.resolve().is_relative_to(out.resolve()):
+            source.rename(marker.with_suffix(""))
+        marker.unlink()
+    for marker in [*stage.rglob(f"*{REMOVED}")]:
+        (out / marker.relative_to(stage).with_suffix("")).unlink(missing_ok=True)
+        marker.unlink()
+    for path in sorted(stage.iterdir()):
+        if path.name != REPLACED:
+            _merge(path, out.resolve().parent.parent if path.name == ABOVE else out / path.name)
     shutil.rmtree(stage)
+
+
+def _merge(source: Path, target: Path) -> None:
+    """Move a file or a folder, into any folder that is there. Checksums go last."""
+    if not source.is_dir() or not target.is_dir():
+        source.replace(target)
+        return
+    for path in sorted(source.iterdir(), key=lambda path: path.name == SUMS):
+        _merge(path, target / path.name)

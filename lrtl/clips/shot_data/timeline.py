@@ -1,15 +1,13 @@
 """When each object of a shot is present, and which frames are doubtful."""
 
 from collections.abc import Iterator
-from pathlib import Path
 from statistics import median_low
 from typing import Any
 
 import numpy as np
 
-from lrtl.clips.shot_data.measures import Masks, Measures
+from lrtl.clips.shot_data.measures import Measures
 from lrtl.clips.shot_data.paths import trace_paths
-from lrtl.files.images import natural, read_ids, read_mask
 from lrtl.media.spans import spans
 
 NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
@@ -62,24 +60,6 @@ def listed_objects(timeline: dict[str, Any]) -> dict[str, Any]:
 def has_removals(about: dict[str, Any]) -> bool:
     """Tell from `objects.json` whether the user has taken the id from some foreground."""
     return any(repair["kind"] == "remove" for repair in about.get("repairs", ()))
-
-
-def timeline_of_masks(masks: Path, objects: Path) -> dict[str, Any]:
-    """Summarise the folders of a shot whose release stored no timeline.
-
-    Raises:
-        ValueError: there are no masks, or one is damaged.
-    """
-    names = sorted((path.stem for path in objects.glob("[!.]*.png")), key=natural)
-    if not names:
-        raise ValueError(f"{objects} has no masks; remove it to have it made again")
-
-    def read(file: str) -> Masks:
-        ids = read_ids(objects / file)
-        return Masks.of(ids, read_mask(masks / file) if (masks / file).exists() else ids)
-
-    measures = Measures.of(read(f"{name}.png") for name in names)
-    return timeline_of(measures, names, None, read_ids(objects / f"{names[0]}.png").size)
 
 
 def _objects(

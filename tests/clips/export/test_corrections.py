@@ -8,7 +8,7 @@ import pytest
 from PIL import Image
 
 from lrtl.clips.clip_masks import find_clips
-from lrtl.clips.shot_data.edits import ShotMasks
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.files.images import write_mask
 from lrtl.files.whole import write_sums
 from tests.clips.export.outputs import FORMATS, SIZE, add_shot, exported, ids, video
@@ -118,7 +118,7 @@ def with_ids(out, original):
 
 def read_back(out):
     (clip,) = find_clips(out)
-    return [*ShotMasks(clip, lambda _: True).read()]
+    return [*ShotData(out, clip.name, is_frame=lambda _: True).read()]
 
 
 def with_davis_palette(image):

@@ -7,7 +7,7 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from lrtl.clips.folder import TIMELINES
+from lrtl.clips.clip_masks import TIMELINES
 from lrtl.commands.export import export
 from lrtl.files.images import write_mask
 

@@ -13,7 +13,7 @@ from PIL import Image
 from pycocotools import mask as coco
 from scipy import ndimage
 
-from lrtl.clips.folder import TIMELINES
+from lrtl.clips.clip_masks import TIMELINES
 from lrtl.clips.regions import regions_of
 from lrtl.commands.export import export
 from lrtl.figures.videos import write_video

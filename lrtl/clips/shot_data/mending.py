@@ -1,0 +1,171 @@
+"""Find the damaged files of a shot, and restore those that only its clip can give again.
+
+Segmenting is repeatable. So the shot is made again in a stage, and the lost files are taken from
+there. Its masks, its edits and its repairs stay.
+"""
+
+import shutil
+from collections.abc import Callable
+from contextlib import suppress
+from functools import reduce
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from lrtl.clips.clip_masks import (
+    ARCHIVE,
+    DAMAGED,
+    NO_MASKS,
+    OUTLINES,
+    PLAIN,
+    RECORD,
+    TABLE,
+)
+from lrtl.clips.records import read_json, read_record, write_json
+from lrtl.clips.shot_data.faults import DamageError, UnfinishedError
+from lrtl.clips.shot_data.manifest import Repair, Timeline, read_timeline, write_timeline
+from lrtl.clips.shot_data.mask_folder import checksum_of_masks
+from lrtl.clips.shot_data.repairing import with_repair
+from lrtl.clips.shot_data.staging import stage_move
+from lrtl.clips.shot_data.store import (
+    TABLE_ROLE,
+    VERSION_DIGITS,
+    check_outlines,
+    is_intact_zip,
+    version_of,
+)
+from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, VIDEO_ROLE
+from lrtl.files.whole import SUMS, listed_sums, sha256_of
+from lrtl.objects.labels import OBJECTS_FILE
+
+if TYPE_CHECKING:
+    from lrtl.clips.shot_data.shot import ShotData
+
+OUTDATED = "outdated"  # as `Timeline.edits`, which has the rest of the timeline computed again
+
+
+def find_damage(data: ShotData) -> list[DamageError]:
+    """Check all files of a shot, except the masks that have checksums in their folders."""
+    if error := _damage(lambda: data.timeline):
+        return [error]
+    if not (manifest := data.manifest):
+        return []
+    out, name, checksums = data.out, data.name, manifest.checksums
+    checks = lambda: data.record, lambda: data.findings, lambda: check_outlines(out, name, manifest)
+    zips = {TABLE_ROLE: out / TABLE.format(name)}
+    for number in range(1, len(data.repairs) + 1):
+        if checksums.get(role := ARCHIVE_ROLE.format(number)) != "":  # else it was given up
+            zips[role] = out / ARCHIVE.format(name, number)
+    paths = [path for role, path in zips.items() if not is_intact_zip(path, checksums.get(role))]
+    video = out / PLAIN.format(name)
+    if VIDEO_ROLE in checksums and not (
+        video.is_file() and sha256_of(video) == checksums[VIDEO_ROLE]
+    ):
+        paths.append(video)
+    paths += _damaged_sums(data)
+    return [*filter(None, map(_damage, checks)), *(DamageError(out, path) for path in paths)]
+
+
+def needs_segmenting(data: ShotData) -> DamageError | None:
+    """Find a damaged file of a shot that follows from none of its others."""
+    with suppress(UnfinishedError):
+        if error := _damage(lambda: data.timeline):
+            return error
+        if not (manifest := data.manifest):
+            return None
+        lost = _damage(lambda: check_outlines(data.out, data.name, manifest))
+        if lost and (data.repairs or _damage(lambda: data.masks)):  # else the masks replace them
+            return lost
+        return _damage(lambda: data.record) or _damage(lambda: data.findings)
+    return None
+
+
+def stage_restored(data: ShotData, stage: Path) -> bool:
+    """Reduce a stage that has a shot made again to the files that the shot has lost.
+
+    Returns:
+        False if the stage is left as it is, because the new masks differ from the shot's own, and
+        these are lost or of unknown settings.
+    """
+    out, name = data.out, data.name
+    new, old = read_timeline(stage, name), None
+    assert new is not None and new.store is not None
+    with suppress(DamageError):
+        old = data.timeline
+    present = version_of(out / OUTLINES.format(name))
+    version = old.store.version[:VERSION_DIGITS] if old and old.store else present
+    is_same = version == new.store.version[:VERSION_DIGITS]
+    is_bare = old.no_masks if old else not any(data.pair[0].glob("*.png"))
+    has_record = "shot" in (read_record(out / RECORD.format(name)) or {})
+    if not (is_same or (has_record and (not is_bare or version == present != ""))):
+        return False
+
+    file = f"{(data.pair[1] if data.pair[1].is_dir() else data.pair[0]).name}/{OBJECTS_FILE}"
+    findings = read_json(stage / file)
+    repairs = data.repairs if old else [*map(Repair.model_validate, _listed(out / file))]
+    timeline = old or _with_repairs(new, repairs).replace(no_masks=is_bare)
+    kept = [OUTLINES, TABLE] if is_same else []
+    if is_same:
+        checksums = timeline.store.checksums if timeline.store else {}
+        table = {TABLE_ROLE: new.store.checksums[TABLE_ROLE]}
+        timeline = timeline.with_store(checksums=checksums | table)
+    elif not is_bare and not (old and version == present):  # the masks replace the store
+        timeline = timeline.with_store(sums=None, changes=[], repairs=repairs)
+    elif not old:
+        rest = new.store.version[VERSION_DIGITS:]
+        timeline = timeline.with_store(version=present + rest, checksums={})
+    _keep_only(stage, [file.format(name) for file in (*kept, *[RECORD] * (not has_record))])
+
+    assert timeline.store is not None
+    findings_file = out / file
+    if _damage(lambda: data.findings) if old else not read_json(findings_file):
+        stage_move(stage, file, f"{DAMAGED}/{file}")
+        findings = findings if is_same else findings | {"uncertain": []}
+        findings = reduce(lambda so_far, r: with_repair(so_far, r, new.frames), repairs, findings)
+        write_json(findings_file := stage / file, findings)
+    checksums = timeline.store.checksums | {OBJECTS_FILE: sha256_of(findings_file)}
+    write_timeline(stage, name, timeline.with_store(checksums=checksums).replace(edits=OUTDATED))
+    return True
+
+
+def _listed(findings: Path) -> list[dict]:
+    return read_json(findings).get("repairs", [])
+
+
+def _with_repairs(timeline: Timeline, repairs: list[Repair]) -> Timeline:
+    changes = [(timeline.frames.index(r.first), [*r.changes.items()]) for r in repairs]
+    return timeline.with_store(changes=changes, repairs=repairs, checksums={})
+
+
+def _keep_only(stage: Path, files: list[str]) -> None:
+    contents = {stage / file for file in files}
+    for path in [path for path in stage.iterdir() if not any(path in f.parents for f in contents)]:
+        shutil.rmtree(path) if path.is_dir() else path.unlink()
+    for path in [path for path in stage.rglob("*") if path.is_file() and path not in contents]:
+        path.unlink()
+
+
+def _damaged_sums(data: ShotData) -> list[Path]:
+    """List the files of checksums in a shot's folders of masks, unless they fit its manifest."""
+    if not (data.manifest and data.timeline):
+        return []
+    is_single = len(data.timeline.frames) == 1 and not data.pair[1].exists()
+    records = [folder / SUMS for folder in data.pair[: 1 if is_single else 2]]
+    sums = [listed_sums(record) or {} for record in records]
+    if checksum_of_masks(sums) != data.manifest.sums:
+        return [record for record, own in zip(records, sums, strict=True) if not own] or records
+    findings = data.manifest.checksums.get(OBJECTS_FILE)
+    if findings and sums[-1] and sums[-1].get(OBJECTS_FILE) != findings:
+        return records[-1:]
+    if data.has_masks:
+        return []
+    note = data.pair[0] / NO_MASKS
+    has_note = note.is_file() and sums[0] == {NO_MASKS: sha256_of(note)}
+    return [records[0] if note.is_file() else note] * (not has_note) + records[1:] * (not sums[1])
+
+
+def _damage(read: Callable[[], object]) -> DamageError | None:
+    try:
+        read()
+    except DamageError as error:
+        return error
+    return None
