@@ -1,38 +1,30 @@
 """Tell what was found in the shots of an output folder: in words, and as a page to look at."""
 
 import logging
-from functools import partial
 from math import prod
 from pathlib import Path
 from statistics import median
 from typing import Any
 
-import numpy as np
-
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import RECORDS, TIMELINES, OutputFolder
+from lrtl.clips.folder import OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
-from lrtl.clips.records import read_json, write_json
+from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
-from lrtl.clips.shot_data.measures import Measures
 from lrtl.clips.shot_data.paths import is_fixed, trace_paths
 from lrtl.clips.shot_data.staging import holding, will_exist
-from lrtl.clips.shot_data.store import Store
-from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals, timeline_of_masks
+from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
-from lrtl.files.digests import hash_values
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
-from lrtl.objects.labels import OBJECTS_FILE
 from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.notes import describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
-REVISION_DIGITS = 12
 HINTS = (
     "For slow motion try --every 4. Crop the clip if objects are narrower than a fiftieth of the "
     "frame. An object that fills most of the frame is taken for the background."
@@ -67,7 +59,7 @@ def stage_viewer(folder: OutputFolder, name: str, stage: Path) -> None:
 def _summaries(folder: OutputFolder) -> dict[str, Summary]:
     summaries, unreadable = {}, Failures()
     for name in folder.sources():
-        if all(path.exists() for path in folder.needed(name)[:3]):
+        if all(path.exists() for path in folder.needed(name)):
             with unreadable.caught(name):
                 summaries[name] = summarise(folder, name)
     for error in unreadable:
@@ -81,19 +73,12 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     A `stage` has the shot's new ids and timeline.
 
     Raises:
-        ValueError: a shot of an earlier release, which has no stored timeline, has a damaged mask.
+        ValueError: one of its files is damaged.
     """
     masks, objects, video, sheet, motion_sheet = out.files(name)
-    objects = objects if (has_ids := objects in out.needed(name)) else masks
-    if not (summary := read_json(stored := (stage or out.path) / TIMELINES / f"{name}.json")):
-        write_json(stored, summary := timeline_of_masks(masks, objects))
-    about = read_json((stage / objects.name if stage else objects) / OBJECTS_FILE)
-    # In the addresses of pictures, so that no browser shows earlier ones from its cache.
-    revision = hash_values([summary.get("store"), summary.get("edits", "")])[:REVISION_DIGITS]
-    summary = {key: value for key, value in summary.items() if key not in ("repeated", "edits")}
-    if store := summary.get("store"):
-        summary["store"] = {key: store[key] for key in ("version", "size", "changes", "edited")}
-    summary |= {"name": name, "revision": revision, "stability": about.get("stability")}
+    data, has_ids = out.shot(name, stage), objects in out.needed(name)
+    summary, about = data.summary(), data.findings
+    summary |= {"name": name, "stability": about.get("stability")}
     summary |= {"sheet": will_exist(sheet, stage) and has_ids, "overlay": will_exist(video, stage)}
     summary |= {"motion_sheet": motion_sheet.exists()}
     summary |= {"has_ids": has_ids, "is_photo": out.is_photo(name)}
@@ -110,14 +95,13 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         notes.append(f"Repairs of the ids: {len(repairs)}.")
     elif doubts := doubts_of_ids(scene, len(summary["objects"])):
         status, notes = status or "doubtful", [f"The ids are doubtful: {doubts[0]}.", *notes]
-    rows = partial(_read_rows, out, name, stage)
-    summary |= describe_contacts(about, summary["frames"], rows)
+    summary |= describe_contacts(about, summary["frames"], data.stored_rows)
     contacts = [contact[:2] for contact in summary.get("uncertain", ())]
     summary["doubtful"] = sorted(summary["doubtful"] + contacts)
     paths = summary.pop("paths", None)  # which 0.12.0 did not store
-    if store and is_fixed(scene.get("fixed_camera", ()), len(summary["frames"])):
-        summary["paths"] = paths or trace_paths(rows(), prod(store["size"]))
-    record = read_json(out.path / RECORDS / f"{name}.json")
+    if data.manifest and is_fixed(scene.get("fixed_camera", ()), len(summary["frames"])):
+        summary["paths"] = paths or trace_paths(data.stored_rows(), prod(data.manifest.size))
+    record = data.record
     if shot := record.get("shot"):
         summary["numbers"] = {key: shot.get(key, []) for key in ("first", "every", "damaged")}
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
@@ -132,11 +116,6 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
         notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
-
-
-def _read_rows(out: OutputFolder, name: str, stage: Path | None) -> np.ndarray:
-    store = Store.open(out.path, name, stage)
-    return (store.measures if store else Measures.of([])).rows
 
 
 def describe_bars(bars: Bars) -> str:

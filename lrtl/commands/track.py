@@ -6,6 +6,7 @@ import math
 import shutil
 from collections.abc import Sequence
 from contextlib import closing
+from itertools import chain
 from numbers import Integral
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,9 +20,10 @@ from tqdm import tqdm
 
 import lrtl
 from lrtl.clips.finding import find_one_clip
+from lrtl.clips.frame_clock import FrameClock, stamped
 from lrtl.clips.shots import ShotReader
 from lrtl.clips.survey import Selection, Surveys
-from lrtl.clips.timing import Frames, Times, Timing, at_rate, parse_frames
+from lrtl.clips.timing import Frames, Times, Timing, parse_frames
 from lrtl.clips.tracking.lost import describe_lost
 from lrtl.clips.tracking.outputs import TrackFiles
 from lrtl.clips.tracking.points_file import read_points
@@ -94,7 +96,7 @@ def track_clip(
         "content": shots[0].content,
         "shots": [[shot.first, shot.last, shot.length] for shot in shots],
         "points": hashlib.sha256(queries.tobytes() + "\n".join(names).encode()).hexdigest(),
-        "fps": (rate := timing.rate_of(clip)),
+        "fps": timing.rate_of(clip),
     }
     if files.are_current(about):
         logger.info("Kept the tracks of an earlier call")
@@ -109,11 +111,9 @@ def track_clip(
                     reader.pictures, weights, journal, runner, shows_progress=True
                 )
                 tracks = tracker.track(shots, queries, are_chosen=bool(given))
-            shown = (frame for shot in shots for frame in reader.frames(shot))
-            shown = tqdm(
-                at_rate(shown, rate) if rate else shown, "writing", tracks[0].shape[1], False
-            )
-            pace = rate / every if rate else shots[0].rate, shots[0].aspect
+            timed = (stamped(reader.frames(s), FrameClock.of(s, timing.fps).times) for s in shots)
+            shown = tqdm(chain.from_iterable(timed), "writing", tracks[0].shape[1], False)
+            pace = shots[0].rate, shots[0].aspect
             files.write(tracks, queries, names, shown, pace, about)
         shutil.rmtree(files.work)
     logger.info(describe_lost(files.paths[1], names))

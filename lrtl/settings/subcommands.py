@@ -96,7 +96,7 @@ USER_COMMANDS = {
     "init": ("lrtl.commands.init:init", "Create a project folder for the workflow."),
     "convert": ("lrtl.commands.convert:convert", "Import a checkpoint of the papers' authors."),
     "score": ("lrtl.evaluate.score:score_masks", "Score masks against ground truth (J and F)."),
-    "verify": ("lrtl.files.verify:verify_products", "Check output files against their checksums."),
+    "verify": ("lrtl.commands.verify:verify_products", "Check outputs against their checksums."),
 }
 # The steps of the workflow, in the order of a plan.
 STEPS = {

@@ -39,11 +39,12 @@ def deliver(out, name, ids, stability=0.9, masks=None, motion=None):
     for t in range(len(ids)):
         Image.new("RGB", (1, 1)).save(clip / f"#a?%20<!--{t}.png")
     shot = Shot(name, str(clip), "12ab", 0, len(ids) - 1, *SIZE, 1.0, 5.0)
-    notes = {"motion.json": json.dumps(motion).encode()} if motion else {}
     masks = ids > 0 if masks is None else masks
-    result = Segmentation(masks, ids, stability, lambda p: write_mask(p, ids[0]), notes=notes)
+    result = Segmentation(masks, ids, stability, lambda p: write_mask(p, ids[0]))
     out.claim([shot])
     write_shot(shot, result, np.full((len(ids), *SIZE, 3), 100, np.uint8), out, 2)
+    if motion:  # as an earlier release wrote it
+        (out.path / name / "motion.json").write_text(json.dumps(motion))
     return summarise(out, name)
 
 

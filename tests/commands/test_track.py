@@ -165,9 +165,9 @@ def test_the_function_refuses_fractions_and_a_rate_across_missing_frames(clip):
         with pytest.raises(ValueError, match="fraction"):
             lrtl.track(video, [(1, 0.2, 0.5)])
     Path("frames").mkdir()
-    for number, frame in zip((0, 1, 5), pan(3), strict=True):
+    for number, frame in zip((0, 10, 20, 23, 33), pan(5), strict=True):
         cv2.imwrite(f"frames/{number}.png", frame)
-    with pytest.raises(ValueError, match="gap"):
+    with pytest.raises(ValueError, match="uneven"):
         lrtl.track("frames", fps=10)
 
 
