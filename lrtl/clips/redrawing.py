@@ -33,7 +33,7 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
     name, plain = shot.name, out.path / PLAIN.format(shot.name)
     with holding(out.path):
         data = ShotData(out.path, name, trusts_dates=False)
-        if not data.timeline:
+        if not (timeline := data.timeline):
             return  # of an early release; its timeline is then read from the masks as they are
         if data.lacks_view(with_masks=not out.no_masks):
             with staged(out.path) as stage:
@@ -43,7 +43,7 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
         is_outdated = is_edited or bool(lost - {plain}) or data.is_outdated
         _, _, video, sheet, _ = out.files(name)
         lacks_plain = plain in lost or not (out.is_photo(name) or plain.exists())
-        lacks_plain |= [*data.times().values()] != (data.timeline.times or [])  # in bursts
+        lacks_plain |= [*data.times().values()] != (timeline.times or [])  # in bursts
         lacks_plain &= is_outdated or data.manifest is not None
         lacks_overlay = is_edited or (data.is_paired and not (video.exists() and sheet.exists()))
         lacks_overlay &= with_overlay and data.has_masks

@@ -212,10 +212,10 @@ class ShotData:
 
     def stored_timeline(self) -> Timeline:
         """Return its timeline, which is first written if its release wrote none."""
-        if not self.timeline:
-            self.timeline = timeline_of_masks(self.masks)
-            write_timeline(self.stage or self.out, self.name, self.timeline)
-        return self.timeline
+        if not (timeline := self.timeline):
+            timeline = self.timeline = timeline_of_masks(self.masks)
+            write_timeline(self.stage or self.out, self.name, timeline)
+        return timeline
 
     def summary(self) -> dict[str, Any]:
         """Describe its frames and objects for the viewer."""
