@@ -11,6 +11,7 @@ from pydantic import BaseModel, ConfigDict, ValidationError
 
 from lrtl.clips.clip_masks import TIMELINE
 from lrtl.clips.records import read_json, write_json
+from lrtl.clips.shot_data.contacts import changes_of
 from lrtl.clips.shot_data.faults import DamageError
 from lrtl.clips.shot_data.measures import Changes
 from lrtl.files.digests import hash_values
@@ -26,8 +27,7 @@ class Repair(BaseModel):
     @property
     def changes(self) -> dict[int, int]:
         """The new number of each id that changes; 0 is none."""
-        a, b = self.ids[0], self.ids[-1]
-        return {"swap": {a: b, b: a}, "join": {b: a}, "remove": {a: 0}}[self.kind]
+        return changes_of(self.kind, self.ids)
 
     def __str__(self) -> str:
         return f"--{self.kind} {' '.join(map(str, self.ids))} --from {self.first}"

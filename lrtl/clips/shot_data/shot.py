@@ -185,6 +185,10 @@ class ShotData:
         """Measure the objects of `frames`, or of others in order; deleted frames are empty."""
         return self.masks.measure(self.frames if frames is None else frames)
 
+    def stored_rows(self) -> np.ndarray:
+        """Return `Measures.rows` with its repairs, and read no mask; empty without a store."""
+        return (self._store.measures if self.manifest else Measures.of(())).rows
+
     def times(self) -> dict[str, float]:
         """Map its frames to their seconds since the clip's first frame, if it has stored any."""
         if not (self.timeline and self.timeline.times):
@@ -281,6 +285,11 @@ class ShotData:
         lacks_checksums = self.manifest is not None and not self.manifest.checksum
         return lacks_checksums or (self.is_paired and not self.is_stored)
 
+    @cached_property
+    def _store(self) -> Store:
+        assert self.timeline is not None and self.manifest is not None
+        return Store.open(self.out, self.name, self.timeline.frames, self.manifest, self.stage)
+
     @property
     def _is_recent(self) -> bool:
         """Whether 0.13.0 or a later release segmented it, which writes all its files at once."""
@@ -323,15 +332,14 @@ class ShotData:
         has_sums = checksum_of_masks(folder.sums for folder in folders) == manifest.sums
         if not self.is_paired:
             if len(frames) == 1 and not has_sums and self._is_recent:  # a photo
-                photo = Store.open(self.out, self.name, frames, manifest, self.stage)
-                folders[0].compare(frames, lambda name: photo.masks(name)[1])
+                folders[0].compare(frames, lambda name: self._store.masks(name)[1])
             elif len(frames) > 1 and self._is_recent and not has_masks(self.pair[1]):
                 raise DamageError(self.out, self.pair[1])
             return None
         if has_sums and self.has_masks and not all(folder.has_checksums for folder in folders):
             return None  # they had none when it was converted
         try:
-            store = Store.open(self.out, self.name, frames, manifest, self.stage)
+            store = self._store
         except DamageError:
             is_copy = self.has_masks and has_sums and not any(f.edited for f in folders)
             if is_copy:
