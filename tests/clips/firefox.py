@@ -4,6 +4,7 @@ Playwright needs its own build of Firefox, or commands that the ESR release lack
 """
 
 import json
+import os
 import socket
 import subprocess
 import time
@@ -80,7 +81,9 @@ def open_firefox(program, profile):
         with suppress(FileNotFoundError):
             return (profile / "MarionetteActivePort").read_text()
 
-    with subprocess.Popen(call, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+    own = {"PATH": os.environ["PATH"], "HOME": str(profile)}  # under sudo it refuses a user's home
+    quiet = dict.fromkeys(["stdout", "stderr"], subprocess.DEVNULL)
+    with subprocess.Popen(call, env=own, **quiet) as process:
         try:
             address = "127.0.0.1", int(wait_until(read_port, "Firefox to start"))
             with socket.create_connection(address, TIMEOUT) as link, link.makefile("rwb") as stream:

@@ -90,10 +90,8 @@ function jump(index) {
 function seek() {
   video.currentTime = timeOf(wanted, shot, video.duration);
   const isBeyond = shot.times && shot.times[wanted] - shot.times[0] > video.duration;
-  say(
-    "end",
-    isBeyond ? "The viewer's video ends before this frame, so the picture is an earlier one." : "",
-  );
+  const remedy = `Delete ${shot.name}_plain.mp4 in pipeline/shots.stores, and repeat the command that wrote it.`;
+  say("end", isBeyond ? `The video ends too early, so this is an earlier picture. ${remedy}` : "");
 }
 
 function updateAddress() {
