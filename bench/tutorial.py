@@ -8,6 +8,7 @@ import re
 import subprocess
 import sys
 from collections.abc import Iterator
+from io import BytesIO
 from pathlib import Path
 from shutil import which
 from typing import NamedTuple
@@ -15,9 +16,11 @@ from urllib.parse import urlsplit
 
 from cyclopts import run
 from filelock import FileLock
+from PIL import Image
 
 TUTORIAL = Path(__file__).parents[1] / "docs/tutorial.md"
 TRAINING = TUTORIAL.with_name("training.md")
+PICTURE = "tutorial_viewer.jpg"
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```\n(?:\n```text\n(.*?)^```\n)?", re.MULTILINE | re.DOTALL)
 CLUSTER = "\n## Scale up"  # this section needs Slurm
 BROWSERS = "chromium-headless-shell", "chromium", "google-chrome"
@@ -65,18 +68,20 @@ def follow(folder: Path, page: str, **variables: str) -> Iterator[Step]:
         folder = Path(folder)
 
 
+def pictured_commands() -> bytes:
+    """List the tutorial's repairs of the pictured clip, whose ids the picture must show."""
+    return b"\n".join(re.findall(rb"(?m)^lrtl repair out/later .*\w", TUTORIAL.read_bytes()))
+
+
 def save_picture(project: Path, gallery: Path) -> None:
-    """Save the viewer at the uncertain contact, before its repair."""
+    """Save the viewer at the uncertain contact. The file's comment has `pictured_commands`."""
     from playwright.sync_api import sync_playwright
 
-    undo = sys.executable, "-m", "lrtl", "repair", project / "out/later", "--undo"
-    for _ in range(2):
-        subprocess.run(undo, check=True)
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
             executable_path=next(filter(None, map(which, BROWSERS)))
         )
-        page = browser.new_page(viewport={"width": 950, "height": 720})
+        page = browser.new_page(viewport={"width": 1100, "height": 690})
         page.route(
             "**/*",
             lambda asked: asked.fulfill(
@@ -84,10 +89,12 @@ def save_picture(project: Path, gallery: Path) -> None:
             ),
         )
         page.goto("http://localhost/index.html#clip=later&frame=0")  # so that it shows no path
+        page.get_by_label("Enlarge").uncheck()  # so that the ball's id is in view
         page.get_by_role("button", name="Next doubtful").click()
         page.get_by_role("button", name="After").click()
-        page.wait_for_timeout(2000)
-        page.screenshot(path=gallery / "tutorial_viewer.jpg", quality=80)
+        page.wait_for_function("isVideoReady() && !video.seeking && frame === visited.after")
+        picture = Image.open(BytesIO(page.screenshot())).convert("RGB")
+    picture.save(gallery / PICTURE, quality=80, comment=pictured_commands())
 
 
 def main(work: Path, gallery: Path) -> None:
@@ -95,7 +102,8 @@ def main(work: Path, gallery: Path) -> None:
         (work / page.stem).mkdir(parents=True)
         for step in follow(work / page.stem, page.read_text("utf-8")):
             print(f"{step.code}{step.printed}\n{step.cpu_seconds:.0f} CPU seconds\n", flush=True)
-    save_picture(work / TUTORIAL.stem, gallery)
+            if page == TUTORIAL and "lrtl segment" in step.code:
+                save_picture(work / page.stem, gallery)
 
 
 if __name__ == "__main__":

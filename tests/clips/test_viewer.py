@@ -11,6 +11,7 @@ import pytest
 from PIL import Image
 from playwright.sync_api import expect
 
+from bench.tutorial import PICTURE, TUTORIAL, pictured_commands
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.summary import describe, summarise, write_viewer
@@ -262,3 +263,8 @@ def test_a_photo_is_shown_without_a_player(visit, tmp_path):
     page.wait_for_function("document.querySelector('#stage img').naturalWidth > 0")
     assert page.locator("#stage img").is_visible() and not page.locator("#play").is_visible()
     assert page.locator("tbody tr").count() == 2
+
+
+def test_the_picture_of_the_tutorial_was_made_for_its_commands():
+    with Image.open(TUTORIAL.with_name("gallery") / PICTURE) as picture:
+        assert picture.info.get("comment") == pictured_commands() != b"", "run bench.tutorial"
