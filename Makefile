@@ -46,14 +46,20 @@ test-long: $(VENV)/installed  ## all other tests: the workflow, training, real d
 	$(PYTEST) --numprocesses 3 -m $(if $(filter command line,$(origin TIER)),$(TIER),long) \
 		$(if $(filter command line,$(origin TESTS)),$(TESTS))
 
-lint: $(VENV)/installed  ## style of Python and Snakemake files, types, imports
+lint: $(VENV)/installed node_modules/.package-lock.json  ## style of Python, Snakemake and JavaScript files, types, imports
 	ruff check .
 	ruff format --check .
 	ty check lrtl
 	lint-imports --no-cache
 	snakefmt --check Snakefile workflow
 	snakemake --lint
+	mkdir -p build && python -c "from lrtl.clips.page import script; print(script(), end='')" > build/viewer.js
+	node_modules/.bin/biome ci --error-on-warnings
 	mkdocs build --strict
+
+node_modules/.package-lock.json: package.json package-lock.json
+	@command -v npm >/dev/null || { echo "make lint needs Node.js 26, for Biome. lrtl itself does not." >&2; exit 1; }
+	npm ci --no-audit --no-fund
 
 bench: $(VENV)/installed  ## speed and error figures into results/benchmarks.csv
 	python -m bench
@@ -107,4 +113,4 @@ python-version:
 		{ echo "$(VENV) has another version of Python than $(PYTHON). Delete that folder, or name another one with VENV=." >&2; exit 1; }
 
 clean:  ## remove the environment and every product, not what was downloaded
-	rm -rf $(VENV) results logs benchmarks report.html .snakemake
+	rm -rf $(VENV) node_modules results logs benchmarks report.html .snakemake

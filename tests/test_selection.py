@@ -89,7 +89,9 @@ def ci(tmp_path):
     (tools := tmp_path / ".venv/bin").mkdir(parents=True)
     scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
     scripts |= {name: f"echo /bin/{name}" for name in ("python3.14", "python3.15")}
-    for name, script in (scripts | dict.fromkeys(["chromium", "g++", "slurmctld"], "")).items():
+    for name, script in (
+        scripts | dict.fromkeys(["chromium", "firefox", "g++", "slurmctld"], "")
+    ).items():
         (tools / name).write_text(f"#!/bin/sh\n{script}\n")
         (tools / name).chmod(0o755)
 

@@ -24,6 +24,8 @@ jobs:
         with: {python-version: "3.15"}  # for the demo; the next one becomes the default
       - uses: actions/setup-python@v6
         with: {python-version-file: .python-version}
+      - uses: actions/setup-node@v6  # for Biome
+        with: {node-version-file: .node-version}
       - run: make .venv/installed
       # The miniature of the default preset, and the comparisons with its authors' code, use CoTracker.
       - run: .venv/bin/pip install "$(grep -o 'git+.*' envs/cotracker.yaml)"
