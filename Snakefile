@@ -18,6 +18,7 @@
 #   results/stills/...  results/{dataset}_stills.csv            still images  rules/stills.smk
 #   results/object_scores/...  results/{dataset}_objects.csv    objects       rules/objects.smk
 #   results/tables/{table}.csv                   of papers                    rules/papers.smk
+#   results/{paper}_paper.html                   a whole paper
 #   results/pictures/...                                                      rules/pictures.smk
 #                                                of papers                    rules/figures.smk
 #   results/movi/...                             videos with exact tracks     rules/exact.smk

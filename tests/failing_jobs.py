@@ -65,6 +65,8 @@ TARGETS = {
     "paper_stills": "results/tables/gwm_table3.csv",
     "paper_objects": "results/tables/ar_table4.csv",
     "paper_selection": "results/tables/ar_table12.csv",
+    "paper_masks": "results/pictures/demo/lrtl_table10_masks.png",
+    "lrtl_table1": "results/tables/lrtl_table1.csv",
     "speed_table": "results/tables/lrtl_speed.csv",
     "stills": "results/stills/ecssd/demo/perspective/seed0.csv",
     "stills_table": "results/demo_stills.csv",

@@ -15,6 +15,7 @@ from tests.failing_jobs import (
 pytestmark = pytest.mark.long
 
 COPYING = {"run_foreground"}  # it does not call lrtl
+PAPERS = {"lrtl_paper", "gwm_paper", "ar_paper"}  # they are made from the other targets
 
 
 def rules(folder: Path) -> set[str]:
@@ -26,6 +27,6 @@ def rules(folder: Path) -> set[str]:
 
 
 def test_a_job_of_every_rule_fails_with_its_verb(checkout):
-    assert TARGETS.keys() == rules(checkout) - COPYING
+    assert TARGETS.keys() == rules(checkout) - COPYING - PAPERS
     lay_out_rest(checkout)
     assert_failed(checkout, TARGETS, run_targets(checkout, TARGETS))

@@ -95,6 +95,7 @@ def test_every_table_of_a_paper_resolves(checkout):
     run = snakemake(checkout, "-n", "tables", config=config)
     assert run.returncode == 0, run.stderr
     assert {"tracks", "train", "merge", "score", "paper_table"} <= jobs(run.stdout)
+    assert {"lrtl_paper", "gwm_paper", "ar_paper", "feasibility"} <= jobs(run.stdout)
     names = read_config()["paper_tables"]
     own = {"merging", "conventions", "transfer"}
     own |= {"proposers", "refining", "refining_dinov2", "additions"}
@@ -104,9 +105,8 @@ def test_every_table_of_a_paper_resolves(checkout):
     numbers = {"lrtl": range(2, 11), "gwm": range(1, 13), "ar": {*range(1, 20)} - {16}}
     of_papers = {f"{paper}_table{n}" for paper, each in numbers.items() for n in each}
     assert set(names) == of_papers | own
-    for name in [*names.keys() - {"control"}, "lrtl_speed", "ar_speed"]:
-        pages_alone = names.get(name, {}).get("each")
-        for suffix in ("csv", "html") if pages_alone else ("csv", "md", "tex", "html"):
+    for name in [*names.keys() - {"control"}, "lrtl_table1", "lrtl_speed", "ar_speed"]:
+        for suffix in ("csv", "md", "tex", "html"):
             assert f"results/tables/{name}.{suffix}" in run.stdout
 
 

@@ -6,7 +6,11 @@ A dry run of Snakemake writes its jobs to a file, and `lrtl.workflow.planning.co
 import json
 import logging
 import subprocess
+import sys
 import tempfile
+import threading
+from collections.abc import Generator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pandas as pd
@@ -14,10 +18,16 @@ import pandas as pd
 from lrtl.commands.jobs import SNAKEMAKE, environment
 from lrtl.machine.timings import processor
 from lrtl.workflow.jobs import PLAN_FILE, Command, Job
-from lrtl.workflow.planning.estimates import describe_total, tabulate
+from lrtl.workflow.planning.estimates import describe_total, estimate_each, sum_by_rule, tabulate
+from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import describe_guesses
 from lrtl.workflow.planning.preflight import HEADING
+from lrtl.workflow.planning.prices import MAIN_TABLE, describe_prices, price_tables
+from lrtl.workflow.planning.sources import LIST_HEADINGS
 from lrtl.workflow.slurm.bundles import describe_submissions
+
+FIRST_REPORT_SECONDS = 2
+REPORT_SECONDS = 10
 
 logger = logging.getLogger(__name__)
 
@@ -31,7 +41,8 @@ def plan(
 ) -> None:
     """Estimate the hours, disk space and memory of each rule, and the submissions on Slurm.
 
-    The preflight check runs too.
+    Each table of a paper also gets its price, alone and on top of the DAVIS table. The preflight
+    check runs too.
 
     Args:
         targets: the output files or rule names to plan, as passed to snakemake.
@@ -44,13 +55,52 @@ def plan(
         *(["--configfile", *configfile] if configfile else []),
         *(["--config", *config] if config else []),
     ]
-    jobs, notices = read_dry_run([*targets, *options], Path())
-    print(as_text(tabulate(jobs, Path())), *describe_guesses(jobs, Path()), sep="\n")
+    with _showing_progress():
+        jobs, notices = read_dry_run([*targets, *options], Path())
+        estimates = estimate_each(jobs, Path())
+        prices = _describe_prices(jobs, estimates, options)
+    print(as_text(sum_by_rule(estimates), *prices), *describe_guesses(jobs, Path()), sep="\n")
     if jobs:
         print(f"\n{describe_submissions(jobs)}")
     if not any(HEADING in notice for notice in notices):
-        notices.append("The preflight check found nothing missing.")
+        is_listed = any(notice.startswith(LIST_HEADINGS) for notice in notices)
+        notices.append(f"The preflight check found nothing {'else ' * is_listed}missing.")
     print("", *notices, sep="\n")
+
+
+@contextmanager
+def _showing_progress() -> Generator[None]:
+    """Say at intervals that planning goes on. Snakemake cannot tell how far it is."""
+    ended = threading.Event()
+
+    def report() -> None:
+        waited, interval = 0, FIRST_REPORT_SECONDS
+        while not ended.wait(interval):
+            waited, interval = waited + interval, REPORT_SECONDS
+            print(f"Planning the jobs, for {waited} s so far", file=sys.stderr, flush=True)
+
+    thread = threading.Thread(target=report, daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+
+
+def _describe_prices(jobs: list[Job], estimates: pd.DataFrame, options: list[str]) -> list[str]:
+    """Price the tables, if the jobs make any of a paper."""
+    graph = JobGraph(jobs)
+    if not any(job.name.startswith("results/tables/") for job in jobs):
+        return []
+    if needed := graph.tables.get(Path(MAIN_TABLE).stem):
+        main = [jobs[index] for index in needed]
+    else:
+        try:
+            main = dry_run([MAIN_TABLE, *options], Path())
+        except ValueError:  # these settings have no DAVIS table, so it saves nothing
+            main = []
+    return [describe_prices(price_tables(graph, estimates, {job.name for job in main}))]
 
 
 def estimate(arguments: list[str], folder: Path = Path()) -> pd.DataFrame:
@@ -72,8 +122,8 @@ def estimate(arguments: list[str], folder: Path = Path()) -> pd.DataFrame:
     return tabulate(jobs, folder)
 
 
-def as_text(table: pd.DataFrame) -> str:
-    """Format a plan with its sums. A question mark stands where nothing is known."""
+def as_text(table: pd.DataFrame, *between: str) -> str:
+    """Format a plan below its sums and other texts. A question mark stands for the unknown."""
     if table.empty:
         return "nothing to be done"
     sources = {source: f"[{n}]" for n, source in enumerate(table["known_from"].unique(), 1)}
@@ -84,7 +134,7 @@ def as_text(table: pd.DataFrame) -> str:
         text += (
             f"\nCPU times from elsewhere are scaled by a short measurement of this {processor()}."
         )
-    return f"In total: {describe_total(table)}\n\n{text}"
+    return "\n\n".join([f"In total: {describe_total(table)}", *between, text])
 
 
 def dry_run(arguments: list[str], folder: Path) -> list[Job]:

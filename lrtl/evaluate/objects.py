@@ -14,12 +14,15 @@ from cyclopts import Parameter
 
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
 from lrtl.datasets.registry import scored_sequences
+from lrtl.evaluate import layouts
 from lrtl.evaluate.metrics import similarities
 from lrtl.evaluate.score import check_sequences, corrected_frames
-from lrtl.evaluate.tables import whole_numbers
+from lrtl.evaluate.tables import by_experiment_name, whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv, write_csv
+from lrtl.files.text_tables import write_text
+from lrtl.settings.left_out import describe_left_out
 
 FIGURES = ["J_and_F", "J", "F", "J_gt_identity"]
 SELECTION = ["AP", "AP_propagation", "AP_random"]  # the columns of lrtl/evaluate/selection.py
@@ -124,7 +127,14 @@ def assign(pairs: np.ndarray) -> np.ndarray:
     return chosen[np.argsort(true)]
 
 
-def write_objects_table(scores: list[Path], out: Path, table: str = "ar_table1") -> None:
+def write_objects_table(
+    scores: list[Path],
+    out: Path,
+    table: str = "ar_table1",
+    *,
+    labels: list[str] | None = None,
+    left_out: list[str] | None = None,
+) -> None:
     """Average object scores, from 0 to 100, over all objects of a dataset and then over seeds.
 
     The papers' reported results follow the measured rows. In those results, ground truth links the
@@ -136,6 +146,9 @@ def write_objects_table(scores: list[Path], out: Path, table: str = "ar_table1")
         out: the CSV file to write: `results/{dataset}_objects.csv`, or `results/tables/{name}.csv`
             for a paper's table.
         table: the table in `lrtl/published/objects.csv` whose reported results are appended.
+        labels: EXPERIMENT=TEXT, the paper's name of a row. The versions in Markdown and LaTeX show
+            the reported result of that name beside it.
+        left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
     """
     rows = pd.concat([read_csv(path, dtype={"sequence": str}) for path in scores])
     keys = ["dataset", "experiment"]
@@ -153,4 +166,28 @@ def write_objects_table(scores: list[Path], out: Path, table: str = "ar_table1")
     published = published[known].drop(columns="table").dropna(axis=1, how="all")
     measured = measured.reset_index().assign(source="measured")
     write_csv(whole_numbers(pd.concat([measured, published])), out)
+    measured = measured.replace({"experiment": by_experiment_name(labels)})
+    text = _lay_out(pd.concat([published, measured]).round(6), is_selection="J" not in rows)
+    write_text(text, out, describe_left_out(left_out))
     write_page(out)
+
+
+def _lay_out(table: pd.DataFrame, is_selection: bool) -> pd.DataFrame:
+    """Put our figures beside the reported ones of the same protocol."""
+    if is_selection:
+        columns = {
+            "AP": layouts.score("AP", "measured"),
+            "AP in the paper": layouts.score("AP", "reported"),
+        }
+        first = table[table["source"] == "measured"].drop_duplicates("dataset")
+        baselines = [
+            first.assign(experiment=name, AP=first[f"AP_{name}"], AP_std=np.nan)
+            for name in ("random", "propagation")
+        ]
+        return layouts.lay_out(pd.concat([table, *baselines]), "experiment", columns, "dataset")
+    columns = {
+        layouts.AS_PAPER_HEADING: layouts.score("J_gt_identity", "measured"),
+        layouts.REPORTED_HEADING: layouts.score("J", "reported"),
+        layouts.LABEL_FREE_HEADING: layouts.score("J", "measured"),
+    }
+    return layouts.lay_out(table, "experiment", columns, "dataset")

@@ -11,11 +11,11 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from lrtl.evaluate import layouts
 from lrtl.evaluate.coverage import Coverage, coverage_of
 from lrtl.evaluate.gains import describe_gain, gain_of
 from lrtl.evaluate.metrics import bootstrap_interval
 from lrtl.evaluate.protocols import BEST_UNION, is_pooled
-from lrtl.evaluate.summary import without_empty_columns
 from lrtl.evaluate.tables import (
     COMPARABLE,
     by_experiment_name,
@@ -26,14 +26,16 @@ from lrtl.evaluate.tables import (
     whole_numbers,
 )
 from lrtl.figures.pages import write_page
-from lrtl.files.tables import write_csv, write_text
+from lrtl.files.tables import write_csv
+from lrtl.files.text_tables import write_text
 from lrtl.settings.labels import OF_ALL
+from lrtl.settings.left_out import LeftOut, describe_left_out
 from lrtl.settings.resolve import AS_PAPER
 
 COLUMNS = [
     *("row", "dataset", *COMPARABLE, "as_paper", "network"),
     *("J", "J_std", "J_low", "J_high", "J_frames", "F", "J_oracle", "J_oracle_paper"),
-    *("seeds", "sequences", "frames"),
+    *("seeds", "sequences", "frames", "J_as_paper_std"),
 ]
 PROTOCOL_COLUMNS = [
     *("row", "dataset", *COMPARABLE, "network"),
@@ -54,6 +56,7 @@ def write_paper_table(
     protocol_only: bool = False,
     prepared: list[Path] | None = None,
     notes: list[str] | None = None,
+    left_out: list[str] | None = None,
 ) -> None:
     """Write a table as CSV, a line per row and data set, as text in .md and .tex, and as a page.
 
@@ -81,36 +84,53 @@ def write_paper_table(
         prepared: the folders of all sequences that the runs used. The column `note` says if they
             are a subset or an altered copy of a benchmark.
         notes: EXPERIMENT=TEXT for that column, which says how a row differs from the others.
+        left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
     """
     published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
     published = published[published["table"] == name].rename(columns=PUBLISHED)
-    runs, trains = read_runs(scores), not name.startswith(OF_ALL)
-    coverages = {
-        str(dataset): coverage_of(str(dataset), {*names}, prepared or [], trains)
-        for dataset, names in runs.groupby("dataset", sort=False)["sequence"]
-    }
-    own_notes = by_experiment_name(notes)
+    named = pd.DataFrame({"row": rows, "experiment": experiments, "as_paper": as_paper})
+    repeated, coverages = pd.DataFrame(columns=["row", "dataset"]), {}
+    if scores:
+        runs, trains = read_runs(scores), not name.startswith(OF_ALL)
+        coverages = {
+            str(dataset): coverage_of(str(dataset), {*names}, prepared or [], trains)
+            for dataset, names in runs.groupby("dataset", sort=False)["sequence"]
+        }
+    own_notes, below = by_experiment_name(notes), describe_left_out(left_out)
     if protocol_only:
-        named = pd.DataFrame({"row": rows, "experiment": as_paper})
-        table, text = _beside_published(named.merge(_under_protocol(runs)), published, coverages)
-        _write(table, text, coverages, own_notes, out, _add_gain(table, runs))
+        merged = pd.DataFrame({"row": rows, "experiment": as_paper}).merge(_under_protocol(runs))
+        table, text = _beside_published(merged, published, coverages)
+        _write(table, text, coverages, own_notes, out, [*_add_gain(table, runs), *below])
         return
-    measured = _measured(runs)
-    if name.startswith(OF_ALL):
-        measured["J_as_paper"] = measured["J"]
-        as_paper = [merged or own for merged, own in zip(as_paper, experiments, strict=True)]
-    else:
-        measured["J_oracle"] = measured["J_oracle_released"]
-    papers = measured[["dataset", "experiment", "J_as_paper", "J_oracle"]]
-    papers = papers.rename(columns={"experiment": "as_paper", "J_oracle": BEST_UNION})
-    repeated = pd.DataFrame({"row": rows, "experiment": experiments, "as_paper": as_paper})
-    repeated = repeated.merge(measured.drop(columns="J_as_paper")).merge(papers, "left")
-    repeated["J_oracle"] = repeated[BEST_UNION].fillna(repeated["J_oracle"])
+    if scores:
+        repeated = _repeated(name, named, runs)
+    if left_out:
+        missing = pd.DataFrame(map(LeftOut.parse, left_out)).rename(columns={"reason": "note"})
+        missing = named[["row", "experiment"]].merge(missing).drop(columns="experiment")
+        repeated = pd.concat([repeated, missing])
     order = list(dict.fromkeys([*published["row"], *rows]))
     table = published.merge(repeated, "outer", ["row", "dataset"])
     table = table.sort_values("row", key=lambda names: names.map(order.index), kind="stable")
-    table = table[[column for column in COLUMNS if column in table]]
-    _write(table, as_text(table.round(6)), coverages, own_notes, out)
+    table = table.reindex(columns=[*COLUMNS, *table.columns.intersection(["note"])])
+    datasets = list(dict.fromkeys([*published["dataset"], *repeated["dataset"]]))
+    text = layouts.by_dataset(table.round(6), datasets)
+    _write(table, text, coverages, own_notes, out, below)
+
+
+def _repeated(name: str, named: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
+    """Give each row its figures on each dataset, label-free and under its paper's protocol."""
+    measured, compared = _measured(runs), ["J_as_paper", "J_as_paper_std"]
+    if name.startswith(OF_ALL):
+        measured[compared] = measured[["J", "J_std"]].to_numpy()
+        has_merging = named["as_paper"] != ""
+        named = named.assign(as_paper=named["as_paper"].where(has_merging, named["experiment"]))
+    else:
+        measured["J_oracle"] = measured["J_oracle_released"]
+    papers = measured[["dataset", "experiment", *compared, "J_oracle"]]
+    papers = papers.rename(columns={"experiment": "as_paper", "J_oracle": BEST_UNION})
+    repeated = named.merge(measured.drop(columns=compared)).merge(papers, "left")
+    repeated["J_oracle"] = repeated[BEST_UNION].fillna(repeated["J_oracle"])
+    return repeated
 
 
 def _add_gain(table: pd.DataFrame, runs: pd.DataFrame) -> list[str]:
@@ -139,9 +159,8 @@ def _write(
             join_notes(own_notes.get(str(name).removesuffix(AS_PAPER)), notes.get(dataset))
             for name, dataset in zip(table["experiment"], table["dataset"], strict=True)
         ]
-        table = table.assign(
-            note=pd.Series(of_rows, table.index).where(table["experiment"].notna())
-        )
+        is_made = table["experiment"].notna()
+        table = table.assign(note=pd.Series(of_rows, table.index).where(is_made, table.get("note")))
     write_csv(whole_numbers(table), out)
     write_text(text, out, [*findings, *own_notes.values(), *notes.values()])
     write_page(out)
@@ -150,13 +169,14 @@ def _write(
 def _measured(runs: pd.DataFrame) -> pd.DataFrame:
     """Figures of every experiment on every dataset, with the interval over sequences."""
     keys = ["dataset", "experiment"]
-    table = over_seeds(over_sequences(runs), keys).drop(columns="source")
+    by_run, released = over_sequences(runs), "J_gt_choice_released"
+    by_frame = by_run["dataset"].map(is_pooled)
+    by_run["J_as_paper"] = by_run[f"{released}_frames"].where(by_frame, by_run[released])
+    table = over_seeds(by_run, keys).drop(columns="source")
+    table = table.join(by_run.groupby(keys)["J_as_paper"].std().rename("J_as_paper_std"), on=keys)
     sequences = over_seeds(runs, [*keys, "sequence"]).groupby(keys)["J"]
     table = table.join(pd.Series(sequences.agg(bootstrap_interval), name="interval"), on=keys)
     table["J_low"], table["J_high"] = table["interval"].str[0], table["interval"].str[1]
-    by_frame = table["dataset"].map(is_pooled)
-    released = "J_gt_choice_released"
-    table["J_as_paper"] = table[f"{released}_frames"].where(by_frame, table[released])
     return table
 
 
@@ -193,35 +213,9 @@ def _beside_published(
     whole = [dataset for dataset, coverage in coverages.items() if coverage.is_comparable]
     published = published[published["dataset"].isin(whole)]
     table = measured.merge(published, "left", ["row", "dataset"])[PROTOCOL_COLUMNS].copy()
-    shown = table.round(6).rename(columns=lambda column: column.replace("_as_paper", ""))
-    text = {
-        "Row": shown["row"],
-        "Dataset": shown["dataset"],
-        "J, paper's protocol": [*map(_figure, shown.itertuples())],
-        "J in the paper": shown["J_paper"].map(_rounded),
-        "Best union": shown["J_oracle"].map(_rounded),
+    columns = {
+        layouts.AS_PAPER_HEADING: layouts.score("J_as_paper", with_interval=True),
+        layouts.REPORTED_HEADING: layouts.score("J_paper"),
+        "Best union": layouts.score("J_oracle"),
     }
-    return table, without_empty_columns(pd.DataFrame(text))
-
-
-def as_text(table: pd.DataFrame) -> pd.DataFrame:
-    """A table to print: J with its deviation and interval, J as the paper's, and the paper's."""
-    text = {"": list(dict.fromkeys(table["row"]))}
-    for dataset in dict.fromkeys(table["dataset"]):
-        lines = table[table["dataset"] == dataset].set_index("row").reindex(text[""])
-        text[f"J, {dataset}"] = [_figure(line) for line in lines.itertuples()]
-        text[f"J as the paper's, {dataset}"] = [_rounded(j) for j in lines["J_as_paper"]]
-        text[f"paper, {dataset}"] = [_rounded(j) for j in lines["J_paper"]]
-    return pd.DataFrame(text)
-
-
-def _figure(line) -> str:
-    """For instance `60.4 ± 0.8 [52.1, 67.9]`, or what there is of it."""
-    parts = [_rounded(line.J)]
-    parts += [f"± {line.J_std:.1f}"] if pd.notna(line.J_std) else []
-    parts += [f"[{line.J_low:.1f}, {line.J_high:.1f}]"] if pd.notna(line.J_low) else []
-    return " ".join(parts)
-
-
-def _rounded(value: float) -> str:
-    return f"{value:.1f}" if pd.notna(value) else ""
+    return table, layouts.lay_out(table.round(6), "row", columns, "dataset")

@@ -9,10 +9,12 @@ import torch
 
 from lrtl.datasets.layout import Sequence
 from lrtl.figures.pages import write_page
-from lrtl.files.tables import read_csv, write_csv, write_text
+from lrtl.files.tables import read_csv, write_csv
+from lrtl.files.text_tables import Score, write_text
 from lrtl.inference.runs import load_run, predict_components
 from lrtl.machine.device import device
 from lrtl.models.interface import Inputs
+from lrtl.settings.left_out import describe_left_out
 
 PUBLISHED = {"unet": 6.4, "maskformer_dino": 3.3}  # "during DAVIS evaluation", device not stated
 REFINING, ADAPTING = 0.098, 2.03  # s a frame as published, without and with learning from it
@@ -75,13 +77,21 @@ def measure_speed(
     write_csv(pd.DataFrame([row]), out)
 
 
-def write_speed_table(rows: list[Path], out: Path) -> None:
-    """Collect files of `measure_speed` as CSV, the same cells in .md and .tex, and a page.
+def write_speed_table(rows: list[Path], out: Path, *, left_out: list[str] | None = None) -> None:
+    """Collect files of `measure_speed` as CSV, a short version in .md and .tex, and a page.
 
     Args:
         rows: the CSV files from `lrtl speed`.
         out: the CSV file to write. Markdown, LaTeX and HTML versions are written beside it.
+        left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
     """
-    write_csv(pd.concat(map(read_csv, rows)), out)
-    write_text(read_csv(out, dtype=str, na_values=[]), out)
+    table = pd.concat(map(read_csv, rows), ignore_index=True)
+    write_csv(table, out)
+    text = {
+        "Method": table["experiment"],
+        "Device": table["device"],
+        "Frames per second": table["fps"].map(Score),
+        "In the paper": table["fps_paper"].map(Score),
+    }
+    write_text(pd.DataFrame(text), out, describe_left_out(left_out))
     write_page(out)

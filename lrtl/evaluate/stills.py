@@ -13,17 +13,21 @@ import torch.nn.functional as F
 from tqdm import tqdm
 
 from lrtl.datasets.stills import BENCHMARKS, read_stills
+from lrtl.evaluate import layouts
 from lrtl.evaluate.tables import whole_numbers
 from lrtl.figures.pages import write_page
 from lrtl.figures.stills import StillsSheet
 from lrtl.files.tables import read_csv, write_csv
+from lrtl.files.text_tables import write_text
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.masks.shares import read_foreground
 from lrtl.models.inputs import undistorted
+from lrtl.settings.left_out import describe_left_out
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
 BETA2 = 0.3  # the squared beta of the F-measure, which weights recall
+HEADINGS = {"accuracy": "Acc.", "J": "J", "F": "F"}  # of the versions in Markdown and LaTeX
 FIGURES = ["accuracy", "J", "F", "J_gt_choice"]
 
 
@@ -80,12 +84,13 @@ def score_stills(
     write_csv(table.round(6).assign(**about)[[*about, *table]], out)
 
 
-def write_stills_table(scores: list[Path], out: Path) -> None:
+def write_stills_table(scores: list[Path], out: Path, *, left_out: list[str] | None = None) -> None:
     """Average the scores of still images, from 0 to 100, over images and then over seeds.
 
     Args:
         scores: the CSV files from `lrtl stills`, for all benchmarks, experiments and seeds.
         out: the CSV file to write, `results/{dataset}_stills.csv`.
+        left_out: EXPERIMENT/BENCHMARK=REASON for each row that could not be made.
     """
     rows = pd.concat([read_csv(path) for path in scores])
     best = rows["benchmark"].map(lambda name: BENCHMARKS[name].best_threshold)
@@ -103,6 +108,11 @@ def write_stills_table(scores: list[Path], out: Path) -> None:
     order = {name: place for place, name in enumerate(BENCHMARKS)}
     table = table.sort_values("benchmark", key=lambda names: names.map(order), kind="stable")
     write_csv(whole_numbers(table), out)
+    marks = np.where(table["source"] == "measured", " (ours)", "")
+    table["row"] = table["experiment"] + marks
+    columns = {heading: layouts.score(name) for name, heading in HEADINGS.items()}
+    text = layouts.lay_out(table.round(6), "row", columns, "benchmark")
+    write_text(text, out, describe_left_out(left_out))
     write_page(out)
 
 

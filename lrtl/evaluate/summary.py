@@ -5,22 +5,23 @@ from pathlib import Path
 
 import pandas as pd
 
+from lrtl.evaluate.layouts import AS_PAPER_HEADING, LABEL_FREE_HEADING, REPORTED_HEADING
 from lrtl.evaluate.protocols import BEST_CHECKPOINT, BEST_UNION, BY_SEQUENCE
-from lrtl.files.tables import write_markdown
+from lrtl.files.text_tables import Score, write_text
 from lrtl.settings.origin import CORRECTED, CUSTOM
 
 COLUMNS = {"J": "J", "J_std": "Deviation", "F": "F"}
 PAPER_COLUMNS = {
-    "J_as_paper": "J, paper's protocol",
-    BEST_CHECKPOINT: "With the checkpoint chosen by ground truth",
-    "J_paper": "J in the paper",
+    "J_as_paper": AS_PAPER_HEADING,
+    BEST_CHECKPOINT: "Best checkpoint",
+    "J_paper": REPORTED_HEADING,
 }
 
 
 def write_summary(
     table: pd.DataFrame, csv: Path, baseline: pd.DataFrame | None = None, notes: Sequence[str] = ()
 ) -> None:
-    """Write the measured rows of a table as Markdown beside it, with notes below them.
+    """Write the measured rows of a table as Markdown and LaTeX beside it, with notes below them.
 
     Rows that were also scored under the paper's protocol come first. Only they get its results.
     If there are such rows, a paper's `baseline` on the same videos comes last.
@@ -32,19 +33,17 @@ def write_summary(
         if baseline is not None and len(baseline):
             rows = pd.concat([rows, baseline.assign(experiment=baseline["source"])])
         columns = {name: text for name, text in PAPER_COLUMNS.items() if name in rows}
-        columns |= COLUMNS | {"J": "J, label-free", BEST_UNION: "Best union"}
+        columns |= COLUMNS | {"J": LABEL_FREE_HEADING, BEST_UNION: "Best union"}
         notes = [*notes, *_means_over_videos(rows)]
-    figures = rows[[*columns]].map(lambda value: "" if pd.isna(value) else f"{value:.1f}")
+        if BEST_CHECKPOINT in rows and rows[BEST_CHECKPOINT].notna().any():
+            notes.append("The best checkpoint is chosen by ground truth, as in the authors' code.")
+    figures = rows[[*columns]].map(Score)
+    figures["J_std"] = figures["J_std"].map(str)  # a high deviation is no best score
     names = rows["experiment"]
     if "origin" in rows:
         names = names.mask(rows["origin"] == CORRECTED, names + " (not label-free)")
     text = pd.concat([names.rename("Row"), figures], axis=1).rename(columns=columns)
-    write_markdown(without_empty_columns(text), csv, notes)
-
-
-def without_empty_columns(text: pd.DataFrame) -> pd.DataFrame:
-    """Drop the columns of a table of text that no row fills."""
-    return text.loc[:, (text != "").any()] if len(text) else text
+    write_text(text, csv, notes)
 
 
 def describe_custom_rows(pairs: pd.DataFrame, origins: Mapping[str, str]) -> Iterator[str]:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 
+from lrtl.evaluate import layouts
 from lrtl.evaluate.coverage import coverage_of
 from lrtl.evaluate.metrics import difference_interval, statistics
 from lrtl.evaluate.protocols import (
@@ -28,6 +29,7 @@ from lrtl.evaluate.reported import (
 from lrtl.evaluate.summary import describe_custom_rows, write_summary
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
+from lrtl.files.text_tables import write_text
 
 CHOICES = ("J", "J_gt_choice", "J_oracle", "F", "J_crf")
 BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
@@ -85,8 +87,8 @@ def write_tables(
     over sequences under `J_gt_choice` too. The column
     `note` says if the scores are of a subset or of an altered copy of a benchmark.
     `J_headroom` is how far a sequence's ten best frames lie above its mean: what they could teach
-    the others. Beside each CSV file is a page of the same name, and beside `table` a short Markdown
-    version of it.
+    the others. Beside each CSV file is a page of the same name, and a short version as Markdown
+    and LaTeX.
 
     Args:
         dataset: the name of the dataset, such as davis.
@@ -113,6 +115,8 @@ def write_tables(
             write_csv(pd.DataFrame(columns=columns), csv)
             write_page(csv)
         write_summary(pd.DataFrame(columns=TABLE), table)
+        write_text(pd.DataFrame(columns=["Sequence"]), sequences)
+        write_text(layouts.by_pair(pd.DataFrame(columns=DIFFERENCES)), differences)
         return
     measured, pooled = read_runs(scores), is_pooled(dataset)
     coverage = coverage_of(dataset, {*measured["sequence"]}, prepared or [])
@@ -141,7 +145,10 @@ def write_tables(
     write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), below)
     published = read_reported("sequences.csv", dataset)
     write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
+    text = layouts.by_sequence(by_sequence.round(6), published)
+    write_text(text, sequences, coverage.notes, best_in_rows=True)
     write_csv(pairs, differences)
+    write_text(layouts.by_pair(pairs), differences, coverage.notes)
     for csv in (table, sequences, differences):
         write_page(csv)
 

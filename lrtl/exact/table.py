@@ -6,15 +6,27 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 
+from lrtl.evaluate import layouts
 from lrtl.evaluate.metrics import adjusted_rand, foreground_rand
 from lrtl.exact.movi import read_video
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import write_csv
+from lrtl.files.text_tables import write_text
+from lrtl.settings.left_out import describe_left_out
 
 TABLE = ["method", "ARI", "ARI_std", "FG_ARI", "FG_ARI_std", "clusters", "videos", "source"]
+SCORES = ["method", "video", "clusters", "frame", "ARI", "FG_ARI"]
+METHODS = {"kmeans": "K-means", "ssc": "SSC", "lrr": "LRR", "lsr": "LSR", "lrtl": "LRTL"}
 
 
-def write_exact_table(videos: list[Path], labels: list[Path], scores: Path, table: Path) -> None:
+def write_exact_table(
+    videos: list[Path],
+    labels: list[Path],
+    scores: Path,
+    table: Path,
+    *,
+    left_out: list[str] | None = None,
+) -> None:
     """Score the segmentations of videos by exact trajectories, and average them.
 
     `scores` has a row per frame, method and number of clusters. `table` has one per method, in
@@ -26,14 +38,16 @@ def write_exact_table(videos: list[Path], labels: list[Path], scores: Path, tabl
         videos: the .npz files from `lrtl exact-video`.
         labels: the files from `lrtl exact-segment`, named `.../{method}/{video}.npz`.
         scores: the CSV file to write, with one row per frame, method and number of clusters.
-        table: the CSV file to write, with one row per method.
+        table: the CSV file to write, with one row per method. Markdown, LaTeX and HTML versions are
+            written beside it.
+        left_out: METHOD/DATASET=REASON for each row that could not be made.
 
     Raises:
         ValueError: labels of a video that is not there.
     """
     truth = {path.stem: read_video(path).segmentations for path in videos}
     rows = [row for path in labels for row in _rows(path, truth)]
-    frames = pd.DataFrame(rows)
+    frames = pd.DataFrame(rows, columns=SCORES).astype({"ARI": float, "FG_ARI": float})
     write_csv(frames, scores)
     tried = frames.groupby(["method", "video", "clusters"], sort=False)[["ARI", "FG_ARI"]].mean()
     best = tried.loc[tried.groupby(["method", "video"], sort=False)["ARI"].idxmax()].reset_index()
@@ -45,6 +59,14 @@ def write_exact_table(videos: list[Path], labels: list[Path], scores: Path, tabl
     published = pd.read_csv(str(files("lrtl.published") / "movi.csv"))
     result = pd.concat([measured, published], ignore_index=True)[TABLE]
     write_csv(result.round(2).astype({"videos": "Int64"}), table)
+    if any(path.parent.name == "movi_mini" for path in videos):  # the paper's videos are others
+        result = measured
+    columns = {}
+    for name, heading in (("ARI", "ARI"), ("FG_ARI", "FG-ARI")):
+        columns[heading] = layouts.score(name, "measured")
+        columns[f"{heading} in the paper"] = layouts.score(name, "reported")
+    text = layouts.lay_out(result.replace({"method": METHODS}).round(6), "method", columns)
+    write_text(text, table, describe_left_out(left_out))
     write_page(table)
 
 

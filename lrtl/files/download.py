@@ -22,6 +22,7 @@ from lrtl.files.logins import Login, split_login, without_login
 
 BLOCK = 2**20
 TIMEOUT = 60  # s without a byte
+PROBE_TIMEOUT = 15  # s, when only asking whether a file is there
 ATTEMPTS = 4
 REDIRECTS = 30
 MAX_WAIT = 600  # s; the longest Retry-After that is waited for
@@ -68,6 +69,16 @@ def download(url: str, part: Path, missing_is_none: bool = False) -> bool:
                     raise
                 print(f"{url}: {error}; trying again in {wait:.0f} s", file=sys.stderr)
                 time.sleep(wait)
+
+
+def is_offered(url: str) -> bool:
+    """Ask a server for a file, without reading it. A busy server is taken to have it."""
+    url, login = split_login(url)
+    try:
+        with requests.Session() as session, _get(session, url, login, {}, PROBE_TIMEOUT) as answer:
+            return answer.ok or answer.status_code in BUSY
+    except requests.RequestException, ValueError:
+        return False
 
 
 def _retry_after(response: requests.Response | None) -> float:
@@ -199,12 +210,21 @@ def discard(part: Path) -> None:
 
 
 def _get(
-    session: requests.Session, url: str, login: Login | None, headers: dict[str, str]
+    session: requests.Session,
+    url: str,
+    login: Login | None,
+    headers: dict[str, str],
+    timeout: float | None = None,
 ) -> requests.Response:
     """Request an http(s) URL, following redirects to http(s) alone, and not into a private net."""
     for _ in range(REDIRECTS + 1):
         response = session.get(
-            url, headers=headers, auth=login, stream=True, timeout=TIMEOUT, allow_redirects=False
+            url,
+            headers=headers,
+            auth=login,
+            stream=True,
+            timeout=timeout or TIMEOUT,
+            allow_redirects=False,
         )
         if not response.is_redirect:
             return response

@@ -3,13 +3,14 @@
 import errno
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import unquote
 
 from requests import RequestException
 
-from lrtl.files.download import download
+from lrtl.files.download import TIMEOUT, download
 from lrtl.files.locks import NO_LOCKS
 from lrtl.files.sources import Source
 
@@ -30,6 +31,27 @@ def hub_file(source: Source) -> HubFile | None:
     """Parse the address of a file on the Hub; return None for any other address."""
     found = _URL.fullmatch(source.url)
     return HubFile(*map(unquote, found.groups())) if found and not source.login else None
+
+
+def is_in_hub_cache(file: HubFile) -> bool:
+    """Tell whether the Hub's cache has a file, at its revision or on the main branch."""
+    from huggingface_hub import try_to_load_from_cache
+
+    revisions = file.revision, "main"
+    found = (try_to_load_from_cache(file.repository, file.filename, revision=r) for r in revisions)
+    return any(isinstance(path, str) for path in found)
+
+
+def is_on_hub(file: HubFile) -> bool:
+    """Ask the Hub for a file, at its revision or on the main branch, without reading it."""
+    from huggingface_hub import get_hf_file_metadata, hf_hub_url
+
+    for revision in (file.revision, "main"):
+        url = hf_hub_url(file.repository, file.filename, revision=revision)
+        with suppress(Exception):  # the client raises its own errors and those of its HTTP library
+            get_hf_file_metadata(url, timeout=TIMEOUT)
+            return True
+    return False
 
 
 def download_from_hub(file: HubFile, has_checksum: bool, spare_cache: Path) -> Path:

@@ -1,7 +1,7 @@
-"""Write and read tables. Names in their cells stay text in CSV, Markdown and LaTeX."""
+"""Write and read CSV tables. Names in their cells stay text."""
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from io import StringIO
 from pathlib import Path
 from typing import Any
@@ -15,20 +15,6 @@ NAME_COLUMNS = ("dataset", "sequence", "image", "experiment", "compared_with")
 NUMBER = re.compile(r"[+-]?[\d.]*(?:[eE][+-]?\d+)?")  # outside those columns, it is no name
 CELL = re.compile(r'"(?:[^"]|"")*"|[^,"\r\n]+')
 FORMULA = re.compile(r"'+[=+\-@\t\r]")  # earlier releases guarded only these, and without quotes
-MARKDOWN = re.compile(r"[\\`*|]|(?<![^\W_])_|_(?![^\W_])|(?<=\])[(\[]")  # escaped by a backslash
-ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", "~": "&#126;", "$": "&#36;"})
-LATEX = str.maketrans(
-    {character: f"\\{character}" for character in "&%$#_{}"}
-    | {
-        "\\": r"\textbackslash{}",
-        "~": r"\textasciitilde{}",
-        "^": r"\textasciicircum{}",
-        "<": r"\textless{}",
-        ">": r"\textgreater{}",
-        "|": r"\textbar{}",
-        "`": r"\textasciigrave{}",
-    }
-)
 
 
 def write_csv(table: pd.DataFrame, path: Path) -> None:
@@ -51,23 +37,6 @@ def read_csv(path: Path, **options: Any) -> pd.DataFrame:
     defaults: dict[str, Any] = {"keep_default_na": False, "na_values": [""]}
     text = CELL.sub(_keep_apostrophe, checked(path).read_bytes().decode())
     return _map_text(pd.read_csv(StringIO(text), **defaults | options), _unguard)
-
-
-def write_text(text: pd.DataFrame, csv: Path, notes: Sequence[str] = ()) -> None:
-    """Write a table of text as Markdown and LaTeX beside `NAME.csv`: `NAME.md` and `NAME.tex`."""
-    write_markdown(text, csv, notes)
-    latex = _map_text(text, _as_latex).to_latex(index=False, escape=False)
-    latex += "".join(f"\n{_as_latex(note)}\n" for note in notes)
-    with whole_file(csv.with_suffix(".tex")) as temporary:
-        temporary.write_text(latex, encoding="utf-8")
-
-
-def write_markdown(text: pd.DataFrame, csv: Path, notes: Sequence[str] = ()) -> None:
-    """Write a table of text as `NAME.md` beside `NAME.csv`, with a paragraph for each note."""
-    markdown = _map_text(text, _as_markdown).to_markdown(index=False, disable_numparse=True)
-    markdown += "".join(f"\n\n{_as_markdown(note)}" for note in notes)
-    with whole_file(csv.with_suffix(".md")) as temporary:
-        temporary.write_text(f"{markdown}\n", encoding="utf-8")
 
 
 def _map_text(table: pd.DataFrame, change: Callable[[str], str]) -> pd.DataFrame:
@@ -101,16 +70,3 @@ def _quote(cell: re.Match[str]) -> str:
 def _keep_apostrophe(cell: re.Match[str]) -> str:
     """Guard an unquoted name such as `'007`, in which an earlier release meant the apostrophe."""
     return guard(cell[0]) if cell[0][0] == "'" and not FORMULA.match(cell[0]) else cell[0]
-
-
-def _as_markdown(text: str) -> str:
-    return MARKDOWN.sub(r"\\\g<0>", _one_line(text)).translate(ENTITIES)
-
-
-def _as_latex(text: str) -> str:
-    escaped = re.sub("-(?=-)", "-{}", _one_line(text).translate(LATEX))  # -- would be a dash
-    return re.sub(r"^(?=[\[*])", "{}", escaped)  # the \\ that ends the row before takes [ and *
-
-
-def _one_line(text: str) -> str:
-    return " ".join(text.splitlines()).strip()

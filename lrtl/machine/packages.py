@@ -24,6 +24,11 @@ class Package(NamedTuple):
             return self.command
         return f"{self.command} && {pip_install_torchvision(version('torch'))}"
 
+    @property
+    def name(self) -> str:
+        """The name of its top module."""
+        return self.module.partition(".")[0]
+
     def is_installed(self) -> bool:
         """Look for the module without importing anything."""
         top, *inner = self.module.split(".")

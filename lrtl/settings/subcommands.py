@@ -383,6 +383,11 @@ STEPS = {
         "Write a paper's table beside its reported results.",
         cost=(3, 0, MEASURED),
     ),
+    "paper-page": Step(
+        "lrtl.evaluate.paper_page:write_paper_page",
+        "Gather a paper's tables and figures on one page.",
+        cost=(3, 5, MEASURED),
+    ),
     "speed-table": Step(
         "lrtl.evaluate.speed:write_speed_table",
         "Collect frames per second into a table.",
@@ -431,6 +436,7 @@ STEPS = {
     "exact-table": Step(
         "lrtl.exact.table:write_exact_table",
         "Score the outputs of exact-segment in a table.",
+        cost=(20, 0, "assumed, not measured"),
         minutes=60,
     ),
     "feasibility": Step(

@@ -145,6 +145,11 @@ def planned_jobs(workflow: Any) -> list[Job]:
     return [described[node]._replace(resources=dict(node.resources.items())) for node in nodes]
 
 
+def call_of(workflow: Any) -> Call:
+    """Say how Snakemake was called. That is known once it builds its graph of jobs."""
+    return workflow.lrtl_adapter._call()
+
+
 def jobs_of(workflow: Any) -> list[Job]:
     """List the jobs that a call's targets depend on, whether or not they had to run."""
     return [*workflow.lrtl_adapter.cache.verdicts.jobs.values()]

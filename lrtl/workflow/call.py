@@ -19,9 +19,11 @@ from lrtl.workflow.inputs.corrections import describe_corrections
 from lrtl.workflow.inputs.teaching import advise_corrections
 from lrtl.workflow.jobs import PLAN_FILE, Job
 from lrtl.workflow.planning.changed_defaults import ChangedDefaults
+from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import with_lengths
 from lrtl.workflow.planning.notices import notices
 from lrtl.workflow.planning.preflight import first_step, preflight, report
+from lrtl.workflow.planning.sources import describe_downloads, describe_missing_rows
 from lrtl.workflow.planning.upgrading import KEY, describe_stop
 from lrtl.workflow.slurm.bundles import describe_submissions
 
@@ -121,10 +123,12 @@ def before_jobs(
         changes := [*ChangedDefaults(call.config, call.written, cache.verdicts, planned)]
     ):
         raise ValueError(describe_stop(changes, jobs, _cost(jobs)))
-    findings = preflight(jobs, call.on_cluster, call.conda, call.config)
+    asks_servers = call.config["preflight"] and not call.dry_run
+    findings = preflight(jobs, call.on_cluster, call.conda, call.config, asks_servers)
     if any(finding.fatal for finding in findings) and call.config["preflight"] and not call.dry_run:
         ending = "Nothing was started. `--config preflight=false` turns these errors into warnings."
-        raise ValueError("\n".join([report(findings), ending, *first_step(jobs)]))
+        lines = [report(findings), *describe_downloads(JobGraph(jobs)), ending, *first_step(jobs)]
+        raise ValueError("\n".join(lines))
     is_local = not (call.dry_run or call.on_cluster)
     if is_local and any(job.uses_gpu for job in jobs) and not any(f.lacks_gpu for f in findings):
         os.environ[GPU_FOUND] = "1"  # if the GPU fails later, a job must not take weeks on the CPU
@@ -132,6 +136,8 @@ def before_jobs(
     is_listed = call.dry_run and bool(jobs) and PLAN_FILE not in os.environ
     texts += describe_corrections(call.config, cache.verdicts.jobs.values(), jobs)
     texts += advise_corrections(call.config, jobs)
+    texts += describe_missing_rows(jobs)
+    texts += describe_downloads(JobGraph(jobs)) if call.dry_run else []
     texts += first_step(jobs) if call.dry_run or findings else []
     texts += [report(findings)] * bool(findings) + overridden
     if is_listed:

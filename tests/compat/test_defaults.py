@@ -14,6 +14,7 @@ from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers, resolve
+from lrtl.workflow.planning.changed_defaults import SHORTENED_STORES
 from tests.compat.defaults import describe_run
 from tests.compat.fixtures import (
     FOLDER_TARGET,
@@ -62,6 +63,8 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             assert config["tables"][dataset] == rows
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
+            if run.split()[1].removesuffix("_as_paper") in SHORTENED_STORES.values():
+                keys = keys.keys() - {"stores.tracks", "tracks.radius"}
             changed |= {(preset, run.split()[0], key) for key in keys}
     benchmarks = "davis", "segtrackv2", "fbms59"
     expected = {*product(["paper", "gpu"], benchmarks, ["samples.batches", "network.resize"])}
@@ -148,6 +151,13 @@ def test_a_superseded_store_stops_a_call_and_its_fault_reaches_no_new_work(other
     kept = {"datasets": {"davis": {"tracks": {"tracker": "long_flow", "windows": "reflected"}}}}
     assert run.status and "known fault" in run.text and "long_flow.zarr" in run.text
     assert lines_in(run.text) == ({} if others else kept)
+
+
+@pytest.mark.long
+def test_the_longer_tracks_of_table_8_stop_a_call(tmp_path):
+    write_store(tmp_path, "tracks/davis/dog/tapir.zarr", tracker="tapir", radius=26)
+    run = dry_run(tmp_path, "results/scores/davis/tapir/seed0.csv", "--config", "sequences=dog")
+    assert run.status and lines_in(run.text)["experiments"] == {"tapir": {"tracks": "tapir"}}
 
 
 @pytest.mark.long

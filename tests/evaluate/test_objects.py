@@ -118,7 +118,14 @@ def test_papers_tables_have_their_own_figures_beside(score, truth, tmp_path):
     score_objects(tmp_path / "objects", "davis", tmp_path / "data", "squares", **about)
     rows = pd.read_csv(tmp_path / "seed0.csv").assign(dataset="davis17m")
     write_csv(rows, tmp_path / "seed0.csv")
-    write_objects_table([tmp_path / "seed0.csv"], tmp_path / "ar_table4.csv", "ar_table4")
+    write_objects_table(
+        [tmp_path / "seed0.csv"],
+        tmp_path / "ar_table4.csv",
+        "ar_table4",
+        labels=["ar=AR without adaptation"],
+    )
+    latex = (tmp_path / "ar_table4.tex").read_text()
+    assert r"AR without adaptation & \textbf{100.0} & \textbf{60.0} & \textbf{100.0}" in latex
     table = pd.read_csv(tmp_path / "ar_table4.csv")
     assert table["experiment"].tolist() == ["ar", "OCLR-flow", "AR without adaptation"]
     assert table["J"].tolist() == [100, 54.5, 60]

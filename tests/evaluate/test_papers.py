@@ -90,14 +90,35 @@ def test_the_text_beside(tmp_path):
     paper_table(tmp_path, "lrtl_table4", {"L_t": "tracks_only"}, runs)
     lines = (tmp_path / "tables/lrtl_table4.md").read_text().splitlines()
     cells = [[cell.strip() for cell in line.strip("|").split("|")] for line in lines]
-    assert cells[0] == ["", "J, davis", "J as the paper's, davis", "paper, davis"]
+    assert cells[0] == ["Method", "J, paper's protocol", "J in the paper", "J, label-free"]
     assert cells[2:4] == [
-        ["L_f", "", "", "78.5"],
-        ["L_t", "61.2 ± 1.8 [60.0, 62.5]", "67.5", "71.9"],
+        ["L_f", "", "78.5", ""],
+        ["L_t", "67.5 ± 5.9", "71.9", "61.2 ± 1.8 [60.0, 62.5]"],
     ]
     latex = (tmp_path / "tables/lrtl_table4.tex").read_text()
-    assert r"L\_t & 61.2 ± 1.8 [60.0, 62.5] & 67.5 & 71.9 \\" in latex
-    assert latex.startswith(r"\begin{tabular}{llll}") and r"\bottomrule" in latex
+    row = r"\textbf{67.5} $\pm$ 5.9 & 71.9 & \textbf{61.2} $\pm$ 1.8 [60.0, 62.5] \\"
+    assert rf"$\mathcal{{L}}_{{\mathrm{{t}}}}$ & {row}" in latex and r"\textbf{82.2}" in latex
+    assert latex.startswith(r"\begin{tabular}{lccc}") and r"\bottomrule" in latex
+
+
+def test_a_table_of_ones_own_has_no_empty_column(tmp_path):
+    paper_table(tmp_path, "own", {"σ = 2": "lrtl"}, {("davis", "lrtl", 0): {"cat": CAT}}, [""])
+    latex = (tmp_path / "tables/own.tex").read_text()
+    assert r"Method & J, label-free \\" in latex and r"$\sigma$ = 2 & \textbf{60.0}" in latex
+
+
+@pytest.mark.parametrize("has_scores", [True, False])
+def test_a_row_that_is_left_out_keeps_its_reported_result_and_gets_its_reason(tmp_path, has_scores):
+    write_scores(scores := tmp_path / "seed0.csv", {"cat": CAT}, "davis", "cotracker", 0)
+    names, out = ["tapir", "cotracker"], tmp_path / "lrtl_table8.csv"
+    left_out = [f"{name}/davis=It is absent." for name in names[: 2 - has_scores]]
+    rows = ["TAPIR", "CoTracker"], names, names
+    write_paper_table("lrtl_table8", *rows, [scores] * has_scores, out, left_out=left_out)
+    table = pd.read_csv(out).set_index("row")
+    assert table.loc["TAPIR", ["J_paper", "note"]].tolist() == [73.4, "It is absent."]
+    assert table["J"].notna().tolist() == [False, False, False, has_scores]
+    for suffix in (".md", ".tex"):
+        assert "on davis. It is absent." in out.with_suffix(suffix).read_text()
 
 
 def test_text_is_rounded_once(tmp_path):

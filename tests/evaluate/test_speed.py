@@ -33,16 +33,20 @@ def test_a_run_is_timed_beside_the_paper(comet, tmp_path, monkeypatch):
 def test_speeds_stand_in_a_table_and_as_text(tmp_path):
     rows = []
     for name, fps, published in (("unet", 130.5, 6.4), ("maskformer_swin", 2.0, None)):
-        row = {"experiment": name, "fps": fps, "fps_paper": published}
+        row = {"experiment": name, "device": "cpu", "fps": fps, "fps_paper": published}
         rows.append(tmp_path / f"{name}.csv")
         write_csv(pd.DataFrame([row]), rows[-1])
     write_speed_table(rows, tmp_path / "lrtl_speed.csv")
     table = (tmp_path / "lrtl_speed.csv").read_text()
-    assert table == "experiment,fps,fps_paper\nunet,130.5,6.4\nmaskformer_swin,2.0,\n"
+    assert (
+        table == "experiment,device,fps,fps_paper\nunet,cpu,130.5,6.4\nmaskformer_swin,cpu,2.0,\n"
+    )
     lines = (tmp_path / "lrtl_speed.md").read_text().splitlines()
     cells = [[cell.strip() for cell in line.strip("|").split("|")] for line in lines]
-    assert cells[:1] + cells[2:] == [line.split(",") for line in table.splitlines()]
+    assert cells[0] == ["Method", "Device", "Frames per second", "In the paper"]
+    assert cells[2:] == [line.split(",") for line in table.splitlines()[1:]]
     latex = (tmp_path / "lrtl_speed.tex").read_text()
-    assert r"maskformer\_swin & 2.0 &  \\" in latex and r"unet & 130.5 & 6.4 \\" in latex
+    assert r"maskformer\_swin & cpu & 2.0 &  \\" in latex
+    assert r"unet & cpu & \textbf{130.5} & \textbf{6.4} \\" in latex
     for name in ("lrtl_speed.csv", "lrtl_speed.md", "lrtl_speed.tex"):
         check_file(tmp_path / name)

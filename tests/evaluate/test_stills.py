@@ -73,6 +73,10 @@ def test_a_network_is_scored_on_images_of_any_size(untrained, tmp_path):
     assert table.loc["lrtl", "J"] == pytest.approx(50 * rows["J"].mean(), abs=0.01)
     assert (table.loc["lrtl", "images"], table.loc["lrtl", "seeds"]) == (2, 2)
     assert table.loc["GWM", "J"] == 56.1 and set(table["benchmark"]) == {"ecssd"}
+    latex = (tmp_path / "davis_stills.tex").read_text()
+    assert "lrtl (ours) & " in latex and r"GWM & 88.5 & " in latex.replace("\\textbf{", "").replace(
+        "}", ""
+    )
     known = rows.assign(F=0.2, F_best=0.7)
     write_csv(pd.concat([known, known.assign(benchmark="cub")]), scores[0])
     write_stills_table(scores[:1], tmp_path / "davis_stills.csv")

@@ -99,6 +99,9 @@ def test_from_video_to_table(video, tmp_path):
     assert table.loc[0, "ARI_std"] == 0  # the same video twice
     paper = table[table["source"] == "LRTL Table 1"].set_index("method")
     assert tuple(paper.loc["lrtl", ["ARI", "FG_ARI"]]) == (46.07, 65.76)
+    assert f"LRTL & {table['ARI'][2]:.1f}" in (tmp_path / "table.tex").read_text().replace(
+        "\\textbf{", ""
+    )
     with pytest.raises(ValueError, match=r"video 1,.* 0"):
         write_exact_table(videos[:1], labels, tmp_path / "a.csv", tmp_path / "b.csv")
     with pytest.raises(ValueError, match="unknown method 'em'; one of kmeans, ssc"):

@@ -1,6 +1,8 @@
 """What several files of tests share."""
 
 import io
+import shutil
+import subprocess
 import zipfile
 from hashlib import sha256
 
@@ -9,6 +11,12 @@ import torch
 from huggingface_hub import constants, file_download
 
 from lrtl.files.sources import Source
+
+NAMES = [
+    *("flow | tracks", "<img src=x onerror=alert(1)>", "[a](b)", "![a](b)", "[ours]", "*a* _b_"),
+    *("`a`", "a\\|b\\", "~~a~~ $x$", "&amp;", "flow_only", "猫 बिल्ली", 'a"b,c', "NA", "null"),
+    *("=1+1", "+A1", "-a", "@SUM(1)", "'=1", "'a", "-1+1", "60.4 ± 0.8 [52.1, 67.9]"),
+]
 
 
 def write(folder, name, data=b"data", mode=None):
@@ -57,3 +65,16 @@ def hub(server, monkeypatch, tmp_path):
 
 def on_hub(revision, checksum=None):
     return Source(f"https://huggingface.co/lab/net/resolve/{revision}/model.pth", checksum)
+
+
+def compile_latex(tables, folder):
+    """Compile an article that has each table in a float, and return the path of its PDF."""
+    if not shutil.which("pdflatex"):
+        pytest.skip("needs pdflatex, with the package booktabs")
+    floats = "".join(rf"\begin{{table}}\input{{{path}}}\end{{table}}\clearpage" for path in tables)
+    article = rf"\documentclass{{article}}\usepackage{{booktabs}}\begin{{document}}{floats}"
+    (folder / "article.tex").write_text(article + r"\end{document}")
+    command = ["pdflatex", "-halt-on-error", "-no-shell-escape", "article.tex"]
+    run = subprocess.run(command, cwd=folder, input="", capture_output=True, errors="replace")
+    assert run.returncode == 0, run.stdout
+    return folder / "article.pdf"

@@ -1,21 +1,14 @@
 """Names in tables come back as they were typed."""
 
 import csv
-from xml.etree import ElementTree
 
 import numpy as np
 import pandas as pd
 import pytest
-from markdown_it import MarkdownIt
 
-from lrtl.files.tables import read_csv, write_csv, write_text
+from lrtl.files.tables import read_csv, write_csv
 from lrtl.files.whole import whole_file
-
-NAMES = [
-    *("flow | tracks", "<img src=x onerror=alert(1)>", "[a](b)", "![a](b)", "[ours]", "*a* _b_"),
-    *("`a`", "a\\|b\\", "~~a~~ $x$", "&amp;", "flow_only", "猫 बिल्ली", 'a"b,c', "NA", "null"),
-    *("=1+1", "+A1", "-a", "@SUM(1)", "'=1", "'a", "-1+1", "60.4 ± 0.8 [52.1, 67.9]"),
-]
+from tests.files.helpers import NAMES
 
 
 def test_csv_holds_no_formula_and_reads_back(tmp_path):
@@ -44,26 +37,3 @@ def test_the_names_in_a_table_of_an_earlier_release_read_back(tmp_path):
         path.write_text("sequence\n0007\n'007\n'=1\n''=1\n'Mar-1\n\"'=a,b\"\n")
     names = read_csv(tmp_path / "a.csv", dtype=str)["sequence"]
     assert [*names] == ["0007", "'007", "=1", "'=1", "'Mar-1", "=a,b"]
-
-
-def test_markdown_renders_as_typed(tmp_path):
-    write_text(pd.DataFrame({"a|b": [*NAMES, "two\nlines"], "J": "1.0"}), tmp_path / "a.csv")
-    text = (tmp_path / "a.md").read_text()
-    page = ElementTree.fromstring(MarkdownIt().enable(["table", "strikethrough"]).render(text))
-    rows = [[cell.text for cell in row] for row in page.iter("tr")]
-    assert rows == [["a|b", "J"], *([name, "1.0"] for name in [*NAMES, "two lines"])]
-    assert "flow_only" in text and NAMES[-1] in text
-
-
-def test_latex_is_escaped(tmp_path):
-    names = {
-        "[ours]": "{}[ours]",
-        "*a": "{}*a",
-        "a_b & 5% {x}": r"a\_b \& 5\% \{x\}",
-        r"\input{a}": r"\textbackslash{}input\{a\}",
-        "a<b|c--d": r"a\textless{}b\textbar{}c-{}-d",
-        "a\n\nb": "a  b",
-    }
-    write_text(pd.DataFrame({"{#}": list(names)}), tmp_path / "a.csv")
-    rows = [line for line in (tmp_path / "a.tex").read_text().splitlines() if line[-2:] == r"\\"]
-    assert rows == [rf"{name} \\" for name in (r"\{\#\}", *names.values())]

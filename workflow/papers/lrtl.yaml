@@ -57,12 +57,14 @@ experiments:
   context_30: {tracks: longer, samples: {context: 30}}
 
   # Table 8 compares trackers with a short context, no adjacent frames and no EMA (appendix B).
+  # That context and the moving average read 20 frames each way. CoTracker's row shares the tracks
+  # of the DAVIS table.
   tapir:
-    tracks: tapir
+    tracks: tapir-20
     samples: &short {context: 15, neighbours: 0}
     training: &last {ema_every: 0}
-  pips2: {tracks: pips2, samples: *short, training: *last}
-  bootstapir: {tracks: bootstapir, samples: *short, training: *last}
+  pips2: {tracks: pips2-20, samples: *short, training: *last}
+  bootstapir: {tracks: bootstapir-20, samples: *short, training: *last}
   cotracker: {tracks: cotracker2, samples: *short, training: *last}
 
   # Table 9 compares networks. The optimiser settings are those of the authors' code.

@@ -18,6 +18,7 @@ from lrtl.workflow import adapter, local_jobs
 from lrtl.workflow.planning.costs import frame_memory, time_limit
 from lrtl.workflow.inputs.learning import LearningCurves
 from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
+from lrtl.workflow.inputs.papers import Papers
 from lrtl.workflow.inputs.params import device_flag, each_of, folder_of, given, memory
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.tables import TIMED, Tables
@@ -44,7 +45,8 @@ STARTED = time.time()
 MAX_THREADS = 8  # of a job on one sequence; further cores serve other jobs better
 
 paths = Paths(config)
-tables = Tables(paths)
+tables = Tables(paths, partial(adapter.call_of, workflow))
+papers = Papers(tables)
 learning = LearningCurves(tables)
 teaching = Teaching(paths)
 quiet_call = QuietCall(workflow, paths.datasets)

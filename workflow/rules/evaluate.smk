@@ -198,9 +198,11 @@ rule speed_table:
     resources:
         mem_mb=memory(1000),
         runtime=time_limit("speed-table"),
+    params:
+        left_out=tables.untimed,
     shell:
         r"""
-        lrtl speed-table \
+        lrtl speed-table {params.left_out} \
             --rows {input:q} \
             --out {output.csv:q} \
             2>&1 | tee {log:q}

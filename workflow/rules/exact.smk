@@ -82,6 +82,7 @@ rule exact_table:
             labels={"table": "scores"},
         ),
         scores="results/{dataset}_frames.csv",
+        text=multiext("results/{dataset}_table", ".md", ".tex"),
     log:
         "logs/exact_table/{dataset}.log",
     benchmark:
@@ -93,15 +94,35 @@ rule exact_table:
     resources:
         mem_mb=memory(4000),
         runtime=time_limit("exact-table"),
+    params:
+        left_out="",
     shell:
         r"""
-        lrtl exact-table \
+        lrtl exact-table {params.left_out} \
             --videos {input.videos:q} \
             --labels {input.labels:q} \
             --scores {output.scores:q} \
             --table {output.table:q} \
             2>&1 | tee {log:q}
         """
+
+
+use rule exact_table as lrtl_table1 with:
+    # The same for MOVi-F, among the paper's other tables.
+    input:
+        videos=papers.movi("results/movi/{dataset}/{video}.npz"),
+        labels=papers.movi("results/movi/{dataset}/{method}/{video}.npz"),
+    output:
+        table="results/tables/lrtl_table1.csv",
+        page="results/tables/lrtl_table1.html",
+        scores="results/tables/lrtl_table1_frames.csv",
+        text=multiext("results/tables/lrtl_table1", ".md", ".tex"),
+    log:
+        "logs/lrtl_table1.log",
+    benchmark:
+        "benchmarks/lrtl_table1.tsv"
+    params:
+        left_out=papers.movi_left_out,
 
 
 rule feasibility:

@@ -21,6 +21,22 @@ use rule comparison as paper_comparison with:
         objects="--objects",
 
 
+use rule paper_comparison as paper_masks with:
+    # The same for their foregrounds.
+    input:
+        sequences=paths.every("results/datasets/{dataset}/{sequence}", scored=True),
+        masks=tables.drawn("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),
+    output:
+        "results/pictures/{dataset}/{table}_masks.png",
+    log:
+        "logs/paper_masks/{dataset}/{table}.log",
+    benchmark:
+        "benchmarks/paper_masks/{dataset}/{table}.tsv"
+    params:
+        runs=tables.first_runs,
+        objects="",
+
+
 rule refinement_sheet:
     """Draw what the selector and the corrector make of the objects of one sequence."""
     input:

@@ -91,6 +91,7 @@ rule objects_table:
         paths.every("results/object_scores/{dataset}/{experiment}/seed{seed}.csv"),
     output:
         table="results/{dataset}_objects.csv",
+        text=multiext("results/{dataset}_objects", ".md", ".tex"),
         page=report(
             "results/{dataset}_objects.html",
             caption="../report/objects.rst",

@@ -1,6 +1,12 @@
 # Scores -> the tables of papers, by their numbers; workflow/papers/ says which experiment is which row.
 
 
+def paper_entry(name):
+    """Place the page of a whole paper in the report."""
+    labels = {"paper": name}
+    return {"caption": "../report/paper.rst", "category": "Papers", "labels": labels}
+
+
 rule paper_table:
     """Repeat a table of a paper, its figures beside."""
     input:
@@ -91,7 +97,9 @@ use rule table as paper_sequences with:
             subcategory="papers",
             labels={"table": "{table}"},
         ),
-        pages=multiext("results/tables/{table}_", "means.html", "differences.html"),
+        text=multiext("results/tables/{table}", ".md", ".tex"),
+        means=multiext("results/tables/{table}_means", ".md", ".tex", ".html"),
+        pairs=multiext("results/tables/{table}_differences", ".md", ".tex", ".html"),
     log:
         "logs/paper_sequences/{table}.log",
     benchmark:
@@ -108,6 +116,7 @@ use rule stills_table as paper_stills with:
         ),
     output:
         table="results/tables/{table}.csv",
+        text=multiext("results/tables/{table}", ".md", ".tex"),
         page=report(
             "results/tables/{table}.html",
             caption="../report/paper_stills.rst",
@@ -131,6 +140,7 @@ use rule objects_table as paper_objects with:
         ),
     output:
         table="results/tables/{table}.csv",
+        text=multiext("results/tables/{table}", ".md", ".tex"),
         page=report(
             "results/tables/{table}.html",
             caption="../report/objects.rst",
@@ -146,7 +156,7 @@ use rule objects_table as paper_objects with:
         table=tables.named("object"),
     params:
         order=tables.order,
-        published=lambda wildcards: f"--table {wildcards.table}",
+        published=tables.object_labels,
 
 
 use rule paper_objects as paper_selection with:
@@ -161,14 +171,57 @@ use rule paper_objects as paper_selection with:
         table=tables.named("selection"),
 
 
-rule tables:
-    """Every table of a paper that the config repeats, and the networks' speed."""
+rule lrtl_paper:
+    """Repeat all tables and figures of LRTL, and gather them on one page."""
     input:
-        # The control has synthetic videos of its own, of which `sequences` would leave none.
-        [
-            f"results/tables/{name}.csv"
-            for name in config["paper_tables"]
-            if name != "control"
-        ],
-        expand("results/tables/{paper}_speed.csv", paper=TIMED),
+        partial(papers.files, "lrtl"),
+    output:
+        report("results/lrtl_paper.html", **paper_entry("LRTL")),
+    log:
+        "logs/lrtl_paper.log",
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1000),
+        runtime=time_limit("paper-page"),
+    params:
+        contents=partial(papers.flags, "lrtl"),
+    shell:
+        r"""
+        lrtl paper-page \
+            --out {output:q} \
+            {params.contents} \
+            2>&1 | tee {log:q}
+        """
+
+
+use rule lrtl_paper as gwm_paper with:
+    # The same for Guess What Moves.
+    input:
+        partial(papers.files, "gwm"),
+    output:
+        report("results/gwm_paper.html", **paper_entry("GWM")),
+    log:
+        "logs/gwm_paper.log",
+    params:
+        contents=partial(papers.flags, "gwm"),
+
+
+use rule lrtl_paper as ar_paper with:
+    # The same for Appearance-based refinement.
+    input:
+        partial(papers.files, "ar"),
+    output:
+        report("results/ar_paper.html", **paper_entry("AR")),
+    log:
+        "logs/ar_paper.log",
+    params:
+        contents=partial(papers.flags, "ar"),
+
+
+rule tables:
+    """The three papers, and every other table of the config."""
+    input:
+        expand("results/{paper}_paper.html", paper=["lrtl", "gwm", "ar"]),
+        papers.all_tables,
     localrule: True

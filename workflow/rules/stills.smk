@@ -64,6 +64,7 @@ rule stills_table:
         ),
     output:
         table="results/{dataset}_stills.csv",
+        text=multiext("results/{dataset}_stills", ".md", ".tex"),
         page=report(
             "results/{dataset}_stills.html",
             caption="../report/stills.rst",
@@ -81,10 +82,10 @@ rule stills_table:
         mem_mb=memory(1000),
         runtime=time_limit("stills-table"),
     params:
-        order=tables.order,
+        left_out=tables.left_out,
     shell:
         r"""
-        lrtl stills-table \
+        lrtl stills-table {params.left_out} \
             --scores {input:q} \
             --out {output.table:q} \
             2>&1 | tee {log:q}

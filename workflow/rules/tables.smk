@@ -24,6 +24,10 @@ rule table:
         summary="results/{dataset}_table.md",
         sequences="results/{dataset}_sequences.csv",
         differences="results/{dataset}_differences.csv",
+        latex=multiext(
+            "results/{dataset}_", "table.tex", "sequences.tex", "differences.tex"
+        ),
+        markdown=multiext("results/{dataset}_", "sequences.md", "differences.md"),
         table_page=report(
             "results/{dataset}_table.html",
             caption="../report/table.rst",

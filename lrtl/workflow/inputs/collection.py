@@ -9,8 +9,7 @@ from lrtl.settings.flags import flag
 from lrtl.settings.resolve import SELF_TRAINED, run_of, run_seeds
 from lrtl.workflow.cache.collected_video import prediction_settings
 from lrtl.workflow.cache.records import read_json
-from lrtl.workflow.inputs.params import PerJob
-from lrtl.workflow.inputs.partial_stores import Wildcards
+from lrtl.workflow.inputs.params import PerJob, Wildcards
 from lrtl.workflow.inputs.paths import Paths
 
 FOLDER = "results/predicted/{dataset}"

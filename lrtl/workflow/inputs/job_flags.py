@@ -1,14 +1,17 @@
 """Turn a job's settings into the flags of its command."""
 
+from functools import cache
 from typing import Any
 
 from lrtl.settings.excerpts import gaps_in, split_name
 from lrtl.settings.flags import flag, to_flags
 from lrtl.settings.methods import IMPORTED
-from lrtl.settings.resolve import at_preset, resolve
+from lrtl.settings.resolve import at_preset
 from lrtl.settings.stages import PACE
 from lrtl.workflow.inputs.job_settings import JobSettings
-from lrtl.workflow.inputs.params import PerJob, each_of, given
+from lrtl.workflow.inputs.params import PerJob, Wildcards, each_of, given
+
+SETTINGS_WILDCARDS = ("dataset", "experiment", "flow", "tracks")  # the others change no setting
 
 
 class JobFlags(JobSettings):
@@ -19,6 +22,12 @@ class JobFlags(JobSettings):
         apart = (*PACE, "windows")
 
         def of(wildcards: Any) -> str:
+            named = ((name, wildcards.get(name)) for name in SETTINGS_WILDCARDS)
+            return of_kind(**{name: value for name, value in named if value})
+
+        @cache
+        def of_kind(**named: str) -> str:
+            wildcards = Wildcards(named)
             stated = [self.settings(wildcards)[section] for section in sections]
             if "training" in sections:
                 stated[sections.index("training")] = self.training(wildcards)
@@ -56,7 +65,7 @@ class JobFlags(JobSettings):
 
     def repeats(self, wildcards: Any, output: Any) -> str:
         """Params: whether to skip repeated frames. Benchmarks and imported motion keep theirs."""
-        settings = resolve(self.config, wildcards.dataset)
+        settings = self.resolve(wildcards.dataset)
         methods = settings["flow"]["estimator"], settings["tracks"]["tracker"]
         is_own = self.is_folder(wildcards)
         skips = self.config.get("repeated_frames") == "skip" and not {*methods} & {
@@ -73,7 +82,7 @@ class JobFlags(JobSettings):
         """Params: the gaps at which each sequence is learnt from, if they are of many data sets."""
         learnt, gaps = self.learnt(wildcards), []
         for dataset, names in learnt.items():
-            samples = resolve(self.config, dataset, wildcards.experiment)["samples"]
+            samples = self.resolve(dataset, wildcards.experiment)["samples"]
             gaps += [",".join(map(str, samples["quad_gaps"]))] * len(names)
         return to_flags({"gaps": gaps}) if len(learnt) > 1 else ""
 

@@ -4,6 +4,7 @@ A job is given by its wildcards: `dataset`, `sequence`, `experiment`, `seed`, an
 `tracks`, the name of a store.
 """
 
+from functools import cache, partial
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -21,6 +22,7 @@ from lrtl.settings.resolve import (
     resolve_store,
     run_of,
     sequence_names,
+    stores_of,
 )
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
 from lrtl.workflow.inputs.corrections import fits_frame
@@ -38,6 +40,10 @@ class JobSettings:
     def __init__(self, config: dict) -> None:
         self.config, self.datasets = config, datasets_of(config)
         self.checked: set[tuple[str, str]] = set()  # data sets and experiments
+        # Thousands of jobs share their settings, so callers must not change the results.
+        self.resolve = cache(partial(resolve, config))
+        self.resolve_store = cache(partial(resolve_store, config))
+        self.stores_of = cache(partial(stores_of, config))
 
     def sequences(self, dataset: str, scored: bool = False) -> list[str]:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
@@ -73,8 +79,8 @@ class JobSettings:
             self.checked.add((job.dataset, experiment))
         for kind in ("flow", "tracks"):
             if name := job.get(kind):
-                return resolve_store(self.config, job.dataset, kind, name)
-        return resolve(self.config, job.dataset, experiment)
+                return self.resolve_store(job.dataset, kind, name)
+        return self.resolve(job.dataset, experiment)
 
     def learnt(self, wildcards: Any) -> dict[str, list[str]]:
         """The sequences that a job's experiment is trained on, by data set."""
@@ -113,7 +119,7 @@ class JobSettings:
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
         if not has_teachers(self.config["experiments"][run[1]]):
             return 0
-        return resolve(self.config, *run)["self_training"]["fixed_camera_steps"]
+        return self.resolve(*run)["self_training"]["fixed_camera_steps"]
 
     def corrections(self, dataset: str, experiment: str) -> dict[tuple[str, str], list[Path]]:
         """List by dataset and sequence the corrected masks that a run itself is trained on."""
@@ -157,7 +163,7 @@ class JobSettings:
         far apart to follow the flow from one to the next, so they are encoded in full.
         """
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-        network = resolve(self.config, *run)["network"]
+        network = self.resolve(*run)["network"]
         if "features" not in network_in(network).reads:
             return features_for(self.settings(wildcards)["flow"]["size"]) if is_compared else None
         trained = NetworkConfig(**network)
@@ -174,7 +180,7 @@ class JobSettings:
         """Regex of the experiments that go on from a run on synthetic videos, or of `train`'s."""
         experiments = {n: x for n, x in self.config["experiments"].items() if not has_teachers(x)}
         begun = [name for name, stated in experiments.items() if stated.get("start")]
-        used = {name: resolve(self.config, "davis", name)["network"]["network"] for name in begun}
+        used = {name: self.resolve("davis", name)["network"]["network"] for name in begun}
         return "|".join(n for n in experiments if network_entry(used.get(n)).is_pretrained == yes)
 
     def self_training(self) -> str:
@@ -185,12 +191,12 @@ class JobSettings:
     def architecture(self, wildcards: Any) -> str:
         """The network that a job uses: that of its run, which may be of another data set."""
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-        return unpinned(resolve(self.config, *run)["network"]["network"])
+        return unpinned(self.resolve(*run)["network"]["network"])
 
     def entry(self, wildcards: Any) -> Network:
         """Describe that network."""
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-        return network_in(resolve(self.config, *run)["network"])
+        return network_in(self.resolve(*run)["network"])
 
     def tells_apart(self, wildcards: Any) -> bool:
         """Whether a job's components are objects, or a cue for separating objects."""

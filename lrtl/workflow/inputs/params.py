@@ -8,6 +8,13 @@ from lrtl.settings.flags import flag, to_flags
 PerJob = Callable[..., Any]  # an input, params or resource function, which Snakemake calls per job
 
 
+class Wildcards(dict[str, str]):
+    """The wildcards of another job."""
+
+    def __getattr__(self, name: str) -> str:
+        return self[name]
+
+
 def given(*names: str) -> PerJob:
     """Build a params function that turns the named inputs into flags, skipping absent ones."""
 

@@ -10,17 +10,11 @@ from lrtl.datasets.sparse import ANNOTATED
 from lrtl.settings.excerpts import Excerpts, tracks_excerpts, training_excerpts, with_gaps
 from lrtl.settings.labels import is_paper_merging
 from lrtl.settings.methods import FOLLOW_FLOW, IMPORTED
-from lrtl.settings.resolve import at_preset, components_of, resolve, resolve_store, stores_of
+from lrtl.settings.resolve import at_preset, components_of
 from lrtl.settings.stages import SamplesConfig
 from lrtl.settings.steps import may_read_flow
 from lrtl.workflow.inputs.job_flags import JobFlags
-
-
-class Wildcards(dict[str, str]):
-    """The wildcards of another job."""
-
-    def __getattr__(self, name: str) -> str:
-        return self[name]
+from lrtl.workflow.inputs.params import Wildcards
 
 
 class PartialStores(JobFlags):
@@ -33,16 +27,16 @@ class PartialStores(JobFlags):
 
     def excerpts(self, job: Any, dataset: str) -> Excerpts | None:
         """Describe the excerpts that a training run reads of a dataset."""
-        gaps = resolve(self.config, dataset, job.experiment)["samples"]["quad_gaps"]
+        gaps = self.resolve(dataset, job.experiment)["samples"]["quad_gaps"]
         videos = None if self.places_excerpts else sum(map(len, self.learnt(job).values()))
         return training_excerpts(SamplesConfig(**self.settings(job)["samples"]), videos, gaps)
 
     def training_stores(self, job: Any, dataset: str) -> dict[str, str]:
         """Name a training run's flow, tracks and features of a dataset."""
-        settings, own = resolve(self.config, dataset, job.experiment), self.settings(job)
+        settings, own = self.resolve(dataset, job.experiment), self.settings(job)
         samples, tracks = SamplesConfig(**own["samples"]), settings["tracks"]
         gaps, excerpts = settings["samples"]["quad_gaps"], self.excerpts(job, dataset)
-        names = stores_of(self.config, dataset, job.experiment)
+        names = dict(self.stores_of(dataset, job.experiment))
         names["features"] = self.features_name(job, learnt=True, is_compared=False) or ""
         is_followed = tracks["tracker"] in FOLLOW_FLOW and self.reads_tracks(job)
         if not (samples.flows_per_image > 1 or own["losses"]["target_confidence"] or is_followed):
@@ -97,8 +91,8 @@ class PartialStores(JobFlags):
     def _with_only(self, dataset: str, name: str, gaps: Iterable[int]) -> str:
         """Name the store with both signs of some gaps, unless the complete one is needed anyway."""
         usual, flow = (
-            resolve(self.config, dataset),
-            resolve_store(self.config, dataset, "flow", name),
+            self.resolve(dataset),
+            self.resolve_store(dataset, "flow", name),
         )
         stored, read = {*flow["flow"]["gaps"]}, _both_signs(gaps)
         trains_on_all = stored <= _both_signs(usual["samples"]["quad_gaps"])

@@ -27,12 +27,10 @@ from lrtl.settings.pretrained import fine_tunes, is_allowed
 from lrtl.settings.resolve import (
     components_of,
     first_seed,
-    resolve,
     run_of,
     run_seeds,
     shipped_run,
     store_overlay,
-    stores_of,
     tracks_follow,
 )
 from lrtl.workflow.inputs.job_settings import features_for
@@ -88,7 +86,7 @@ class Paths(PartialStores):
                     "seed": run_seeds(self.config, dataset),
                     "components": experiment and components_of(self.config, dataset, experiment),
                 }
-                values |= stores_of(self.config, dataset, experiment) | named
+                values |= self.stores_of(dataset, experiment) | named
                 if excerpts:
                     values |= self.training_stores(wildcards, dataset)
                 if "{inference_flow}" in pattern:
@@ -244,7 +242,7 @@ class Paths(PartialStores):
 
     def _fine_tunes(self, wildcards: Any) -> bool:
         run = run_of(self.config, wildcards.dataset, wildcards.experiment)
-        return fine_tunes(self.config, run[1], resolve(self.config, *run)["network"])
+        return fine_tunes(self.config, run[1], self.resolve(*run)["network"])
 
     def _run(self, wildcards: Any, experiment: str, *names: str) -> list[str]:
         """Files of the run that an experiment uses, of a job's seed."""

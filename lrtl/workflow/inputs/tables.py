@@ -1,6 +1,8 @@
 """Inputs and params of the rules that aggregate many jobs: tables, and all outputs of a dataset."""
 
 import shlex
+from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +12,7 @@ from lrtl.datasets.registry import is_benchmark
 from lrtl.files.runs import CONFIG, FIXED_CAMERA, WEIGHTS
 from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
+from lrtl.settings.left_out import describe_left_out
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import CORRECTED, origin
 from lrtl.settings.resolve import (
@@ -23,9 +26,12 @@ from lrtl.settings.resolve import (
     stores_of,
 )
 from lrtl.settings.stages import SamplesConfig
+from lrtl.settings.types import TargetError
+from lrtl.workflow.call import Call
 from lrtl.workflow.inputs.params import PerJob, each_of, folder_of
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.protocol_rows import protocol_rows
+from lrtl.workflow.inputs.requirements import Requirements
 from lrtl.workflow.inputs.training_videos import sample_videos
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
@@ -34,8 +40,9 @@ TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of tim
 class Tables:
     """Input and params functions for the tables of a config."""
 
-    def __init__(self, paths: Paths) -> None:
+    def __init__(self, paths: Paths, call: Callable[[], Call] | None = None) -> None:
         self.paths, self.config = paths, paths.config
+        self.requirements = Requirements(paths, call or (lambda: Call(True, False, False, {}, {})))
 
     def rows(self, pattern: str, as_papers: bool = True) -> PerJob:
         """Build an input function that expands a pattern for every run in a paper's table.
@@ -44,9 +51,9 @@ class Tables:
         """
 
         def of(wildcards: Any) -> list[str]:
-            table = self.config["paper_tables"][wildcards.table]
-            names = [*table["rows"].values(), *self.rows_as_paper(wildcards) * as_papers]
-            return self._runs(pattern, table["datasets"], names)
+            runs = self.required(wildcards.table)
+            merged = [(dataset, as_paper(self.config, name)) for dataset, name in runs]
+            return self._runs(pattern, runs + merged * as_papers)
 
         return of
 
@@ -54,32 +61,46 @@ class Tables:
         """Build an input function for only those runs of a table that have the paper's merging."""
 
         def of(wildcards: Any) -> list[str]:
-            table = self.config["paper_tables"][wildcards.table]
-            datasets, rows = table["datasets"], table["rows"].values()
-            merged = (with_paper_merging(self.config, datasets[0], name) for name in rows)
-            if not (names := [*filter(None, merged)]):
+            first = self.of_dataset(wildcards)
+            runs = self.requirements.made(wildcards.table)
+            runs = [(place, with_paper_merging(self.config, first, name)) for place, name in runs]
+            if not (runs := [run for run in runs if run[1]]):
                 remedy = f"set paper_merge, or ask for results/tables/{wildcards.table}.csv"
                 raise ValueError(f"no row of {wildcards.table} has the paper's merging; {remedy}")
-            return self._runs(pattern, datasets, names)
+            return self._runs(pattern, runs)
 
         return of
 
-    def _runs(self, pattern: str, datasets: list[str], experiments: list[str]) -> list[str]:
+    def required(self, table: str) -> list[tuple[str, str]]:
+        """List the datasets and experiments that a paper's table is made from.
+
+        Raises:
+            TargetError: the table cannot be made; the message has the reasons.
+        """
+        if not self.requirements.can_make(table):
+            reasons = describe_left_out(map(str, self.requirements.left_out_of(table)))
+            raise TargetError(f"no row of {table} can be made. {' '.join(reasons)}")
+        return self.requirements.made(table)
+
+    def _runs(self, pattern: str, runs: list[tuple[str, str]]) -> list[str]:
+        datasets = [dataset for dataset, _ in runs]
+        runs = sorted(dict.fromkeys(runs), key=lambda run: datasets.index(run[0]))
         return [
-            path
-            for dataset in datasets
-            for path in expand(
-                pattern,
-                dataset=dataset,
-                experiment=dict.fromkeys(experiments),
-                seed=run_seeds(self.config, dataset),
-            )
+            pattern.format(dataset=dataset, experiment=experiment, seed=seed)
+            for dataset, experiment in runs
+            for seed in run_seeds(self.config, dataset)
         ]
 
-    def rows_as_paper(self, wildcards: Any) -> list[str]:
-        """List, for each row of a paper's table, the experiment with the paper's merging."""
-        rows = self.config["paper_tables"][wildcards.table]["rows"].values()
-        return [as_paper(self.config, experiment) for experiment in rows]
+    def left_out(self, job: Any) -> str:
+        """Build the flags that give the reason for each row that a paper's table lacks."""
+        rows = self.requirements.left_out_of(job.table) if job.get("table") else []
+        return each_of("left_out", map(str, rows))
+
+    def object_labels(self, job: Any) -> str:
+        """Build the flags that name a paper's table of objects, and label its rows."""
+        rows = self.config["paper_tables"][job.table]["rows"]
+        labels = each_of("labels", (f"{name}={label}" for label, name in rows.items()))
+        return f"--table {job.table} {labels} {self.left_out(job)}"
 
     def table4_as_paper(self, pattern: str) -> PerJob:
         """Build an input function for `rows_under_protocol`, with the paper's merging."""
@@ -96,9 +117,9 @@ class Tables:
 
     def prepared(self, job: Any) -> list[str]:
         """Input: the sequences of benchmarks that a table's rows are scored or trained on."""
-        table = self.config["paper_tables"].get(job.get("table"))
-        paths = []
-        for dataset in filter(is_benchmark, table["datasets"] if table else [job.dataset]):
+        table, paths = job.get("table"), []
+        datasets = [dataset for dataset, _ in self.required(table)] if table else [job.dataset]
+        for dataset in filter(is_benchmark, dict.fromkeys(datasets)):
             trains = any(run_of(self.config, dataset, n)[0] == dataset for n in self.order(job))
             names = self.paths.sequences(dataset, scored=not trains)
             paths += [f"results/datasets/{dataset}/{name}" for name in names]
@@ -110,7 +131,8 @@ class Tables:
         dataset, rows = table["datasets"][0], table["rows"].values()
         merged = (with_paper_merging(self.config, dataset, name) for name in rows)
         labels = row_labels(self.config, wildcards.table)
-        return f"{each_of('rows', labels)} {each_of('as_paper', merged)} {self._notes(wildcards)}"
+        flags = each_of("rows", labels), each_of("as_paper", merged), self._notes(wildcards)
+        return " ".join([*flags, self.left_out(wildcards)]).rstrip()
 
     def stills(self, pattern: str) -> PerJob:
         """Build an input function for every benchmark and every image network's run in a table."""
@@ -119,15 +141,15 @@ class Tables:
             dataset, names = self.of_dataset(wildcards), self.order(wildcards)
             runs = [resolve(self.config, *run_of(self.config, dataset, name)) for name in names]
             networks = zip(names, (run["network"]["network"] for run in runs), strict=True)
-            return expand(
-                pattern,
-                benchmark=self.config["stills"],
-                experiment=[
-                    name for name, kind in networks if not network_entry(kind).is_pretrained
-                ],
-                seed=run_seeds(self.config, dataset),
-                dataset=dataset,
-            )
+            names = [name for name, kind in networks if not network_entry(kind).is_pretrained]
+            pairs = product(self.config["stills"], names)
+            if table := wildcards.get("table"):
+                pairs = (pair for pair in pairs if pair in self.required(table))
+            return [
+                pattern.format(benchmark=benchmark, dataset=dataset, experiment=name, seed=seed)
+                for benchmark, name in pairs
+                for seed in run_seeds(self.config, dataset)
+            ]
 
         return of
 
@@ -187,7 +209,7 @@ class Tables:
         return lambda job: expand(
             pattern,
             dataset=job.dataset,
-            experiment=self.order(job),
+            experiment=self.requirements.rows_on(job.table, job.dataset),
             seed=run_seeds(self.config, job.dataset)[0],
             sequence=self.paths.sequences(job.dataset, scored=True),
         )
@@ -196,11 +218,16 @@ class Tables:
         """Build an input function for the first seed of the networks that a paper times."""
 
         def of(wildcards: Any) -> list[str]:
-            rows = self.config["paper_tables"][TIMED[wildcards.paper]]["rows"].values()
-            seed = run_seeds(self.config, "davis")[0]
-            return expand(pattern, experiment=dict.fromkeys(rows), seed=seed)
+            rows = self.requirements.rows_on(TIMED[wildcards.paper], "davis")
+            return expand(pattern, experiment=rows, seed=run_seeds(self.config, "davis")[0])
 
         return of
+
+    def untimed(self, job: Any) -> str:
+        """Build the flags that give the reason for each network that a table of speeds lacks."""
+        rows = self.config["paper_tables"][TIMED[job.paper]]["rows"].values()
+        judged = (self.requirements.left_out("davis", name) for name in rows)
+        return each_of("left_out", map(str, filter(None, judged)))
 
     def motion(self, pattern: str) -> PerJob:
         """Build an input function for the stores of a table's last row that has no teachers."""
@@ -216,7 +243,7 @@ class Tables:
     def videos(self, pattern: str) -> PerJob:
         """Build an input function for every video of rigid objects and every method."""
         methods, videos = self.config["movi_methods"], range(self.config["movi_videos"])
-        return lambda job: expand(pattern, dataset=job.dataset, method=methods, video=videos)
+        return lambda job: expand(pattern, **job, method=methods, video=videos)
 
     def shares(self, job: Any) -> list[str]:
         """Input: the files that complete the runs on a user's folder for `lrtl predict`."""

@@ -32,6 +32,9 @@ Lines = Iterator[tuple[Keys, Any]]
 
 # These defaults name stores and runs, so their successors do not replace them, but lie beside them.
 FORMER_TRACKERS = {"long_dis": ("long_flow", "joint_flow")}
+# The experiments of LRTL's Table 8 read the longer stores that have their own names.
+SHORTENED_STORES = {f"{name}-20": name for name in ("tapir", "pips2", "bootstapir")}
+FORMER_TRACKERS |= {store: (name,) for store, name in SHORTENED_STORES.items()}
 FORMER_TEACHERS = {"lrtl_on_excerpts": "lrtl_rescaled"}
 
 
@@ -116,6 +119,9 @@ class ChangedDefaults:
             yield ("excerpt_choice",), "even"
         if kind == "features":
             return
+        former = SHORTENED_STORES.get(job.home.stem)
+        if former and stored.get("radius") != job.command.number("radius"):
+            yield ("experiments", former, "tracks"), former
         if "height" in stored:
             stored = stored | {"size": (stored["height"], stored["width"])}
         method = {"tracker": [stored["tracker"]]} if kind == "tracks" else {}

@@ -11,6 +11,7 @@ from lrtl.settings.resolve import SELF_TRAINED, resolve, run_of
 from lrtl.workflow.inputs.job_settings import JobSettings
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.costs import estimate_job
+from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import with_own_footage
 
 
@@ -59,7 +60,7 @@ def _targets(jobs: Sequence[Job], config: dict[str, Any], name: str) -> Iterator
     """Describe and estimate the targets of a folder that store no frames."""
     paths, (source, experiment) = JobSettings(config), run_of(config, name, SELF_TRAINED)
     run = f"results/runs/{source}/{experiment}/"
-    training = [j for j in jobs if j.step.self_trains and j.name.startswith(run)]
+    training = [n for n, j in enumerate(jobs) if j.step.self_trains and j.name.startswith(run)]
     is_trained = not training and any(Path(run).glob("*/weights.safetensors"))
 
     def on_videos(verb: str, dataset: str, uses_gpu: bool = False) -> list[Job]:
@@ -67,7 +68,7 @@ def _targets(jobs: Sequence[Job], config: dict[str, Any], name: str) -> Iterator
         made = (Job(verb, one, {"gpu": uses_gpu}, Command(verb, {})) for one in each)
         return [with_own_footage(job, paths.datasets) for job in made]
 
-    network = _total(_needed_by(training, jobs))
+    network = _total([jobs[index] for index in JobGraph(jobs).needed_by(training)])
     if not (training or is_trained):
         most = resolve(config, source, experiment)["self_training"].get("max_videos")
         if not most:  # all frames of all videos would be prepared
@@ -83,17 +84,6 @@ def _targets(jobs: Sequence[Job], config: dict[str, Any], name: str) -> Iterator
         masks = _total(on_videos("predict-video", name, any(job.uses_gpu for job in jobs)))
         text = f"`snakemake {name}_predicted` applies the recommended network to every video."
         yield text, Total(network.hours + masks.hours, network.disk_gb + masks.disk_gb)
-
-
-def _needed_by(targets: list[Job], jobs: Sequence[Job]) -> list[Job]:
-    """List some jobs with all those that they wait for."""
-    makers = {path: job for job in jobs for path in job.outputs}
-    found, waiting = dict[int, Job](), [*targets]
-    while waiting:
-        if id(job := waiting.pop()) not in found:
-            found[id(job)] = job
-            waiting += (makers[path] for path in job.inputs if path in makers)
-    return [*found.values()]
 
 
 def _presets(jobs: Sequence[Job], preset: str) -> Iterator[str]:

@@ -46,20 +46,35 @@ SEQUENCE_PATH = re.compile(rf"results/(?:datasets|flow)/([^/]+)/((?:{PART})?[^/]
 
 
 def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
-    """Estimate jobs, with one row per rule, device and source.
+    """Estimate jobs, with one row per rule, device and source; see `sum_by_rule`."""
+    return sum_by_rule(estimate_each(jobs, folder))
+
+
+def sum_by_rule(estimates: pd.DataFrame) -> pd.DataFrame:
+    """Join the estimates of single jobs into one row per rule, device and source.
 
     `hours` and `disk_gb` are sums over the jobs, each on its own GPU or core. `memory_gb` (of the
     host) and `gpu_memory_gb` are those of the largest job. `known_from` is `measured here` or a
     source in `costs.csv`, whose CPU times are scaled to this processor. A cell is empty where
     nothing is known.
     """
+    groups = estimates.groupby(["rule", "device", "known_from"], sort=False)
+    return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
+
+
+def estimate_each(jobs: list[Job], folder: Path) -> pd.DataFrame:
+    """Estimate each job, in the order of the steps. A row's index is that of its job.
+
+    The job that finishes a split store has no row, because its parts do the work.
+    """
     from lrtl.workflow.planning.calibration import slowdown  # a slow import
 
     places = {verb: place for place, verb in enumerate(STEPS)}
-    # Snakemake's own order differs from call to call.
-    jobs = sorted(
-        jobs, key=lambda j: (places.get(j.command.family, -1), j.rule, *j.wildcards.values())
-    )
+
+    def place_of(index: int) -> tuple:  # Snakemake's own order differs from call to call
+        job = jobs[index]
+        return places.get(job.command.family, -1), job.rule, *job.wildcards.values()
+
     split = {job.rule.removesuffix("_part") for job in jobs if job.rule.endswith("_part")}
     timings: dict[str, list[Timing]] = defaultdict(list)  # by kind of job, the longest first
     for timing in sorted(timings_of_this_machine(folder), key=lambda one: -one.seconds):
@@ -69,18 +84,15 @@ def tabulate(jobs: list[Job], folder: Path) -> pd.DataFrame:
         device = "GPU" if job.uses_gpu else "CPU"
         return timings[_key(job.command, device)][:MAX_TIMINGS] if timings else []
 
+    order = [n for n in sorted(range(len(jobs)), key=place_of) if jobs[n].rule not in split]
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
         | estimate_job(job, folder, slowdown=slowdown)._asdict()
         | measured(job, alike(job), folder)
-        for job in jobs
-        if job.rule not in split
+        for job in map(jobs.__getitem__, order)
     ]
-    table = pd.DataFrame(rows, columns=COLUMNS).astype(
-        dict.fromkeys([*SUMMED[1:], *LARGEST], float)
-    )
-    groups = table.groupby(["rule", "device", "known_from"], sort=False)
-    return groups[SUMMED].sum(min_count=1).join(groups[LARGEST].max()).reset_index()[COLUMNS]
+    table = pd.DataFrame(rows, index=order, columns=COLUMNS)
+    return table.astype(dict.fromkeys([*SUMMED[1:], *LARGEST], float))
 
 
 def measured(job: Job, timings: Sequence[Timing], folder: Path = Path()) -> dict[str, Any]:
@@ -141,12 +153,14 @@ def timings_of_this_machine(folder: Path) -> list[Timing]:
 
 
 def describe_total(table: pd.DataFrame) -> str:
-    """Give the time on each kind of device, and the disk space, of a plan."""
-    times = [_describe_time(*pair) for pair in table.groupby("device")["hours"].sum().items()]
-    disk = [f"{size:.1f} GB on disk"] if (size := table["disk_gb"].sum()) >= 0.05 else []
-    unknown = table.loc[table["hours"].isna(), "rule"].unique()
-    more = [f"plus {'downloads' if rule == 'fetch' else f'the rule {rule}'}" for rule in unknown]
-    return ", ".join([*times, *disk, *more])
+    """Give the time on each kind of device, and the disk space. Unknown times come first."""
+    known = table[table["hours"].notna()]
+    parts = [_describe_time(*pair) for pair in known.groupby("device")["hours"].sum().items()]
+    parts += [f"{size:.1f} GB on disk"] if (size := table["disk_gb"].sum()) >= 0.05 else []
+    rules = table.loc[table["hours"].isna(), "rule"].unique()
+    unknown = ["downloads" if rule == "fetch" else f"the rule {rule}" for rule in rules]
+    totals = [f"an unknown time for {' and '.join(unknown)}"] if unknown else []
+    return ", plus ".join(filter(None, [*totals, ", ".join(parts)]))
 
 
 def _describe_time(device: object, hours: float) -> str:

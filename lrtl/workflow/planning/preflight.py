@@ -17,15 +17,16 @@ from lrtl.datasets.registry import is_benchmark
 from lrtl.files.sources import recorded, recorded_sha256
 from lrtl.machine import gpu
 from lrtl.machine.cores import CHOSEN_DEVICE, FETCH_MIRROR, bound_cores
-from lrtl.machine.packages import DENSE_CRF, TRACKER_CODE, TRANSFORMERS, Package
+from lrtl.machine.packages import TRACKER_CODE
 from lrtl.settings.custom import KEYS, is_custom, why_missing
 from lrtl.settings.layers import FROM_CHECKOUT, ROOT
-from lrtl.settings.methods import TRACKERS
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.inputs.large_frames import missing_large_frames
-from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.cheaper import advise
 from lrtl.workflow.planning.costs import estimate_job, hours_without_gpu
+from lrtl.workflow.planning.graph import JobGraph
+from lrtl.workflow.planning.sources import missing_files, missing_packages
 
 HEADING = "The preflight check found:"
 FIRST_STEP = (
@@ -50,24 +51,34 @@ class Finding(NamedTuple):
 
 
 def preflight(
-    jobs: Sequence[Job], on_cluster: bool = False, conda: bool = False, config: dict | None = None
+    jobs: Sequence[Job],
+    on_cluster: bool = False,
+    conda: bool = False,
+    config: dict | None = None,
+    asks_servers: bool = False,
 ) -> list[Finding]:
-    """Check packages, GPU and disk, and look for a cheaper target. No job needs shared memory.
+    """Check packages, downloads, GPU and disk, and look for a cheaper target.
+
+    No job needs shared memory.
 
     Args:
         jobs: those that will run.
         on_cluster: the jobs run on other machines, whose GPUs cannot be checked here.
         conda: the jobs run in conda environments, which bring their own packages.
         config: the call's, from which cheaper targets follow.
+        asks_servers: try the addresses of the downloads that tables need, if the call could start.
     """
-    findings = [] if conda else [*_missing_packages(jobs)]
+    graph = JobGraph(jobs)
+    findings = [] if conda else [*_missing_packages(graph)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
     if missing := missing_large_frames(jobs):
         findings.append(Finding(*missing))
     if advice := config and advise(jobs, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
-    return [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs)]
+    findings = [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs)]
+    asks_servers = asks_servers and not any(finding.fatal for finding in findings)
+    return [*findings, *(Finding(*missing) for missing in missing_files(graph, asks_servers))]
 
 
 def _with_one_remedy(findings: list[Finding]) -> list[Finding]:
@@ -103,29 +114,11 @@ def report(findings: Sequence[Finding]) -> str:
     return "\n\n".join(filter(None, [*advice, "\n".join(lines)]))
 
 
-def _missing_packages(jobs: Sequence[Job]) -> Iterator[Finding]:
-    needed = {package: user for job in jobs for user, package in _packages(job.command)}
-    for package, user in needed.items():
-        if not package.is_installed():
-            name = package.module.partition(".")[0]
-            problem = f"{user} needs the package {name}. Its licence is {package.licence}."
-            yield Finding(problem, package.install)
-    named = {job.command.value(key) for job in jobs for key in KEYS.values()}
+def _missing_packages(graph: JobGraph) -> Iterator[Finding]:
+    yield from (Finding(*missing) for missing in missing_packages(graph))
+    named = {job.command.value(key) for job in graph.jobs for key in KEYS.values()}
     for problem, remedy in sorted({*filter(None, map(why_missing, filter(is_custom, named)))}):
         yield Finding(f"{problem}.", remedy)
-
-
-def _packages(command: Command) -> Iterator[tuple[str, Package]]:
-    """List the optional packages that a command imports, each with the setting that needs it."""
-    tracker = TRACKERS.get(command.value("tracker"))
-    if tracker and tracker.environment in TRACKER_CODE:
-        yield f"The tracker {command.value('tracker')}", TRACKER_CODE[tracker.environment]
-    if command.value("network").startswith(("maskformer_swin", "maskformer_resnet")):
-        yield f"The network {command.value('network')}", TRANSFORMERS
-    if command.value("outlines").startswith("sam") or command.value("tracking") == "sam2":
-        yield "Segment Anything", TRANSFORMERS
-    if "crf" in (command.value("outlines"), command.value("touching")):
-        yield "The dense CRF", DENSE_CRF
 
 
 def _check_weights(jobs: Sequence[Job]) -> Iterator[Finding]:
