@@ -1,12 +1,19 @@
-"""RAFT: what is saved by sharing between pairs."""
+"""RAFT: what is saved by sharing between pairs, and by Winograd's convolutions."""
 
 import time
+from collections import defaultdict
+from math import inf
+from statistics import median
+from unittest.mock import patch
 
 import torch
 
+from lrtl.machine.system import reuse_memory
+from lrtl.motion.estimators import winograd
 from lrtl.motion.estimators.correlation import HELD_BYTES, Correlations
 from lrtl.motion.estimators.raft import Raft, upsample_convex
 
+REPEATS = 5
 PAIRS = [(t, t + gap) for t in range(5) for gap in (-2, -1, 1, 2) if 0 <= t + gap < 5]
 
 
@@ -26,6 +33,26 @@ def raft_speed():
     case = "raft_large, 20 updates, 240x424, gaps +-1 and +-2 of 5 frames"
     yield "raft_shared_speedup", (middle - start) / (end - middle), "ratio", f"pairwise, {case}"
     yield "raft_shared_error", error, "px", f"pairwise, {case}, random weights"
+
+
+def raft_winograd():
+    """raft_small as at `laptop`, against the same with direct convolutions in its GRU."""
+    reuse_memory()
+    torch.manual_seed(0)
+    model, size, updates = Raft(small=True).eval(), (480, 856), 12
+    seconds, flows = defaultdict(list), {}
+    with torch.inference_mode():
+        pair = [model.encode(image) for image in 255 * torch.rand(2, 1, 3, *size)]
+        for name, min_pixels in REPEATS * [("direct", inf), ("winograd", winograd.MIN_PIXELS)]:
+            with patch.object(winograd, "MIN_PIXELS", min_pixels):
+                start = time.process_time()
+                flows[name] = model.flow(*pair, size, updates)
+                seconds[name].append(time.process_time() - start)
+    speedup = median(seconds["direct"]) / median(seconds["winograd"])
+    error = (flows["winograd"] - flows["direct"]).abs().max().item()
+    case = "direct convolutions, raft_small, 12 updates, 480x856"
+    yield "raft_winograd_speedup", speedup, "ratio", f"{case}, CPU seconds"
+    yield "raft_winograd_error", error, "px", f"{case}, random weights"
 
 
 def published_pair(model, first, second, size, updates):

@@ -1,10 +1,16 @@
 """RAFT's encoders and its recurrent update, with the names of the published state dicts."""
 
+from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple, cast
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
+
+from lrtl.motion.estimators import winograd
+
+type Convolution = Callable[[Tensor], Tensor]
 
 NORMS = {
     "batch": nn.BatchNorm2d,
@@ -112,10 +118,10 @@ class SmallMotionEncoder(nn.Module):
 
 
 class GatedPass(NamedTuple):
-    """The kernels of one pass of the GRU and what the context adds to its gates."""
+    """The convolutions of one pass of the GRU and what the context adds to its gates."""
 
-    update_reset: Tensor  # (2 hidden, hidden + motion, kh, kw)
-    candidate: Tensor  # (hidden, hidden + motion, kh, kw)
+    update_reset: Convolution  # from hidden + motion channels to 2 hidden
+    candidate: Convolution  # from as many to hidden
     context: tuple[Tensor, Tensor]  # (B, 2 hidden, h, w) and (B, hidden, h, w)
 
 
@@ -148,19 +154,26 @@ class GRU(nn.Module):
             halves = [2 * self.splits[0], self.splits[0]]
             kernels = torch.cat([hidden, motion], 1).to(share.dtype)
             kernels = kernels.contiguous(memory_format=torch.channels_last).split(halves)
-            prepared.append(GatedPass(*kernels, share.split(halves, 1)))
+            convolutions = (_convolution(kernel, context.shape[2:]) for kernel in kernels)
+            prepared.append(GatedPass(*convolutions, share.split(halves, 1)))
         return prepared
 
     def forward(self, hidden: Tensor, motion: Tensor, prepared: list[GatedPass]) -> Tensor:
         """Return the next hidden state (B, hidden, h, w)."""
         for kernels in prepared:
-            padding = (kernels.candidate.shape[2] // 2, kernels.candidate.shape[3] // 2)
-            gates = F.conv2d(torch.cat([hidden, motion], 1), kernels.update_reset, padding=padding)
+            gates = kernels.update_reset(torch.cat([hidden, motion], 1))
             update, reset = torch.sigmoid(gates + kernels.context[0]).chunk(2, 1)
             state = torch.cat([reset * hidden, motion], 1)
-            candidate = F.conv2d(state, kernels.candidate, padding=padding) + kernels.context[1]
+            candidate = kernels.candidate(state) + kernels.context[1]
             hidden = (1 - update) * hidden + update * torch.tanh(candidate)
         return hidden
+
+
+def _convolution(kernel: Tensor, size: tuple[int, ...]) -> Convolution:
+    """Choose how to convolve maps of a size with a kernel (outputs, inputs, kh, kw)."""
+    if winograd.is_faster(kernel, size):
+        return winograd.Winograd(kernel)
+    return partial(F.conv2d, weight=kernel, padding=(kernel.shape[2] // 2, kernel.shape[3] // 2))
 
 
 class FlowHead(nn.Module):

@@ -11,7 +11,7 @@ import torch.nn.functional as F
 
 from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence
-from lrtl.motion.estimators import correlation
+from lrtl.motion.estimators import correlation, winograd
 from lrtl.motion.estimators.correlation import Correlations, pyramid_bytes
 from lrtl.motion.estimators.raft import Encoding, Raft, RaftFlow, load_raft
 from lrtl.settings.stages import FlowConfig
@@ -80,9 +80,11 @@ def test_any_size_comes_back_as_it_was(small):
 
 
 @torch.inference_mode()
+@pytest.mark.parametrize("min_pixels", [1, winograd.MIN_PIXELS])
 @pytest.mark.parametrize("small", [True, False])
-def test_gru_with_its_context_apart_is_the_published_one(small):
+def test_gru_with_its_context_apart_is_the_published_one(small, min_pixels, monkeypatch):
     """Against gates computed from the concatenated state, context and motion (RAFT, Eq. 3-6)."""
+    monkeypatch.setattr(winograd, "MIN_PIXELS", min_pixels)
     torch.manual_seed(0)
     gru = Raft(small).update_block.gru
     hidden, context, motion = (torch.randn(2, channels, 7, 9) for channels in gru.splits)
@@ -141,6 +143,20 @@ def test_correlations_stay_in_float32(precision):
     with torch.autocast("cpu", precision):
         found = Correlations(first, second, 3, 2**20).around(torch.zeros(1, 2, 16, 20))
     assert torch.equal(found, expected)
+
+
+@pytest.mark.parametrize("size", [(1, 1), (4, 8), (7, 9), (10, 5)])
+def test_winograd_is_the_direct_convolution(size):
+    torch.manual_seed(0)
+    maps, kernel = torch.randn(2, 5, *size).double(), torch.randn(3, 5, 3, 3).double()
+    torch.testing.assert_close(winograd.Winograd(kernel)(maps), F.conv2d(maps, kernel, padding=1))
+
+
+def test_winograd_is_only_for_float32_on_a_cpu():
+    kernel, size = torch.zeros(8, 8, 3, 3), (60, 107)
+    assert winograd.is_faster(kernel, size)
+    others = kernel.bfloat16(), kernel.to("meta"), torch.zeros(8, 8, 1, 5)
+    assert not any(winograd.is_faster(other, size) for other in others)
 
 
 def test_parameter_counts_are_the_published_ones():
