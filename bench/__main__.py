@@ -13,7 +13,7 @@ from bench.layers import layered_objects
 from bench.parallax import parallax
 from bench.pipeline import pipeline
 from bench.precision import half_precision
-from bench.raft import raft_speed
+from bench.raft import raft_speed, raft_winograd
 from bench.refinement import of_seeds, refined_masks
 from bench.step import step_losses
 from bench.stores import stores
@@ -36,6 +36,7 @@ def main() -> None:
         *step_losses(),
         *half_precision(),
         *raft_speed(),
+        *raft_winograd(),
         *tracker_point_frames(),
         *shared_point_frames(),
         *tracker_seconds(),
