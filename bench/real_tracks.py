@@ -1,7 +1,6 @@
 """Any of the project's trackers against TAP-Vid's annotated tracks (Doersch et al. 2022).
 
 python -m bench.real_tracks score TRACKS ARCHIVE WEIGHTS WORK --trackers long_flow
-python -m bench.real_tracks ratio DAVIS-data.zip WEIGHTS WORK --tracker my_tracker:LucasKanade
 python -m bench.real_tracks cost ARCHIVE WEIGHTS WORK camel
 python -m bench.real_tracks draw ARCHIVE WEIGHTS WORK camel 20 tracks.png
 
@@ -27,28 +26,21 @@ import cv2
 import numpy as np
 import pandas as pd
 import torch
-import yaml
 from cyclopts import App
 
 import lrtl
-from bench.cut_outs import read
 from bench.lucas_kanade import lucas_kanade
-from lrtl.datasets import davis
 from lrtl.datasets.layout import Sequence, write_sequence
-from lrtl.evaluate.partitions import compare_partitions
 from lrtl.files.images import resize_frame
 from lrtl.models.feature_store import write_features
 from lrtl.motion.flow import estimate_flow
 from lrtl.motion.grids import query_grid
-from lrtl.motion.reading import read_tracks
-from lrtl.motion.store import TrackStore
 from lrtl.motion.tracks import track_sequence
-from lrtl.motion.windows import track_queries, tracked_window
 from lrtl.settings.custom import is_custom, load_custom
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.methods import ESTIMATORS, FOLLOW_FLOW, MATCH_FEATURES, TRACKERS
 from lrtl.settings.resolve import resolve
-from lrtl.settings.stages import FlowConfig, SamplesConfig, TracksConfig
+from lrtl.settings.stages import FlowConfig, TracksConfig
 
 SIDE, THRESHOLDS = 256, (1, 2, 4, 8, 16)  # TAP-Vid measures errors in pixels of a square frame
 QUERY_STRIDE = 5  # frames between the queries of its strided mode
@@ -58,9 +50,8 @@ FEATURES = (280, 504)
 app = App()
 
 
-def laptop(changes=None):
-    settings = resolve(layered(ROOT, [ROOT / "examples/coarse.yaml"]), "davis")
-    return {name: section | (changes or {}).get(name, {}) for name, section in settings.items()}
+def laptop():
+    return resolve(layered(ROOT, [ROOT / "examples/coarse.yaml"]), "davis")
 
 
 def read_queries(path, frames=None):
@@ -112,20 +103,20 @@ def prepare(archive, folder, frames=None, every=1):
     return folder / "frames"
 
 
-def flow_config(weights, changes=None):
-    config = FlowConfig(**laptop(changes)["flow"])
+def flow_config(weights):
+    config = FlowConfig(**laptop()["flow"])
     return replace(config, weights=weights / ESTIMATORS[config.estimator].weights)
 
 
-def inputs(tracker, weights, folder, changes=None):
+def inputs(tracker, weights, folder):
     """Compute what a tracker reads at `preset=laptop`, and return its source and its settings."""
-    config = TracksConfig(**laptop(changes)["tracks"] | {"tracker": tracker})
+    config = TracksConfig(**laptop()["tracks"] | {"tracker": tracker})
     frames, flow, features = (folder / name for name in ("frames", "flow.zarr", "features.zarr"))
     if tracker not in FOLLOW_FLOW:
         file = tracker in TRACKERS and TRACKERS[tracker].weights
         return frames, replace(config, weights=weights / file if file else None)
     if not flow.exists():
-        estimate_flow(frames, flow, flow_config(weights, changes))
+        estimate_flow(frames, flow, flow_config(weights))
     if tracker not in MATCH_FEATURES:
         return flow, config
     if not features.exists():
@@ -133,9 +124,9 @@ def inputs(tracker, weights, folder, changes=None):
     return flow, replace(config, sequence=frames, features=features)
 
 
-def open_tracker(tracker, weights, folder, changes=None):
+def open_tracker(tracker, weights, folder):
     build = TRACKERS.get(tracker) or load_custom(tracker)
-    return build(*inputs(tracker, weights, folder, changes))
+    return build(*inputs(tracker, weights, folder))
 
 
 def follow(tracker, frame, points):
@@ -211,48 +202,6 @@ def score(
     table = pd.DataFrame(rows).T.sort_index()
     for part in (table, table.groupby(level=0).mean()):
         print(part.round(2).to_string(), end="\n\n")
-
-
-@app.command
-def ratio(
-    archive: Path,
-    weights: Path,
-    work: Path,
-    tracker: str = "long_dis",
-    every: int = 3,
-    *,
-    length: int | None = None,
-    changes: str = "{}",
-):
-    """Divide the true mask's trajectory loss by that of one segment, on DAVIS's training videos.
-
-    Tracks alone can teach a mask only if this is below 1. It is measured in each middle frame.
-
-    Args:
-        tracker: one of the workflow, or your own module:name.
-        every: use one in this many videos.
-        length: use only this many first frames of each.
-        changes: from examples/coarse.yaml, as YAML, such as "tracks: {stride: 4}".
-    """
-    changed = yaml.safe_load(changes)
-    settings, ratios = laptop(changed), {}
-    samples, config = SamplesConfig(**settings["samples"]), TracksConfig(**settings["tracks"])
-    for name in sorted({*davis.SEQUENCES} - {*davis.SCORED})[::every]:
-        prepare(archive, work / name, length)
-        follower = open_tracker(tracker, weights, work / name, changed)
-        frames, (height, width) = follower.frames, follower.size
-        grid, t = query_grid(follower.size, config.stride, 0), frames // 2
-        window, about = tracked_window(t, config, frames), {"height": height, "width": width}
-        with TemporaryDirectory() as folder:
-            shape = frames, len(window[0]), grid.shape[1]
-            store = TrackStore.build(Path(folder, "a.zarr"), *shape, settings["tracks"] | about)
-            track_queries(follower, grid, t, *window, store)
-            tracks = read_tracks(store, t, samples, "exact")
-        mask, rank = torch.from_numpy(read(archive, name, t)[1] > 0), settings["losses"]["rank"]
-        if losses := compare_partitions(tracks, mask, samples.track_filter, rank, t):
-            ratios[name] = losses["true"]
-    print((found := pd.Series(ratios)).round(2).to_string())
-    print(f"median {found.median():.2f}; below 1 in {sum(found < 1)} of {len(found)} videos")
 
 
 @app.command

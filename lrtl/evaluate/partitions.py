@@ -1,104 +1,104 @@
-"""The trajectory loss of the true partition and of others: what a training could learn from it."""
-
-from pathlib import Path
+"""The losses of a training run for several partitions of a video's frames."""
 
 import numpy as np
 import pandas as pd
 import torch
+import torch.nn.functional as F
 from torch import Tensor
 
 from lrtl.datasets.layout import Sequence, any_object
-from lrtl.files.tables import write_csv
-from lrtl.losses.sampling import sample_segments
-from lrtl.losses.trajectory import excess_rank
-from lrtl.motion.reading import Tracks, normalise_points, read_tracks
-from lrtl.motion.store import TrackStore
-from lrtl.settings.stages import LossConfig, SamplesConfig
+from lrtl.evaluate.metrics import jaccard
+from lrtl.figures.sheets import spaced
+from lrtl.losses.sampling import MASK_FLOOR
+from lrtl.models.components import ComponentStore
+from lrtl.settings.stages import NetworkConfig
+from lrtl.train.objective import loss_terms
+from lrtl.train.samples import Image, Quads
 
-PARTITIONS = ("true", "halves", "shifted", "random")
-EVERY = 5  # frames between those that are compared
-NOTHING = 1e-6  # of all singular values: a loss of one segment that is rounding alone
-SHIFT = (1 / 6, 3 / 16)  # of the height and the width, by which the true mask is moved, wrapping
+PARTITIONS = ("network", "union", "true", "shifted", "single")
+MAX_QUADS = 8  # of a video, on which the losses are compared
+SHIFT = (1 / 6, 3 / 16)  # of the height and the width; the shifted mask wraps around
 
 
-def write_landscape(
-    sequence: Path, tracks: Path, out: Path, samples: SamplesConfig, losses: LossConfig
-) -> None:
-    """Compare the trajectory loss of the true partition of a sequence with that of others.
+class Partitions:
+    """The masks that are compared, with the number and the size of a network's masks."""
 
-    A row per annotated frame that is `EVERY` frames or more after the last, losses relative to that
-    of one segment.
+    def __init__(
+        self, video: Sequence, components: ComponentStore | None, network: NetworkConfig
+    ) -> None:
+        self.video, self.components, self.size = video, components, network.output_size
+        self.count = len(components.read(0)) if components else network.components
 
-    Columns `sequence, frame, tracks, true, halves, shifted, random`: the number of tracks used and
-    Eq. 4 summed over the two segments of the ground truth, of left and right halves, of the ground
-    truth moved by a sixth of the height and 3/16 of the width, and of a random half of the tracks.
-    Frames that cannot be compared are left out and counted: those with as few tracks as the rank or
-    no loss at all, and those whose truth is of one segment.
+    def of(self, frame: int) -> dict[str, Tensor]:
+        """Build those masks (K, h, w) of `PARTITIONS` for which a frame has the data."""
+        masks = {"single": self._two_segments(torch.zeros(self.size))}
+        if self.components:
+            stored = self.components.read(self.components.index(self.video.frames[frame]))
+            masks["network"] = self._resize(torch.from_numpy(stored))
+        if (ids := self.video.mask(frame)) is None:
+            return masks
+        (truth,) = self._resize(torch.from_numpy(any_object(ids))[None].float())
+        shift = [round(part * side) for part, side in zip(SHIFT, self.size, strict=True)]
+        masks["true"] = self._two_segments(truth)
+        masks["shifted"] = self._two_segments(truth.roll(shift, (0, 1)))
+        if self.components:
+            union = best_union(masks["network"].numpy(), truth.numpy() > 0.5)
+            masks["union"] = self._two_segments(torch.from_numpy(union).float())
+        return masks
 
-    Args:
-        sequence: the prepared sequence, with ground truth.
-        tracks: the sequence's track store.
-        out: the CSV file to write, with one row per compared frame.
+    def _resize(self, masks: Tensor) -> Tensor:
+        return F.interpolate(masks[None], self.size, mode="bilinear", antialias=True)[0]
+
+    def _two_segments(self, foreground: Tensor) -> Tensor:
+        """Put the background first and the foreground last. As after a softmax, no value is 0."""
+        masks = torch.full((self.count, *self.size), MASK_FLOOR)
+        masks[0] += 1 - foreground.clamp(0, 1)
+        masks[-1] += foreground.clamp(0, 1)
+        return masks / masks.sum(0)
+
+
+def best_union(components: np.ndarray, truth: np.ndarray) -> np.ndarray:
+    """Join the soft components (K, h, w) that lie most inside a mask (h, w), as far as J rises."""
+    inside = components[:, truth].sum(1) / components.sum((1, 2)).clip(MASK_FLOOR)
+    unions = components[np.argsort(-inside)].cumsum(0) > 0.5
+    return max([np.zeros_like(truth), *unions], key=lambda union: jaccard(union, truth))
+
+
+def choose_quads(quads: Quads, video: Sequence) -> list[list[Image]]:
+    """Choose evenly spaced quads of a video's training, with ground truth if it has any.
+
+    Where no quad has it in all frames, an annotated frame is paired with itself.
     """
-    opened, store = Sequence.distinct(sequence), TrackStore.open(tracks)
-    rows, left_out, due = [], 0, 0
-    for index, name in enumerate(opened.frames):
-        mask = opened.mask(index) if index >= due else None
-        if mask is None:
-            continue
-        due = index + EVERY
-        found = read_tracks(store, index, samples, losses.track_use)
-        foreground = torch.from_numpy(any_object(mask))
-        compared = compare_partitions(found, foreground, samples.track_filter, losses.rank, index)
-        if compared:
-            about = {"sequence": opened.name, "frame": name, "tracks": len(found.usable)}
-            rows.append(about | compared)
-        else:
-            left_out += 1
-    if left_out:
-        what = "too few tracks, a loss of zero, or ground truth with one segment"
-        print(f"{opened.name}: {left_out} of {left_out + len(rows)} frames left out: {what}")
-    columns = ["sequence", "frame", "tracks", *PARTITIONS]
-    write_csv(pd.DataFrame(rows, columns=columns), out)
+    annotated = {t for t, name in enumerate(video.frames) if name in video.mask_names}
+    every = [quads.quad(*item) for item in sorted(quads.items)]
+    whole = [quad for quad in every if all(image.frame in annotated for image in quad)]
+    alone = [4 * [Image(t, gaps[-1])] for _, t, gaps in quads.frames if t in annotated]
+    chosen = whole or alone or every
+    return [chosen[index] for index in spaced(len(chosen), MAX_QUADS)]
 
 
+def read_batch(quads: Quads, images: list[Image]) -> dict[str, Tensor]:
+    """Read the batch of some images of the only video."""
+    return {name: torch.from_numpy(array) for name, array in quads.batch_of(0, images).items()}
+
+
+@torch.no_grad()
 def compare_partitions(
-    found: Tracks, foreground: Tensor, track_filter: int, rank: int, seed: int
-) -> dict[str, float] | None:
-    """The losses in a row of the landscape, of a truth (H, W) bool; None if there are none."""
-    if len(found.usable) <= rank or foreground.all() or not foreground.any():
-        return None
-
-    positions = found.positions(found.usable)
-    points = torch.from_numpy(normalise_points(found.pixels(positions[found.query_index])))
-    sides = _sides(foreground, points, np.random.default_rng(seed))
-    return _compare(sides, torch.from_numpy(found.averaged(positions, track_filter)), rank)
-
-
-def _sides(foreground: Tensor, points: Tensor, rng: np.random.Generator) -> dict[str, Tensor]:
-    """How much tracks at points (2, N) are on the first side (N,) of each partition."""
-    height, width = foreground.shape
-    shift = (round(SHIFT[0] * height), round(SHIFT[1] * width))
-    masks = {
-        "true": foreground,
-        "halves": torch.arange(width).expand(height, width) < width / 2,
-        "shifted": foreground.roll(shift, (0, 1)),
-    }
-    read = sample_segments(torch.stack([*masks.values()])[None].double(), points[None].double())[0]
-    half = torch.from_numpy(rng.random(points.shape[1]) < 0.5)
-    return dict(zip(masks, read, strict=True)) | {"random": half.double()}
-
-
-def _compare(sides: dict[str, Tensor], tracks: Tensor, rank: int) -> dict[str, float] | None:
-    """Eq. 4 of partitions over that of one segment; None where that is rounding alone."""
-
-    def loss(*weights: Tensor, rank: int = rank) -> float:
-        return (
-            excess_rank(torch.stack(weights)[None], tracks.flatten(0, 1)[None], rank).sum().item()
-        )
-
-    one = torch.ones(tracks.shape[-1], dtype=torch.float64)
-    reference = loss(one)
-    if reference <= NOTHING * loss(one, rank=0):
-        return None
-    return {name: round(loss(side, 1 - side) / reference, 6) for name, side in sides.items()}
+    quads: Quads, chosen: list[list[Image]], partitions: Partitions
+) -> dict[str, float]:
+    """Average each unweighted loss of each partition over some quads, as `LOSS_PARTITION`."""
+    rows = []
+    for quad in chosen:
+        batch, row = read_batch(quads, quad), {}
+        masks = [partitions.of(image.frame) for image in quad]
+        for name in (name for name in PARTITIONS if all(name in one for one in masks)):
+            terms = loss_terms(torch.stack([one[name] for one in masks]), batch, quads.losses)
+            del terms["loss"]
+            if not quad[0].offset:  # it would compare a frame with itself
+                terms.pop("smoothness", None)
+            row |= {(loss, name): float(value) for loss, value in terms.items()}
+        rows.append(row)
+    means = pd.DataFrame(rows).mean().to_dict()
+    losses = dict.fromkeys(loss for loss, _ in means)
+    pairs = ((loss, name) for loss in losses for name in PARTITIONS)
+    return {"_".join(pair): means[pair] for pair in pairs if pair in means}

@@ -181,6 +181,28 @@ def speed(table: pd.DataFrame, title: str) -> Figure:
     return bars({"frames per second": rows}, title, None)
 
 
+def diagnosis(table: pd.DataFrame, title: str) -> Figure:
+    """Mark each loss of each mask on each sequence, in a panel for each loss.
+
+    A loss that is positive for a single segment is drawn relative to that.
+    """
+    losses = [name.removesuffix("_single") for name in table if name.endswith("_single")]
+    size = (4 + 0.35 * len(table), 1.4 + 2.2 * len(losses))
+    figure = _titled(Figure(figsize=size, layout="constrained"), title)
+    panels = figure.subplots(len(losses), sharex=True, squeeze=False)[:, 0]
+    for axes, loss in zip(panels, losses, strict=True):
+        single = table[f"{loss}_single"]
+        is_relative = (single > 0).all()
+        for marker, mask in zip(MARKERS, ("true", "shifted", "network", "union"), strict=False):
+            if (values := table.get(f"{loss}_{mask}")) is not None:
+                axes.plot((values / single if is_relative else values).array, marker, label=mask)
+        axes.plot(np.ones(len(table)) if is_relative else single.array, "_k", label="single")
+        axes.set_ylabel(f"{loss} loss" + ",\nrelative to a single segment" * int(is_relative))
+    _name_places(panels[-1], table["sequence"].tolist())
+    figure.legend(*panels[0].get_legend_handles_labels(), loc="outside right upper", title="mask")
+    return figure
+
+
 def landscape(table: pd.DataFrame, title: str) -> Figure:
     """Marks of the losses of partitions, relative to one segment's; a panel for each loss."""
     names = table["frame" if "frame" in table else "sequence"].tolist()

@@ -54,8 +54,22 @@ def flow_loss(
         return F.mse_loss(_Explained.apply(masks, flow, basis), flow)
     power = 2 if convention == "paper" else 1
     images = zip(masks, flow, strict=True)
-    total = sum((_separate(*image, basis, power) for image in images), flow.new_zeros(()))
+    total = sum((_separate(*image, basis, power).sum() for image in images), flow.new_zeros(()))
     return total / flow.numel()
+
+
+@torch.no_grad()
+def flow_residuals(masks: Tensor, flow: Tensor, model: str, convention: str) -> Tensor:
+    """Split `flow_loss` of one image into pixels (H, W), whose mean is that loss.
+
+    The masks are (K, h, w), and the flow is (2, H, W).
+    """
+    height, width = flow.shape[1:]
+    basis = quadratic_basis(height, width, masks.device)[: MODELS[model]]
+    if convention == "released":
+        return (_Explained.apply(masks[None], flow[None], basis)[0] - flow).square().mean(0)
+    weighted = _separate(masks, flow, basis, 2 if convention == "paper" else 1)
+    return weighted.sum(0).view(height, width) / len(flow)
 
 
 @torch.no_grad()
@@ -78,9 +92,9 @@ def _upsample(masks: Tensor, size: tuple[int, ...]) -> Tensor:
 
 
 def _separate(masks: Tensor, flow: Tensor, basis: Tensor, power: int) -> Tensor:
-    """Sum over segments of their own squared residuals, weighted by m^power in fit and sum."""
+    """Each segment's own squared residuals (K, HW), weighted by m^power as in its fit."""
     weights = _upsample(masks, flow.shape[-2:]).pow(power)
-    return (weights * _residuals_at_fit(weights.detach(), flow.flatten(1), basis)).sum()
+    return weights * _residuals_at_fit(weights.detach(), flow.flatten(1), basis)
 
 
 @lru_cache(maxsize=2)

@@ -183,6 +183,29 @@ def excess_rank(weights: Tensor, tracks: Tensor, rank: int, power: int = 1) -> T
     return _ExcessRank.apply(weights, tracks, rank, power)
 
 
+@torch.no_grad()
+def singular_values(weights: Tensor, tracks: Tensor) -> Tensor:
+    """List the singular values (K, D) that `excess_rank` finds in one image, largest first.
+
+    The weights are (K, N), and the track matrix is (D, N).
+    """
+    (axes,) = _principal_axes(tracks[None])
+    return _square_root_svd(_gram(weights, tracks, axes))[1]
+
+
+@torch.enable_grad()
+def track_residuals(weights: Tensor, tracks: Tensor, rank: int) -> Tensor:
+    """Compute each track's squared distance (N,) from the low-rank fits of its segments.
+
+    The weights are (K, N), and the track matrix is (D, N). A segment counts by its squared weight,
+    as in its fit. The derivative of Eq. 3 by a weight w is 2 w times that distance.
+    """
+    weights = weights.detach().requires_grad_()
+    loss = excess_rank(weights[None], tracks[None], rank, power=2).sum()
+    (gradient,) = torch.autograd.grad(loss, weights)
+    return ((weights * gradient).sum(0) / (2 * weights.square().sum(0))).detach()
+
+
 class _ExcessRank(torch.autograd.Function):
     """Of P diag(w^2) P^T = U diag(s^2) U^T: d sum(s^q) / d w_n = w_n |(q s^(q-2))^1/2 U^T p_n|^2.
 

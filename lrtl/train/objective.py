@@ -32,7 +32,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
         losses: a loss without a weight is not computed.
         step: of the training, for the smoothness loss's ramp.
     """
-    batch = _prepared(batch, losses) if losses.reads_tracks else batch
+    batch = prepare_tracks(batch, losses) if losses.reads_tracks else batch
     factors = {"smoothness": smoothness_ramp(step, losses.smoothness_ramp)}
     weights = {name: getattr(losses, f"{name}_weight") for name in TERMS}
     terms = {name: TERMS[name](masks, batch, losses) for name in TERMS if weights[name]}
@@ -40,7 +40,7 @@ def loss_terms(masks: Tensor, batch: dict[str, Tensor], losses: LossConfig, step
     return {"loss": loss} | terms
 
 
-def _prepared(batch: dict[str, Tensor], losses: LossConfig) -> dict[str, Tensor]:
+def prepare_tracks(batch: dict[str, Tensor], losses: LossConfig) -> dict[str, Tensor]:
     """The batch with its tracks scaled, and `ranked` tracks for the losses that have a rank."""
     tracks, length = batch["tracks"], batch["tracks"].shape[1]
     if losses.polynomial_basis:

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import lru_cache, partial
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -35,6 +36,14 @@ PICTURES = ("frames", "keys", "targets")  # of a batch, what is mirrored as it i
 CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
 SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
 MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
+
+
+class Image(NamedTuple):
+    """One image of a batch."""
+
+    frame: int
+    gap: int  # of its flow
+    offset: int = 0  # to the frame with which the smoothness loss compares it
 
 
 @dataclass(frozen=True)
@@ -254,11 +263,13 @@ class Quads:
         else:
             items = [self.items[item] for item in self._draw_items(rng, seed, step)]
             images = [image for item in items for image in self._quad(rng, *item)]
-        batch = {key: np.stack([image[key] for image in images]) for key in images[0]}
-        if self.samples.augment:
-            return augment(rng, batch["frames"], batch["targets"])
-        tracked = batch.pop("tracked", np.ones(0, bool))
-        return batch if tracked.all() else batch | {"tracked": np.flatnonzero(tracked)}
+        batch = _stack(images)
+        return augment(rng, batch["frames"], batch["targets"]) if self.samples.augment else batch
+
+    def batch_of(self, index: int, images: list[Image]) -> dict[str, np.ndarray]:
+        """Build the batch of some images of a sequence. It is not mirrored, and always the same."""
+        rng = np.random.default_rng(0)
+        return _stack([self._image(rng, index, *image, flip=False) for image in images])
 
     def _draw_items(self, rng, seed: int, step: int) -> np.ndarray:
         """The items of a step: drawn each by itself, or the next of all of them in random order."""
@@ -276,18 +287,21 @@ class Quads:
         return self._image(rng, index, frame, gaps[rng.integers(len(gaps))], 0, flip)
 
     def _quad(self, rng, index: int, frame: int, gap: int) -> list[dict]:
-        count, offset = len(self.motions[index].frames), self.offset
         flip = rng.random() < self.samples.flip
+        return [self._image(rng, index, *image, flip) for image in self.quad(index, frame, gap)]
+
+    def quad(self, index: int, frame: int, gap: int) -> list[Image]:
+        """List the four images of one of the `items`."""
+        count, offset = len(self.motions[index].frames), self.offset
         if (ahead := count - 1 - gap - frame) < offset:  # the other pair is behind, or nearer
             offset = min(offset, max(ahead, frame))
             frame -= offset if ahead < offset else 0
-        quad = [
-            (frame, gap, offset),
-            (frame + gap, -gap, offset),
-            (frame + offset, gap, -offset),
-            (frame + offset + gap, -gap, -offset),
+        return [
+            Image(frame, gap, offset),
+            Image(frame + gap, -gap, offset),
+            Image(frame + offset, gap, -offset),
+            Image(frame + offset + gap, -gap, -offset),
         ]
-        return [self._image(rng, index, *image, flip) for image in quad]
 
     def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
         motion = self.motions[index]
@@ -338,6 +352,13 @@ class Quads:
             "later_points": normalise_points(later),
             "visible": tracks.visibility[rows][:, columns].all(0),
         }
+
+
+def _stack(images: list[dict]) -> dict[str, np.ndarray]:
+    """Join images to a batch, which lists those that have tracks unless all do."""
+    batch = {key: np.stack([image[key] for image in images]) for key in images[0]}
+    tracked = batch.pop("tracked", np.ones(0, bool))
+    return batch if tracked.all() else batch | {"tracked": np.flatnonzero(tracked)}
 
 
 def _draw(rng: np.random.Generator, usable: np.ndarray, count: int) -> np.ndarray:

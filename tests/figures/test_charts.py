@@ -191,6 +191,13 @@ def test_training_curves_have_a_panel_for_each_column():
     assert mean[250] == pytest.approx(rows["loss"][245:255].mean())  # of a fiftieth of the steps
 
 
+def test_a_diagnosis_is_drawn_relative_to_a_single_segment_where_that_is_positive():
+    rows = pd.DataFrame({"sequence": ["dog", "goat"], "flow_true": [1, 3], "flow_single": [4, 6]})
+    rows = rows.assign(smoothness_true=[0.1, 0.2], smoothness_single=0.0)
+    marked = [axes.lines[0].get_ydata() for axes in charts.diagnosis(rows, "davis").axes]
+    assert np.array_equal(marked, [[0.25, 0.5], [0.1, 0.2]])
+
+
 def test_a_landscape_has_a_mark_for_each_partition():
     rows = pd.DataFrame({"sequence": ["dog", "mean"], "true": [0.8, 0.9], "halves": [1.0, 1.1]})
     rows = rows.assign(shifted=[1.1, 1.2], random=[1.2, 1.3])

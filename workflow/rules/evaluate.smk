@@ -1,4 +1,7 @@
 # Masks and ground truth, which is read here alone, -> scores.
+from lrtl.workflow.inputs.diagnosis import RUNS, Diagnoses
+
+diagnoses = Diagnoses(paths)
 
 
 rule score:
@@ -142,32 +145,84 @@ rule speed:
         """
 
 
-rule landscape:
-    """Compare the trajectory loss of the true partition of one sequence with that of others."""
+rule diagnose:
+    """Compare the losses of a run's masks, the true mask and wrong ones on one sequence."""
     input:
-        sequence="results/datasets/{dataset}/{sequence}",
-        tracks=paths.every("results/tracks/{dataset}/{sequence}/{tracks}.zarr"),
+        unpack(diagnoses.inputs),
     output:
-        "results/landscape/{dataset}/{sequence}.csv",
+        row="results/diagnosis/{dataset}/{experiment}/{run}/{sequence}.csv",
+        picture=report(
+            "results/diagnosis/{dataset}/{experiment}/{run}/{sequence}.png",
+            caption="../report/diagnosis.rst",
+            category="Pictures",
+            subcategory="{dataset}",
+            labels={
+                "picture": "diagnosis of {experiment}, {run}",
+                "sequence": "{sequence}",
+            },
+        ),
     log:
-        "logs/landscape/{dataset}/{sequence}.log",
+        "logs/diagnose/{dataset}/{experiment}/{run}/{sequence}.log",
     benchmark:
-        "benchmarks/landscape/{dataset}/{sequence}.tsv"
+        "benchmarks/diagnose/{dataset}/{experiment}/{run}/{sequence}.tsv"
+    wildcard_constraints:
+        run=RUNS,
+        sequence=WHOLE,
     conda:
         "../../envs/lrtl.yaml"
     resources:
-        mem_mb=memory(1500),
-        runtime=time_limit("landscape"),
+        mem_mb=frame_memory(2000),
+        runtime=time_limit("diagnose"),
     params:
-        settings=paths.flags("samples", "losses"),
+        settings=diagnoses.flags,
+        corrected=paths.corrected,
+        read=given(
+            "tracks",
+            "features",
+            "backbone_weights",
+            "positions",
+            "soft_masks",
+            "masks",
+        ),
     shell:
         r"""
-        lrtl landscape \
+        lrtl diagnose \
             --sequence {input.sequence:q} \
-            --tracks {input.tracks:q} \
-            --out {output:q} \
+            --flow {input.flow:q} \
+            --out {output.row:q} \
+            --picture {output.picture:q} \
             --threads {threads} \
             {params.settings} \
+            {params.corrected} \
+            {params.read} \
+            2>&1 | tee {log:q}
+        """
+
+
+rule diagnosis_table:
+    """Collect the diagnoses of a run's sequences, or of their motion alone."""
+    input:
+        diagnoses.rows,
+    output:
+        table="results/diagnosis/{dataset}/{experiment}/{run}.csv",
+        summary="results/diagnosis/{dataset}/{experiment}/{run}.md",
+        latex="results/diagnosis/{dataset}/{experiment}/{run}.tex",
+    log:
+        "logs/diagnosis_table/{dataset}/{experiment}/{run}.log",
+    benchmark:
+        "benchmarks/diagnosis_table/{dataset}/{experiment}/{run}.tsv"
+    wildcard_constraints:
+        run=RUNS,
+    conda:
+        "../../envs/lrtl.yaml"
+    resources:
+        mem_mb=memory(1000),
+        runtime=time_limit("diagnosis-table"),
+    shell:
+        r"""
+        lrtl diagnosis-table \
+            --rows {input:q} \
+            --out {output.table:q} \
             2>&1 | tee {log:q}
         """
 
