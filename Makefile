@@ -17,6 +17,7 @@ demo: $(VENV)/runtime  ## the embedded demo, from videos to results/demo_table.c
 		{ echo; tail -n 30 logs/demo.log; exit 1; }
 	@echo; echo; cat results/demo_table.md; echo
 	@echo "The rows score three synthetic clips. proposals is the bundled network; lrtl was trained on the clips without labels."
+	@echo "For lrtl: $$(grep '^The mean J' results/diagnosis/demo/lrtl/seed0.md)"
 	@echo "The table is results/demo_table.csv. Overlays and contact sheets are in results/pictures/demo/."
 
 report: demo  ## the demo's tables, pictures and videos in one file, report.html

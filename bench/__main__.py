@@ -8,7 +8,6 @@ from pathlib import Path
 import pandas as pd
 import torch
 
-from bench.landscape import landscape_of_trackers
 from bench.layers import layered_objects
 from bench.parallax import parallax
 from bench.pipeline import pipeline
@@ -41,7 +40,6 @@ def main() -> None:
         *shared_point_frames(),
         *tracker_seconds(),
         *tracker_precision(),
-        *landscape_of_trackers(),
         *stores(),
         *parallax(),
         *of_seeds("layered", layered_objects),

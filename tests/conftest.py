@@ -138,7 +138,7 @@ def make_demo(folder: Path) -> Path:
     own = "paper_tables:\n  own: {datasets: [demo], rows: {Proposed: proposals, All of it: lrtl}}\n"
     own += "paper_merge: {affinity: motion, grouping: correlation_clustering, decision: frame}\n"
     edit(folder, "presets: {}\n", f"{own}\npresets: {{}}\n")
-    tables = (f"results/{name}.csv" for name in ("demo_table", "demo_landscape", "tables/own"))
+    tables = (f"results/{name}.csv" for name in ("demo_table", "tables/own"))
     with pytest.MonkeyPatch.context() as patch:
         patch.delenv("LRTL_TEST_SERVER", raising=False)  # its jobs start as a user's do
         run = snakemake(folder, *tables, "demo")

@@ -184,9 +184,8 @@ def test_an_experiment_without_losses_of_tracks_plans_no_tracker(checkout):
         checkout, "-np", "results/davis_table.csv", config=[*config, "pretrained_lrtl=false"]
     )
     assert "--refinement=probe" in run.stdout and "--prior-weights" not in run.stdout
-    of_tracks = "results/objects/davis/flow_only/seed0/dog", "results/landscape/davis/dog.csv"
-    run = snakemake(checkout, "-n", *of_tracks, config=config)
-    assert {"tracks", "objects", "landscape"} <= jobs(run.stdout), run.stderr
+    run = snakemake(checkout, "-n", "results/objects/davis/flow_only/seed0/dog", config=config)
+    assert {"tracks", "objects"} <= jobs(run.stdout), run.stderr
 
 
 @pytest.mark.long
@@ -312,8 +311,10 @@ def test_demo_from_frames_to_table(demo_run):
         assert (demo_run / "results/pictures/demo/lrtl/seed0" / name).stat().st_size > 1000
     for name in ("pictures/demo/motion/comet.png", "pictures/demo/lrtl/seed0_curves.png"):
         assert (demo_run / "results" / name).stat().st_size > 1000
-    landscape = pd.read_csv(demo_run / "results/demo_landscape.csv").set_index("sequence")
-    assert landscape.loc["mean", "true"] < landscape.loc["mean", ["halves", "random"]].min()
+    diagnosis = pd.read_csv(demo_run / "results/diagnosis/demo/lrtl/seed0.csv").iloc[0]
+    assert diagnosis["J"] == pytest.approx(table["J"].iloc[-1], abs=0.02)
+    assert diagnosis["flow_true"] < diagnosis[["flow_shifted", "flow_single"]].min()
+    assert diagnosis["trajectory_true"] < diagnosis["trajectory_shifted"]
 
 
 @pytest.mark.long

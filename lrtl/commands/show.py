@@ -49,14 +49,15 @@ CHARTS = [
     ({"row", "dataset", "J", "J_as_paper", "J_paper"}, charts.paper_table),
     ({"row", "dataset", "J_as_paper", "J_as_paper_std", "J_paper"}, charts.protocol_table),
     ({"method", "ARI", "FG_ARI", "source"}, charts.rand_table),
-    ({"sequence", "true", "halves", "shifted", "random"}, charts.landscape),
+    ({"sequence", "sampled_frames"}, charts.diagnosis),
+    ({"sequence", "true", "halves", "shifted", "random"}, charts.landscape),  # of 0.12.0 and before
     ({"experiment", "network", "fps", "fps_paper"}, charts.speed),
 ]
 METRICS = "metrics.csv"  # of a run
 SHOWN = (
     "a prepared sequence or its excerpts; a store of flow, tracks, features or components; a "
     "folder of masks or objects; a run or its metrics.csv; a CSV file of scores, of a table, per "
-    "sequence, of differences, of a landscape or of speeds"
+    "sequence, of differences, of a diagnosis or of speeds"
 )
 
 

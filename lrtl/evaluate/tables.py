@@ -298,20 +298,3 @@ def _with_published(ours: pd.DataFrame, theirs: pd.DataFrame, columns: list[str]
     """Append the papers' rows, and select the columns to write."""
     table = whole_numbers(pd.concat([ours, in_both_columns(theirs)], ignore_index=True))
     return table.reindex(columns=[*columns, *(name for name in OPTIONAL if name in table)])
-
-
-def write_landscape_table(rows: list[Path], out: Path) -> None:
-    """Average the landscape over each sequence's frames, and over the sequences in a last row.
-
-    Args:
-        rows: the CSV files from `lrtl landscape`, one per sequence.
-        out: the CSV file to write.
-    """
-    tables = [read_csv(path, dtype={"sequence": str, "frame": str}) for path in rows]
-    if empty := [path.stem for path, table in zip(rows, tables, strict=True) if table.empty]:
-        print(f"skipped, as no frame could be compared: {', '.join(empty)}")
-    frames = pd.concat([table for table in tables if len(table)] or tables)
-    table = frames.drop(columns="frame").groupby("sequence", sort=False).mean()
-    table.loc["mean"] = table.mean()
-    write_csv(table.round(4).reset_index(), out)
-    write_page(out)

@@ -20,7 +20,6 @@ FORMULA = re.compile(r"'+[=+\-@\t\r]")  # earlier releases guarded only these, a
 def write_csv(table: pd.DataFrame, path: Path) -> None:
     """Write a table as CSV. A name that looks like a formula, number or date gets an apostrophe."""
     guarded = _map_text(table, lambda text: text if NUMBER.fullmatch(text) else guard(text))
-    guarded = guarded.rename(columns={"'true": "true"})  # a column of the landscape, and no name
     for index, (name, column) in enumerate(table.items()):
         if name in (*NAME_COLUMNS, "frame"):
             change = _guard_frame if name == "frame" else guard

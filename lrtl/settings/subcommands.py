@@ -365,11 +365,11 @@ STEPS = {
         "Average the scores of still images into a table.",
         cost=(3, 0, MEASURED),
     ),
-    "landscape": Step(
-        "lrtl.evaluate.partitions:write_landscape",
-        "Compare the trajectory loss of several partitions.",
-        unit="frame",
-        cost=(0.05, 0, MEASURED),
+    "diagnose": Step(
+        "lrtl.evaluate.diagnosis:diagnose",
+        "Find out why a network fails on a sequence.",
+        cost=(6, 1, MEASURED),
+        minutes=60,
         is_forked=True,
     ),
     "table": Step(
@@ -393,9 +393,9 @@ STEPS = {
         "Collect frames per second into a table.",
         cost=(3, 0, MEASURED),
     ),
-    "landscape-table": Step(
-        "lrtl.evaluate.tables:write_landscape_table",
-        "Average the losses of partitions into a table.",
+    "diagnosis-table": Step(
+        "lrtl.evaluate.failures:write_diagnosis_table",
+        "Collect the diagnoses of sequences into a table.",
         cost=(3, 0, MEASURED),
     ),
     "pictures": Step(

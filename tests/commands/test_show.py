@@ -61,6 +61,10 @@ TABLES = {
         **{"method": "lrtl", "source": "measured"},
         **{"ARI": 50.0, "ARI_std": 1.0, "FG_ARI": 50.0, "FG_ARI_std": 1.0},
     },
+    "diagnosis/test/lrtl/motion.csv": {
+        **{"sequence": "grass", "sampled_frames": 12},
+        **{"flow_true": 0.5, "flow_shifted": 1.0, "flow_single": 1.2},
+    },
     "landscape/test/grass.csv": {
         **{"sequence": "grass", "frame": "00000", "tracks": 9},
         **{"true": 0.9, "halves": 1.0, "shifted": 1.0, "random": 1.2},

@@ -26,11 +26,7 @@ PROMISED = "e513a35"  # the programs of its docs keep working
 DEMOS = {FIRST: "format1.tar.xz", "4562a2a": "format2.tar.xz"}  # of the first release of a format
 RUN = "results/runs/demo/lrtl/seed0"
 SEQUENCE = "results/datasets/demo/comet"
-TARGETS = (
-    "results/demo_table.csv",
-    "results/landscape/demo/comet.csv",
-    "results/objects/demo/lrtl/seed0/comet",
-)
+TARGETS = ("results/demo_table.csv", "results/objects/demo/lrtl/seed0/comet")
 FOLDER_TARGET = "results/components/mine/flow_only/seed0/square.zarr"
 PROJECT_TARGET = "mine_self_trained"
 

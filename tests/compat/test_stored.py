@@ -17,7 +17,6 @@ from safetensors.torch import load_file
 from lrtl import load_network
 from lrtl.commands.command_line import app
 from lrtl.datasets.layout import Sequence
-from lrtl.evaluate.partitions import PARTITIONS
 from lrtl.files.formats import LaterFormatError, check_format, store_attributes
 from lrtl.files.images import read_mask
 from lrtl.files.runs import FIXED_CAMERA
@@ -96,6 +95,13 @@ def test_the_format_is_recognised_and_the_data_opens(work, release):
     assert network.resize == "area"
 
 
+@pytest.mark.long
+def test_a_stored_landscape_is_shown(work):
+    for path in work.glob("results/landscape/demo/*.csv"):  # up to 0.12.0
+        lrtl("show", path, "--out", "landscape.png")
+    assert Path("landscape.png").exists() == (work / "results/landscape").exists()
+
+
 def test_a_later_format_is_refused_by_every_reader(work):
     about = work / SEQUENCE / "sequence.json"
     about.write_text(json.dumps(json.loads(about.read_text()) | {"format": 3}))
@@ -158,10 +164,8 @@ def test_a_stored_run_gives_the_same_masks_scores_and_table(work):
     masks, scores = masks_of(MASKS), pd.read_csv(SCORES)
     table = pd.read_csv("results/demo_table.csv")
     columns = {path: {*pd.read_csv(path)} for path in Path("results").rglob("*.csv")}
-    removed = {f"robust_{partition}" for partition in PARTITIONS}  # with the robust losses
-    columns = {path: names - removed for path, names in columns.items()}
     shutil.rmtree(MASKS)
-    again = "components", "objects", "landscape", "score", "table"
+    again = "components", "objects", "score", "table"
     assert not dry_run(work, *TARGETS, "--forcerun", *again, really=True).expensive
     assert masks.any() and (masks_of(MASKS) != masks).mean() < 0.002
     assert pd.read_csv(SCORES)["J"].tolist() == pytest.approx(scores["J"].tolist(), abs=0.01)

@@ -84,7 +84,7 @@ def test_a_copy_without_dates_and_metadata_redoes_nothing_expensive(work, tmp_pa
         shutil.copytree(work / "results" / folder, copy, copy_function=shutil.copy)
         time.sleep(0.02)
     run = dry_run(copy.parents[1], *TARGETS, snakefile=copy.parents[1] / "Snakefile")
-    assert run.jobs.keys() == AFTER_TRAINING | {"landscape"}
+    assert run.jobs.keys() == AFTER_TRAINING
 
 
 def test_a_reinstall_redoes_no_proposals(work, tmp_path, monkeypatch):
@@ -109,11 +109,11 @@ def test_deleted_frames_and_flow_are_made_again_without_their_dependents(work):
 @pytest.mark.parametrize(
     ("changes", "rules", "reason"),
     [
-        (of_demo(flow={"size": [48, 96]}), {"flow", "tracks", "train", "landscape"}, "[48, 96]"),
-        (of_demo(flow={"estimator": "dis"}), {"flow", "tracks", "train", "landscape"}, "dis_fast"),
-        (of_demo(tracks={"stride": 8}), {"tracks", "train", "landscape"}, "tracks.stride was 4"),
+        (of_demo(flow={"size": [48, 96]}), {"flow", "tracks", "train"}, "[48, 96]"),
+        (of_demo(flow={"estimator": "dis"}), {"flow", "tracks", "train"}, "dis_fast"),
+        (of_demo(tracks={"stride": 8}), {"tracks", "train"}, "tracks.stride was 4"),
         (of_demo(training={"optimizer": "muon"}), {"train"}, "optimizer was adamw, is now muon"),
-        (of_demo(samples={"flows_per_image": 2}), {"train", "landscape"}, "flows_per_image"),
+        (of_demo(samples={"flows_per_image": 2}), {"train"}, "flows_per_image"),
     ],
 )
 def test_a_changed_setting_reruns_exactly_its_dependents_and_says_so(work, changes, rules, reason):

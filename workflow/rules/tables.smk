@@ -75,34 +75,3 @@ rule table:
             {params.read} \
             2>&1 | tee {log:q}
         """
-
-
-rule landscape_table:
-    """Collect the trajectory-loss landscape of a dataset's scored sequences."""
-    input:
-        paths.every("results/landscape/{dataset}/{sequence}.csv", scored=True),
-    output:
-        table="results/{dataset}_landscape.csv",
-        page=report(
-            "results/{dataset}_landscape.html",
-            caption="../report/landscape.rst",
-            category="Sequences",
-            subcategory="{dataset}",
-            labels={"table": "trajectory loss"},
-        ),
-    log:
-        "logs/landscape_table/{dataset}.log",
-    benchmark:
-        "benchmarks/landscape_table/{dataset}.tsv"
-    conda:
-        "../../envs/lrtl.yaml"
-    resources:
-        mem_mb=memory(1000),
-        runtime=time_limit("landscape-table"),
-    shell:
-        r"""
-        lrtl landscape-table \
-            --rows {input:q} \
-            --out {output.table:q} \
-            2>&1 | tee {log:q}
-        """

@@ -327,6 +327,7 @@ class Tables:
         products += expand(sheets, sequence=sequences, dataset=dataset)
         if self.paths.datasets[dataset].SCORED:
             tables = ["{}_table.csv", "pictures/{}_comparison.png"]
-            tables += ["{}_landscape.csv"] if dataset == "demo" else []
+            if dataset == "demo" and "lrtl" in experiments:
+                tables.append(f"diagnosis/demo/lrtl/seed{seeds[0]}.csv")
             products += [f"results/{name.format(dataset)}" for name in tables]
         return [*dict.fromkeys(products)]

@@ -20,7 +20,7 @@ from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.conflicts import describe_conflicts
 
 MAX_LISTED = 5  # stores and other outputs per reason; trained networks are all named
-PRINTED_TABLES = ("*_table.md", "tables/*_as_paper.md", "authors/*/*.md")
+PRINTED_TABLES = ("*_table.md", "tables/*_as_paper.md", "authors/*/*.md", "diagnosis/*/*/*.md")
 
 
 def notices(cache: Cache, planned: Collection[Job], dry_run: bool) -> list[str]:
