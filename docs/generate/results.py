@@ -11,6 +11,7 @@ from .markdown import table
 
 Figure = dict[str, str]
 PLACE = re.compile(r"(<!-- figures: (\w+) -->\n).*?(<!-- end -->)", re.DOTALL)
+SEEDS = re.compile(r"\((?:[\d.]+, )+\d+\.\d+\)")  # the scores of several seeds
 NO_COMMAND = "No command:"  # starts the `command` of a figure that the project cannot repeat
 FOOTNOTE = "† No command of this project repeats this figure."
 AS_PAPER, IN_PAPER = "J, paper's protocol", "J in the paper"
@@ -31,11 +32,12 @@ def read_figures(path: Path) -> list[Figure]:
     """Read the figures.
 
     Raises:
-        ValueError: a line lacks a field, has too many, or repeats the cell of an earlier line.
+        ValueError: a line lacks a field, has too many, or repeats the cell of an earlier line or
+            its scores of several seeds.
     """
     with path.open(newline="") as file:
         figures = list(csv.DictReader(file))
-    cells = set()
+    cells, copies = set(), {}
     for line, figure in enumerate(figures, 2):
         if None in figure or not all(figure.values()):
             raise ValueError(f"{path}, line {line}: fill every column, and quote text with commas")
@@ -43,6 +45,9 @@ def read_figures(path: Path) -> list[Figure]:
         if cell in cells:
             raise ValueError(f"{path}, line {line}: {cell} has a figure already; keep one")
         cells.add(cell)
+        if (seeds := SEEDS.search(figure["value"])) and copies.setdefault(seeds[0], line) != line:
+            copied = f"the scores {seeds[0]} are those of line {copies[seeds[0]]}"
+            raise ValueError(f"{path}, line {line}: {copied}; measure them, or delete the line")
     return figures
 
 
@@ -109,10 +114,11 @@ def processors_of(hardware: str) -> list[str]:
     """
     if not hardware or hardware.startswith(NOT_MEASURED):
         return []
-    names, model = [], "an unrecorded model"
+    names, model = [], ""
     for part in hardware.split(";"):
         model = found[0] if (found := PROCESSOR.search(part)) else model
-        names.append(model + " with bfloat16" * bool(re.search("(with|,) bfloat16", part)))
+        if model:
+            names.append(model + " with bfloat16" * bool(re.search("(with|,) bfloat16", part)))
     return names
 
 
