@@ -36,6 +36,8 @@ nav:
       - reproduce.md
       - cluster.md
       - caching.md
+      - research.md
+      - diagnosis.md
       - extending.md
       - upgrading.md
   - how-it-works.md
@@ -50,6 +52,7 @@ nav:
       - reference/experiments.md
       - reference/variants.md
       - reference/formats.md
+      - reference/defaults.md
       - reference/negative-results.md
       - reference/earlier-releases.md
       - inputs.md

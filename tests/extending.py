@@ -1,4 +1,4 @@
-"""Follow the sections of docs/extending.md."""
+"""Follow the sections of docs/extending.md, or of another tutorial."""
 
 import os
 import re
@@ -18,9 +18,9 @@ def change(path: Path, old: str, new: str, times: int | None = 1) -> None:
     path.write_text(text.replace(old, new))
 
 
-def follow(checkout: Path, title: str, site: Path | None = None) -> int:
+def follow(checkout: Path, title: str, site: Path | None = None, page: str = "extending.md") -> int:
     """Do what a section of the text says; the number of lines changed in existing files."""
-    text = (ROOT / "docs/extending.md").read_text()
+    text = (ROOT / "docs" / page).read_text()
     section = text.partition(f"\n## {title}\n")[2].partition("\n## ")[0]
     added = 0
     for block in BLOCK.finditer(section):
@@ -39,7 +39,7 @@ def follow(checkout: Path, title: str, site: Path | None = None) -> int:
             sides = ["".join(line[1:] for line in lines if line[0] in (" ", s)) for s in "-+"]
             change(checkout / names[-1], *sides)
             added += sum(line.startswith("+") for line in lines)
-        else:
+        elif kind == "sh":
             run(checkout, body, site)
     return added
 

@@ -13,7 +13,6 @@ import yaml
 from lrtl.commands import track
 from lrtl.commands.predict import predict_paths
 from lrtl.files.images import encode_jpeg, encode_mask, read_mask
-from lrtl.files.tables import read_csv
 from lrtl.motion.store import TrackStore
 from lrtl.settings.layers import overlay
 from tests.conftest import ROOT
@@ -24,8 +23,7 @@ from tests.workflow.helpers import SMALL, save_random_dinov2
 
 pytestmark = pytest.mark.long
 
-TUTORIALS = {"confident": "A loss", "head": "A network", "classical": "A tracker"}
-SWEEP = "confident", "squared", "cubed"
+TUTORIALS = {"head": "A network", "classical": "A tracker"}
 SMALLER = SMALL | {"tracks": {"size": [90, 160]}, "samples": {"excerpts": 1}}
 
 
@@ -70,12 +68,6 @@ def test_a_row_has_its_interval_against_lrtl_under_both_protocols(project, name)
 def test_the_rows_share_their_stores_and_run_their_code(project):
     counts = [len([*project.glob(f"results/{k}/davis/dog/*1x0*")]) for k in ("flow", "features")]
     assert counts == [1, 1] and not (project / "results/replaced").exists()
-    plain, confident = (
-        read_csv(project / f"results/runs/davis/{name}/seed0/metrics.csv").iloc[0]
-        for name in ("lrtl", "confident")
-    )
-    assert 0 < confident["custom"] <= np.log(4)
-    assert confident["loss"] - plain["loss"] == pytest.approx(0.01 * confident["custom"], rel=0.01)
     store = TrackStore.open(next(project.glob("results/tracks/davis/dog/my_tracker_lucaskanade.*")))
     positions, visibility, _, index = store.read(store.attributes["starts"][0])
     moved = np.abs(positions[index + 1] - positions[index]).max(0)
@@ -85,8 +77,6 @@ def test_the_rows_share_their_stores_and_run_their_code(project):
 @pytest.mark.parametrize(
     ("file", "old", "new", "stale"),
     [
-        ("my_loss.py", "1e-6", "1e-7", {"confident"}),
-        ("my_loss.py", "def entropy", "def other():\n    pass\n# A comment\ndef entropy", set()),
         ("my_network.py", "ReLU", "GELU", {"head"}),
         ("my_tracker.py", "ERROR = 1.0", "ERROR = 2.0", {"classical"}),
     ],
@@ -112,18 +102,6 @@ def test_a_stored_run_imports_its_network_only_with_consent(project, site, tmp_p
     monkeypatch.setenv("LRTL_TRUSTED", "my_network:Head")
     predict_paths(*call)
     assert read_mask(next(tmp_path.glob("photo/*.png"))).shape == (240, 320)
-
-
-def test_a_sweep_trains_only_its_new_rows(project, site):
-    config, weights = (project / "config.yaml").read_text(), [*project.rglob("weights.safetensors")]
-    before = [path.stat().st_mtime_ns for path in weights]
-    assert follow(project, "A sweep", site) == 0
-    (project / "config.yaml").write_text(config)
-    assert before == [path.stat().st_mtime_ns for path in weights]
-    runs = (project / f"results/runs/davis/{name}/seed0" for name in SWEEP)
-    first = [read_csv(one / "metrics.csv")["custom"][0] for one in runs]
-    assert first[0] > first[1] > first[2]
-    assert {*SWEEP} < {*read_csv(project / "results/davis_table.csv")["experiment"]}
 
 
 def test_a_loop_reads_the_batches(project, site):

@@ -14,7 +14,7 @@ from lrtl.settings.loading import load_config
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
 
-GUIDE_NAMES = "install", "clips", "datasets", "export", "tracks", "reproduce"
+GUIDE_NAMES = "install", "clips", "datasets", "export", "tracks", "reproduce", "diagnosis"
 GUIDES = (
     "README.md",
     *(f"docs/{name}.md" for name in GUIDE_NAMES),
@@ -66,7 +66,7 @@ def test_the_reference_and_the_figures_are_current():
 
 def test_the_pages_show_every_figure():
     figures = results.read_figures(ROOT / "docs/results.csv")
-    text = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("results", "studies"))
+    text = "".join((ROOT / name).read_text() for name in WITH_FIGURES if name != "README.md")
     shown = [place[1] for place in results.PLACE.findall(text)]
     assert sorted(shown) == sorted({figure["table"] for figure in figures})
 
@@ -133,6 +133,18 @@ def test_a_measured_figure_has_a_command_or_says_that_it_has_none():
         command = figure["command"]
         if not re.match(rf"{results.NO_COMMAND}|(LRTL|GWM|AR)'s Table", command):
             assert method.search(command) and "outside the repository" not in command, figure
+
+
+@pytest.mark.parametrize("name", ["README.md", "docs/results.md", "docs/studies.md"])
+def test_only_the_reference_has_figures_without_a_command(name):
+    assert results.FOOTNOTE not in (ROOT / name).read_text()
+
+
+def test_the_scores_of_a_rows_seeds_cannot_be_a_copy(tmp_path):
+    lines = [f't,{row},J,"76.5 (76.3, 76.7, 76.6)","0, 1, 2",CPU,abc,run' for row in "ab"]
+    (path := tmp_path / "results.csv").write_text(HEADER + "\n".join(lines))
+    with pytest.raises(ValueError, match=r"line 3: .* line 2"):
+        results.read_figures(path)
 
 
 def test_a_figure_without_a_command_gets_a_footnote(tmp_path):

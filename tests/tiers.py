@@ -75,6 +75,7 @@ GROUPS = {
             lrtl/train/ lrtl/activity/""",
         tests="""device/ evaluate/ exact/ models/ refinement/ synthetic/ train/
             test_own_code.py test_refinement_line.py test_tutorial.py workflow/test_self_training.py
+            test_research.py
             compat/test_programs.py workflow/test_annotations_only_score.py
             test_footage.py::test_self_training_finds_both_men
             test_footage.py::test_the_network_for_fixed_cameras_beats_its_teacher
@@ -98,9 +99,10 @@ GROUPS = {
         tests="activity/ motion/ tracker/ commands/test_track.py",
     ),
     "setup": _group(
-        sources="lrtl/datasets/ lrtl/machine/ docs/extending.md docs/tutorial.md examples/",
+        sources="""lrtl/datasets/ lrtl/machine/ docs/extending.md docs/research.md
+            docs/tutorial.md examples/""",
         tests="""datasets/ portability/ test_examples.py test_extending.py test_own_code.py
-            test_tutorial.py test_wheel.py""",
+            test_research.py test_tutorial.py test_wheel.py""",
     ),
 }
 

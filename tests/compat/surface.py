@@ -26,7 +26,7 @@ REGISTRIES = ("ESTIMATORS", "TRACKERS", "NETWORKS", "AFFINITIES", "OUTLINES", "W
 
 def python_names():
     """List the names of the API, and those that the tutorials and a project's Snakefile import."""
-    text = (ROOT / "docs/extending.md").read_text()
+    text = "".join((ROOT / f"docs/{name}.md").read_text() for name in ("extending", "research"))
     names = {f"{m}:{name}" for m, some in IMPORT.findall(text) for name in some.split(", ")}
     names |= {"lrtl.workflow:SNAKEFILE", *(f"lrtl:{name}" for name in lrtl.__all__)}
     return names | {f"lrtl.losses:{name}" for name in losses.__all__}
