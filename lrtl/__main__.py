@@ -4,7 +4,6 @@ import os
 import signal
 import sys
 from importlib import import_module
-from typing import Any
 
 COMMAND_LINE = "lrtl.commands.command_line"
 
@@ -20,13 +19,6 @@ def main() -> int:
         if (status := call(address, sys.argv)) is not None:
             return status
     return import_module(COMMAND_LINE).run()
-
-
-def __getattr__(name: str) -> Any:
-    """Import the names of the command line, such as `app` and `parse`, on first use."""
-    if name.startswith("__"):  # the import system asks for `__path__`
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(COMMAND_LINE), name)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,6 @@ import numpy as np
 from PIL import Image, ImageFile, PngImagePlugin, UnidentifiedImageError
 
 from lrtl.files.limits import check_pixels
-from lrtl.files.sparse_png import encode_sparse
 from lrtl.files.whole import whole_file
 
 JPEG_QUALITY = 95
@@ -40,6 +39,7 @@ def _palette() -> list[int]:
 
 
 PALETTE = _palette()
+PALETTE_BYTES = bytes(PALETTE)
 
 
 def natural(name: str) -> tuple:
@@ -120,11 +120,11 @@ def encode_mask(ids: np.ndarray, largest: int = 0) -> bytes:
     """
     if ids.dtype not in (np.bool_, np.uint8):
         largest = max(largest, int(ids.max(initial=0)))
-    if largest < 2**8:
-        narrow = ids if ids.dtype == np.bool_ else ids.astype(np.uint8, copy=False)
-        return encode_sparse(narrow, bytes(PALETTE))
     file, text = BytesIO(), PngImagePlugin.PngInfo()
-    if largest < 2**16:
+    if largest < 2**8:
+        image = Image.fromarray(np.ascontiguousarray(ids, np.uint8))
+        image.putpalette(PALETTE_BYTES)
+    elif largest < 2**16:
         image = Image.fromarray(np.ascontiguousarray(ids, np.uint16))
     elif largest < 2**24:
         image = Image.fromarray((ids[..., None] // DIGITS).astype(np.uint8))

@@ -1,18 +1,13 @@
-"""Outlines and the fast PNG encoder lose no pixel, and contacts are those of SciPy."""
+"""Outlines lose no pixel, and contacts are those of SciPy."""
 
-from io import BytesIO
 from itertools import combinations
 
-import cv2
 import numpy as np
-import pytest
-from PIL import Image
 from scipy import ndimage
 
 from lrtl.clips.regions import touching_pairs
 from lrtl.clips.shot_data.measures import Masks
 from lrtl.clips.shot_data.outlines import fill
-from lrtl.files.images import PALETTE, encode_mask
 
 
 def random_ids(seed):
@@ -39,17 +34,3 @@ def test_contacts_are_those_of_a_dilation():
         wider = {n: ndimage.binary_dilation(ids == n, np.ones((3, 3))) for n in range(5)}
         expected = [(a, b) for a, b in pairs if (wider[a] & (ids == b)).any()]
         assert touching_pairs(Masks.of(ids, ids > 0).regions) == expected
-
-
-@pytest.mark.parametrize("kind", [np.uint8, bool])
-def test_libpng_and_pillow_read_a_sparse_png_like_any_mask(kind):
-    for seed in range(30):
-        ids = random_ids(seed).astype(kind)
-        image = Image.fromarray(ids.astype(np.uint8), "P")
-        image.putpalette(PALETTE)
-        image.save(by_pillow := BytesIO(), "PNG")
-        files = encode_mask(ids), by_pillow.getvalue()
-        colours = [cv2.imdecode(np.frombuffer(one, np.uint8), cv2.IMREAD_COLOR) for one in files]
-        np.testing.assert_array_equal(*colours)
-        np.testing.assert_array_equal(Image.open(BytesIO(files[0])), ids)
-        Image.open(BytesIO(files[0])).verify()
