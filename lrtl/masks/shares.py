@@ -118,7 +118,7 @@ def find_shares(run: Path) -> Path:
     found = [path for path in places if path.exists()]
     if not found:
         remedy = (
-            "where the run was trained, repeat `lrtl segment` or ask snakemake for "
+            "where the run was trained, ask snakemake for "
             f"results/runs/{name}/{SHARES}, before you copy the run; or make that file "
             "beside a converted run with `lrtl components`, `lrtl merge` and `lrtl foreground`"
         )
