@@ -20,6 +20,10 @@ RECORDS = f"{WORK}/shots.records"
 REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
 STORES = f"{WORK}/shots.stores"  # for each shot, three files that do not depend on its repairs
 DAMAGED = f"{WORK}/shots.damaged"  # files that were replaced, and may have had changes of the user
+STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
+UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
+MOTION_SHEET = "_motion.png"
+ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 # The files of a shot, given its name.
 TIMELINE = TIMELINES + "/{}.json"
 PLACES = TIMELINES + "/{}.js"  # for the viewer of 0.11.0
@@ -51,6 +55,13 @@ class Clip(NamedTuple):
         if self.source is None or self.source.name in ("", ".."):
             return self.name
         return self.source.name if self.source.is_dir() else self.source.stem
+
+
+def files_of_shot(name: str) -> list[str]:
+    """List the files and folders that a shot may have, relative to its output folder."""
+    stored = (file.format(name) for file in (PLACES, OUTLINES, TABLE, PLAIN, RECORD, TIMELINE))
+    outputs = (name + ending for ending in ENDINGS)
+    return [*outputs, f"{UNREFINED}/{name}", f"{REPAIRS}/{name}", *stored]
 
 
 def read_sources(folder: Path) -> dict[str, list[str]]:

@@ -2,34 +2,32 @@
 
 import json
 import logging
-import re
 import shutil
-from collections import Counter
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
-from unicodedata import normalize
 
 import lrtl
 from lrtl.clips.clip_masks import (
+    ENDINGS,
+    NO_MASKS,
     OBJECTS,
     OUTLINES,
     PLACES,
-    PLAIN,
     RECORD,
-    REPAIRS,
-    TABLE,
-    TIMELINE,
+    STREAMING,
+    UNREFINED,
     WORK,
+    files_of_shot,
     has_shots,
     read_sources,
-    recorded_names,
     write_sources,
 )
 from lrtl.clips.failures import Failures
 from lrtl.clips.frame_clock import at_rate
-from lrtl.clips.naming import choose_names, earlier_outputs, renamed_outputs
+from lrtl.clips.index import read_index
+from lrtl.clips.naming import choose_names, earlier_outputs
 from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import (
     Record,
@@ -40,7 +38,8 @@ from lrtl.clips.records import (
     write_json,
     write_record,
 )
-from lrtl.clips.references import GONE, reference_to
+from lrtl.clips.references import reference_to
+from lrtl.clips.renaming import follow_renamed
 from lrtl.clips.set_aside import free_place, say_moved
 from lrtl.clips.shot_data.faults import DamageError
 from lrtl.clips.shot_data.shot import ShotData
@@ -51,16 +50,11 @@ from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import SUMS, check_record, sha256_of, sha256_of_folder
-from lrtl.media.decoding import content_of
 from lrtl.media.paths import check_length, folded
 from lrtl.objects.labels import OBJECTS_FILE
 
-STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
-UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
 FORMAT_FILE = f"{WORK}/format.json"
-MOTION_SHEET = "_motion.png"
-ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
 
 logger = logging.getLogger(__name__)
 
@@ -76,7 +70,8 @@ def check_folder_format(folder: Path) -> None:
 
 
 def _is_ours(folder: Path) -> bool:
-    return has_shots(folder) or any(folder.glob(f"{WORK}/*/.lrtl"))
+    marks = f"{WORK}/*/.lrtl", f"*/{NO_MASKS}"  # the second outlasts the loss of `WORK`
+    return has_shots(folder) or any(any(folder.glob(mark)) for mark in marks)
 
 
 def _is_empty(folder: Path) -> bool:
@@ -177,34 +172,8 @@ class OutputFolder:
 
     def sources(self) -> dict[str, list[str]]:
         """Map each shot to the reference to its clip, and its checksum, which may be empty."""
-        sources = {**self.predicted}
-        if has_shots(self.path):
-            indexed = read_sources(self.path)
-            sources |= self._without_overwritten(indexed | self._lost_sources(indexed))
-        else:
-            for name, clip in earlier_releases.first_release_clips(self.work).items():
-                sources[name] = [clip, ""]
-                with suppress(ValueError, OSError):
-                    sources[name][1] = content_of(Path(clip))
+        sources = self.predicted | read_index(self.path)
         return {name: [reference_to(clip), *rest] for name, (clip, *rest) in sources.items()}
-
-    def _lost_sources(self, indexed: dict[str, list[str]]) -> dict[str, list[str]]:
-        """Find the shots that a damaged index lacks. Their clips are known as moved ones are."""
-        lost = {}
-        for name in (name for name in recorded_names(self.path) if name not in indexed):
-            if shot := (read_record(self._record_file(name)) or {}).get("shot"):
-                folder = GONE / re.sub(r"_\d+$", "", name)
-                lost[name] = [str(folder / Path(shot["clip"]).name), shot["content"]]
-        return lost
-
-    def _without_overwritten(self, sources: dict[str, list[str]]) -> dict[str, list[str]]:
-        """Drop the shots that an earlier release overwrote with one of the same `folded` name."""
-        counts = Counter(map(folded, sources))
-        if not (twins := [name for name in sources if counts[folded(name)] > 1]):
-            return sources
-        listed = {normalize("NFC", path.name) for path in self.path.iterdir()}
-        lost = {name for name in twins if name not in listed and (self.path / name).exists()}
-        return {name: source for name, source in sources.items() if name not in lost}
 
     def name_shots(self, clips: dict[Path, list[Shot]]) -> dict[Path, list[Shot]]:
         """Rename the shots of clips, so that they replace nothing of other clips."""
@@ -218,7 +187,8 @@ class OutputFolder:
             return {shot.name + ending for shot in renamed(clip, name) for ending in ENDINGS}
 
         contents = {clip: clips[clip][0].content for clip in clips}
-        self._follow_renamed(contents)
+        if not self.name:
+            follow_renamed(self.path, contents, self.sources())
         sources = self.sources()
         present = [name for name in sources if any(path.exists() for path in self.files(name))]
         taken = {name + ending: name for name in present for ending in ENDINGS} | {WORK: ""}
@@ -232,31 +202,6 @@ class OutputFolder:
         for clip, shots in named.items():
             self.former[shots[0].clip] = [name for name in earlier[clip] if name not in current]
         return named
-
-    def _follow_renamed(self, contents: dict[Path, str]) -> None:
-        """Give the outputs of renamed clips their new names, where those are free."""
-        sources = self.sources()
-        if self.name or not (renamed := renamed_outputs(contents, sources, self.path)):
-            return
-        leaving = {name for names in renamed.values() for name in names}
-        own = {folded(path.name) for name in leaving for path in self.files(name)}
-        taken = {folded(path.name) for path in self.path.iterdir()} - own
-        taken |= {folded(name) for name in sources.keys() - leaving}
-        files = {
-            c: [folded(n + e) for n in v.values() for e in ENDINGS] for c, v in renamed.items()
-        }
-        counts = Counter(file for own in files.values() for file in own)
-        is_free = all(counts[file] == 1 and file not in taken for file in counts)
-        index = {name: source for name, source in sources.items() if name not in leaving}
-        with holding(self.path), staged(self.path) as stage:
-            for clip, names in renamed.items():
-                logger.info(f"{clip} was renamed, and keeps the results of {', '.join(names)}")
-                for old, new in (names if is_free else {name: name for name in names}).items():
-                    index[new] = [reference_to(clip), sources[old][1]]
-                    for pair in zip(self._all_files(old), self._all_files(new), strict=True):
-                        if (self.path / pair[0]).exists():
-                            stage_move(stage, *pair)
-            write_sources(stage, index)
 
     def keep_earlier_cuts(self, shots: list[Shot], options: Options) -> list[Shot]:
         """Return the finished shots of a clip, if a release that cut it elsewhere made them.
@@ -300,6 +245,7 @@ class OutputFolder:
                 names = [shot.name, *self.former.get(shot.clip, ())]
                 paths += [self.path / name for name in names]
                 is_ours = shot.name in sources and all(map(self._is_predicted, names))
+                is_ours |= shot.name not in sources and (masks / NO_MASKS).exists()
                 is_ours |= any(
                     earlier_releases.is_first_release_prediction(masks, p) for p in paths
                 )
@@ -438,14 +384,8 @@ class OutputFolder:
         with holding(self.path), staged(self.path) as stage:
             write_sources(stage / inside, read_sources(place) | {name: moved})
             write_json(stage / inside / FORMAT_FILE, {"format": FORMAT})
-            for file in (file for file in self._all_files(name) if (self.path / file).exists()):
+            for file in (file for file in files_of_shot(name) if (self.path / file).exists()):
                 stage_move(stage, file, f"{inside.as_posix()}/{file}")
-
-    def _all_files(self, name: str) -> list[str]:
-        """List the files and folders that a shot may have, relative to the output folder."""
-        stored = (file.format(name) for file in (PLACES, OUTLINES, TABLE, PLAIN, RECORD, TIMELINE))
-        outputs = (name + ending for ending in ENDINGS)
-        return [*outputs, f"{UNREFINED}/{name}", f"{REPAIRS}/{name}", *stored]
 
     def _check_same_cuts(self, shot: Shot, wanted: Iterable[Shot]) -> None:
         """Raise ValueError if a clip's new shots would have frames of one that the user changed."""
@@ -535,7 +475,7 @@ class OutputFolder:
                     continue
                 self._set_aside(name, clip, reason)
                 gone.add(name)
-                for file in self._all_files(name):  # records whose outputs were deleted
+                for file in files_of_shot(name):  # records whose outputs were deleted
                     remove(self.path / file)
         if gone:
             left = {name: source for name, source in self.sources().items() if name not in gone}

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import count, takewhile
 from pathlib import Path
 
-from lrtl.clips.references import locate, passes_through, reference_to
+from lrtl.clips.references import passes_through, reference_to
 from lrtl.media.paths import folded, name_of, safe_name
 
 Sources = Mapping[str, Sequence[str]]  # an output's name to its clip's reference and checksum
@@ -49,38 +49,6 @@ def earlier_outputs(contents: Mapping[Path, str], sources: Sources) -> dict[Path
         paths = moved.get((name, contents[clip])) or moved.get((name, ""), [])
         found[clip] = next((by_path.pop(path) for path in paths if path in by_path), [])
     return found
-
-
-def renamed_outputs(
-    contents: Mapping[Path, str], sources: Sources, out: Path
-) -> dict[Path, dict[str, str]]:
-    """Find the outputs of clips that had another name, and the names that those would have now.
-
-    Such a clip has the content of one that is no longer at its path. A copy is a clip of its own.
-    """
-    by_clip: dict[tuple[str, str], list[str]] = defaultdict(list)
-    for name, (path, content, *_) in sources.items():
-        by_clip[path, content].append(name)
-    known = {(folded(name_of(Path(path))), content) for path, content in by_clip}
-    new = [clip for clip in contents if (folded(name_of(clip)), contents[clip]) not in known]
-    if not {contents[clip] for clip in new} & {content for _, content in by_clip}:
-        return {}
-    kept = {(folded(name_of(clip)), content) for clip, content in contents.items()}
-    given, paths = {*map(reference_to, contents)}, locate((path for path, _ in by_clip), out)
-    gone: dict[str, list[str]] = defaultdict(list)
-    for path, content in by_clip:
-        is_there = path not in given and paths[path].exists()
-        if not is_there and (folded(name_of(Path(path))), content) not in kept:
-            gone[content].append(path)
-    found = {clip: gone[contents[clip]].pop(0) for clip in new if gone[contents[clip]]}
-    # A path that still has the outputs of another file gets none, unless that was renamed too.
-    staying = {path for path, _ in by_clip} - {*found.values()}
-    renamed = {}
-    for clip in (clip for clip in found if reference_to(clip) not in staying):
-        names = by_clip[found[clip], contents[clip]]
-        shared = len(clip_name(names))
-        renamed[clip] = {name: name_of(clip) + name[shared:] for name in names}
-    return renamed
 
 
 def choose_names(

@@ -7,8 +7,8 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import NO_MASKS, NO_MASKS_NOTE, OBJECTS, PLAIN
-from lrtl.clips.folder import MOTION_SHEET, UNREFINED, OutputFolder
+from lrtl.clips.clip_masks import MOTION_SHEET, NO_MASKS, NO_MASKS_NOTE, OBJECTS, PLAIN, UNREFINED
+from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import NO_CLOCK, FrameClock, stamped
 from lrtl.clips.overlay import Overlay
 from lrtl.clips.records import Record, write_json

@@ -4,7 +4,15 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from lrtl.clips.clip_masks import MADE_OF, OBJECTS, WORK, has_shots, read_sources, recorded_names
+from lrtl.clips.clip_masks import (
+    MADE_OF,
+    NO_MASKS,
+    OBJECTS,
+    WORK,
+    has_shots,
+    read_sources,
+    recorded_names,
+)
 from lrtl.clips.folder import FORMAT_FILE
 from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
@@ -41,11 +49,13 @@ def verify_products(results: Path) -> None:
 def _shots_in(results: Path) -> Iterator[tuple[Path, list[str]]]:
     """Yield the output folders in a folder with their shots, or the one shot that it belongs to."""
     folders = {work.parent for work in results.rglob(f"{WORK}/") if has_shots(work.parent)}
-    for out in sorted(folders):
+    bare = [note.parent for note in results.rglob(NO_MASKS)]  # they may have lost all records
+    for out in sorted(folders | {shot.parent for shot in bare}):
         with holding(out):  # which finishes the change of a call that was killed
             names = {*read_sources(out), *recorded_names(out)}
+        names |= {shot.name for shot in bare if shot.parent == out}
         yield out, sorted(name for name in names if (out / name).is_dir())
-    if not folders and has_shots(results.parent):
+    if not (folders or bare) and has_shots(results.parent):
         name = results.name.removesuffix(OBJECTS)
         if name in recorded_names(results.parent):
             yield results.parent, [name]

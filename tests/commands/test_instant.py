@@ -17,7 +17,7 @@ from threadpoolctl import threadpool_info
 
 import lrtl
 from bench.parallax import foreground_share, still_scenes
-from lrtl.clips.folder import UNREFINED
+from lrtl.clips.clip_masks import UNREFINED
 from lrtl.clips.qualities import Options
 from lrtl.clips.survey import Selection
 from lrtl.clips.timing import NO_TIMING

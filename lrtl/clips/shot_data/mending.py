@@ -7,9 +7,9 @@ there. Its masks, its edits and its repairs stay.
 import shutil
 from collections.abc import Callable
 from contextlib import suppress
-from functools import reduce
+from math import prod
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from lrtl.clips.clip_masks import (
     ARCHIVE,
@@ -22,17 +22,25 @@ from lrtl.clips.clip_masks import (
 )
 from lrtl.clips.records import read_json, read_record, write_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError
-from lrtl.clips.shot_data.manifest import Repair, Timeline, read_timeline, write_timeline
+from lrtl.clips.shot_data.manifest import (
+    Repair,
+    Timeline,
+    read_timeline,
+    staged_or_not,
+    write_timeline,
+)
 from lrtl.clips.shot_data.mask_folder import checksum_of_masks
 from lrtl.clips.shot_data.repairing import with_repair
 from lrtl.clips.shot_data.staging import stage_move
 from lrtl.clips.shot_data.store import (
     TABLE_ROLE,
     VERSION_DIGITS,
+    Store,
     check_outlines,
     is_intact_zip,
     version_of,
 )
+from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, VIDEO_ROLE
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
@@ -87,53 +95,61 @@ def stage_restored(data: ShotData, stage: Path) -> bool:
         these are lost or of unknown settings.
     """
     out, name = data.out, data.name
-    new, old = read_timeline(stage, name), None
-    assert new is not None and new.store is not None
-    with suppress(DamageError):
-        old = data.timeline
-    present = version_of(out / OUTLINES.format(name))
-    version = old.store.version[:VERSION_DIGITS] if old and old.store else present
-    is_same = version == new.store.version[:VERSION_DIGITS]
-    is_bare = old.no_masks if old else not any(data.pair[0].glob("*.png"))
-    has_record = "shot" in (read_record(out / RECORD.format(name)) or {})
-    if not (is_same or (has_record and (not is_bare or version == present != ""))):
-        return False
-
+    new = read_timeline(stage, name)
+    assert new is not None
     file = f"{(data.pair[1] if data.pair[1].is_dir() else data.pair[0]).name}/{OBJECTS_FILE}"
-    findings = read_json(stage / file)
-    repairs = data.repairs if old else [*map(Repair.model_validate, _listed(out / file))]
+    has_record = "shot" in (read_record(out / RECORD.format(name)) or {})
+    old = None if _damage(lambda: data.timeline) else data.timeline
+    listed = read_json(out / file)
+    repairs = data.repairs if old else [Repair(**repair) for repair in listed.get("repairs", ())]
+    if not {repair.first for repair in repairs} <= {*new.frames}:
+        return False
+    is_bare = old.no_masks if old else not any(data.pair[0].glob("*.png"))
     timeline = old or _with_repairs(new, repairs).replace(no_masks=is_bare)
-    kept = [OUTLINES, TABLE] if is_same else []
-    if is_same:
-        checksums = timeline.store.checksums if timeline.store else {}
-        table = {TABLE_ROLE: new.store.checksums[TABLE_ROLE]}
-        timeline = timeline.with_store(checksums=checksums | table)
-    elif not is_bare and not (old and version == present):  # the masks replace the store
-        timeline = timeline.with_store(sums=None, changes=[], repairs=repairs)
-    elif not old:
-        rest = new.store.version[VERSION_DIGITS:]
-        timeline = timeline.with_store(version=present + rest, checksums={})
-    _keep_only(stage, [file.format(name) for file in (*kept, *[RECORD] * (not has_record))])
+    assert timeline.store is not None and new.store is not None
 
-    assert timeline.store is not None
-    findings_file = out / file
-    if _damage(lambda: data.findings) if old else not read_json(findings_file):
+    present, again = version_of(out / OUTLINES.format(name)), new.store.version[:VERSION_DIGITS]
+    recorded = timeline.store.version[:VERSION_DIGITS] if old else present
+    has_outlines = present == recorded != ""
+    is_same = recorded == again
+    is_same |= not recorded and is_bare and _finds(stage, name, timeline, listed)
+    if is_same:
+        table = {TABLE_ROLE: new.store.checksums[TABLE_ROLE]}
+        timeline = timeline.with_store(checksums=timeline.store.checksums | table)
+    elif not has_record or (is_bare and not has_outlines):
+        return False
+    elif is_bare and not old:
+        timeline = timeline.with_store(version=present + new.store.version[VERSION_DIGITS:])
+    elif not (old and has_outlines):  # the masks replace the store
+        timeline = timeline.with_store(sums=None, changes=[], repairs=repairs)
+
+    findings = read_json(stage / file) | ({} if is_same else {"uncertain": []})
+    kept = [OUTLINES, TABLE] * is_same + [RECORD] * (not has_record)
+    _keep_only(stage, [path.format(name) for path in kept])
+    if _damage(lambda: data.findings) if old else not listed:
         stage_move(stage, file, f"{DAMAGED}/{file}")
-        findings = findings if is_same else findings | {"uncertain": []}
-        findings = reduce(lambda so_far, r: with_repair(so_far, r, new.frames), repairs, findings)
-        write_json(findings_file := stage / file, findings)
-    checksums = timeline.store.checksums | {OBJECTS_FILE: sha256_of(findings_file)}
+        for repair in repairs:
+            findings = with_repair(findings, repair, new.frames)
+        write_json(stage / file, findings)
+    assert timeline.store is not None
+    checksums = timeline.store.checksums | {
+        OBJECTS_FILE: sha256_of(staged_or_not(out, file, stage))
+    }
     write_timeline(stage, name, timeline.with_store(checksums=checksums).replace(edits=OUTDATED))
     return True
-
-
-def _listed(findings: Path) -> list[dict]:
-    return read_json(findings).get("repairs", [])
 
 
 def _with_repairs(timeline: Timeline, repairs: list[Repair]) -> Timeline:
     changes = [(timeline.frames.index(r.first), [*r.changes.items()]) for r in repairs]
     return timeline.with_store(changes=changes, repairs=repairs, checksums={})
+
+
+def _finds(stage: Path, name: str, timeline: Timeline, findings: dict[str, Any]) -> bool:
+    """Tell whether the store in a stage, with a timeline's repairs, has the listed objects."""
+    assert timeline.store is not None
+    measures = Store.open(stage, name, timeline.frames, timeline.store, None).measures
+    summary = timeline_of(measures, timeline.frames, timeline.times, prod(timeline.store.size))
+    return listed_objects(summary)["found"] == findings.get("found")
 
 
 def _keep_only(stage: Path, files: list[str]) -> None:

@@ -21,6 +21,7 @@ from lrtl.clips.shot_data.edits import EditedMasks
 from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mask_folder import encode_ids
 from lrtl.clips.shot_data.measures import Masks, Measures, relabel
+from lrtl.clips.shot_data.outlines import fill
 from lrtl.clips.shot_data.staging import stage_removal
 from lrtl.clips.shot_data.store import Store, is_intact_zip
 from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, stage_state
@@ -107,7 +108,7 @@ def stage_undo(data: ShotData, stage: Path) -> None:
         frames = _frames_of(earlier, repair)
         unarchived = [n for n in frames if n in folder.edited and f"{n}.png" not in written]
         for name, now in zip(unarchived, masks.read_all(unarchived, manifest.size), strict=True):
-            if now.outline() != edited.get(name):
+            if name not in edited or (now.ids != fill(edited[name], manifest.size)[0]).any():
                 raise _changed_since(folder.file(name))
         _stage_ids(data, stage, earlier, frames, findings)
     elif SUMS in files:  # 0.11.0 archived all id files, which then replace the store
@@ -194,10 +195,13 @@ def _stage_ids(
     folder, sums = stage / objects.path.name, {**objects.sums}
     for name in filter(store.knows, frames if data.has_masks else ()):
         content = encode_ids(store.masks(name)[0], masks.id_bits // 8)
-        if name in objects.edited or name in objects.deleted:
-            sums[f"{name}.png"] = hashlib.sha256(content).hexdigest()
-        else:
-            sums[f"{name}.png"] = write_sealed(folder / f"{name}.png", content)
+        path = folder / f"{name}.png"
+        if name not in objects.edited and name not in objects.deleted:
+            sums[path.name] = write_sealed(path, content)
+            continue
+        edited = path if path.exists() else objects.file(name)
+        if not edited.exists() or edited.read_bytes() != content:  # else it would seem unedited
+            sums[path.name] = hashlib.sha256(content).hexdigest()
     timeline = data.timeline.replace(store=store.manifest)
     stage_state(data, stage, timeline, [masks.foreground.sums, sums], findings)
 

@@ -172,9 +172,9 @@ def _other_checksums(data: ShotData) -> dict[str, str]:
     for number, repair in enumerate(data.repairs, 1):
         role = ARCHIVE_ROLE.format(number)
         archive = staged_or_not(data.out, ARCHIVE.format(data.name, number), data.stage)
-        if is_intact_zip(archive, known.get(role)):
+        if known.get(role) != "" and is_intact_zip(archive, known.get(role)):
             checksums[role] = known.get(role) or sha256_of(archive)
-        elif role in known or archive.exists():
+        elif known.get(role) != "":
             logger.warning(f"{archive} is lost, so {repair} is undone only if no mask is edited")
-            checksums[role] = ""
+        checksums.setdefault(role, "")
     return checksums
