@@ -1,8 +1,9 @@
 # The profile of `snakemake --profile slurm`. Edit it for your site; docs/cluster.md explains it.
 executor: slurm
-# About this many submissions are queued at once, each with at most this many cores. Short jobs share one.
+# At most this many submissions are queued at once, each with at most this many cores. Short jobs share one.
 jobs: 100
 cores: 4
+# lrtl's rules have their own memory and time. `set-resources` replaces those, also for retries.
 default-resources:
   - mem_mb=2000
   - runtime=60
@@ -36,7 +37,7 @@ set-resources:
     # slurm_partition: "'gpu' if (wildcards.dataset, wildcards.method) == ('movi', 'lrtl') else None",
   }
   # The jobs below get at most a day, and keep their work for the next attempt if time runs out.
-  # `runtime` sets a limit in minutes, for a partition with a shorter one.
+  # They keep a partition's shorter limit by themselves. For that of a QOS, set `runtime` in minutes.
   # All trackers that read frames get a GPU, your own too, except long_dis and the rendered tracks.
   tracks: &tracks {
     # gpu_model: "'a100' if 'results/features/' in str(input) or not ('results/flow/' in str(input) or 'Tracks/' in str(input) or wildcards.tracks.startswith(('long_dis', 'rendered'))) else None",
@@ -70,6 +71,8 @@ slurm-status-command: squeue
 slurm-init-seconds-before-status-checks: 40
 # A network file system may take this many seconds to show a file.
 latency-wait: 60
+# Job arrays would ask for a little more memory than was specified.
+slurm-disable-memory-fudge: true
 slurm-logdir: logs/slurm
 printshellcmds: true
 show-failed-logs: true

@@ -24,7 +24,6 @@ from tests.workflow.projects import NAME, RUN, add_sequence, lay_out_project
 
 WEIGHTS = "results/runs/demo/lrtl/seed0/weights.safetensors"
 OWN_TABLE = "results/mine_table.csv"
-MARK = "# Of tests/test_slurm.py\n"
 # Jobs of `main` give way to those of `urgent`, thirty seconds after SIGTERM at the latest.
 SLURM_CONF = """
 ClusterName=test
@@ -58,8 +57,8 @@ PartitionName=main Nodes={host} Default=YES State=UP GraceTime=30
 PartitionName=urgent Nodes={host} State=UP PriorityTier=2 PreemptMode=OFF
 """
 GRES_CONF = "AutoDetect=off\nName=gpu File=/dev/null\nName=gpu File=/dev/zero\n"
-# Jobs are started without the variables of Slurm, so srun looks at the usual place.
-ETC = Path("/etc/slurm")
+ETC = Path("/run/lrtl-test-slurm")  # only SLURM_CONF leads here
+USUAL_CONF = Path("/etc/slurm/slurm.conf")
 NODE = socket.gethostname().split(".")[0]
 THROUGH_SLURM = "--profile=slurm", "--latency-wait=2"
 pytestmark = [pytest.mark.long, pytest.mark.fresh_processes]
@@ -106,6 +105,14 @@ if sys.argv[0].endswith("/lrtl") and sys.argv[1] == "merge":
         if experiment == "lrtl_averaged":
             os._exit(1)
 """
+# Notes the length of the queue after each submission. It cancels the first bundle before that runs.
+SBATCH = """#!/bin/sh
+case "$*" in *"--wrap=sh "*) mkdir cancelled 2>/dev/null && hold=--hold;; esac
+job=$({sbatch} $hold "$@") || exit
+squeue --noheader | wc -l >> queued
+test -z "$hold" || scancel "$job"
+echo "$job"
+"""
 SUBMITTED = "has been submitted with SLURM jobid"
 
 
@@ -136,15 +143,16 @@ def slurm(tmp_path_factory):
     missing = [name for name in needed if shutil.which(name) is None]
     if missing or os.getuid():
         pytest.skip(f"needs root and Slurm; not installed: {', '.join(missing) or 'nothing'}")
-    conf = ETC / "slurm.conf"
-    if conf.exists() and not conf.read_text().startswith(MARK):
-        pytest.skip(f"{conf} is of a Slurm that a test does not replace")
-    stop()  # one that a killed test left behind
-    try:
-        start(tmp_path_factory.mktemp("slurm"))
-        yield
-    finally:
-        stop()
+    if USUAL_CONF.exists():
+        pytest.skip(f"{USUAL_CONF} is of a Slurm that a test does not replace")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SLURM_CONF", str(ETC / "slurm.conf"))
+        stop()  # one that a killed test left behind
+        try:
+            start(tmp_path_factory.mktemp("slurm"))
+            yield
+        finally:
+            stop()
 
 
 def start(folder: Path) -> None:
@@ -152,7 +160,7 @@ def start(folder: Path) -> None:
     for name in ("state", "spool"):
         (folder / name).mkdir()
     ETC.mkdir(exist_ok=True)
-    conf = MARK + SLURM_CONF.format(host=NODE, folder=folder)
+    conf = SLURM_CONF.format(host=NODE, folder=folder)
     if socket.gethostbyname(socket.gethostname()) == "127.0.0.1":  # listen only there
         conf += "CommunicationParameters=NoInAddrAny,NoCtldInAddrAny\n"
     (ETC / "slurm.conf").write_text(conf)
@@ -367,21 +375,46 @@ def test_a_job_that_slurm_has_forgotten_counts_if_it_has_finished(
     assert read(tmp_path / "project/said").count("'no longer listed'") == 1
 
 
-def test_the_miniature_of_the_default_preset_through_slurm(checkout, slurm, comet, monkeypatch):
-    """One job of a bundle fails once, and only that job is submitted again."""
+@pytest.fixture
+def half_hour_partition(slurm):
+    output_of("scontrol", "update", "partition=main", "MaxTime=30")
+    yield
+    output_of("scontrol", "update", "partition=main", "MaxTime=INFINITE")
+
+
+def test_the_miniature_of_the_default_preset_through_slurm(
+    checkout, half_hour_partition, comet, monkeypatch
+):
+    """One bundle is cancelled. One job of another fails once, and only it is submitted again."""
     lay_out_miniature(checkout, comet)
     monkeypatch.setenv("LRTL_DEVICE", "cpu")
     (site := checkout / "site").mkdir()
     (site / "sitecustomize.py").write_text(FAIL_ONCE)
-    monkeypatch.setenv("PYTHONPATH", str(site), prepend=os.pathsep)
-    run = snakemake(checkout, *THROUGH_SLURM, TABLE, config=["preset=paper"])
+    (site / "sbatch").write_text(SBATCH.format(sbatch=shutil.which("sbatch")))
+    (site / "sbatch").chmod(0o755)
+    for variable in ("PYTHONPATH", "PATH"):
+        monkeypatch.setenv(variable, str(site), prepend=os.pathsep)
+    run = snakemake(checkout, *THROUGH_SLURM, "--jobs=2", TABLE, config=["preset=paper"])
     assert run.returncode == 0, run.stdout + run.stderr
     assert_whole_table(checkout)
     merges = Counter(read(checkout / "merges").split())
     assert merges.pop("lrtl_averaged") == 2 and set(merges.values()) == {1}
     submissions, jobs = run.stderr.count(SUBMITTED), run.stderr.count("Finished jobid")
-    print(f"{jobs} jobs took {submissions} submissions")
-    assert submissions < jobs
+    queued = max(map(int, read(checkout / "queued").split()))
+    cancelled = run.stderr.count("SLURM status is: 'CANCELLED'")
+    print(f"{jobs} jobs took {submissions} submissions, {queued} at once; {cancelled} cancelled")
+    assert queued == 2 and cancelled > 1 and submissions - cancelled < jobs
+
+
+def test_a_call_inside_a_job_shows_why_srun_has_failed(tmp_path, slurm, monkeypatch):
+    project = ask_every_second(lay_out_project(tmp_path / "project"))
+    (tmp_path / "srun").write_text('#!/bin/sh\necho "srun: error: a" fault of the site >&2; exit 1')
+    (tmp_path / "srun").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
+    monkeypatch.setenv("SLURM_JOB_ID", "1")
+    target = f"results/datasets/mine/{NAME}"
+    run = snakemake(project, *THROUGH_SLURM, "--retries=0", target, config=["preset=short"])
+    assert run.returncode and "srun: error: a fault of the site" in run.stderr, run.stderr
 
 
 def test_a_gpu_job_without_a_gpu_stops_at_once(checkout, slurm, demo_run, monkeypatch):

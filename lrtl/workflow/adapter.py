@@ -11,6 +11,8 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 - `clean` is `--delete-all-output`.
 - `check_output_mtime` fails a job that has an input dated in the future.
 
+For Slurm, it also puts the wrappers of `lrtl.workflow.slurm` around the scheduler and the executor.
+
 The run stops if an internal is missing, or if Snakemake bypasses a wrapper. It stops before a job
 deletes an output that was not kept.
 """
@@ -46,19 +48,32 @@ from lrtl.workflow.cache.imported_motion import (
 from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.planning.costs import time_limit
 from lrtl.workflow.planning.lengths import with_lengths
 from lrtl.workflow.rules import describe, own_rules
-from lrtl.workflow.slurm.bundles import Bundler
+from lrtl.workflow.slurm import bundles
 from lrtl.workflow.slurm.job_states import Watch
 from lrtl.workflow.slurm.queued import cancel_left_jobs, note_call
+from lrtl.workflow.slurm.site_limits import Partitions, Refusals
 from lrtl.workflow.slurm.submission import SUBMISSION, Submission, check_submitted, mark_finished
 
 TESTED_VERSION = "9.27"
 INSTALL_TESTED = f"pip install 'snakemake=={TESTED_VERSION}.*'"
+INSTALL_TESTED_PLUGIN = f"{INSTALL_TESTED} snakemake-executor-plugin-slurm==2.8.0"
 WORKFLOW_INTERNALS = (
     *("_prepare_dag", "_build_dag", "dag_settings", "is_main_process"),
     *("scheduling_settings", "remote_execution_settings", "deployment_settings"),
+    *("resource_settings.max_threads", "global_resources"),
+    *("config_settings.configfiles", "config_settings.config_args"),
 )
+SELECTORS = ("_job_selector", "job_selector_greedy")  # the second takes over if the first fails
+SCHEDULER_INTERNALS = (*SELECTORS, "running", "resources", "_executor")
+EXECUTOR_INTERNALS = (
+    *("run_uuid", "run_job", "run_jobs", "format_job_exec", "check_active_jobs"),
+    *("report_job_submission", "report_job_error", "next_seconds_between_status_checks"),
+)
+PLACES = "_nodes"  # the resource that `--jobs` limits, of which every job takes one
+PARTITION_FILE = "SNAKEMAKE_SLURM_PARTITIONS"  # a variable that has the plugin choose partitions
 WRAPPED = ("update_needrun", "postprocess", "register_running", "finish", "clean")
 DAG_INTERNALS = (
     *(
@@ -105,6 +120,7 @@ def on_start(workflow: Any) -> None:
         raise _unsupported("has bypassed lrtl's choice of jobs")
     if workflow.is_main_process:
         snakemake_logger.addFilter(workflow.lrtl_adapter.check_announced)
+        workflow.lrtl_adapter.follow_slurm_call()
     # To hold a limit of jobs a second, Snakemake starts one more timer with every job that ends.
     # After 200 jobs they took 42 % of a core. No option lifts the default limit, so this does.
     limit = workflow.scheduling_settings.max_jobs_per_timespan
@@ -142,7 +158,7 @@ def planned_jobs(workflow: Any) -> list[Job]:
     """List lrtl's jobs that a call has yet to run, with their resources."""
     described = workflow.lrtl_adapter.described
     nodes = (node for node in workflow.dag.needrun_jobs() if node in described)
-    return [described[node]._replace(resources=dict(node.resources.items())) for node in nodes]
+    return [*map(workflow.lrtl_adapter.with_resources, nodes)]
 
 
 def call_of(workflow: Any) -> Call:
@@ -166,12 +182,12 @@ class Adapter:
         self.described: dict[Any, Job] = {}  # the nodes of lrtl's own rules
         self.cached: dict[Any, Job] = {}  # those with local outputs; a part has its store's job
         self.cache = Cache(Verdicts([]))
-        self.bundler = Bundler()
+        self.short_seconds: dict[Any, float | None] = {}  # of the nodes that may be bundled
         self.running: set[Any] = set()
         self.forced_by_user: set[Any] = set()  # files; Snakemake adds those of interrupted jobs
         self.stated: dict[Keys, Any] = {}  # the user's own settings
         self.written: dict[Keys, Any] = {}  # those, without any presets that they stand for
-        self.has_judged = self.has_begun = self.has_submitted = self.is_draining = False
+        self.has_judged = self.has_begun = self.is_following = self.is_draining = False
 
     @property
     def dag(self) -> Any:
@@ -266,7 +282,7 @@ class Adapter:
         await process(*args, **options)
         if workflow.executor_plugin is not None and not workflow.touch:
             nodes = [n for n in self.described if dag.needrun(n) and not dag.finished(n)]
-            jobs = [self.described[n]._replace(resources=dict(n.resources.items())) for n in nodes]
+            jobs = [*map(self.with_resources, nodes)]
             planned = {self.cached[n].name: self.cached[n] for n in nodes if n in self.cached}
             with as_workflow_error(ApiError):  # which is printed without a traceback
                 uses = settings_used(workflow.config, self.described.values(), jobs)
@@ -277,7 +293,9 @@ class Adapter:
                     quoting.check_executor(workflow)
                     self.submission.share(self.described[node] for node in self.cached)
                 if self.bundles:
-                    self.bundler.plan(dict(zip(nodes, with_lengths(jobs), strict=True)))
+                    for node, job in zip(nodes, with_lengths(jobs), strict=True):
+                        if not (node.is_local or node.group):
+                            self.short_seconds.setdefault(node, bundles.short_seconds(job))
         if self.writes:
             self._forget_replaced(self.cached)
             self.cache.settle()
@@ -292,8 +310,7 @@ class Adapter:
         """Keep the outputs that Snakemake is about to delete."""
         if not self.has_begun:
             raise _unsupported("has bypassed lrtl's choice of jobs")
-        if self.writes and not self.has_submitted:
-            self._follow_slurm_call()
+        self.follow_slurm_call()  # `--no-hooks` leaves out `on_start`
         for node in self._members(batch) if self.writes else ():
             self.running.add(node)
             if node in self.cached:
@@ -344,6 +361,30 @@ class Adapter:
         for job in () if options.get("dryrun") else self.cached.values():
             remove_records(job)
 
+    def with_resources(self, node: Any) -> Job:
+        """Describe a job with what it asks for."""
+        resources = dict(node.resources.items())
+        if minutes := self._user_minutes(node):
+            resources[bundles.USER_MINUTES] = minutes
+        return self.described[node]._replace(resources=resources)
+
+    def follow_slurm_call(self) -> None:
+        """Watch this call's jobs and let a later call find them, unless they are to outlive it."""
+        if self.is_following or not self.follows_slurm:
+            return
+        self.is_following = True
+        scheduler = self.workflow.scheduler
+        _require(scheduler, SCHEDULER_INTERNALS)
+        executor = scheduler._executor
+        _require(executor, EXECUTOR_INTERNALS, INSTALL_TESTED_PLUGIN)
+        note_call(executor.run_uuid, scheduler.running)
+        if self.bundles:
+            self._bundle_jobs(scheduler, executor)
+        watch, refusals = Watch(executor), Refusals(executor.run_job)
+        executor.check_active_jobs = partial(refusals.check_active_jobs, watch.check_active_jobs)
+        _wrap(executor, "report_job_error", refusals.report_job_error)
+        _wrap(executor, "run_jobs", watch.run_jobs)
+
     def _build_on_node(self, build: Callable[[], None]) -> None:
         """Plan only the given jobs. Snakemake would judge others of their rules by dates."""
         dag = self.dag
@@ -386,18 +427,46 @@ class Adapter:
         _wrap(self.dag, "register_running", register_running)
         _wrap(self.dag, "finish", finish)
 
-    def _follow_slurm_call(self) -> None:
-        """Watch this call's jobs and let a later call find them, unless they are to outlive it."""
-        workflow, self.has_submitted = self.workflow, True
-        if self.follows_slurm:
-            _require(workflow, ["scheduler._executor.run_uuid", "scheduler.running"])
-            executor = workflow.scheduler._executor
-            note_call(executor.run_uuid, workflow.scheduler.running)
-            if self.bundles:
-                self.bundler.attach(executor)
-            watch = Watch(executor)
-            executor.check_active_jobs = watch.check_active_jobs
-            _wrap(executor, "run_jobs", watch.run_jobs)
+    def _bundle_jobs(self, scheduler: Any, executor: Any) -> None:
+        """Have short jobs share submissions, and `--jobs` count those."""
+        workflow = self.workflow
+        _require(workflow, ["executor_settings.partition_config"], INSTALL_TESTED_PLUGIN)
+        if PLACES not in scheduler.resources:
+            raise _unsupported(f"lacks the resource {PLACES}")
+        partition_file = workflow.executor_settings.partition_config or os.getenv(PARTITION_FILE)
+        bundler = bundles.Bundler(
+            self.short_seconds,
+            places=workflow.resource_settings.nodes,
+            running=scheduler.running,
+            user_minutes=self._user_minutes,
+            partitions=Partitions(is_chosen_by_plugin=bool(partition_file)),
+        )
+
+        def select_jobs(
+            select: Callable[..., Any], ready: Any, remaining: Any, resources: Any, sizes: Any
+        ) -> Any:
+            """Let Snakemake keep all limits but that of `--jobs`, which the bundler keeps."""
+            if not bundler.free_places:
+                return []
+            selected = select(ready, remaining, resources | {PLACES: len(ready)}, sizes)
+            return selected and bundler.admit(selected)
+
+        for name in SELECTORS:
+            _wrap(scheduler, name, select_jobs)
+        _wrap(executor, "run_jobs", bundler.run_jobs)
+        _wrap(executor, "format_job_exec", bundles.format_command)
+        _wrap(executor, "report_job_submission", bundles.report_each)
+        _wrap(executor, "report_job_error", bundles.report_each)
+
+    def _user_minutes(self, node: Any) -> int | None:
+        """Give the time limit that the user has specified for a job's rule, or for all jobs."""
+        runtime = node.rule.resources.get("runtime")
+        if runtime is None or _is_estimated(runtime):
+            for_all = self.workflow.global_resources.get("runtime")
+            minutes = None if for_all is None else for_all.value
+        else:
+            minutes = node.resources.get("runtime")
+        return minutes if isinstance(minutes, int) else None  # it may depend on missing inputs
 
     def _describe(self, nodes: Iterable[Any]) -> None:
         """Turn the jobs of lrtl's rules into data."""
@@ -566,6 +635,12 @@ def _is_cached(node: Any, job: Job) -> bool:
     return bool(job.outputs) and not any(file.is_storage for file in (*node.output, *node.input))
 
 
+def _is_estimated(runtime: Any) -> bool:
+    """Tell whether a rule's resource is lrtl's own time limit, and not one of the user."""
+    _require(runtime, ["_evaluator"])
+    return getattr(runtime._evaluator, "__module__", None) == time_limit.__module__
+
+
 def _is_on_disk(node: Any) -> bool:
     return bool(node.output) and all(Path(file).exists() for file in node.output)
 
@@ -588,16 +663,16 @@ def _check_version(warns: bool) -> None:
         )
 
 
-def _require(owner: Any, names: Iterable[str]) -> None:
+def _require(owner: Any, names: Iterable[str], remedy: str = INSTALL_TESTED) -> None:
     for name in names:
         try:
             attrgetter(name)(owner)
         except AttributeError:
-            raise _unsupported(f"lacks {type(owner).__name__}.{name}") from None
+            raise _unsupported(f"lacks {type(owner).__name__}.{name}", remedy) from None
 
 
-def _unsupported(problem: str) -> WorkflowError:
+def _unsupported(problem: str, remedy: str = INSTALL_TESTED) -> WorkflowError:
     return WorkflowError(
         f"Snakemake {snakemake.__version__} {problem}, so finished results would not be safe. "
-        f"Install the tested version: {INSTALL_TESTED}"
+        f"Install the tested version: {remedy}"
     )

@@ -4,21 +4,28 @@ Such a command passes through up to three shells: that of `sbatch --wrap="..."` 
 the batch script, and that of `srun`. Snakemake quotes with `repr`, which lets a shell expand `$`
 and backticks. It has no option for that, so this module replaces the functions that do it.
 The report puts names into scripts and addresses without escaping them.
+
+The Slurm plugins also drop or override variables without which Slurm's commands fail at some sites.
 """
 
 import base64
 import os
 import re
 import shlex
+import subprocess
 import sys
 from collections.abc import Callable, Iterable
 from functools import cache, partial, partialmethod
 from importlib import import_module
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
+from unittest.mock import patch
 from urllib.parse import quote, unquote
 
 INTERFACE, SLURM = "snakemake_interface_executor_plugins", "snakemake_executor_plugin_slurm"
+JOBSTEP = f"{SLURM}_jobstep"
+CONFIG_VARIABLES = ("SLURM_CONF", "SLURM_CONF_SERVER")  # they tell a command where its Slurm is
 REPORT = "snakemake.report.html_reporter.data"
 LOST_IN_WILDCARD = re.compile(r"""[%,'"]""")  # `--target-jobs` splits at commas and strips quotes
 ACTIVE_IN_WRAP = re.compile(r'[$`"\\]')  # a shell reads these between double quotes
@@ -36,6 +43,10 @@ def install() -> list[str]:
     ]
     if SLURM in sys.modules:  # Snakemake has imported every installed executor
         wrappers.append((sys.modules[SLURM], "get_job_wildcards", _name_log_folder))
+        wrappers.append((sys.modules[SLURM], "delete_slurm_environment", _keep_config))
+        wrappers.append((sys.modules[SLURM], "get_default_partition", _default_partition))
+    if JOBSTEP in sys.modules:
+        wrappers.append((sys.modules[JOBSTEP].Executor, "run_job", _run_step))
     if report := sys.modules.get(REPORT):
         wrappers += [(report, f"render_{part}", _as_script) for part in ("results", "categories")]
         wrappers.append((report.results, "get_result_uri", _quote_address))
@@ -60,8 +71,9 @@ def check_executor(workflow: Any) -> None:
     """
     if missing := install():
         raise ValueError(
-            f"Snakemake's executors lack {missing[0]}, so a shell might run the names of files. "
-            "Install the tested versions: pip install snakemake-executor-plugin-slurm==2.8.0 "
+            f"Snakemake's executors lack {missing[0]}, so jobs might fail, or a shell might run "
+            "the names of files. Install the tested versions: pip install "
+            "snakemake-executor-plugin-slurm==2.8.0 snakemake-executor-plugin-slurm-jobstep==0.6.1 "
             "snakemake-interface-executor-plugins==9.4.0"
         )
     if workflow.executor_plugin.name != "slurm":
@@ -112,6 +124,32 @@ def for_sbatch(command: str) -> str:
 
 def _name_log_folder(original: Callable[..., str], job: Any) -> str:
     return LOG_PATTERN.sub("_", original(job))
+
+
+def _config_variables() -> dict[str, str]:
+    return {name: os.environ[name] for name in CONFIG_VARIABLES if name in os.environ}
+
+
+def _keep_config(clear_environment: Callable[[], None]) -> None:
+    """Let a call inside a Slurm job find Slurm after the plugin has dropped the job's variables."""
+    kept = _config_variables()
+    clear_environment()
+    os.environ.update(kept)
+
+
+def _default_partition(original: Callable[..., str], *arguments: Any) -> str:
+    return os.environ.get("SBATCH_PARTITION") or original(*arguments)
+
+
+def _run_step(executor: Any, original: Callable[..., None], job: Any) -> None:
+    """Let `srun` find Slurm. The plugin removes the variables right before it calls `Popen`."""
+
+    def popen(*arguments: Any, env: dict[str, str] | None = None, **options: Any) -> Any:
+        return subprocess.Popen(*arguments, env=env and env | _config_variables(), **options)
+
+    module = SimpleNamespace(vars(subprocess) | {"Popen": popen})
+    with patch.object(sys.modules[JOBSTEP], "subprocess", module):
+        original(executor, job)
 
 
 def _as_script(original: Callable[..., str], *arguments: Any) -> str:

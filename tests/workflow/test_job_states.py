@@ -9,8 +9,7 @@ import pytest
 from snakemake.exceptions import WorkflowError
 
 from lrtl.workflow.slurm import job_states
-from lrtl.workflow.slurm.bundles import IS_BUNDLED
-from lrtl.workflow.slurm.job_states import MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
+from lrtl.workflow.slurm.job_states import IS_BUNDLED, MAX_RELEASES, MAX_UNLISTED_CHECKS, Watch
 from lrtl.workflow.slurm.submission import SUBMISSION, mark_finished
 
 # Each prints a file, and fails without it.
@@ -30,6 +29,7 @@ class Executor:
         settings = Namespace(init_seconds_before_status_checks=40, keep_successful_logs=False)
         self.workflow, self.run_uuid, self.ends = Namespace(executor_settings=settings), "ours", []
         self.job = Namespace(rule=Namespace(name="flow"), wildcards_dict={}, resources={})
+        self.job.log = ["own.log"]
         self.job.is_group = lambda: False
         self.aux = {"slurm_logfile": Path("log")}
         self.watch = Watch(self)
@@ -39,6 +39,7 @@ class Executor:
 
     def report_job_error(self, _submitted, msg, aux_logs):
         self.ends.append("error")
+        self.said = msg
 
     def check(self, times=1):
         """Return the job's end, or None if it is still active after some checks."""
@@ -110,6 +111,17 @@ def test_a_job_that_may_still_run_fails_only_once_it_is_cancelled(executor, capl
 def test_a_failed_job_is_cancelled_so_that_slurm_does_not_requeue_it(executor):
     Path("queue").write_text("7|NODE_FAIL|NodeDown")
     assert executor.check() == "error" and Path("acts").read_text() == "scancel 7\n"
+
+
+@pytest.mark.parametrize(("own_log", "is_shown"), [(None, True), ("", True), ("Error", False)])
+def test_the_end_of_slurms_log_stands_in_for_an_empty_one(executor, own_log, is_shown):
+    Path("queue").write_text("7|FAILED")
+    command = 100 * b"            --flag\n"
+    Path("log").write_bytes(b"first\n" + 100 * b"\xff\n" + b"srun: fatal\n" + command)
+    if own_log is not None:
+        Path("own.log").write_text(own_log)
+    assert executor.check() == "error"
+    assert ("srun: fatal" in executor.said) == is_shown and "first" not in executor.said
 
 
 def test_a_failed_launch_is_released_but_not_for_ever(executor):

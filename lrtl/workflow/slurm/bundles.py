@@ -1,31 +1,39 @@
-"""Submit short jobs that are ready at the same time as one Slurm job.
+"""Submit short jobs that are ready at the same time as one Slurm job, within the user's limits.
 
 Snakemake's groups are fixed in the plan. A group waits for the inputs of all its jobs, a failure
 deletes the outputs of all, and checking the groups takes quadratic time. A bundle is formed only at
 submission. Its script runs each job's own command, and each job succeeds or fails by itself.
+
+`lrtl.workflow.adapter` puts the wrappers of this module around Snakemake's methods. A `node` is one
+of Snakemake's jobs, of which only the interface for plugins is used.
 """
 
+import logging
 import math
 import os
 import shlex
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 from typing import Any
 
 from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.costs import START_MINUTES, TIME_MARGIN, estimate_job
 from lrtl.workflow.quoting import for_sbatch
+from lrtl.workflow.slurm.job_states import IS_BUNDLED
+from lrtl.workflow.slurm.site_limits import Partitions
 from lrtl.workflow.slurm.submission import mark_of
 
 MAX_JOB_SECONDS = 120  # the estimate of a short job
 START_SECONDS = 15  # of Snakemake on the node, for each job
-MAX_BUNDLE_SECONDS = 15 * 60  # the estimate of a bundle, whose time limit is then an hour
-MAX_JOBS = 32  # a power of two, so that their fractions of a place in the queue add up exactly
+MAX_BUNDLE_SECONDS = 15 * 60  # the estimate of a bundle
+MAX_BUNDLE_MINUTES = 60  # its time limit; under a shorter one, bundles shrink in proportion
+MAX_JOBS = 32  # in a bundle
 SIZES = ("runtime", "mem", "disk", "tmpdir")  # resources in which the jobs of a bundle may differ
-IS_BUNDLED = "is_bundled"  # a key in the `aux` of a submitted job
+USER_MINUTES = "user_minutes"  # among a planned job's resources: the user's time limit for it
+
+logger = logging.getLogger(__name__)
 
 
 def short_seconds(job: Job) -> float | None:
@@ -51,7 +59,8 @@ def describe_submissions(jobs: Sequence[Job]) -> str:
             awaited = frozenset(map(submission_of.get, job.inputs))
             ready[_kind(job.rule, job.resources), awaited].append(index)
         for together in ready.values():
-            for members in _pack(together, seconds):
+            limit = jobs[together[0]].resources.get(USER_MINUTES)
+            for members in _pack(together, seconds, limit):
                 outputs = (path for index in members for path in jobs[index].outputs)
                 submission_of |= dict.fromkeys(outputs, len(submissions))
                 submissions.append(members)
@@ -60,15 +69,13 @@ def describe_submissions(jobs: Sequence[Job]) -> str:
 
 
 class Bundle:
-    """Stands for several of Snakemake's jobs while the executor submits them."""
+    """Stands for some of Snakemake's jobs while the executor submits them with a time limit."""
 
-    def __init__(self, nodes: list[Any], seconds: float) -> None:
+    def __init__(self, nodes: list[Any], minutes: int) -> None:
         self.nodes = nodes
         self.largest = max(nodes, key=lambda node: node.resources.get("mem_mb") or 0)
-        own_limits = (node.resources.get("runtime") or 0 for node in nodes)
-        runtime = max(START_MINUTES + math.ceil(TIME_MARGIN * seconds / 60), *own_limits)
         resources = self.largest.resources
-        self.resources = type(resources)(fromdict=dict(resources.items()) | {"runtime": runtime})
+        self.resources = type(resources)(fromdict=dict(resources.items()) | {"runtime": minutes})
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.largest, name)
@@ -80,59 +87,104 @@ class Bundle:
 
 
 class Bundler:
-    """Bundles the short jobs of a call."""
+    """Bundles the short jobs of a call, and counts submissions in place of jobs for `--jobs`.
 
-    def __init__(self) -> None:
-        self.seconds: dict[Any, float | None] = {}  # by Snakemake's job; see `short_seconds`
+    Args:
+        seconds: the `short_seconds` of the planned nodes. It may grow during the call.
+        places: the number of submissions that may be queued at once.
+        running: the nodes that Snakemake has started, and that have not ended.
+        user_minutes: gives the time limit that the user has specified for a node, if any.
+        partitions: their time limits hold for the other nodes.
+    """
 
-    def plan(self, jobs: Mapping[Any, Job]) -> None:
-        """Note the short jobs. Each takes only a fraction of one of the places of `--jobs`."""
-        for node, job in jobs.items():
-            if node not in self.seconds and not (node.is_local or node.group):
-                self.seconds[node] = short_seconds(job)
-                if self.seconds[node]:
-                    node.scheduler_resources["_nodes"] = 1 / MAX_JOBS
+    def __init__(
+        self,
+        seconds: Mapping[Any, float | None],
+        places: int,
+        running: Collection[Any],
+        user_minutes: Callable[[Any], int | None],
+        partitions: Partitions,
+    ) -> None:
+        self.seconds, self.places, self.running = seconds, places, running
+        self.user_minutes, self.partitions = user_minutes, partitions
+        self.submission_of: dict[Any, object] = {}  # a token for each node's latest submission
+        self.shortened_rules: set[str] = set()
 
-    def attach(self, executor: Any) -> None:
-        """Have a Slurm executor submit bundles, and report on their jobs."""
-        executor.run_jobs = partial(self._run_jobs, executor.run_jobs)
-        executor.format_job_exec = partial(_format_command, executor.format_job_exec)
-        executor.report_job_submission = partial(_report_each, executor.report_job_submission)
-        executor.report_job_error = partial(_report_each, executor.report_job_error)
+    @property
+    def free_places(self) -> int:
+        """How many more submissions may be queued. A local job takes a place too."""
+        taken = {self.submission_of.get(node, node) for node in self.running}
+        return max(self.places - len(taken), 0)
 
-    def _run_jobs(self, submit: Callable[[list[Any]], None], nodes: list[Any]) -> None:
-        """Submit the jobs that are ready. A job that has failed before is submitted alone."""
+    def admit(self, nodes: Iterable[Any]) -> list[Any]:
+        """Choose those ready jobs whose submissions fit into the free places, by priority."""
+        submissions = self._divide(nodes)
+        submissions.sort(key=lambda members: -max(node.priority for node in members))
+        return [node for members in submissions[: self.free_places] for node in members]
+
+    def run_jobs(self, submit: Callable[[list[Any]], None], nodes: list[Any]) -> None:
+        """Submit the jobs that were admitted."""
+        submissions = self._divide(nodes)
+        for members in submissions:
+            self.submission_of |= dict.fromkeys(members, object())
+        submit([*map(self._with_time_limit, submissions)])
+
+    def _divide(self, nodes: Iterable[Any]) -> list[list[Any]]:
+        """Divide jobs among submissions. A job that has failed before is submitted alone."""
         submissions, alike = [], defaultdict(list)
         for node in nodes:
             if self.seconds.get(node) and node.attempt == 1:
-                alike[_kind(node.rule.name, node.resources)].append(node)
+                alike[_kind(node.rule.name, node.resources), self._max_minutes(node)].append(node)
             else:
-                submissions.append(node)
-        for together in alike.values():
-            for members in _pack(sorted(together, key=lambda node: node.jobid), self.seconds):
-                seconds = sum(self.seconds[node] or 0 for node in members)
-                submissions.append(Bundle(members, seconds) if len(members) > 1 else members[0])
-        submit(submissions)
+                submissions.append([node])
+        for (_, limit), together in alike.items():
+            submissions += _pack(sorted(together, key=lambda node: node.jobid), self.seconds, limit)
+        return submissions
+
+    def _max_minutes(self, node: Any) -> int | None:
+        return self.user_minutes(node) or self.partitions.max_minutes(node)
+
+    def _with_time_limit(self, members: list[Any]) -> Any:
+        """Make a bundle of several jobs, or of one whose own time limit is too long."""
+        first = members[0]
+        if first not in self.seconds:  # a group, or a job of the user's rules
+            return first
+        limit = self._max_minutes(first)
+        minutes = max(node.resources.get("runtime") or 0 for node in members)
+        if limit and minutes > limit and first.rule.name not in self.shortened_rules:
+            self.shortened_rules.add(first.rule.name)
+            logger.warning(
+                f"Jobs of {first.rule.name} ask for the {limit} minutes that their partition "
+                f"allows, in place of {minutes}. If that is too short, set their partition or "
+                "runtime in slurm/config.yaml."
+            )
+        if len(members) == 1:
+            return Bundle(members, limit) if limit and minutes > limit else first
+        seconds = sum(self.seconds[node] or 0 for node in members)
+        minutes = max(minutes, START_MINUTES + math.ceil(TIME_MARGIN * seconds / 60))
+        return Bundle(members, min(minutes, limit or minutes))
 
 
-def _format_command(command_of: Callable[[Any], str], job: Any) -> str:
+def format_command(command_of: Callable[[Any], str], job: Any) -> str:
     """Write a bundle's script. After a requeue, it skips the jobs that have finished."""
-    if not isinstance(job, Bundle):
-        return command_of(job)
+    nodes = job.nodes if isinstance(job, Bundle) else [job]
+    if len(nodes) == 1:
+        return command_of(nodes[0])
     lines = ["status=0"]
-    for node in job.nodes:
+    for node in nodes:
         mark = shlex.quote(str(mark_of(node)))
         lines.append(f"test -e {mark} || ( {command_of(node)} ) || status=1")
     lines.append("exit $status\n")
-    script: Path = mark_of(job.nodes[0]).with_suffix(".sh")
+    script: Path = mark_of(nodes[0]).with_suffix(".sh")
     script.write_bytes(os.fsencode("\n".join(lines)))
     return for_sbatch(f"sh {shlex.quote(str(script))}")
 
 
-def _report_each(report: Callable[..., None], submitted: Any, *args: Any, **options: Any) -> None:
+def report_each(report: Callable[..., None], submitted: Any, *args: Any, **options: Any) -> None:
+    """Report on each job of a submission."""
     if not isinstance(submitted.job, Bundle):
         return report(submitted, *args, **options)
-    aux = (submitted.aux or {}) | {IS_BUNDLED: True}
+    aux = (submitted.aux or {}) | {IS_BUNDLED: len(submitted.job.nodes) > 1}
     for node in submitted.job.nodes:
         report(replace(submitted, job=node, aux=aux), *args, **options)
 
@@ -144,13 +196,16 @@ def _kind(rule: str, resources: Any) -> Hashable:
 
 
 def _pack[Item: Hashable](
-    items: Iterable[Item], seconds: Mapping[Item, float | None]
+    items: Iterable[Item], seconds: Mapping[Item, float | None], max_minutes: int | None = None
 ) -> list[list[Item]]:
-    """Divide jobs among submissions. One without `seconds` has its own.
+    """Divide jobs among submissions that fit a time limit. One without `seconds` has its own.
 
     >>> _pack("abcd", {"a": 500, "b": None, "c": 300, "d": 300})
     [['b'], ['a', 'c'], ['d']]
+    >>> _pack("abc", {"a": 100, "b": 100, "c": 150}, max_minutes=20)
+    [['a', 'b'], ['c']]
     """
+    fraction = min((max_minutes or MAX_BUNDLE_MINUTES) / MAX_BUNDLE_MINUTES, 1)
     alone: list[list[Item]] = []
     bundles: list[list[Item]] = []
     room = 0.0
@@ -160,7 +215,7 @@ def _pack[Item: Hashable](
             continue
         if needed > room or len(bundles[-1]) == MAX_JOBS:
             bundles.append([])
-            room = MAX_BUNDLE_SECONDS
+            room = fraction * MAX_BUNDLE_SECONDS
         bundles[-1].append(item)
         room -= needed
     return alone + bundles

@@ -10,14 +10,16 @@ import os
 import re
 import subprocess
 import time
-from collections import Counter, defaultdict
+from collections import Counter, defaultdict, deque
 from collections.abc import AsyncIterator, Callable, Collection
 from contextlib import suppress
+from itertools import filterfalse
+from pathlib import Path
+from textwrap import indent
 from typing import Any, NamedTuple
 
 from snakemake.exceptions import WorkflowError
 
-from lrtl.workflow.slurm.bundles import IS_BUNDLED
 from lrtl.workflow.slurm.submission import has_finished, remove_marks
 
 ENDED = {
@@ -36,6 +38,9 @@ MAX_RELEASES = 2  # of a job that Slurm holds after a failed launch
 MAX_ANSWER_SECONDS = 60
 MAX_OUTAGE_HOURS = 6
 MAX_UNLISTED_CHECKS = 3  # the queue, the accounting or a network file system may lag behind
+SHOWN_LOG_LINES = 30  # Snakemake's own report of the error takes about half of them
+ECHOED_COMMAND = re.compile(r" {8}|\s*$")  # its lines in that report, which would hide the cause
+IS_BUNDLED = "is_bundled"  # a key in the `aux` of a submitted job
 
 logger = logging.getLogger(__name__)
 
@@ -147,7 +152,7 @@ class Watch:
     def _final_states(self, submissions: dict[str, list[Any]]) -> dict[str, str]:
         """Find the jobs that have ended. The queue comes first, as only it knows of a requeue."""
         name = self.executor.run_uuid
-        clusters = {number: _clusters_of(one.job) for number, (one, *_) in submissions.items()}
+        clusters = {number: clusters_of(one.job) for number, (one, *_) in submissions.items()}
         listed: dict[str, Status] = {}
         for some in {*clusters.values()}:
             listed |= queue_states(name, some)
@@ -208,7 +213,7 @@ class Watch:
         if state == "COMPLETED":
             return True
         try:
-            slurm("scancel", *_on(_clusters_of(members[0].job)), number)
+            slurm("scancel", *_on(clusters_of(members[0].job)), number)
         except (SlurmError, FileNotFoundError) as error:
             if state not in ENDED and not IS_GONE.search(str(error)):
                 self._say_once(f"cancel {number}", f"Waiting to cancel job {number}: {error}")
@@ -221,6 +226,7 @@ class Watch:
     def _report(self, number: str, state: str, members: list[Any]) -> None:
         """Report each job of a submission. One that has finished in a failed bundle counts."""
         log = members[0].aux["slurm_logfile"]
+        is_log_shown = False
         for one in members:
             is_marked = one.aux.get(IS_BUNDLED) and has_finished(one.job)
             remove_marks(one.job)
@@ -228,6 +234,9 @@ class Watch:
                 self.executor.report_job_success(one)
             else:
                 text = f"SLURM-job '{number}' failed, SLURM status is: '{state}'. "
+                if not is_log_shown and not _has_logged(one.job):
+                    text += _describe_end(log)
+                    is_log_shown = True
                 self.executor.report_job_error(one, msg=text, aux_logs=[str(log)])
         if state == "COMPLETED" and not self.settings.keep_successful_logs:
             with suppress(OSError):
@@ -245,10 +254,26 @@ class Watch:
             )
 
 
+def _has_logged(job: Any) -> bool:
+    """Tell whether all logs of a job have a line. Snakemake shows none after an empty one."""
+    with suppress(OSError):
+        return bool(job.log) and all(Path(log).stat().st_size for log in job.log)
+    return False
+
+
+def _describe_end(log: Path) -> str:
+    """Quote the last lines of Slurm's log, which a job that never started does not have."""
+    with suppress(OSError), log.open(encoding="utf-8", errors="replace") as file:
+        if lines := deque(filterfalse(ECHOED_COMMAND.match, file), maxlen=SHOWN_LOG_LINES):
+            return f"The end of {log} is:\n{indent(''.join(lines), 8 * ' ').rstrip()}\n"
+    return ""
+
+
 def _on(clusters: str | None) -> list[str]:
     return [f"--clusters={clusters}"] if clusters else []
 
 
-def _clusters_of(job: Any) -> str | None:
+def clusters_of(job: Any) -> str | None:
+    """Name the clusters that a job is submitted to, unless that is the local one."""
     stated = map(job.resources.get, ("clusters", "cluster", "slurm_cluster"))
     return next(filter(None, stated), os.environ.get("SBATCH_CLUSTERS"))
