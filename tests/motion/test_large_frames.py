@@ -111,6 +111,13 @@ def test_only_the_papers_estimator_on_davis_takes_large_frames(preset):
     assert {settings["flow"]["davis_frames"] for settings in others} == {"480p"}
 
 
+@pytest.mark.parametrize("preset", ["paper", "gpu"])
+@pytest.mark.parametrize("experiment", ["lrtl_self_trained", "lrtl_on_excerpts"])
+def test_the_authors_settings_do_not_reach_self_training(preset, experiment):
+    config = layered(ROOT, overrides={"preset": preset})
+    assert resolve(config, "davis", experiment) == resolve(config, "davis17m", experiment)
+
+
 def test_large_frames_cost_more_time_and_no_more_disk():
     words = [
         "flow",
