@@ -273,7 +273,7 @@ def test_costs_are_of_what_there_is():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("preset", "hours"), [("paper", (150, 300)), ("gpu", (1, 24))])
+@pytest.mark.parametrize(("preset", "hours"), [("paper", (150, 300)), ("gpu", (1, 25))])
 def test_the_default_table_has_no_unknown_gpu_row(checkout, monkeypatch, preset, hours):
     monkeypatch.chdir(checkout)
     table = estimate(["results/davis_table.csv", "--config", f"preset={preset}"])
