@@ -46,6 +46,12 @@ class JobGraph:
         }
         return {name: self.needed_by([names[name]]) for name in sorted(names, key=natural)}
 
+    @property
+    def papers(self) -> dict[str, set[int]]:
+        """The jobs that each whole paper needs, by the name of its target."""
+        pages = (n for n, job in enumerate(self.jobs) if job.command.verb == "paper-page")
+        return dict(sorted((self.jobs[index].rule, self.needed_by([index])) for index in pages))
+
     def describe_users(self, indices: Iterable[int]) -> str:
         """Name the tables that need any of some jobs. The text is empty if none does."""
         wanted = {*indices}

@@ -22,8 +22,9 @@ def price_tables(graph: JobGraph, estimates: pd.DataFrame, main: Collection[str]
         main: the names of the jobs that the DAVIS table needs.
 
     Returns:
-        A row for each table, with the hours on each device and `disk_gb`, each also as `added_...`.
-        `unknown` lists the rules, other than downloads, whose hours are in none of these sums.
+        A row for each table and each whole paper. It has the hours on each device and `disk_gb`,
+        each also as `added_...`. `unknown` lists the rules, other than downloads, whose hours are
+        in none of these sums.
     """
     is_added = pd.Series([job.name not in main for job in graph.jobs]).reindex(estimates.index)
     figures = pd.DataFrame(index=estimates.index)
@@ -33,7 +34,7 @@ def price_tables(graph: JobGraph, estimates: pd.DataFrame, main: Collection[str]
     figures = figures.join(figures.where(is_added, axis=0).add_prefix("added_"))
     is_unknown = estimates["hours"].isna() & (estimates["rule"] != "fetch")
     rows = []
-    for name, needed in graph.tables.items():
+    for name, needed in (graph.tables | graph.papers).items():
         own = estimates.index.isin(needed)
         unknown = ", ".join(estimates.loc[own & is_unknown, "rule"].unique())
         rows.append({"table": name, **figures[own].sum(), "unknown": unknown})
