@@ -438,6 +438,8 @@ class OutputFolder:
         root, about = stage or self.path, replace(shot, clip=Path(shot.clip).name).to_json()
         done = {"version": lrtl.__version__, "shot": about, **record._asdict()} if record else {}
         flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
+        if record and stage:  # else it is the record of an early release's outputs
+            flags["has_store"] = True
         if record and self.predicts:
             video, sheet = (root / f"{shot.name}{ending}" for ending in (".mp4", ".png"))
             overlay = video if video.exists() else sheet

@@ -81,14 +81,13 @@ class ShotData:
         if timeline and timeline.store:
             return timeline
         record = self.out / RECORD.format(self.name)
-        is_finished = "shot" in read_json(record)
+        is_finished = "shot" in (stored := read_json(record))
         is_bare = (self.pair[0] / NO_MASKS).exists()
         if is_bare and record.exists() and not is_finished:
             raise UnfinishedError(f"{self.pair[0]} is unfinished; repeat its command")
         had_store = is_finished and (self.out / OUTLINES.format(self.name)).exists()
-        is_recent = is_finished and "checksum" in read_json(record)
         is_staged = self.stage and (self.stage / TIMELINE.format(self.name)).exists()
-        if is_bare or (had_store and not is_staged) or (is_recent and not timeline):
+        if is_bare or (had_store and not is_staged) or (stored.get("has_store") and not timeline):
             raise DamageError(self.out, self.out / TIMELINE.format(self.name))
         return timeline
 
