@@ -9,6 +9,7 @@ from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 from zipfile import BadZipFile, ZipFile
 
 import numpy as np
@@ -138,6 +139,13 @@ def stage_store(
     stage_removal(stage, PLACES.format(shot.name))
     unknown = [frame for frame in frames if frame in masks.changed]
     return manifest.replace(ids=masks.store.manifest.ids, unknown=unknown), measures
+
+
+def listed_id_range(findings: dict[str, Any]) -> list[int]:
+    """Find the lowest and highest id that an `objects.json` lists or has repaired, if any."""
+    repaired = (repair["ids"] for repair in findings.get("repairs", ()))
+    numbers = {*map(int, findings.get("found", ()))}.union(*repaired)
+    return [min(numbers), max(numbers)] if numbers else []
 
 
 def sums_before_repair(folder: MaskFolder, extracted: Path, files: set[str]) -> dict[str, str]:

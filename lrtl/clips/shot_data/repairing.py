@@ -16,7 +16,7 @@ import numpy as np
 
 from lrtl.clips.clip_masks import ARCHIVE
 from lrtl.clips.records import read_json
-from lrtl.clips.shot_data.conversion import sums_before_repair
+from lrtl.clips.shot_data.conversion import listed_id_range, sums_before_repair
 from lrtl.clips.shot_data.edits import EditedMasks
 from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mask_folder import encode_ids
@@ -113,7 +113,7 @@ def stage_undo(data: ShotData, stage: Path) -> None:
         _stage_ids(data, stage, earlier, frames, findings)
     elif SUMS in files:  # 0.11.0 archived all id files, which then replace the store
         sums = [masks.foreground.sums, sums_before_repair(folder, new, {*written})]
-        timeline = data.timeline.with_store(repairs=repairs)
+        timeline = data.timeline.with_store(repairs=repairs, ids=listed_id_range(findings))
         stage_state(data, stage, timeline, sums, findings, has_store=False)
     else:
         raise ValueError(f"the store of {data.name} was made again from its masks, so {lost}")

@@ -20,7 +20,7 @@ from lrtl.clips.clip_masks import (
 )
 from lrtl.clips.records import read_json, read_record
 from lrtl.clips.shot_data import mending, repairing, updating
-from lrtl.clips.shot_data.conversion import UnconvertedMasks, timeline_of_masks
+from lrtl.clips.shot_data.conversion import UnconvertedMasks, listed_id_range, timeline_of_masks
 from lrtl.clips.shot_data.edits import Context, EditedMasks
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError
 from lrtl.clips.shot_data.manifest import (
@@ -122,10 +122,7 @@ class ShotData:
     @cached_property
     def id_range(self) -> list[int]:
         """The lowest and highest id that segmenting gave it; empty if it gave none."""
-        if self.manifest:
-            return self.manifest.ids
-        numbers = self._listed_ids().union(*(repair.ids for repair in self.repairs))
-        return [min(numbers), max(numbers)] if numbers else []
+        return self.manifest.ids if self.manifest else listed_id_range(self.findings)
 
     @property
     def lists_ids(self) -> bool:

@@ -4,14 +4,18 @@ import json
 import random
 import shutil
 from pathlib import Path
+from zipfile import ZipFile
 
 import numpy as np
 import pytest
+from PIL import Image
 
-from lrtl.clips.clip_masks import STORES, TIMELINES
+from lrtl.clips.clip_masks import REPAIRS, STORES, TIMELINES
+from lrtl.clips.records import read_json, write_json
 from lrtl.commands.repair import repair
 from lrtl.commands.verify import verify_products
 from lrtl.files.images import read_ids, write_mask
+from lrtl.files.whole import sha256_of, write_sums
 from tests.clips.export.outputs import frames
 from tests.clips.fakes import clip_at, contents
 from tests.clips.helpers import OUT, segment, warnings
@@ -157,6 +161,45 @@ def test_an_edit_outlasts_damage_to_its_checksums_and_to_its_file(made):
     path.write_bytes(path.read_bytes()[:-30])
     segment(clip)
     assert exported() == expected and made == ["a"]
+
+
+def test_a_repair_of_release_11_is_undone_after_later_ones():
+    segment(clip_at(Path("a.mp4"), 8))
+    first, folder = exported(), OUT / "a_objects"
+    before = {path.name: path.read_bytes() for path in folder.iterdir()}
+    for path in (changed := sorted(folder.glob("*.png"))[3:]):  # in other bytes than lrtl's
+        image = Image.open(path)
+        image.point([0, 2, 1, *range(3, 256)]).save(path)
+    swap = {"kind": "swap", "ids": [1, 2], "first": "00003"}
+    write_json(folder / "objects.json", json.loads(before["objects.json"]) | {"repairs": [swap]})
+    write_sums(folder)
+    (OUT / REPAIRS / "a").mkdir(parents=True)
+    with ZipFile(OUT / REPAIRS / "a/1.zip", "w") as archive:
+        for name in (*(path.name for path in changed), "objects.json", "SHA256SUMS"):
+            archive.writestr(name, before[name])
+        archive.writestr("undo.json", json.dumps({p.name: sha256_of(p) for p in changed}))
+    timeline = read_json(OUT / TIMELINES / "a.json")
+    write_json(OUT / TIMELINES / "a.json", {k: v for k, v in timeline.items() if k != "store"})
+    shutil.rmtree(OUT / STORES)
+    swapped = exported()
+    repair(OUT, remove=3)
+    repair(OUT, undo=True)
+    assert exported() == swapped != first
+    repair(OUT, undo=True)
+    verify_products(OUT)
+    assert exported() == first
+
+
+def test_the_viewer_draws_no_damaged_outlines(browser):
+    segment(clip_at(Path("a.mp4"), 8), no_masks=True)
+    page, script = browser.new_page(), OUT / STORES / "a.js"
+    page.goto((OUT / "index.html").absolute().as_uri())
+    page.wait_for_function("shots[0].outlines?.length === 8")
+    script.write_text(script.read_text().replace('"1 2 4', '"1 22 4', 1))
+    page.reload()
+    page.get_by_text("missing or damaged").wait_for()
+    assert page.evaluate("objectsAt(shots[0], 0)") == []
+    page.close()
 
 
 def test_an_edit_before_a_repair_does_not_stop_its_undoing():
