@@ -1,17 +1,29 @@
 // Read the objects of a frame from their outlines, whose format lrtl/clips/shot_data/outlines.py describes.
 
 const FIRST_CODE = 40;
+const VERSION_BYTES = 6;
 
 // The outlines are in a script, which a page on disk may load, unlike any other file.
 function loadOutlines(one, done) {
-  const finish = ({ target, type }) => {
+  const finish = async ({ target, type }) => {
     target.remove();
-    one.outlines = type === "load" ? window.outlines : undefined;
+    const lines = type === "load" ? window.outlines : undefined;
+    window.outlines = undefined;
+    one.outlines = Array.isArray(lines) && (await isIntact(lines, one.store)) ? lines : undefined;
     done();
   };
   document.head.append(
     make("script", { src: stored(one, ".js"), onload: finish, onerror: finish }),
   );
+}
+
+// Check outlines against the digits of their SHA-256 that begin the store's version.
+async function isIntact(lines, { version }) {
+  if (!crypto.subtle) return true; // browsers withhold it from a plain HTTP server
+  const text = new Blob(lines.map((line) => `${JSON.stringify(line)},\n`));
+  const digest = await crypto.subtle.digest("SHA-256", await text.arrayBuffer());
+  const bytes = [...new Uint8Array(digest, 0, VERSION_BYTES)];
+  return version.startsWith(bytes.map((byte) => byte.toString(16).padStart(2, "0")).join(""));
 }
 
 // List the objects of a frame with their present ids, their rings and boxes. The id 0 is none.

@@ -183,7 +183,8 @@ function showShot(index, start, contact) {
     say("outlines", "Loading the objects…");
     loadOutlines(one, () => {
       if (one !== shot) return;
-      say("outlines", one.outlines ? "" : "The file of the objects' outlines is missing.");
+      const remedy = "Repeat the command that wrote them.";
+      say("outlines", one.outlines ? "" : `The outlines are missing or damaged. ${remedy}`);
       render();
     });
   }
