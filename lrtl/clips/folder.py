@@ -50,6 +50,7 @@ from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import SUMS, check_record, sha256_of, sha256_of_folder
+from lrtl.files.yaml_files import load_yaml
 from lrtl.media.paths import check_length, folded
 from lrtl.objects.labels import OBJECTS_FILE
 
@@ -501,7 +502,7 @@ class OutputFolder:
             frames = {} if fits or edited_file([masks]) else {"frames": "another range"}
             stated = {"fps": None, "ignore": None} | earlier_releases.predicted_settings(about)
             return Record(wanted.settings | stated | frames, [*stated])
-        if not (old := earlier_releases.find_record(self.path, self.work, shot)):
+        if not (old := earlier_releases.find_record(self.path, self.work, shot, load_yaml)):
             return None
         inputs = _input_settings(old.shot)
         return Record(inputs | old.settings, [*inputs, *old.chosen])

@@ -6,9 +6,10 @@ one record per shot for the training-free qualities, and one per training run fo
 
 import hashlib
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -17,14 +18,14 @@ import numpy as np
 import yaml
 from PIL import Image
 
-from lrtl.files.yaml_files import load_yaml
-
 SUMS = "SHA256SUMS"
 UNREADABLE = (OSError, ValueError, LookupError, TypeError, AttributeError, yaml.YAMLError)
 FLAG_DEFAULTS = {"merge.refinement": "none", "merge.parallax": "kept"}
 MAX_JPEG_ERROR = 3.0  # mean difference, of 255, between a frame and its prepared copy
 PREDICTED = "predicted.json"  # the record in a mask folder of `lrtl predict`, up to 0.9.0
 FIRST_RUN = "clips/lrtl/seed0"  # the only run that version 1 trained
+
+type LoadYaml = Callable[[Path], Any]
 
 
 class OldRecord(NamedTuple):
@@ -35,12 +36,12 @@ class OldRecord(NamedTuple):
     chosen: list[str]
 
 
-def find_record(out: Path, work: Path, shot: Any) -> OldRecord | None:
+def find_record(out: Path, work: Path, shot: Any, load_yaml: LoadYaml) -> OldRecord | None:
     """Find what an earlier release made the outputs under the name of a `Shot` from."""
     with suppress(*UNREADABLE):
         return _training_free(work / "instant" / f"{shot.name}.json")
     for folder in sorted(work.glob("*/")):
-        for read in (_trained, _first_release):
+        for read in (_trained, partial(_first_release, load_yaml)):
             with suppress(*UNREADABLE):
                 if record := read(out, folder, shot):
                     return record
@@ -104,7 +105,7 @@ def _trained(out: Path, folder: Path, shot: Any) -> OldRecord | None:
     return OldRecord(shots[index], settings, ["quality", *_flat(overrides)])
 
 
-def _first_release(out: Path, folder: Path, shot: Any) -> OldRecord | None:
+def _first_release(load_yaml: LoadYaml, out: Path, folder: Path, shot: Any) -> OldRecord | None:
     stored = json.loads((folder / "resources/clips" / f"{shot.name}.json").read_text("utf-8"))
     made, sums = folder / "results/masks" / FIRST_RUN / shot.name / SUMS, out / shot.name / SUMS
     lines = {*made.read_text("utf-8").splitlines()}

@@ -1,16 +1,18 @@
 """Scores of format version 1, which lack the columns that name their run."""
 
 import re
+from collections.abc import Callable
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
-
-from lrtl.files.yaml_files import load_yaml
 
 SCORES_OF_RUN = re.compile(r"(.*)/scores/([^/]+)/([^/]+)/seed(\d+)\.csv")
 
 
-def migrate_scores(rows: pd.DataFrame, path: Path) -> pd.DataFrame:
+def migrate_scores(
+    rows: pd.DataFrame, path: Path, load_yaml: Callable[[Path], Any]
+) -> pd.DataFrame:
     """Add the dataset, experiment, network and seed that the path of old scores stands for."""
     named = SCORES_OF_RUN.fullmatch(Path(path).absolute().as_posix())
     if "experiment" in rows or not named:

@@ -181,8 +181,9 @@ def read_runs(scores: list[Path]) -> pd.DataFrame:
         rows = read_csv(path, dtype=_NAMES)
         if "experiment" not in rows:
             from lrtl.compat.scores import migrate_scores
+            from lrtl.files.yaml_files import load_yaml
 
-            rows = migrate_scores(rows, path)
+            rows = migrate_scores(rows, path, load_yaml)
         if missing := {*RUN, "J_oracle", "F"} - set(rows):
             remedy = f"score its masks again: `snakemake --cores 1 {path} --forcerun score`"
             if missing == {"J_oracle"}:
