@@ -7,6 +7,7 @@ latter alone, and so was `laptop`, in bfloat16. A higher J passes.
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from functools import partial
@@ -97,7 +98,7 @@ def by_command(folder, *flags):
     return folder / "out"
 
 
-def by_workflow(folder, experiment, mirror):
+def by_workflow(folder, experiment, mirror, *targets):
     """Run an experiment at `preset=laptop` on those clips, and return the folder of their masks."""
     work, masks = folder / "work", f"results/masks/mine/{experiment}/seed0"
     work.mkdir(exist_ok=True)
@@ -105,8 +106,8 @@ def by_workflow(folder, experiment, mirror):
     config = {"preset": "laptop", "mirror": str(mirror.resolve()), "datasets": {"mine": own}}
     config["experiments"] = {"maskformer_dinov2": RECIPE}
     (work / "config.yaml").write_text(yaml.safe_dump(config))
-    targets = [f"{masks}/{clip.name}" for clip in sorted((folder / "JPEGImages").iterdir())]
-    run(work, "snakemake", *targets, "--snakefile", ROOT / "Snakefile", "--cores=1")
+    clips = [f"{masks}/{clip.name}" for clip in sorted((folder / "JPEGImages").iterdir())]
+    run(work, "snakemake", *clips, *targets, "--snakefile", ROOT / "Snakefile", "--cores=1")
     return work / masks
 
 
@@ -178,6 +179,17 @@ def test_the_preset_laptop(laptop_clips, mirror):
         "of 60 frames to train on"
         in (laptop_clips / "work/logs/train/mine/lrtl/seed0.log").read_text()
     )
+
+
+@pytest.mark.long
+@pytest.mark.usefixtures("dinov2_weights")
+def test_a_copy_of_a_run_predicts(laptop_clips, archive, mirror, tmp_path):
+    trained = "results/runs/mine/lrtl/seed0"
+    by_workflow(laptop_clips, "lrtl", mirror, f"{trained}/foreground.csv")
+    shutil.copytree(laptop_clips / "work" / trained, tmp_path / "copy")
+    unpack(archive, ["bus"], 1, tmp_path)
+    run(tmp_path, "lrtl", "predict", "copy", "JPEGImages/bus", "-o", "new", "--threads=1")
+    assert mean_j(tmp_path / "new/bus", tmp_path / "truth/bus") > 60
 
 
 @pytest.mark.long
