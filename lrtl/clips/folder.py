@@ -315,10 +315,15 @@ class OutputFolder:
 
     def _damage(self, shot: Shot, earlier: Record | None, wanted: Record) -> DamageError | None:
         """Find a lost file of a shot that is otherwise as wanted, as far as is known."""
-        is_other = earlier is not None and earlier.difference(wanted)
-        if is_other or not all(map(Path.exists, self.needed(shot.name))):
+        if earlier is not None and earlier.difference(wanted):
             return None
-        return ShotData(self.path, shot.name, trusts_dates=False).needs_segmenting()
+        data, needed = ShotData(self.path, shot.name, trusts_dates=False), self.needed(shot.name)
+        if not (missing := [path for path in needed if not path.exists()]):
+            return data.needs_segmenting()
+        with suppress(ValueError):  # else it is made anew, as it is if both folders are gone
+            if len(missing) < len(needed) and data.manifest and data.manifest.changes:
+                return DamageError(self.path, missing[0])
+        return None
 
     def is_restored(self, name: str) -> bool:
         """Tell whether `add` has kept a shot, and has only restored its lost files."""

@@ -82,7 +82,7 @@ def _touch(one: Region, other: Region) -> bool:
     wider = cv2.dilate(wider, np.ones((3, 3), np.uint8))
     x, y = (b - a + margin for a, b in zip(one.corner, other.corner, strict=True))
     wider, patch = wider[max(y, 0) :, max(x, 0) :], other.patch[max(-y, 0) :, max(-x, 0) :]
-    shared = tuple(map(slice, map(min, wider.shape, patch.shape)))
+    shared = tuple(map(slice, map(min, wider.shape, patch.shape, strict=True)))
     return bool((wider[shared] & patch[shared]).any())
 
 

@@ -80,4 +80,4 @@ def _parts(places: np.ndarray, counted: np.ndarray, is_bridged: np.ndarray) -> l
     breaks = np.sort(order[paused[order].cumsum() > MAX_PAUSED_ROWS])
     starts = [0, *np.floor(places[breaks]).astype(int).tolist()]
     ends = [*(int(places[t - 1]) + 1 if t else 0 for t in breaks), int(places[-1]) + 1]
-    return [rows for rows in map(range, starts, ends) if rows]
+    return [rows for rows in map(range, starts, ends, strict=True) if rows]

@@ -112,7 +112,7 @@ class Video:
         names, positions = [f.name for f in self.frames], [f.position for f in self.frames]
         every = min((b - a for a, b in pairwise(positions)), default=1)
         slots = (positions[0] + every * slot for slot in frame_slots(names))
-        return dict(zip(names, map(max, slots, positions), strict=True))
+        return dict(zip(names, map(max, slots, positions, strict=True), strict=True))
 
     @cached_property
     def _source_times(self) -> list[float]:

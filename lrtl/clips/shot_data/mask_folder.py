@@ -54,6 +54,10 @@ class MaskFolder:
         self.trusts_dates = False
         self._expect(sums)
 
+    def omit(self) -> None:
+        """Take a folder without any mask for one whose view is missing, and not for edits."""
+        self._expect({})
+
     def _expect(self, sums: dict[str, str]) -> None:
         self.sums = sums
         self.has_checksums = bool(sums) and SUMS not in sums  # as in the first release

@@ -97,7 +97,7 @@ def stage_restored(data: ShotData, stage: Path) -> bool:
     out, name = data.out, data.name
     new = read_timeline(stage, name)
     assert new is not None
-    file = f"{(data.pair[1] if data.pair[1].is_dir() else data.pair[0]).name}/{OBJECTS_FILE}"
+    file = f"{data.pair[len(new.frames) > 1].name}/{OBJECTS_FILE}"
     has_record = "shot" in (read_record(out / RECORD.format(name)) or {})
     old = None if _damage(lambda: data.timeline) else data.timeline
     listed = read_json(out / file)

@@ -193,7 +193,7 @@ def _stage_ids(
     assert data.timeline is not None
     masks, objects = data.masks, data.masks.objects
     folder, sums = stage / objects.path.name, {**objects.sums}
-    for name in filter(store.knows, frames if data.has_masks else ()):
+    for name in filter(store.knows, frames if objects.names else ()):
         content = encode_ids(store.masks(name)[0], masks.id_bits // 8)
         path = folder / f"{name}.png"
         if name not in objects.edited and name not in objects.deleted:

@@ -137,7 +137,9 @@ class ShotData:
     @cached_property
     def is_paired(self) -> bool:
         """Whether it has a folder of ids beside its foreground."""
-        return not self.has_masks or all(map(has_masks, self.pair))
+        is_clip = self.timeline is not None and self._is_recent and len(self.timeline.frames) > 1
+        has_pair = not self.has_masks or (is_clip and self.manifest is not None)
+        return has_pair or all(map(has_masks, self.pair))
 
     @property
     def is_stored(self) -> bool:
@@ -297,7 +299,8 @@ class ShotData:
 
     @property
     def _findings_file(self) -> Path:
-        folder = self.pair[1] if self.pair[1].is_dir() else self._found or self.pair[0]
+        has_ids = self.pair[1].is_dir() or self.is_paired
+        folder = self.pair[1] if has_ids else self._found or self.pair[0]
         return staged_or_not(self.out, f"{folder.name}/{OBJECTS_FILE}", self.stage)
 
     @property
@@ -329,20 +332,19 @@ class ShotData:
         if not self.is_paired:
             if len(frames) == 1 and not has_sums and self._is_recent:  # a photo
                 folders[0].compare(frames, lambda name: self._store.masks(name)[1])
-            elif len(frames) > 1 and self._is_recent and not has_masks(self.pair[1]):
-                raise DamageError(self.out, self.pair[1])
             return None
-        if has_sums and self.has_masks and not all(folder.has_checksums for folder in folders):
+        if has_sums and any(folder.names and not folder.has_checksums for folder in folders):
             return None  # they had none when it was converted
         try:
             store = self._store
         except DamageError:
-            is_copy = self.has_masks and has_sums and not any(f.edited for f in folders)
+            is_copy = has_sums and all(f.names and not f.edited for f in folders)
             if is_copy:
                 return None
             raise
-        if not has_sums:
-            shown = frames if self.has_masks else []
-            folders[0].compare(shown, lambda name: store.masks(name)[1])
-            folders[1].compare(shown, lambda name: store.masks(name)[0])
+        for folder, part in zip(folders, (1, 0), strict=True):
+            if not folder.names:
+                folder.omit()
+            elif not has_sums:
+                folder.compare(frames, lambda name, part=part: store.masks(name)[part])
         return store

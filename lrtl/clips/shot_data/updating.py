@@ -122,10 +122,12 @@ def stage_state(
 def lacking_masks(data: ShotData, with_masks: bool) -> list[set[str]]:
     """Name the frames whose PNG is damaged or, if it is wanted, omitted, for each folder."""
     masks = data.masks
-    if not data.has_masks:
-        return [{*masks.store.frames} if with_masks else set() for _ in masks.folders]
     return [
         {n for n in folder.edited if masks.store.knows(n) and not is_readable(folder.file(n))}
+        if folder.names and data.has_masks
+        else {*masks.store.frames}
+        if with_masks
+        else set()
         for folder in masks.folders
     ]
 
@@ -135,7 +137,9 @@ def stage_view(data: ShotData, stage: Path, with_masks: bool) -> None:
     assert data.timeline is not None
     masks, lacking = data.masks, lacking_masks(data, with_masks)
     sums = [{**folder.sums} for folder in masks.folders]
+    damaged = set[str]()
     for folder, frames in zip(masks.folders, lacking, strict=True):
+        damaged |= frames & folder.edited
         for file in (f"{folder.path.name}/{name}.png" for name in frames & folder.edited):
             logger.warning(f"{data.out / file} is damaged, and is drawn again")
             stage_move(stage, file, f"{DAMAGED}/{file}")
@@ -143,7 +147,9 @@ def stage_view(data: ShotData, stage: Path, with_masks: bool) -> None:
     sums[0].pop(NO_MASKS, None)
     frames = sorted(set().union(*lacking))
     for name in tqdm(frames, f"writing {data.name}", leave=False, unit=" frames", delay=1):
-        seen = masks.store.manifest.edited.get(name)  # an edit, as the viewer has it
+        seen = (
+            masks.store.manifest.edited.get(name) if name in damaged else None
+        )  # the viewer's edit
         ids, mask = masks.store.masks(name) if seen is None else fill(seen, masks.size(name))
         encoded = encode_ids(mask, 1), encode_ids(ids, masks.id_bits // 8)
         for folder, own, wanted, content in zip(masks.folders, sums, lacking, encoded, strict=True):

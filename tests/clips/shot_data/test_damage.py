@@ -113,6 +113,19 @@ def test_a_clip_without_masks_survives_the_loss_of_a_folder(lost):
     assert exported() == first
 
 
+@pytest.mark.parametrize("lost", ["a", "a_objects"])
+@pytest.mark.parametrize("no_masks", [True, False])
+def test_repairs_outlast_the_loss_of_one_folder_of_masks(lost, no_masks):
+    segment(clip := clip_at(Path("a.mp4"), 8), no_masks=no_masks)
+    repair(OUT, join=(2, 3))
+    expected, files = exported(), {*contents(OUT / lost)}
+    shutil.rmtree(OUT / lost)
+    assert no_masks or exported() == expected
+    segment(clip, no_masks=no_masks)
+    verify_products(OUT)
+    assert exported() == expected and {*contents(OUT / lost)} == files
+
+
 def test_a_repair_uses_no_damaged_outlines():
     segment(clip_at(Path("a.mp4"), 8), no_masks=True)
     change(OUT / STORES / "a.js", random.Random(0))
