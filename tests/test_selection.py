@@ -90,7 +90,7 @@ def ci(tmp_path):
     scripts = {"make": '[ "$1" != "$FAILING" ]', "python": f'cd "{ROOT}"; "{sys.executable}" "$@"'}
     scripts |= {name: f"echo /bin/{name}" for name in ("python3.14", "python3.15")}
     for name, script in (
-        scripts | dict.fromkeys(["chromium", "firefox", "g++", "slurmctld"], "")
+        scripts | dict.fromkeys(["chromium", "firefox", "g++", "pdflatex", "slurmctld"], "")
     ).items():
         (tools / name).write_text(f"#!/bin/sh\n{script}\n")
         (tools / name).chmod(0o755)
