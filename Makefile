@@ -105,6 +105,7 @@ FIND_PYTHON = { $(PRINT_PYTHON) || (cd / && $(PRINT_PYTHON)); } 2>/dev/null
 MINOR_VERSION = -c 'import sys; print(*sys.version_info[:2], sep=".")'
 
 $(BIN)/pip: | python-version
+	@mkdir -p $(VENV)  # venv fails if a second call makes this folder at the same moment
 	@"$$($(FIND_PYTHON))" -m venv $(VENV)
 
 python-version:
