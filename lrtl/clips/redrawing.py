@@ -6,11 +6,9 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import PLAIN, RECORD
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import stamped
 from lrtl.clips.overlay import Overlay
-from lrtl.clips.records import write_record
 from lrtl.clips.shot_data.measures import Masks
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding, stage_removal, staged
@@ -30,7 +28,7 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
     Raises:
         ValueError: a mask cannot be read, or the overlay is no longer the one that lrtl wrote.
     """
-    name, plain = shot.name, out.path / PLAIN.format(shot.name)
+    name = shot.name
     with holding(out.path):
         data = ShotData(out.path, name, trusts_dates=False)
         if not (timeline := data.timeline):
@@ -39,6 +37,7 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
             with staged(out.path) as stage:
                 data.stage_view(stage, with_masks=not out.no_masks)
             data = out.shot(name)
+        plain = data.video_in(out.path)
         is_edited, lost = data.is_edited(), {error.path for error in data.find_damage()}
         is_outdated = is_edited or bool(lost - {plain}) or data.is_outdated
         _, _, video, sheet, _ = out.files(name)
@@ -89,7 +88,7 @@ def _draw(
     frames = stamped(ShotReader().frames(shot), [*updated.times().values()])
     overlay, nothing = Overlay(shot, timeline.frames), np.zeros(size, np.uint8)
     read, empty = data.masks.read_all(overlay.names, size), Masks.of(nothing, nothing)
-    plain_file, painted_file = stage / PLAIN.format(name), stage / overlay.file_name
+    plain_file, painted_file = data.video_in(stage), stage / overlay.file_name
     plain_file.parent.mkdir(parents=True, exist_ok=True)
     files = plain_file if plain else None, painted_file if painted else None
     drawn = overlay.draw(frames, lambda _: next(read) if painted else empty, *files, 1)
@@ -99,5 +98,4 @@ def _draw(
     if plain:
         updated.stage_video(stage, overlay.times)
     if painted and "overlay" in data.record:
-        record = data.record | {"overlay": sha256_of(painted_file)}
-        write_record(stage / RECORD.format(name), record)
+        data.stage_overlay(stage, painted_file)

@@ -10,7 +10,7 @@ from typing import Annotated, NamedTuple
 from cyclopts import Parameter
 from pydantic import PositiveInt
 
-from lrtl.clips.clip_masks import COLLECTION, OBJECTS, PLAIN, VIDEOS, Clip, has_shots
+from lrtl.clips.clip_masks import COLLECTION, OBJECTS, VIDEOS, Clip, has_shots
 from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import follow_edits
@@ -84,7 +84,7 @@ def repair(
         if damage := data.needs_segmenting():
             raise damage
         shot, frames = _shot(chosen), data.stored_timeline().frames
-        if not (data.is_stored and (out.path / PLAIN.format(name)).exists()):
+        if not (data.is_stored and data.video_in(out.path).exists()):
             out.no_masks = not data.has_masks
             follow_edits(out, _with_clip(out, shot, clip or []), with_overlay=False)
             data = out.shot(name)

@@ -16,14 +16,9 @@ from lrtl.clips.clip_masks import (
 from lrtl.clips.folder import FORMAT_FILE
 from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
-from lrtl.clips.shot_data.mask_folder import is_readable
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding
-from lrtl.files.verify import Finding, faults_of, verify
-from lrtl.files.whole import SUMS
-
-EDITED = "if you changed it, exports use it as it is now"
-DELETED = "exports leave its frame out; restore it unless you deleted it"
+from lrtl.files.verify import Finding, verify
 
 
 def verify_products(results: Path) -> None:
@@ -39,7 +34,7 @@ def verify_products(results: Path) -> None:
     for out, names in _shots_in(results):
         checked[out / MADE_OF] = _check_index(out, names)
         for name in names:
-            checked[out / name] = _check_shot(ShotData(out, name))
+            checked[out / name] = ShotData(out, name).verify()
             checked[out / f"{name}{OBJECTS}"] = ()
     counts = verify(results, checked)
     if counts["damaged"] or counts["missing"]:
@@ -72,24 +67,3 @@ def _check_index(out: Path, names: list[str]) -> Iterator[Finding]:
     if (out / FORMAT_FILE).exists() and "format" not in read_json(out / FORMAT_FILE):
         yield Finding(out / FORMAT_FILE, "damaged", remedy_in(out))
     yield Finding(out / MADE_OF, errors[0].fault if errors else None, remedy_in(out))
-
-
-def _check_shot(data: ShotData) -> Iterator[Finding]:
-    """Check the stored files of a shot, and then its masks."""
-    errors = []
-    with holding(data.out), suppress(UnfinishedError):
-        errors = data.find_damage()
-    yield from (Finding(error.path, error.fault, error.remedy) for error in errors)
-    named = {error.path for error in errors}
-    for folder in data.pair:
-        if folder / SUMS in named or not (folder / SUMS).exists():
-            continue
-        for path, fault in faults_of(folder):
-            remedy = remedy_in(data.out)
-            if fault and path.suffix == ".png":
-                is_edit = path.exists() and is_readable(path)
-                remedy = EDITED if is_edit else remedy if path.exists() else DELETED
-            if path not in named:
-                yield Finding(
-                    path, fault, "it has no checksum" if fault == "unrecorded" else remedy
-                )

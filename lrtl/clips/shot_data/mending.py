@@ -5,7 +5,7 @@ there. Its masks, its edits and its repairs stay.
 """
 
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from math import prod
 from pathlib import Path
@@ -21,7 +21,7 @@ from lrtl.clips.clip_masks import (
     TABLE,
 )
 from lrtl.clips.records import read_json, read_record, write_json
-from lrtl.clips.shot_data.faults import DamageError, UnfinishedError
+from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
 from lrtl.clips.shot_data.manifest import (
     Repair,
     Timeline,
@@ -29,9 +29,9 @@ from lrtl.clips.shot_data.manifest import (
     staged_or_not,
     write_timeline,
 )
-from lrtl.clips.shot_data.mask_folder import checksum_of_masks
+from lrtl.clips.shot_data.mask_folder import checksum_of_masks, is_readable
 from lrtl.clips.shot_data.repairing import with_repair
-from lrtl.clips.shot_data.staging import stage_move
+from lrtl.clips.shot_data.staging import holding, stage_move
 from lrtl.clips.shot_data.store import (
     TABLE_ROLE,
     VERSION_DIGITS,
@@ -42,6 +42,7 @@ from lrtl.clips.shot_data.store import (
 )
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, VIDEO_ROLE
+from lrtl.files.verify import Finding, faults_of
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
 
@@ -49,6 +50,31 @@ if TYPE_CHECKING:
     from lrtl.clips.shot_data.shot import ShotData
 
 OUTDATED = "outdated"  # as `Timeline.edits`, which has the rest of the timeline computed again
+
+
+def verify(data: ShotData) -> Iterator[Finding]:
+    """Check the stored files of a shot, and then its masks."""
+    errors = []
+    with holding(data.out), suppress(UnfinishedError):
+        errors = find_damage(data)
+    yield from (Finding(error.path, error.fault, error.remedy) for error in errors)
+    named = {error.path for error in errors}
+    for folder in data.pair:
+        if (folder / SUMS).exists() and folder / SUMS not in named:
+            for path, fault in faults_of(folder):
+                if path not in named:
+                    yield Finding(path, fault, _remedy(data.out, path, fault) if fault else "")
+
+
+def _remedy(out: Path, path: Path, fault: str) -> str:
+    """Say what to do about a file in a folder of masks."""
+    if fault == "unrecorded":
+        return "it has no checksum"
+    if path.suffix == ".png" and fault == "missing":
+        return "exports leave its frame out; restore it unless you deleted it"
+    if path.suffix == ".png" and is_readable(path):
+        return "if you changed it, exports use it as it is now"
+    return remedy_in(out)
 
 
 def find_damage(data: ShotData) -> list[DamageError]:

@@ -13,12 +13,13 @@ from lrtl.clips.clip_masks import (
     NO_MASKS,
     OBJECTS,
     OUTLINES,
+    PLAIN,
     RECORD,
     TIMELINE,
     has_masks,
     read_sources,
 )
-from lrtl.clips.records import read_json, read_record
+from lrtl.clips.records import read_json, read_record, write_record
 from lrtl.clips.shot_data import mending, repairing, updating
 from lrtl.clips.shot_data.conversion import UnconvertedMasks, listed_id_range, timeline_of_masks
 from lrtl.clips.shot_data.edits import Context, EditedMasks
@@ -37,6 +38,7 @@ from lrtl.clips.shot_data.store import Store, check_outlines
 from lrtl.datasets.clips import Shot
 from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
+from lrtl.files.verify import Finding
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.media.bursts import spread_bursts
 from lrtl.objects.labels import OBJECTS_FILE
@@ -187,6 +189,10 @@ class ShotData:
         """Return `Measures.rows` with its repairs, and read no mask; empty without a store."""
         return (self._store.measures if self.manifest else Measures.of(())).rows
 
+    def video_in(self, root: Path) -> Path:
+        """Name the viewer's video of it, in its output folder or in a stage."""
+        return root / PLAIN.format(self.name)
+
     def times(self) -> dict[str, float]:
         """Map its frames to their seconds since the clip's first frame, if it has stored any."""
         if not (self.timeline and self.timeline.times):
@@ -237,6 +243,10 @@ class ShotData:
         if self.name not in indexed and (is_recent or ("shot" in self.record and index.exists())):
             raise DamageError(self.out, index)
 
+    def verify(self) -> Iterator[Finding]:
+        """Check all its files and masks, for `lrtl verify`."""
+        return mending.verify(self)
+
     def find_damage(self) -> list[DamageError]:
         """Check all its files, except the masks that have checksums in their folders."""
         return mending.find_damage(self)
@@ -264,6 +274,12 @@ class ShotData:
     def stage_video(self, stage: Path, times: list[float]) -> None:
         """Note the viewer's video that a stage has, whose frames have some times."""
         updating.stage_video(self, stage, times)
+
+    def stage_overlay(self, stage: Path, overlay: Path) -> None:
+        """Note the checksum of a new overlay, by which `lrtl predict` tells it from the user's."""
+        write_record(
+            stage / RECORD.format(self.name), self.record | {"overlay": sha256_of(overlay)}
+        )
 
     def stage_repair(self, stage: Path, repair: Repair) -> int:
         """Stage a repair, and count the frames that it changes."""
