@@ -157,8 +157,10 @@ def describe_total(table: pd.DataFrame) -> str:
     known = table[table["hours"].notna()]
     parts = [_describe_time(*pair) for pair in known.groupby("device")["hours"].sum().items()]
     parts += [f"{size:.1f} GB on disk"] if (size := table["disk_gb"].sum()) >= 0.05 else []
-    rules = table.loc[table["hours"].isna(), "rule"].unique()
-    unknown = ["downloads" if rule == "fetch" else f"the rule {rule}" for rule in rules]
+    rules = [*table.loc[table["hours"].isna(), "rule"].unique()]
+    unknown = ["downloads"] if "fetch" in rules else []
+    if others := [rule for rule in rules if rule != "fetch"]:
+        unknown.append(f"the rule{'s' * (len(others) > 1)} {', '.join(others)}")
     totals = [f"an unknown time for {' and '.join(unknown)}"] if unknown else []
     return ", plus ".join(filter(None, [*totals, ", ".join(parts)]))
 
