@@ -95,8 +95,8 @@ def _format(cell: str | float, decimals: int) -> str:
 def _notes(table: pd.DataFrame, out: Path) -> Iterator[str]:
     if "J" in table:
         yield (
-            f"The mean J is {table['J'].mean():.1f} with post-processing. Without it, the best "
-            f"union of the network's components scores {table['J_union'].mean():.1f}."
+            f"The mean J is {table['J'].mean():.1f} after merging and any post-processing. Before "
+            f"them, the best union of the network's components is {table['J_union'].mean():.1f}."
         )
     for name, meaning in FAILURES.items():
         if "failure" in table and (count := (table["failure"] == name).sum()):

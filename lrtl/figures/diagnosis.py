@@ -203,5 +203,5 @@ def _draw_singular_values(row: np.ndarray, views: list[FrameView]) -> None:
             axes.semilogy(places, values, ".-", color=colour, linewidth=1, ms=4)
         axes.axvline(rank + 0.5, color="black", linestyle="--", linewidth=1)
         axes.text(rank + 0.8, 0.88, f"rank {rank}", transform=axes.get_xaxis_transform())
+        axes.set_xlabel("singular values")
         axes.xaxis.get_major_locator().set_params(integer=True)
-    row[0].set_ylabel("singular values")
