@@ -160,7 +160,7 @@ def test_fractions_are_refused_in_every_kind_of_table(clip, table):
     assert not OUT.exists()
 
 
-def test_the_function_refuses_fractions_and_a_rate_across_missing_frames(clip):
+def test_the_function_refuses_fractions_and_a_rate_for_uneven_frame_numbers(clip):
     for video in (clip, pan(2)):
         with pytest.raises(ValueError, match="fraction"):
             lrtl.track(video, [(1, 0.2, 0.5)])
