@@ -46,7 +46,8 @@ from lrtl.workflow.cache.imported_motion import (
     warn_of_imports,
 )
 from lrtl.workflow.cache.verdicts import Verdicts
-from lrtl.workflow.call import POSTPONED, Call, before_jobs, settings_used
+from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
+from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.costs import time_limit
 from lrtl.workflow.planning.lengths import with_lengths

@@ -3,20 +3,21 @@
 import json
 import logging
 import os
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import Any
 
 from snakemake.logging import logger as snakemake_logger
 
 from lrtl.machine.cores import GPU_FOUND
-from lrtl.settings.overridden import Keys, Use
+from lrtl.settings.overridden import Use
 from lrtl.settings.resolve import combine, job_layers
 from lrtl.settings.subcommands import step_of
 from lrtl.workflow.cache.actions import Cache
 from lrtl.workflow.cache.imported_motion import warn_of_imports
 from lrtl.workflow.inputs.corrections import describe_corrections
 from lrtl.workflow.inputs.teaching import advise_corrections
+from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import PLAN_FILE, Job
 from lrtl.workflow.planning.changed_defaults import ChangedDefaults
 from lrtl.workflow.planning.graph import JobGraph
@@ -28,16 +29,6 @@ from lrtl.workflow.planning.upgrading import KEY, describe_stop
 from lrtl.workflow.slurm.bundles import describe_submissions
 
 logger = logging.getLogger(__name__)
-
-
-class Call(NamedTuple):
-    """How Snakemake was called."""
-
-    dry_run: bool
-    on_cluster: bool
-    conda: bool
-    config: dict[str, Any]  # the checked one
-    written: Collection[Keys]  # the settings that the user has written
 
 
 class Warnings(logging.Handler):

@@ -14,11 +14,11 @@ from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers, resolve
 from lrtl.settings.stages import SamplesConfig
 from lrtl.settings.types import TargetError
-from lrtl.workflow.call import Call
 from lrtl.workflow.inputs.papers import Papers
 from lrtl.workflow.inputs.params import Wildcards
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.tables import Tables
+from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import Command, Job
 from lrtl.workflow.planning.estimates import describe_total
 from lrtl.workflow.planning.graph import JobGraph

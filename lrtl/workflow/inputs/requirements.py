@@ -15,9 +15,9 @@ from lrtl.settings.left_out import LeftOut
 from lrtl.settings.methods import MERGING, SYNTHETIC, TRACKERS, WEIGHTS, network_entry
 from lrtl.settings.packages import packages_for
 from lrtl.settings.resolve import as_paper, resolve, sequence_names
-from lrtl.workflow.call import Call
 from lrtl.workflow.inputs.params import Wildcards
 from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.invocation import Call
 
 NO_MOVI = "MOVi-F is not downloaded automatically. Set movi_source to a folder of its TFRecords."
 SCORE_FOLDERS = ("scores", "object_scores", "selection")

@@ -27,14 +27,15 @@ from lrtl.settings.resolve import (
 )
 from lrtl.settings.stages import SamplesConfig
 from lrtl.settings.types import TargetError
-from lrtl.workflow.call import Call
 from lrtl.workflow.inputs.params import PerJob, each_of, folder_of
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.protocol_rows import protocol_rows
 from lrtl.workflow.inputs.requirements import Requirements
 from lrtl.workflow.inputs.training_videos import sample_videos
+from lrtl.workflow.invocation import Call
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
+DRY_RUN = Call(dry_run=True, on_cluster=False, conda=False, config={}, written=())
 
 
 class Tables:
@@ -42,7 +43,7 @@ class Tables:
 
     def __init__(self, paths: Paths, call: Callable[[], Call] | None = None) -> None:
         self.paths, self.config = paths, paths.config
-        self.requirements = Requirements(paths, call or (lambda: Call(True, False, False, {}, {})))
+        self.requirements = Requirements(paths, call or (lambda: DRY_RUN))
 
     def rows(self, pattern: str, as_papers: bool = True) -> PerJob:
         """Build an input function that expands a pattern for every run in a paper's table.
