@@ -76,7 +76,18 @@ def _jumps(small: Sequence[np.ndarray]) -> bool:
 def _is_same_view(before: np.ndarray, after: np.ndarray) -> bool:
     """Tell whether two pictures have the same details in the same places."""
     one, other = _details(before, after)
+    if _is_grey(before) == _is_grey(after):
+        return _correlates(one, other)
+    # In infrared light, a dark wall may look pale. Its edges stay where they were.
+    return _correlates(one, other) or _correlates(*(abs(d) - abs(d).mean() for d in (one, other)))
+
+
+def _correlates(one: np.ndarray, other: np.ndarray) -> bool:
     return bool(np.vdot(one, other) > MIN_CORRELATION * np.linalg.norm(one) * np.linalg.norm(other))
+
+
+def _is_grey(picture: np.ndarray) -> bool:
+    return bool(np.ptp(picture, axis=2).mean() < MIN_CHROMA)
 
 
 def _scene_continues(pictures: Sequence[np.ndarray]) -> bool:
@@ -127,7 +138,7 @@ def _is_same_scene(before: np.ndarray, after: np.ndarray) -> bool:
 def _details(*pair: np.ndarray) -> list[np.ndarray]:
     """Filter two pictures for their details, in each colour unless one is grey."""
     pictures = [picture.astype(np.float32) for picture in pair]
-    if min(np.ptp(picture, axis=2).mean() for picture in pictures) < MIN_CHROMA:
+    if any(map(_is_grey, pictures)):
         pictures = [picture.mean(2) for picture in pictures]
     details = (picture - cv2.blur(picture, (5, 5)) for picture in pictures)
     # The root keeps a few strong edges, as of a letterbox or a logo, from deciding.

@@ -21,7 +21,7 @@ from lrtl.compat.outputs import PREDICTED
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
 from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
-from lrtl.postprocess.notes import describe_methods
+from lrtl.postprocess.notes import describe_gaps, describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
 
 MIN_BRIEF_FRAMES = 3  # the user is told if this many frames have foreground without an id
@@ -90,6 +90,7 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     else:
         status, remark = _remark(summary, scene, read_json(masks / "motion.json"))
         notes = describe_methods(scene, len(summary["frames"]))
+    notes += describe_gaps(scene, summary["objects"], len(summary["frames"]))
     if repairs := about.get("repairs"):
         summary["repairs"] = repairs
         notes.append(f"Repairs of the ids: {len(repairs)}.")

@@ -1,17 +1,27 @@
-"""Choose the method for each interval of a fixed camera. Both drivers do so here."""
+"""Choose the method for each interval of a fixed camera. Both drivers do so here.
 
+The candidates are an arena with dark animals, one with pale animals, and the background model. The
+one with the least misfit wins. An arena's misfit is the root of the sum of its squared flaws, which
+are measured on the same samples. The background model assumes nothing that could fail there, so
+its misfit is a constant: the price of its shadows, its ghosts and its time.
+"""
+
+import math
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.fixed_camera.arena.survey import Read, find_arena
+from lrtl.fixed_camera.arena.survey import Fit, Read, fit_candidates
 from lrtl.fixed_camera.background.detail import in_detail
 from lrtl.fixed_camera.stretches import find_stretches
 from lrtl.postprocess.window import Stretch
 from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
+BACKGROUND_MISFIT = 1.4  # raising it takes people for the animals of an arena
+GOOD_MISFIT = 0.7  # below which no further arena is fitted
+MAX_RECORDED = 99.0  # of a flaw, which may be infinite
 MAX_REFINED_BODY = 0.001  # fraction of the frame; DINOv2's patches resolve a larger animal
 
 
@@ -52,7 +62,31 @@ class Candidates(NamedTuple):
             numbers: the rising indices of those that may be samples.
             read: yields them.
         """
-        if arena := find_arena(size, numbers, read, self.max_body, self.count):
-            return stretch._replace(method="arena", arena=arena, area=arena.area)
-        stretch = in_detail(stretch, size[0] * size[1], numbers, read)
-        return stretch._replace(method="network" if self.has_network else "background")
+        general = "network" if self.has_network else "background"
+        scores: dict[str, dict[str, float]] = {general: {"misfit": BACKGROUND_MISFIT}}
+        best, least = None, BACKGROUND_MISFIT
+        for fit in fit_candidates(size, numbers, read, self.max_body, self.count):
+            scores[fit.name] = _score(fit, least)
+            if scores[fit.name]["misfit"] < least:
+                best, least = fit, scores[fit.name]["misfit"]
+            if least < GOOD_MISFIT:
+                break
+        record: dict[str, Any] = {"first": stretch.first, "last": stretch.end - 1}
+        record |= {"chosen": best.name if best else general, "candidates": scores}
+        if best is None:
+            stretch = in_detail(stretch, size[0] * size[1], numbers, read)
+            return stretch._replace(method=general, record=record)
+        arena = best.finish()
+        if arena.clocks:
+            record["covered"] = [one.in_pixels(size) for one in arena.clocks]
+        return stretch._replace(method="arena", arena=arena, area=arena.area, record=record)
+
+
+def _score(fit: Fit, rival: float) -> dict[str, float]:
+    """List the flaws of an arena and its misfit, until that exceeds the misfit of a rival."""
+    flaws: dict[str, float] = {}
+    for name, flaw in fit.flaws:
+        flaws[name] = round(min(float(flaw), MAX_RECORDED), 2)
+        if math.hypot(*flaws.values()) > rival:
+            break
+    return {"misfit": round(math.hypot(*flaws.values()), 2), **flaws}

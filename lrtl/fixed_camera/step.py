@@ -87,14 +87,18 @@ class FixedCamera(Step):
                 yield from (Mask(one.soft) for one in own)
             else:
                 cropped = replace(window.crop(part[0], part[-1] + 1), masks=own)
-                yield from self.methods[stretch.method].segment(stretch, cropped, runner)
+                yield from self._segment(stretch, cropped, runner)
 
     def _without_flow(self, window: Window, runner: Runner) -> Iterator[Mask]:
         """Segment a window that has no flow, and so lies within one interval."""
         if stretch := _stretch_at(window, 0):
-            return self.methods[stretch.method].segment(stretch, window, runner)
+            return self._segment(stretch, window, runner)
         lone = np.zeros(window.frames[0].shape[:2], np.float32)  # a frame between two intervals
         return iter([Mask(lone)])
+
+    def _segment(self, stretch: Stretch, window: Window, runner: Runner) -> Iterator[Mask]:
+        masks = self.methods[stretch.method].segment(stretch, window, runner)
+        return (mask._replace(interval=stretch.record) for mask in masks)
 
     def state(self) -> dict[str, Any]:
         """Return what the next window needs."""

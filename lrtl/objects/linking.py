@@ -315,6 +315,8 @@ class ObjectLinker:
         findings: dict[str, Any] = pinned_fraction(self.pinned)
         if self.counter.restarts:
             findings["restarts"] = self.counter.restarts
+        if self.counter.is_closed and self.counter.wanted == [[0, self.count - 1]]:
+            findings["closed"] = True
         if self.config.count:
             fixed = sum(last + 1 - first for first, last in self.counter.wanted)
             in_view = self.counter.in_view + self._usually_tracked()

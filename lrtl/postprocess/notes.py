@@ -1,6 +1,6 @@
-"""Say in words which methods made the masks of a clip."""
+"""Say in words which methods made the masks of a clip, and how complete its paths are."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from lrtl.postprocess.scene import frames_of
@@ -15,6 +15,9 @@ LOOKALIKES = (
     "Things that resemble the animals but never move get no id ({} found). "
     "If they are animals, state the number of all with --count."
 )
+COVERED = "A clock was covered at x {}-{}, y {}-{}; no animal is found there."
+INCOMPLETE = "Nobody enters or leaves, but some ids lack rows: {}."
+MAX_NAMED = 5  # of those ids
 
 
 def describe_methods(scene: Mapping[str, Any], length: int) -> list[str]:
@@ -28,4 +31,25 @@ def describe_methods(scene: Mapping[str, Any], length: int) -> list[str]:
     ]
     if lookalikes := scene.get("lookalikes"):
         notes.append(LOOKALIKES.format(lookalikes))
+    return notes
+
+
+def describe_gaps(
+    scene: Mapping[str, Any], objects: Sequence[Mapping[str, Any]], length: int
+) -> list[str]:
+    """Name the covered regions, and the ids that lack rows in a closed arena, the worst first.
+
+    Args:
+        scene: the `Scene.summary` of a clip, with the findings of linking.
+        objects: the `id` of each, and its number of `frames`.
+        length: the frames of the clip.
+    """
+    boxes = (box for one in scene.get("intervals", ()) for box in one.get("covered", ()))
+    notes = [*dict.fromkeys(COVERED.format(*box["x"], *box["y"]) for box in boxes)]
+    lacking = sorted((one["frames"], one["id"]) for one in objects if one["frames"] < length)
+    if lacking and scene.get("closed"):
+        named = [f"id {n} in {length - own} of {length} frames" for own, n in lacking[:MAX_NAMED]]
+        if others := len(lacking[MAX_NAMED:]):
+            named.append(f"and {others} more; see objects.json")
+        notes.append(INCOMPLETE.format(", ".join(named)))
     return notes

@@ -42,6 +42,7 @@ class Scene:
         self.overlaps = {name: np.zeros(2, int) for name in MEASURES}
         self.previous: np.ndarray | None = None
         self.lookalikes = 0
+        self.intervals: list[dict[str, Any]] = []
 
     def repeat(self, times: int) -> None:
         """Add frames that have the findings of the last one."""
@@ -56,6 +57,8 @@ class Scene:
             self.spans[finding] = spans([self.count], self.spans.get(finding, ()))
         self.count += 1
         self.lookalikes = max(self.lookalikes, mask.lookalikes)
+        if mask.interval and mask.interval not in self.intervals[-1:]:
+            self.intervals.append(mask.interval)
         if mask.unmoved is not None:
             self.overlaps["unmoved"] += round(100 * mask.unmoved), 100
         if mask.missed is not None:
@@ -81,10 +84,12 @@ class Scene:
         IoU of each mask with the next. `matched` is the fraction of the foreground that passes
         `match_colours`. `retained` is the fraction of the earlier masks that the final ones cover.
         `unmoved` and `overlooked` are the means of `Mask.unmoved` and `Mask.missed`.
-        Each is left out if there is no foreground to compare. `lookalikes` is that of `Mask`.
+        Each is left out if there is no foreground to compare. `lookalikes` is that of `Mask`, and
+        `intervals` lists the values of `Mask.interval`.
         """
         found: dict[str, Any] = {finding: own for finding, own in self.spans.items() if own}
         found |= {"lookalikes": self.lookalikes} if self.lookalikes else {}
+        found |= {"intervals": self.intervals} if self.intervals else {}
         sums = self.overlaps.items()
         return found | {name: round(float(both / any_), 3) for name, (both, any_) in sums if any_}
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Literal, NamedTuple, Self
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Self
 
 import numpy as np
 
@@ -32,6 +32,7 @@ class Stretch(NamedTuple):
     area: int = WORKING_AREA  # pixels of those frames and of the model, at most
     method: Literal["arena", "background", "network"] = "background"  # see `Candidates.choose`
     arena: Arena | None = None  # the model of the first of these
+    record: dict[str, Any] | None = None  # of that choice, as JSON
 
 
 class Mask(NamedTuple):
@@ -65,6 +66,8 @@ class Mask(NamedTuple):
     """Whether the objects were found by their contrast. Their masks need no further step."""
     lookalikes: int = 0
     """The things in such an arena that resemble its animals, but never move."""
+    interval: dict[str, Any] | None = None
+    """The `Stretch.record` of the frame, if the camera stands."""
 
 
 @dataclass(frozen=True)

@@ -238,3 +238,25 @@ def test_a_car_that_enters_takes_no_id_of_one_that_leaves_in_the_next_lane():
         return [(50 - 3 * t, 50, (6, 4)), (3 * t - 48, 62, (6, 4))]
 
     assert [{*ids} - {0} for ids in ids_of_things(45, things)] == [{1}, {2}]
+
+
+@pytest.mark.parametrize("count", [0, 2])
+@pytest.mark.parametrize("shown", [range(25), range(25, 60)])
+def test_a_heap_that_comes_or_goes_in_place_gets_no_id(shown, count):
+    def things(t):
+        return [(to_and_fro(t, 30, 170), 30), (100, 90) if t in shown else None]
+
+    assert ids_of_things(60, things, count=count) == [[1], [0]]
+
+
+def test_a_count_keeps_apart_two_cages_whose_mice_are_out_in_turn():
+    def things(t):
+        left = (to_and_fro(t + 25, 30, 80), 60) if t < 50 else None
+        return [left, (to_and_fro(t - 55, 120, 170), 60) if t >= 55 else None]
+
+    assert ids_of_things(105, things, count=2) == [[1], [2]]
+
+
+def test_an_arena_is_found_to_be_closed_and_a_street_is_not():
+    assert link(60, lambda t: [(to_and_fro(t, 30, 170), 60)], SHELTER)[0].findings()["closed"]
+    assert "closed" not in link(60, lambda t: [(5 * t - 40, 60)])[0].findings()

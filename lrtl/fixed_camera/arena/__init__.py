@@ -5,9 +5,10 @@ An arena is a stretch of a fixed camera in which plain dark or pale animals are 
 1. `light` turns frames into logarithmic brightness, and cancels smooth changes of the light.
    `shake` aligns them, if the camera needs that, and `clocks` covers a timestamp.
 2. `fitting` estimates the empty scene from samples, and the contrast and size of the animals.
-   `kinds` adds animals of another contrast, and `still` those that hardly or never move.
-3. `evidence` tells whether that model explains the samples. If not, `background` takes over.
-4. `model` thresholds each frame. `masks` lets its scene follow slow changes.
+   `kinds` adds animals and parts of another contrast, and `still` those that hardly or never move.
+3. `evidence` measures the flaws of that model, by which `fixed_camera.choice` compares candidates.
+4. `model` thresholds each frame, and `kinds` adds its visitors. `masks` lets the scene follow slow
+   changes.
 
 `survey` drives steps 1 to 3, at the resolution that the animals need.
 """

@@ -28,6 +28,11 @@ class Blob(NamedTuple):
         """Average an image (h, w) over the blob."""
         return cv2.mean(image[self.box], self.inside.view(np.uint8))[0]
 
+    def depth(self) -> float:
+        """Measure the radius of the largest disc that fits into the blob."""
+        padded = cv2.copyMakeBorder(self.inside.view(np.uint8), 1, 1, 1, 1, cv2.BORDER_CONSTANT)
+        return float(cv2.distanceTransform(padded, cv2.DIST_L2, cv2.DIST_MASK_3).max())
+
     def paint(self, scene: np.ndarray, image: np.ndarray, sign: int) -> None:
         """Copy the blob from an image into a scene, where that changes the scene by a sign."""
         extreme = np.minimum if sign == DARK else np.maximum
@@ -67,7 +72,8 @@ class Blob(NamedTuple):
 def find_blobs(mask: np.ndarray, min_area: float, max_holes: float = 0) -> list[Blob]:
     """List the blobs of a mask (h, w) bool that have at least `min_area` pixels.
 
-    The holes of a blob are filled if they have at most `max_holes` pixels together.
+    The holes of a blob are filled if they have at most `max_holes` pixels together. Otherwise,
+    what lies in them is a blob of its own, as an animal within the rim of a dish is.
     """
     outlines, _ = cv2.findContours(mask.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
     blobs = []
@@ -81,9 +87,22 @@ def find_blobs(mask: np.ndarray, min_area: float, max_holes: float = 0) -> list[
         inside = filled.view(bool) & mask[box]
         if cv2.countNonZero(filled) - np.count_nonzero(inside) <= max_holes:
             inside = filled.view(bool)
+        else:
+            labels = cv2.connectedComponents(inside.view(np.uint8))[1]
+            column, row = outline[0, 0] - (x, y)
+            enclosed = inside & (labels != labels[row, column])
+            inside &= ~enclosed
+            blobs += (_moved(one, y, x) for one in find_blobs(enclosed, min_area, max_holes))
         if (area := int(np.count_nonzero(inside))) >= min_area:
             blobs.append(Blob(box, inside, area))
     return blobs
+
+
+def _moved(blob: Blob, down: int, right: int) -> Blob:
+    rows, columns = blob.box
+    rows = slice(rows.start + down, rows.stop + down)
+    columns = slice(columns.start + right, columns.stop + right)
+    return blob._replace(box=(rows, columns))
 
 
 def draw(blobs: Iterable[Blob], size: tuple[int, ...]) -> np.ndarray:

@@ -32,6 +32,14 @@ class Clock(NamedTuple):
     left: float
     right: float
 
+    def in_pixels(self, size: tuple[int, ...]) -> dict[str, list[int]]:
+        """Give the first and the last `x` and `y` of the box, in a frame of a size (H, W)."""
+        height, width = size[:2]
+        return {
+            "x": [max(int(self.left * width), 0), min(math.ceil(self.right * width), width) - 1],
+            "y": [max(int(self.top * height), 0), min(math.ceil(self.bottom * height), height) - 1],
+        }
+
 
 def cover(image: np.ndarray, scene: np.ndarray, clocks: Sequence[Clock]) -> np.ndarray:
     """Replace the clocks in an image (h, w, ...) by that part of a scene."""
@@ -93,7 +101,9 @@ def _count_strokes(samples: np.ndarray) -> float:
 
 def _line_around(rows: np.ndarray, digits: slice) -> slice:
     """Extend the columns of some digits over the text beside them, in rows (h, w) of a sample."""
-    has_stroke = np.ptp(rows, axis=0) > MIN_STROKE
+    # A wall's edge along the line changes each column too, but all of them alike.
+    steps = np.abs(np.gradient(rows.astype(np.float32), axis=1)).max(0)
+    has_stroke = (np.ptp(rows, axis=0) > MIN_STROKE) & (steps > MIN_STROKE / 4)
     has_stroke[digits] = True
     columns = np.flatnonzero(has_stroke)
     words = np.split(columns, np.flatnonzero(np.diff(columns) > MAX_SPACE * len(rows)) + 1)

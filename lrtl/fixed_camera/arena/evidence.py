@@ -1,54 +1,69 @@
-"""Tell whether the model of an arena explains its samples.
+"""Measure how badly the model of an arena explains its samples.
 
 The animals of an arena cover about the same area in every frame. That fails if objects come and go
 or grow with perspective, and also if a threshold loses parts of them, as it does with people.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
 import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
 from lrtl.fixed_camera.arena.light import contrast, in_one_light, log_light
-from lrtl.fixed_camera.arena.model import MIN_AREA, MIN_PART, Arena
+from lrtl.fixed_camera.arena.model import FLOORS, MIN_AREA, MIN_CLEARANCE, MIN_PART, Arena
 from lrtl.masks.pixels import quantile, resize_by_halving
 
-MAX_UNSTEADINESS = 0.11  # see `unsteadiness`; raising it accepts rooms with people
-UPRIGHT_FACTOR = 0.4  # on that limit if all objects stand upright, as people do
+# Each flaw counts in a unit of its own. Raising a unit makes that flaw weigh less.
+UNSTEADINESS = 0.11  # see `unsteadiness`; rooms with people have several units
+UPRIGHT_FACTOR = 0.4  # on that unit if all objects stand upright, as people do
 MIN_UPRIGHT = 1.3  # ratio of such an object's height to its width
-OUTLINE_ERROR = 0.4  # is added to that limit, over the square root of an animal's pixels
-MIN_IN_VIEW = 0.5  # fraction of the samples with an animal; in the others, all may hide
+OUTLINE_ERROR = 0.4  # is added to that unit, over the square root of an animal's pixels
+ABSENCE = 0.5  # fraction of the samples without an animal
+MISSED = 0.1  # of the animals' area, as with objects of several colours
+OPEN = 0.07  # see `_open_outline`, as with herds that are partly in the scene
+OPEN_ERROR = 15  # is added to that unit, over an animal's pixels; small ones hug the walls
+MOTTLING = 0.03  # see `_mottling`, as with the spots of a coat
+
 OUTLIERS = 1 / 12  # fraction of the samples that may show anything, such as a hand
-MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
-MAX_MISSED = 0.1  # of the animals' area; raising it accepts objects with dark and bright parts
-MISSED_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another colour
-MAX_OPEN = 0.07  # see `_open_outline`; raising it accepts herds that are partly in the scene
-OPEN_ERROR = 15  # is added to that limit, over an animal's pixels; small ones hug the walls
-MAX_MOTTLING = 0.03  # see `_mottling`; raising it takes the spots of a coat for animals
+LONE_QUANTILE = 0.8  # of the samples; lowering it overlooks longer visits of another hue
+MIN_STIRRED = 0.1  # of a moving body, which differs from the samples before and after
+SURROUND_WIDTH = 2.5  # in square roots of an animal's area; nothing so wide is an animal
 FEW_SAMPLES = 12  # for the slower measures
 
 
-def explains(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> bool:
-    """Tell whether a stretch is an arena, given samples (n, h, w) and their small RGB pictures."""
+def measure_flaws(
+    arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]
+) -> Iterator[tuple[str, float]]:
+    """Yield each flaw in its unit, the cheap ones first, given samples and their small images."""
     kind = arena.kinds[0]
-    if kind.level < MIN_CLEARANCE * arena.noise:
-        return False
-    found = [arena.animals(one) for one in samples]
+    yield "noise", MIN_CLEARANCE * arena.noise / kind.level
+    # A second look evens out the area of anything, so it is no evidence.
+    plain = arena._replace(kinds=(kind._replace(total=0), *arena.kinds[1:]))
+    found = [plain.animals(one) or arena.animals(one) for one in samples]
     in_view = [animals for animals in found if animals]
-    if len(in_view) < MIN_IN_VIEW * len(found):
-        return False
+    yield "absence", (1 - len(in_view) / len(found)) / ABSENCE
+    if not in_view:
+        return
     strictness = np.interp(_upright_fraction(in_view), (0.5, 1), (1, UPRIGHT_FACTOR))
-    limit = strictness * MAX_UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
-    if unsteadiness(in_view, arena.scene.shape) > limit:
-        return False
+    unit = strictness * UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
+    yield "unsteady area", _unsteadiness_by_kind(plain, samples, in_view) / unit
     step = max(1, len(samples) // FEW_SAMPLES)
-    if _open_outline(arena, samples[::step]) > MAX_OPEN + OPEN_ERROR / kind.area:
-        return False
-    if _mottling(arena, samples[::step]) > MAX_MOTTLING:
-        return False
+    yield "open outline", _open_outline(arena, samples[::step]) / (OPEN + OPEN_ERROR / kind.area)
+    yield "mottling", _mottling(arena, samples[::step]) / MOTTLING
     usual = np.median([*map(total_area, in_view)])
-    return _missed_area(arena, samples[::step], pictures[::step]) < MAX_MISSED * usual
+    yield "missed motion", _missed_area(arena, samples[::step], pictures[::step]) / (MISSED * usual)
+
+
+def _unsteadiness_by_kind(arena: Arena, samples: np.ndarray, in_view: list[list[Blob]]) -> float:
+    """Measure the `unsteadiness` of all animals, or of the first kind if others come and go."""
+    size = arena.scene.shape
+    further = [kind for kind in arena.kinds[1:] if not kind.is_part]
+    if not further:
+        return unsteadiness(in_view, size)
+    first = [blobs for one in samples if (blobs := arena.by_kind(one)[0])]
+    return min(unsteadiness(found, size) for found in (in_view, first) if found)
 
 
 def unsteadiness(found: Sequence[list[Blob]], size: tuple[int, ...]) -> float:
@@ -76,10 +91,15 @@ def _upright_fraction(found: Sequence[list[Blob]]) -> float:
 def _open_outline(arena: Arena, samples: np.ndarray) -> float:
     """Measure the fraction of the animals' outlines beyond which the body seems to go on."""
     kind = arena.kinds[0]
+    # Beyond the edge of a maze, no method can tell where a black mouse ends.
+    is_alike = ~arena.would_show(FLOORS)[arena.scene]
+    square = np.ones((round(SURROUND_WIDTH * kind.area**0.5) | 1,) * 2, np.uint8)
+    surround = cv2.morphologyEx(is_alike.view(np.uint8), cv2.MORPH_OPEN, square)
     alike = total = 0.0
     for image in samples:
         for blob in arena.by_kind(image)[0]:
-            beyond = blob.ring(1, image.shape).values(image)
+            ring = blob.ring(1, image.shape)
+            beyond = ring.values(image)[ring.values(surround) == 0]
             steps = kind.sign * (np.median(blob.values(image)) - beyond)
             alike += np.count_nonzero(steps < arena.outline_level(kind) / 2)
             total += len(beyond)
@@ -104,19 +124,38 @@ def _mottling(arena: Arena, samples: np.ndarray) -> float:
 
 
 def _missed_area(arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]) -> float:
-    """Count the pixels outside the animals in which some colour changes, per sample."""
+    """Count the pixels of a usual sample in which a body of some colour moves beside the animals.
+
+    What is also in the sample before or after it is a lamp or a change of the scene. What is away
+    from the animals counts even if it is in few samples.
+    """
     size = min(arena.scene.shape, pictures[0].shape[:2])
     scale = np.prod(size) / arena.scene.size
     around = (arena.around(arena.animals(one, with_limbs=True)) for one in samples)
     covered = np.stack([resize_by_halving(255 * one.view(np.uint8), size) > 0 for one in around])
     changes = np.zeros(covered.shape, np.uint8)
+    steps = np.zeros_like(changes[1:])
     for channel in range(3):
         planes = (cv2.extractChannel(one, channel) for one in pictures)
         images = in_one_light([log_light(one, size) for one in planes])
         scene = quantile(images, covered, 0.5)
         changes = np.maximum(changes, [cv2.absdiff(one, scene) for one in images])
+        steps = np.maximum(steps, [cv2.absdiff(*pair) for pair in pairwise(images)])
     kind = arena.kinds[0]
-    missed = (changes > arena.outline_level(kind)) & ~covered
+    level = arena.outline_level(kind)
     min_area = max(MIN_AREA, MIN_PART * kind.area * scale)
-    areas = [total_area(find_blobs(one, min_area)) for one in missed]
-    return float(np.quantile(areas, MISSED_QUANTILE) / scale)
+    distance = round((kind.area * scale) ** 0.5)
+    areas, lone_areas = [], []
+    # A lower level shows the whole of a cable, whose bright pieces might pass for bodies.
+    for n, (change, is_covered) in enumerate(zip(changes, covered, strict=True)):
+        stirred = steps[max(n - 1, 0) : n + 1] > level
+        bodies = [
+            blob
+            for blob in find_blobs((change > level // 2) & ~is_covered, min_area)
+            if arena.is_thick(blob, scale**0.5)
+            and all(blob.values(one).mean() > MIN_STIRRED for one in stirred)
+        ]
+        lone = [one for one in bodies if not one.grown(distance, size).values(is_covered).any()]
+        areas.append(total_area(find_blobs(draw(bodies, size) & (change > level), min_area)))
+        lone_areas.append(total_area(find_blobs(draw(lone, size) & (change > level), min_area)))
+    return float(max(np.median(areas), np.quantile(lone_areas, LONE_QUANTILE)) / scale)

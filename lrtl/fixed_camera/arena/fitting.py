@@ -1,15 +1,16 @@
 """Estimate the empty scene of an arena and its most conspicuous animals, from samples."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import usual_area
+from lrtl.fixed_camera.arena.blobs import Blob, draw, total_area, usual_area
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, median_of
 from lrtl.fixed_camera.arena.model import OUTLINE_LEVEL, Arena, Kind
 from lrtl.masks.pixels import quantile
+from lrtl.media.spans import spread_over
 
 MIN_NOISE = 4  # units of contrast
 NOISE_QUANTILE = 0.75  # of the differences from the scene
@@ -17,11 +18,14 @@ NOISE_FACTOR = 4  # multiples of that quantile; raising it drops faint tails
 UNREST_FACTOR = 2  # the same for the quantile of a single pixel
 MIN_LEVEL = 1.5  # multiples of the noise that an animal's core exceeds
 FAINTEST = 0.15  # of a usual sample's largest contrast; less has no say in the animals' level
+MIN_DISTANCE = 1.0  # in square roots of a body's area; its shadow and its limbs lie closer
+TOTAL_QUANTILE = 0.75  # of the samples; in the others, no animal hides
+RESTING_TIME = 0.25  # of the samples; an animal that rests so long keeps its tail
 MIN_MAJORITY = 2  # factor by which the changes of one sign cover more, if the animals seldom rest
 
 
-def fit_arena(samples: np.ndarray) -> Arena | None:
-    """Fit an arena with one kind of animals to samples (n, h, w) in one light, if any differ."""
+def fit_arenas(samples: np.ndarray) -> Iterator[Arena]:
+    """Fit dark animals and pale ones to samples (n, h, w) in one light, the likelier first."""
     median = median_of(samples)
     differences = [cv2.absdiff(one, median) for one in samples]
     usual = np.quantile([one[::8, ::8] for one in differences], NOISE_QUANTILE)
@@ -29,15 +33,36 @@ def fit_arena(samples: np.ndarray) -> Arena | None:
     outline = max(noise, OUTLINE_LEVEL * _level(differences, noise))
     changes = find_changes(samples, median, outline)
     if not changes:
-        return None
-    sign = _main_sign(changes, len(samples))
+        return
+    likelier = _main_sign(changes, len(samples))
     # A change of the other sign is a place that an animal has left, unless it clearly is not.
-    vacated = (one for one in changes if one.sign != sign and not one.has_come(outline))
-    scene = uncover(median, samples, vacated)
+    others = [one for one in changes if one.sign != likelier]
+    vacated = (one for one in others if not one.has_come(outline))
+    if arena := _fit_kind(samples, uncover(median, samples, vacated), likelier, noise):
+        yield arena
+    # The changes of the likelier sign may be a cable, and the others the animal.
+    if 2 * len({one.sample for one in others if one.has_come(outline)}) > len(samples):
+        vacated = (one for one in changes if one.sign == likelier and one.has_left(outline))
+        if arena := _fit_kind(samples, uncover(median, samples, vacated), -likelier, noise):
+            yield arena
+
+
+def _fit_kind(samples: np.ndarray, scene: np.ndarray, sign: int, noise: float) -> Arena | None:
+    """Measure the animals of a sign, if the samples show any."""
     level = _level([contrast(one, scene, sign) for one in samples], noise)
     unsized = Arena(scene, (Kind(sign, level, area=0),), noise, unrest=np.zeros_like(scene))
-    area = usual_area(blob for one in samples for blob in unsized.animals(one))
-    return unsized._replace(kinds=(Kind(sign, level, area),)) if area else None
+    by_sample = [unsized.animals(one) for one in samples]
+    found = [(blob, image) for own, image in zip(by_sample, samples, strict=True) for blob in own]
+    area = usual_area(blob for blob, _ in found)
+    if not area:
+        return None
+    bodies = [(blob, image) for blob, image in found if blob.area >= area]
+    bodies = [bodies[n] for n in spread_over(len(bodies), len(samples))]
+    depth = np.median([blob.depth() for blob, _ in bodies])
+    coat = np.median([np.median(blob.values(image)) for blob, image in bodies])
+    total = np.quantile([*map(total_area, by_sample)], TOTAL_QUANTILE)
+    kind = Kind(sign, level, area, float(depth), float(coat), float(total))
+    return unsized._replace(kinds=(kind,))
 
 
 def refit_scene(arena: Arena, samples: np.ndarray) -> Arena:
@@ -47,7 +72,28 @@ def refit_scene(arena: Arena, samples: np.ndarray) -> Arena:
     scene = np.where(is_seen, quantile(samples, covered, 0.5), arena.scene)
     differences = np.stack([cv2.absdiff(one, scene) for one in samples])
     unrest = cv2.blur(quantile(differences, covered, NOISE_QUANTILE) * is_seen, (3, 3))
+    for way in (slice(None), slice(None, None, -1)):
+        unrest = np.maximum(unrest, _trails(arena, samples[way], differences[way]))
     return arena._replace(scene=scene, unrest=cv2.convertScaleAbs(unrest, alpha=UNREST_FACTOR))
+
+
+def _trails(arena: Arena, samples: np.ndarray, differences: np.ndarray) -> np.ndarray:
+    """Measure (h, w) what lies in both of the last two samples, beside no animal that rests.
+
+    A trail looks like a tail, but stays when the animal has gone.
+    """
+    size = arena.scene.shape
+    animals = arena.animals(samples[-1])
+    earlier = draw(arena.animals(samples[-1 - int(RESTING_TIME * len(samples))]), size)
+    resting = [blob for blob in animals if blob.values(earlier).mean() > 0.5]
+    return differences[-2:].min(0) * ~(arena.around(animals) | near_animals(arena, resting))
+
+
+def near_animals(arena: Arena, animals: list[Blob]) -> np.ndarray:
+    """Draw some animals (h, w) bool, as far as their shadows and limbs may reach."""
+    size = arena.scene.shape
+    distance = round(MIN_DISTANCE * arena.kinds[0].area ** 0.5)
+    return draw((blob.grown(distance, size) for blob in animals), size)
 
 
 def _level(contrasts: Sequence[np.ndarray], noise: float) -> float:

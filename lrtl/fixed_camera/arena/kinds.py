@@ -1,22 +1,31 @@
-"""Find the animals whose contrast differs from that of the others, as a white mouse's does."""
+"""Find what differs in contrast from the usual animal: a white mouse, or the hood of a rat."""
 
+import cv2
 import numpy as np
 
-from lrtl.fixed_camera.arena.blobs import draw, usual_area
+from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, usual_area
 from lrtl.fixed_camera.arena.changes import Change, find_changes, uncover
 from lrtl.fixed_camera.arena.evidence import unsteadiness
-from lrtl.fixed_camera.arena.fitting import MIN_LEVEL, refit_scene
-from lrtl.fixed_camera.arena.light import contrast
-from lrtl.fixed_camera.arena.model import MIN_AREA, Arena, Kind
+from lrtl.fixed_camera.arena.fitting import MIN_DISTANCE, MIN_LEVEL, near_animals, refit_scene
+from lrtl.fixed_camera.arena.light import DARK, PALE, contrast
+from lrtl.fixed_camera.arena.model import (
+    CORE_LEVEL,
+    MIN_AREA,
+    MIN_CONTRAST,
+    MIN_MARGIN,
+    Arena,
+    Kind,
+)
 
 MAX_KINDS = 3
-MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
 MIN_SIZE = 0.25  # of the first kind's area; lowering it takes bedding for animals
-MIN_DISTANCE = 1.0  # from known animals, in square roots of their area; shadows lie closer
-MIN_SIGHTINGS = 3  # samples in which a further kind is seen at that distance
+MAX_SIZE = 8  # likewise; beside anything larger, the first kind is mere specks
+MIN_VISITOR = 20  # pixels; a single frame cannot tell anything smaller from noise
+MIN_SIGHTINGS = 3  # samples in which a further kind is seen
 MAX_UNSTEADINESS = 0.25  # see `unsteadiness`; raising it takes reflections for animals
 CORE_QUANTILE = 0.75  # of the contrasts in a sighting
-CORE_LEVEL = 0.7  # a further kind's level, as a fraction of that quantile
+MIN_ATTACHED = 0.9  # fraction of its sightings in which a part touches an animal
+MIN_LENGTHWISE = 0.9  # see `_lengthwise`; lowering it takes shadows for parts
 
 
 def with_all_kinds(arena: Arena, samples: np.ndarray) -> Arena:
@@ -26,37 +35,116 @@ def with_all_kinds(arena: Arena, samples: np.ndarray) -> Arena:
     return arena
 
 
-def _with_next_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
-    """Add a kind that is always there, and sometimes on its own."""
-    level = max(MIN_CONTRAST, MIN_LEVEL * arena.noise)
-    changes = _lone_changes(arena, samples, level)
-    first_sign = arena.kinds[0].sign
-    for sign in (-first_sign, first_sign):
-        sightings = [one for one in changes if one.sign == sign and one.has_come(level)]
-        if len({one.sample for one in sightings}) < MIN_SIGHTINGS:
+def find_visitors(arena: Arena, image: np.ndarray, animals: list[Blob]) -> list[Blob]:
+    """Find the bodies in an image that are of no kind, as they were too seldom in the samples."""
+    kind = arena.kinds[0]
+    changed = cv2.absdiff(image, arena.scene) > int(arena.clear_level)
+    blobs = find_blobs(changed, max(MIN_VISITOR, MIN_SIZE * kind.area))
+    known = draw(animals, image.shape)
+    visitors = []
+    for blob in (one for one in blobs if not one.values(known).any()):
+        sign = PALE if blob.mean(image) > blob.mean(arena.scene) else DARK
+        is_echo = sign in (DARK, kind.sign)  # it may be a shadow or a reflection
+        distance = round(MIN_DISTANCE * kind.area**0.5) if is_echo else MIN_MARGIN
+        if blob.grown(distance, image.shape).values(known).any():
             continue
-        vacated = (one for one in changes if one.sign != sign and one.has_left(level))
-        extended = arena._replace(
-            scene=uncover(arena.scene, samples, vacated),
-            kinds=(*arena.kinds, _describe(sightings, samples, arena.scene)),
-        )
-        added = [extended.by_kind(one)[-1] for one in samples]
-        if unsteadiness(added, arena.scene.shape) < MAX_UNSTEADINESS:
-            return extended
-    return None
+        in_image, in_scene = blob.prominence(image, arena.scene)
+        change = Change(0, blob, sign, sign * in_image, -sign * in_scene)
+        if _is_body(arena, change, arena.clear_level):
+            visitors.append(blob)
+    return visitors
 
 
-def _lone_changes(arena: Arena, samples: np.ndarray, level: float) -> list[Change]:
-    """List the changes of an animal's size that lie away from all known animals."""
+def _with_next_kind(arena: Arena, samples: np.ndarray) -> Arena | None:
+    """Add a kind that is sometimes on its own, or else one of the other sign that never is."""
+    level = max(MIN_CONTRAST, MIN_LEVEL * arena.noise)
+    first_sign = arena.kinds[0].sign
+    near = np.stack([near_animals(arena, arena.animals(one)) for one in samples])
+    min_area = max(MIN_AREA, MIN_SIZE * arena.kinds[0].area)
+    changes = find_changes(np.where(near, arena.scene, samples), arena.scene, level, min_area)
     size = arena.scene.shape
-    area = arena.kinds[0].area
-    distance = round(MIN_DISTANCE * area**0.5)
-    near = np.stack(
-        [draw((blob.grown(distance, size) for blob in arena.animals(one)), size) for one in samples]
-    )
-    elsewhere = np.where(near, arena.scene, samples)
-    changes = find_changes(elsewhere, arena.scene, level, max(MIN_AREA, MIN_SIZE * area))
-    return [one for one in changes if not one.blob.grown(1, size).values(near[one.sample]).any()]
+    lone = [one for one in changes if not one.blob.grown(1, size).values(near[one.sample]).any()]
+    for sign in (-first_sign, first_sign):
+        if extended := _with_kind(arena, samples, lone, sign, level):
+            return extended
+    return _with_companion(arena, samples, level, min_area) if len(arena.kinds) == 1 else None
+
+
+def _with_kind(
+    arena: Arena, samples: np.ndarray, changes: list[Change], sign: int, level: float
+) -> Arena | None:
+    """Add the kind that some changes of a sign show, if its area is steady."""
+    sightings = [one for one in changes if one.sign == sign and _is_body(arena, one, level)]
+    if len({one.sample for one in sightings}) < MIN_SIGHTINGS:
+        return None
+    kind = _describe(sightings, samples, arena.scene)
+    if kind.area > MAX_SIZE * arena.kinds[0].area:
+        return None
+    vacated = (one for one in changes if one.sign != sign and one.has_left(level))
+    scene = uncover(arena.scene, samples, vacated)
+    extended = arena._replace(scene=scene, kinds=(*arena.kinds, kind))
+    added = [extended.by_kind(one)[-1] for one in samples]
+    if sign != arena.kinds[0].sign:  # it is no reflection, so it may come and go
+        added = [blobs for blobs in added if blobs]
+    is_steady = added and unsteadiness(added, arena.scene.shape) < MAX_UNSTEADINESS
+    return extended if is_steady else None
+
+
+def _with_companion(
+    arena: Arena, samples: np.ndarray, level: float, min_area: float
+) -> Arena | None:
+    """Add a kind of the other sign that is usually beside the animals, and is not their shadow."""
+    sign = -arena.kinds[0].sign
+    size = arena.scene.shape
+    extreme = np.minimum if sign == DARK else np.maximum
+    changes = find_changes(extreme(samples, arena.scene), arena.scene, level, min_area)
+    changes = [one for one in changes if _is_body(arena, one, level)]
+    if 2 * len({one.sample for one in changes}) < len(samples):
+        return None
+    animals = [arena.animals(one) for one in samples]
+    hosts = [_touched(one.blob, animals[one.sample], size) for one in changes]
+    pairs = [(one.blob, host) for one, host in zip(changes, hosts, strict=True) if host]
+    is_part = len(pairs) >= MIN_ATTACHED * len(changes)
+    if sign == DARK and not (is_part and _lengthwise(pairs) > MIN_LENGTHWISE):
+        return None
+    extended = _with_kind(arena, samples, changes, sign, level)
+    if extended is None:
+        return None
+    return extended._replace(kinds=(*arena.kinds, extended.kinds[-1]._replace(is_part=is_part)))
+
+
+def _is_body(arena: Arena, change: Change, level: float) -> bool:
+    """Tell whether a change may be an animal. Where its like would not show, it is a reflection."""
+    is_hidden = not arena.would_show(change.blob.mean(arena.scene))
+    if is_hidden and change.sign == arena.kinds[0].sign:
+        return False
+    return change.has_come(level) and arena.is_thick(change.blob)
+
+
+def _touched(blob: Blob, animals: list[Blob], size: tuple[int, ...]) -> Blob | None:
+    """Find an animal that a blob touches, in an image of a size (h, w)."""
+    around = draw([blob.grown(MIN_MARGIN, size)], size)
+    return next((one for one in animals if one.values(around).any()), None)
+
+
+def _lengthwise(pairs: list[tuple[Blob, Blob]]) -> float:
+    """Measure the mean cosine between the line from a blob to its animal and the axis of both.
+
+    A hood turns with its rat. A shadow keeps its side, wherever the animal heads.
+    """
+    cosines = []
+    for pair in pairs:
+        one, other = (_points(blob) for blob in pair)
+        both = np.append(one, other)
+        axis = np.angle(np.square(both - both.mean()).sum()) / 2
+        cosines.append(abs(np.cos(np.angle(one.mean() - other.mean()) - axis)))
+    return float(np.mean(cosines))
+
+
+def _points(blob: Blob) -> np.ndarray:
+    """List the pixels of a blob as x + iy."""
+    rows, columns = np.nonzero(blob.inside)
+    return columns + blob.box[1].start + 1j * (rows + blob.box[0].start)
 
 
 def _describe(sightings: list[Change], samples: np.ndarray, scene: np.ndarray) -> Kind:

@@ -11,6 +11,7 @@ import numpy as np
 
 from lrtl.activity.camera import to_frame
 from lrtl.fixed_camera.arena.blobs import Blob, draw
+from lrtl.fixed_camera.arena.kinds import find_visitors
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.masks.pixels import disc
 from lrtl.postprocess.window import Mask, Runner, Stretch, Window
@@ -54,7 +55,7 @@ class ArenaMasks:
             if period != self.period:
                 arena = runner.timed("background", _updated)(arena, own[0])
                 self.scene, self.period = arena.scene, period
-            yield from runner.map("background", partial(_segment, arena), own)
+            yield from runner.map("background", partial(_segment, arena, stretch.record), own)
 
     def state(self) -> list[Any]:
         """Return what the next frames need."""
@@ -65,20 +66,24 @@ class ArenaMasks:
         self.scene, self.first, self.period = state
 
 
-def _segment(arena: Arena, frame: np.ndarray) -> Mask:
+def _segment(arena: Arena, record: dict[str, Any] | None, frame: np.ndarray) -> Mask:
     image, motion = arena.view(frame)
-    soft = draw(arena.animals(image, with_limbs=True), image.shape).astype(np.float32)
+    soft = draw(_bodies(arena, image), image.shape).astype(np.float32)
     soft = to_frame(soft, motion)
     if soft.shape != frame.shape[:2]:
         soft = cv2.resize(soft, frame.shape[1::-1])
-    return Mask(soft, fixed_camera=True, arena=True, lookalikes=arena.lookalikes)
+    return Mask(soft, fixed_camera=True, arena=True, lookalikes=arena.lookalikes, interval=record)
+
+
+def _bodies(arena: Arena, image: np.ndarray) -> list[Blob]:
+    animals = arena.animals(image, with_limbs=True)
+    return animals + find_visitors(arena, image, animals)
 
 
 def _updated(arena: Arena, frame: np.ndarray) -> Arena:
     """Move the scene towards a frame, except around its animals."""
     image, _ = arena.view(frame)
-    found = arena.animals(image, with_limbs=True)
-    animals = [one for one in found if not _is_ghost(one, image, arena.scene)]
+    animals = [one for one in _bodies(arena, image) if not _is_ghost(one, image, arena.scene)]
     blend = cv2.addWeighted(image, UPDATE_WEIGHT, arena.scene, 1 - UPDATE_WEIGHT, 0)
     return arena._replace(scene=np.where(arena.around(animals), arena.scene, blend))
 

@@ -7,12 +7,19 @@ import cv2
 import numpy as np
 
 from lrtl.activity.camera import Stabiliser, to_reference
-from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs
+from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
 from lrtl.fixed_camera.arena.clocks import Clock, cover
 from lrtl.fixed_camera.arena.light import contrast, is_halo, log_light, relight, to_grey
 from lrtl.fixed_camera.arena.shake import camera_motion
+from lrtl.masks.pixels import close
 
 OUTLINE_LEVEL = 0.6  # of a kind's level; raising it trims shadows, but breaks faint bodies
+CORE_LEVEL = 0.7  # of the contrast that a coat has with a floor; the core of a body exceeds it
+MIN_CONTRAST = 12  # units; lowering it takes the blocks of compression for animals
+MIN_CLEARANCE = 2.5  # multiples of the noise by which animals stand out; water and leaves have less
+MIN_DEPTH = 0.5  # of the usual body's; anything thinner is a cable, a tail or an edge
+MAX_SLENDERNESS = 3  # times its area over its depth squared; anything more slender is too
+TOLERANCE = 0.3  # by which the animals' area may differ from the usual one
 MIN_AREA = 3  # pixels of a body
 MIN_CORE = 0.5  # of the smallest body; so many pixels must exceed the kind's level
 MIN_PART = 0.05  # of the usual body; raising it drops more bedding, and smaller animals
@@ -24,6 +31,7 @@ MIN_LIMB_WIDTH = 3  # pixels
 MAX_BLURRED = 200  # pixels of an animal up to which its blurred edge is trimmed
 MARGIN = 0.15  # around a body, where the floor is shaded, in square roots of the usual body
 MIN_MARGIN = 2  # pixels
+FLOORS = np.arange(256)  # every brightness of a scene
 
 
 class Kind(NamedTuple):
@@ -32,6 +40,14 @@ class Kind(NamedTuple):
     sign: int  # `DARK` or `PALE`
     level: float  # the contrast that the core of such an animal exceeds
     area: float  # pixels of a usual body
+    depth: float = 0.0  # see `Blob.depth`
+    coat: float = 0.0  # its brightness
+    total: float = 0.0  # pixels of all such animals, when none hides
+    is_part: bool = False  # whether it belongs to the animals of the first kind, as a hood does
+
+    def lacks(self, pixels: int) -> bool:
+        """Tell whether a frame with so many pixels of such animals lacks some."""
+        return pixels < self.total - TOLERANCE * (self.area * self.total) ** 0.5
 
 
 class Arena(NamedTuple):
@@ -59,25 +75,20 @@ class Arena(NamedTuple):
 
     def animals(self, image: np.ndarray, with_limbs: bool = False) -> list[Blob]:
         """Find the animals in such an image. Those that touch are one blob."""
-        return [blob for own in self.by_kind(image, with_limbs) for blob in own]
+        found = [blob for own in self.by_kind(image, with_limbs) for blob in own]
+        if not any(kind.is_part for kind in self.kinds):
+            return found
+        # Between a dark and a pale part, a blurred seam has the brightness of the floor.
+        return find_blobs(close(draw(found, image.shape), MIN_MARGIN), MIN_AREA)
 
     def by_kind(self, image: np.ndarray, with_limbs: bool = False) -> list[list[Blob]]:
         """List those animals for each kind."""
         found: list[list[Blob]] = []
         for kind in self.kinds:
             values = contrast(image, self.scene, kind.sign)
-            for earlier in found:
+            for earlier in () if kind.is_part else found:
                 values[self.around(earlier)] = 0
-            mask = values > self.outline_level(kind)
-            if with_limbs:
-                mask |= self._limbs(values, kind)
-            if with_limbs and kind.area < MAX_BLURRED:
-                mask &= ~is_halo(values, kind.sign)
-            min_area = max(MIN_AREA, (MIN_FAINT_PART if found else MIN_PART) * kind.area)
-            blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
-            cores = (np.count_nonzero(blob.values(values) > kind.level) for blob in blobs)
-            pairs = zip(blobs, cores, strict=True)
-            found.append([blob for blob, core in pairs if core >= MIN_CORE * min_area])
+            found.append(self._find(values, kind, with_limbs, is_first=not found))
         return found
 
     def around(self, animals: list[Blob]) -> np.ndarray:
@@ -90,9 +101,66 @@ class Arena(NamedTuple):
         """Return the contrast at the outline of a body."""
         return int(max(self.noise, OUTLINE_LEVEL * kind.level))
 
+    @property
+    def clear_level(self) -> float:
+        """The contrast from which something clearly differs from the scene."""
+        return max(MIN_CONTRAST, MIN_CLEARANCE * self.noise)
+
+    def would_show(self, floor: np.ndarray | float) -> np.ndarray:
+        """Tell whether an animal of the first kind differs clearly from floors of a brightness."""
+        kind = self.kinds[0]
+        return np.greater(OUTLINE_LEVEL * _level_on(floor, kind.sign, kind.coat), self.clear_level)
+
+    def is_thick(self, blob: Blob, scale: float = 1.0) -> bool:
+        """Tell whether a blob is thick enough for a body, in an image of a scale."""
+        kind = self.kinds[0]
+        depth = blob.depth() / kind.depth
+        return depth >= MIN_DEPTH * scale and blob.area / kind.area <= MAX_SLENDERNESS * depth**2
+
+    def _find(self, values: np.ndarray, kind: Kind, with_limbs: bool, is_first: bool) -> list[Blob]:
+        """Find the animals of a kind in its contrast (h, w).
+
+        A black mouse has less contrast in a grey arm of a maze than in a white one, and so has its
+        reflection in a grey wall. Such floors get a second look if the frame lacks animals, and
+        none if it has too many.
+        """
+        mask = values > self.outline_level(kind)
+        pixels = int(np.count_nonzero(mask))
+        if kind.lacks(pixels):
+            outlines = np.maximum(self.noise, OUTLINE_LEVEL * self._lowered_levels())
+            mask = values > cv2.LUT(self.scene, outlines.astype(np.uint8))
+        elif kind.total and pixels > (1 + TOLERANCE) * kind.total:
+            mask &= (kind.sign * (kind.coat - FLOORS) > self.outline_level(kind))[self.scene]
+        if with_limbs:
+            mask |= self._limbs(values, kind)
+        if with_limbs and kind.area < MAX_BLURRED:
+            mask &= ~is_halo(values, kind.sign)
+        min_area = max(MIN_AREA, (MIN_PART if is_first else MIN_FAINT_PART) * kind.area)
+        blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
+
+        def has_core(blob: Blob, level: np.ndarray | float) -> bool:
+            return bool(np.count_nonzero(blob.values(values) > level) >= MIN_CORE * min_area)
+
+        if not kind.lacks(pixels):
+            clear = [blob for blob in blobs if has_core(blob, kind.level)]
+            if not kind.lacks(total_area(clear)):
+                return clear
+        levels = self._lowered_levels()
+        return [blob for blob in blobs if has_core(blob, levels[blob.values(self.scene)])]
+
+    def _lowered_levels(self) -> np.ndarray:
+        """List the first kind's level for a second look, on each of the `FLOORS`."""
+        kind = self.kinds[0]
+        lowered = np.minimum(_level_on(FLOORS, kind.sign, kind.coat), kind.level)
+        return np.where(self.would_show(FLOORS), lowered, kind.level)
+
     def _limbs(self, values: np.ndarray, kind: Kind) -> np.ndarray:
         """Find the thin structures (h, w) in a contrast, which may be fainter than a body."""
         width = max(MIN_LIMB_WIDTH, round(LIMB_WIDTH * kind.area**0.5) | 1)
         thin = cv2.morphologyEx(values, cv2.MORPH_TOPHAT, np.ones((width, width), np.uint8))
         level = int(max(self.noise, LIMB_LEVEL * kind.level))
         return (thin > level) & (thin > self.unrest)
+
+
+def _level_on(floor: np.ndarray | float, sign: int, coat: float) -> np.ndarray:
+    return CORE_LEVEL * sign * np.subtract(coat, floor)

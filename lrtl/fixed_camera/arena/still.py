@@ -14,7 +14,7 @@ from lrtl.fixed_camera.arena.light import DARK, UNITS, contrast, median_of
 from lrtl.fixed_camera.arena.model import MIN_MARGIN, Arena
 
 FLOOR_WIDTH = 1.3  # in square roots of an animal's area; anything narrower is lifted off the floor
-WRIGGLER_SIZES = 0.4, 3.0  # of the usual animal
+BODY_SIZES = 0.4, 3.0  # of the usual animal
 MIN_MOVE = 0.1  # see `_largest_move`; lowering it takes flickering specks for animals
 MAX_MOVE = 0.85  # an animal that moves more has left, so the scene is already right
 MAX_UNLIKENESS = 0.4  # log ratio of any of `_traits`; raising it takes dirt for animals
@@ -41,8 +41,8 @@ def with_still_animals(arena: Arena, samples: np.ndarray, count: int) -> Arena:
         blob.grown(MIN_MARGIN, scene.shape).paint(scene, floor, -kind.sign)
 
     still = []
-    for blob in arena._replace(scene=floor, kinds=(kind,)).animals(median):
-        if not WRIGGLER_SIZES[0] < blob.area / kind.area < WRIGGLER_SIZES[1]:
+    for blob in arena._replace(scene=floor, kinds=(kind._replace(total=0),)).animals(median):
+        if not BODY_SIZES[0] < blob.area / kind.area < BODY_SIZES[1]:
             continue
         move = _largest_move(arena, blob, samples, median)
         if move < MIN_MOVE:
@@ -109,9 +109,12 @@ def _traits(blob: Blob, image: np.ndarray, scene: np.ndarray, sign: int) -> np.n
 
 
 def _count_animals(arena: Arena, samples: np.ndarray) -> int:
-    """Count the animals that are found. A blob of several counts by its area."""
+    """Count the moving animals: those that are usually found, or the most that are seen apart."""
     counts = []
+    apart = 0
     for image in samples:
         kinds = zip(arena.kinds, arena.by_kind(image), strict=True)
-        counts.append(sum(max(1, round(b.area / kind.area)) for kind, own in kinds for b in own))
-    return math.ceil(np.quantile(counts, COUNT_QUANTILE))
+        sizes = [blob.area / kind.area for kind, own in kinds if not kind.is_part for blob in own]
+        counts.append(sum(max(1, round(size)) for size in sizes))
+        apart = max(apart, sum(BODY_SIZES[0] < size < BODY_SIZES[1] for size in sizes))
+    return max(math.ceil(np.quantile(counts, COUNT_QUANTILE)), apart)

@@ -1,15 +1,18 @@
-"""Decide whether a stretch of a fixed camera is an arena, and at which size to segment it."""
+"""Fit the candidate arenas of an interval to its samples, at the size that the animals need."""
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from itertools import chain
+from typing import NamedTuple
 
 import numpy as np
 
 from lrtl.fixed_camera.arena.clocks import cover, find_clocks
-from lrtl.fixed_camera.arena.evidence import explains
-from lrtl.fixed_camera.arena.fitting import fit_arena, refit_scene
+from lrtl.fixed_camera.arena.evidence import measure_flaws
+from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
 from lrtl.fixed_camera.arena.kinds import with_all_kinds
-from lrtl.fixed_camera.arena.light import in_one_light, log_light, to_grey
+from lrtl.fixed_camera.arena.light import DARK, in_one_light, log_light, to_grey
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.fixed_camera.arena.shake import aligned, stabiliser_if_shaking
 from lrtl.fixed_camera.arena.still import with_still_animals
@@ -23,13 +26,22 @@ MIN_SAMPLES = 12  # frames of an arena; so many also measure its animals
 MAX_AREA = 2 * 1080 * 1920  # pixels of an arena's model
 PICTURE_AREA = 360 * 640  # pixels at which the samples keep their colours
 MAX_SAMPLE_PIXELS = SAMPLES * 1080 * 1920  # bounds the memory; larger frames give fewer samples
+UNLIKELIER = 1.2  # the flaw of the second sign; lowering it takes half of a car for an animal
 BODY_PIXELS = 2000  # to which a larger animal is reduced; raising it keeps finer legs and tails
 
 
-def find_arena(
+class Fit(NamedTuple):
+    """A candidate arena. Its flaws are measured as they are read."""
+
+    name: str
+    flaws: Iterator[tuple[str, float]]  # see `measure_flaws`
+    finish: Callable[[], Arena]  # adds what only the chosen one needs
+
+
+def fit_candidates(
     size: tuple[int, ...], numbers: np.ndarray, read: Read, max_body: float, count: int
-) -> Arena | None:
-    """Fit an arena to the frames of a fixed camera, or return None if they show none.
+) -> Iterator[Fit]:
+    """Fit dark animals and pale ones to the frames of a fixed camera, the likelier first.
 
     Args:
         size: (H, W) of the frames.
@@ -39,7 +51,7 @@ def find_arena(
         count: the user-specified number of individuals, or 0.
     """
     if not max_body or len(numbers) < MIN_SAMPLES:
-        return None
+        return
     area = min(math.prod(size), MAX_AREA)
     chosen = numbers[spread_over(len(numbers), min(SAMPLES, MAX_SAMPLE_PIXELS // area))]
     greys, pictures = [], []
@@ -55,19 +67,25 @@ def find_arena(
         pictures = [aligned(one, one, stabiliser) for one in pictures]
 
     few = [greys[n] for n in spread_over(len(greys), MIN_SAMPLES)]
-    rough = fit_arena(in_one_light([log_light(one, one.shape) for one in few]))
+    rough = next(fit_arenas(in_one_light([log_light(one, one.shape) for one in few])), None)
     body = rough.kinds[0].area if rough else 0
     if body > max_body * area:
-        return None
+        return
     if body > BODY_PIXELS:
         area = round(area * BODY_PIXELS / body)
     samples = in_one_light([log_light(one, reduced_size(size, area)) for one in greys])
     del greys, few
-    arena = fit_arena(samples)
-    if arena is None:
-        return None
-    arena = with_all_kinds(refit_scene(arena, samples), samples)
-    if not explains(arena, samples, pictures):
-        return None
-    arena = with_still_animals(arena, samples, count)
-    return arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)
+    for rank, arena in enumerate(fit_arenas(samples)):
+        kind = arena.kinds[0]
+        if kind.area > max_body * samples[0].size:
+            continue
+        arena = refit_scene(arena, samples)
+        if rank == 0:  # the second would only take the animals of the first for a further kind
+            arena = with_all_kinds(arena, samples)
+        arena = arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)
+        prior = [("unlikelier sign", UNLIKELIER)] if rank else []
+        yield Fit(
+            name="dark animals" if kind.sign == DARK else "pale animals",
+            flaws=chain(prior, measure_flaws(arena, samples, pictures)),
+            finish=partial(with_still_animals, arena, samples, count),
+        )

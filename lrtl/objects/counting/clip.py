@@ -65,6 +65,7 @@ class Counter:
         self.wanted: list[list[int]] = []  # spans of the frames that are to be linked
         self.doubts: list[Doubt] = []
         self.in_view = np.zeros(1, int)  # see `Census`
+        self.is_closed = False  # whether nobody enters or leaves
         self.restarts = 0  # see `Follower.restarts`
 
     def add(self, foreground: np.ndarray, frame: np.ndarray | None, is_fixed: bool) -> None:
@@ -105,6 +106,8 @@ class Counter:
             shortest = 1 if self.keep_all else self.config.shortest
             census = count_individuals(graph, shortest, most, self.keep_all)
             self.in_view = census.in_view
+            is_closed = census.compartments.is_closed[census.flow.counts > 0]
+            self.is_closed = bool(is_closed.size and is_closed.all())
             follower = Follower(census, most)
         for n, (index, patch, hidden, is_fixed) in enumerate(self._frames(indices)):
             is_resumed = hidden >= self.pace.long_pause

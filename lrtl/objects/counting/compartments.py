@@ -2,7 +2,7 @@
 
 Tracklets that cover the same ground form a territory. Two territories are one compartment if fewer
 individuals can fill both together than each alone. That joins the sides of a shelter, whose animal
-is on one of them at a time, and no two wells.
+is on one of them at a time, and no two wells. A user-specified count limits such joins.
 """
 
 from typing import NamedTuple
@@ -51,8 +51,8 @@ class Traffic(NamedTuple):
     exits: np.ndarray  # elsewhere, before the last
 
 
-def find_compartments(graph: Graph, flow: Flow) -> Compartments:
-    """Find the compartments from a flow that knows of no walls."""
+def find_compartments(graph: Graph, flow: Flow, most: int) -> Compartments:
+    """Find the compartments from a flow that knows of no walls, for `most` individuals or 0."""
     tracklets = graph.tracklets
     is_animal = (flow.counts > 0) & (tracklets["size"] < flow.counts + MAX_EXCESS)
     if not is_animal.any():
@@ -61,7 +61,7 @@ def find_compartments(graph: Graph, flow: Flow) -> Compartments:
     traffic = _traffic(graph, flow)
     is_used = (flow.links > 0) & is_animal[graph.sources] & is_animal[graph.targets]
     numbers = _territories(graph, is_animal, is_used, traffic)
-    numbers = _joined(graph, counts, numbers, _handovers(graph, is_animal, is_used))
+    numbers = _joined(graph, counts, numbers, _handovers(graph, is_animal, is_used), most)
     animals = np.flatnonzero(is_animal)
     closed = np.unique(numbers[animals]).tolist()
     if not _is_closed(graph, counts, traffic, animals):
@@ -169,9 +169,18 @@ def _handovers(graph: Graph, is_animal: np.ndarray, is_used: np.ndarray) -> np.n
 
 
 def _joined(
-    graph: Graph, counts: np.ndarray, territories: np.ndarray, handovers: np.ndarray
+    graph: Graph, counts: np.ndarray, territories: np.ndarray, handovers: np.ndarray, most: int
 ) -> np.ndarray:
-    """Join the territories (T,) at both ends of some handovers, if that takes fewer individuals."""
+    """Join the territories (T,) at both ends of some handovers, if that takes fewer individuals.
+
+    Fewer than `most` are no gain: two cages may have one mouse each, and those be out in turn.
+    """
+
+    def lasting(own: np.ndarray) -> int:
+        return int(np.sum(_frames_at_least(graph, counts, own) >= MIN_HELD * graph.pace.tick))
+
+    inhabited = np.unique(territories[counts > 0]) if most else ()
+    spare = sum(lasting(np.flatnonzero(territories == n)) for n in inhabited) - most
     pairs = territories[handovers]
     pairs = pairs[pairs[:, 0] != pairs[:, 1]]
     roots = np.arange(territories.max() + 1)
@@ -185,7 +194,10 @@ def _joined(
         both = np.append(members[one], members[other])
         held = min(MIN_HELD * graph.pace.tick, apart[0][0], apart[1][0])
         needed = sum(np.sum(frames >= held) for frames in apart)
-        if np.sum(_frames_at_least(graph, counts, both) >= held) < needed:
+        saved = lasting(members[one]) + lasting(members[other]) - lasting(both) if most else 0
+        is_needed = 0 <= spare < saved
+        if np.sum(_frames_at_least(graph, counts, both) >= held) < needed and not is_needed:
+            spare -= saved
             members[one] = both
             roots[roots == other] = one
         else:

@@ -61,9 +61,10 @@ def count_individuals(graph: Graph, shortest: int, most: int, keeps_still: bool)
     brief = max(shortest / 2 - 0.25, AT_CLIP_END) / graph.pace.tick
     at_edge = np.interp(graph.tracklets["size"], LEAVING_SIZES, [AT_OPEN_EDGE, AT_CLOSED_EDGE])
     flow = _lasting_then_brief(graph, evidence, at_edge, brief)
-    compartments = find_compartments(graph, flow)
+    compartments = find_compartments(graph, flow, most)
     is_closed = compartments.is_closed
     if is_closed.any():
+        evidence = np.where(is_closed & chains.is_scenery, np.minimum(evidence, 0), evidence)
         judged = np.where(is_closed, np.minimum(evidence, rate_extras(graph, chains)), evidence)
         graph = confined(graph, compartments, judged >= 0)
         flow = _lasting_then_brief(

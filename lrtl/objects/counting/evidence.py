@@ -55,6 +55,7 @@ class Chains(NamedTuple):
     lasting: np.ndarray  # the share of the clip in which it shows
     reality: np.ndarray  # see `rate_reflections`
     firsts: np.ndarray  # see `Graph.chains`
+    is_scenery: np.ndarray  # see `_find_scenery`
 
 
 def rate_blobs(blobs: Blobs, sizes: np.ndarray, bodies: Bodies) -> Rated:
@@ -112,9 +113,39 @@ def rate_chains(graph: Graph) -> Chains:
     may_rest = (tracklets["size"] > MIN_RESTING) | (tracklets["edge"][chains] != 0)
     is_waiting = may_rest & (tracklets["last"] == graph.length - 1)
     is_waiting |= (tracklets["size"] > MIN_WAITED) & (tracklets["first"] == 0)
+    is_scenery = _find_scenery(graph, mobility[chains] == 0, is_waiting)
     mobility[chains[is_waiting & ~is_faint[chains]]] = 1
     lasting = frames / graph.length
-    return Chains(mobility[chains], lasting[chains], rate_reflections(graph, chains), chains)
+    reality = rate_reflections(graph, chains)
+    is_scenery = np.isin(chains, chains[is_scenery])
+    return Chains(mobility[chains], lasting[chains], reality, chains, is_scenery)
+
+
+def _find_scenery(graph: Graph, is_still: np.ndarray, is_waiting: np.ndarray) -> np.ndarray:
+    """Tell which tracklets (T,) at an end of the clip show a change of the scene.
+
+    An animal that rests at only one end has walked to or from its place. A nudged wall or a heap
+    of bedding appears or vanishes there.
+    """
+    tracklets = graph.tracklets
+    count = len(tracklets)
+    is_scenery = np.zeros(count, bool)
+    has_pause = np.ptp(tracklets["time"] - tracklets["last"]) >= graph.pace.long_pause
+    if has_pause or graph.is_upright:  # an animal may have moved unseen, and people use doors
+        return is_scenery
+    is_first = tracklets["first"] == 0
+    is_last = tracklets["last"] == graph.length - 1
+    appears = ~is_first & (np.bincount(graph.targets, graph.touches, count) == 0)
+    vanishes = ~is_last & (np.bincount(graph.sources, graph.touches, count) == 0)
+    own = tracklets[is_still & is_waiting]
+
+    def is_at_place(is_chosen: np.ndarray) -> np.ndarray:
+        distances = np.abs(own["start"][:, None] - tracklets["start"][is_still & is_chosen])
+        return distances.min(1, initial=np.inf) < np.sqrt(own["area"]) / 2
+
+    stays = is_at_place(is_first) & is_at_place(is_last)
+    is_scenery[is_still & is_waiting] = is_at_place(appears | vanishes) & ~stays
+    return is_scenery
 
 
 def rate_tracklets(graph: Graph, chains: Chains, keeps_still: bool) -> np.ndarray:

@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.masks import ArenaMasks
-from lrtl.fixed_camera.arena.survey import find_arena
+from lrtl.fixed_camera.choice import Candidates
 from lrtl.machine.runner import SERIAL
 from lrtl.postprocess.window import Stretch
 
@@ -79,8 +79,11 @@ def survey(frames, count=0):
     def read(indices):
         return (frames[t] for t in indices)
 
-    arena = find_arena(frames[0].shape[:2], np.arange(len(frames)), read, 1.0, count)
-    return arena and Stretch(0, len(frames), list, method="arena", arena=arena)
+    whole = Stretch(0, len(frames), list)
+    stretch = Candidates(1.0, count).choose(
+        whole, frames[0].shape[:2], np.arange(len(frames)), read
+    )
+    return stretch if stretch.method == "arena" else None
 
 
 def segment(frames, count=0):

@@ -73,8 +73,6 @@ REFUSED = {
     "passers-by": passers_by,
     "perspective": walker_in_perspective,
     "a person": lambda: stepping(is_upright=True),
-    "a pale visitor among dark animals": pale_visitor,
-    "dark and bright parts": lambda: robots_with_parts(255),
     "a part that differs only in hue": lambda: robots_with_parts((20, 185, 20)),
     "a herd that hardly moves": herd_that_hardly_moves,
     "water": water,
@@ -97,6 +95,18 @@ def test_other_scenes_are_left_to_the_background_model(scene, variant):
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_an_arena_is_one_in_any_variant(variant):
     assert blob_counts(segment(VARIANTS[variant](film()[0]))) == {2}
+
+
+def test_a_pale_visitor_among_dark_animals_is_found():
+    frames = pale_visitor()
+    assert all(mask[108, round(400 * t / 47) + 8] for t, mask in enumerate(segment(frames)[:16]))
+
+
+def test_dark_and_bright_parts_are_one_animal():
+    frames = robots_with_parts(255)
+    masks = segment(frames)
+    assert blob_counts(masks) == {2}
+    assert masks[np.abs(frames[..., 0] - 120.0) > 60].mean() > 0.95
 
 
 def test_an_animal_may_stretch_as_much_as_a_person_who_is_refused():

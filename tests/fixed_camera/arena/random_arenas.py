@@ -1,0 +1,99 @@
+"""Arenas with random floors, coats, visitors, lamps, clocks and cables.
+
+python -m tests.fixed_camera.arena.random_arenas FIRST END
+
+prints the share of those seeds in which every animal has a row on its body.
+"""
+
+import sys
+
+import cv2
+import numpy as np
+
+from lrtl.fixed_camera.arena.light import LOGARITHM
+from lrtl.fixed_camera.arena.masks import ArenaMasks
+from lrtl.machine.runner import SERIAL
+from lrtl.objects.centres import body_centre
+from tests.fixed_camera.arena.helpers import Animal, film, floor, survey
+from tests.postprocess.helpers import linked
+
+SIZE = 150, 160
+FRAMES = 48
+PLACES = (38, 58), (120, 58)  # about which the residents circle
+LANE = 128  # the row of the visitor
+VISIT = 12  # frames
+PLAIN = 40  # percent of the light by which an animal in plain view differs from every floor
+MIN_FOUND = 0.95  # of an animal's frames
+
+
+def plain_coat(random, floors):
+    gaps = np.abs(LOGARITHM[:, None].astype(int) - LOGARITHM[floors])
+    is_outside = (np.arange(256) < min(floors)) | (np.arange(256) > max(floors))
+    return int(random.choice(np.flatnonzero((gaps.min(1) > PLAIN) & is_outside)))
+
+
+def random_arena(seed):
+    """Return the frames, and for each animal its body in the frames that show it."""
+    random = np.random.default_rng(seed)
+    has_band, has_visitor, has_lamp, has_clock, has_cable = random.random(5) < 0.4
+    level = int(random.integers(70, 210))
+    ground, floors = floor(level, random.uniform(1, 4), SIZE, seed), [level]
+    if has_band:
+        floors.append(round(level * (shade := random.uniform(0.5, 0.8))))
+        ground[:, :30] *= shade
+    turns = random.choice([-1, 1], 2) * random.uniform(5, 9, 2)
+    residents = [
+        Animal(PLACES[n], plain_coat(random, floors), turn=turns[n])
+        for n in range(random.integers(1, 3))
+    ]
+    visitor = Animal((0, LANE), plain_coat(random, floors), radius=0, turn=0)
+    arrival, switch = random.integers(4, FRAMES - VISIT - 4, 2)
+    rows, columns = np.indices(SIZE)
+    glow = 1 + 0.3 * np.exp(-(np.hypot(columns - 160, rows - 60) ** 2) / 4000)[..., None]
+    bodies = [{t: one.body(t / (FRAMES - 1), SIZE) for t in range(FRAMES)} for one in residents]
+    if has_visitor:
+        walk = (visitor._replace(centre=(45 + 5 * step, LANE)) for step in range(VISIT))
+        bodies.append({arrival + step: one.body(0, SIZE) for step, one in enumerate(walk)})
+
+    def over(frame, time):
+        t = round(time * (FRAMES - 1))
+        if has_visitor and t in bodies[-1]:
+            frame[bodies[-1][t]] = visitor.colour
+        if has_cable:
+            head = np.rint(residents[0].pose(time)[0]).astype(int).tolist()
+            cv2.line(frame, head, (0, 100), (residents[0].colour,) * 3)
+        if has_lamp and switch <= t < switch + VISIT:
+            frame *= glow
+        if has_clock:
+            text = f"10:{t + 10:02d}"
+            stamp = cv2.putText(np.zeros((18, 60, 3), np.uint8), text, (4, 14), 0, 0.5, (255,) * 3)
+            frame[:18, :60] = stamp
+
+    return film(residents, ground, FRAMES, over=over)[0], bodies
+
+
+def failure(seed):
+    """Say what is wrong with the rows of a seed's arena, or return None."""
+    frames, bodies = random_arena(seed)
+    if not (stretch := survey(frames)):
+        return "it is no arena"
+    masks = ArenaMasks().stream(stretch, range(FRAMES), frames, SERIAL)
+    centres = [
+        [body_centre((ids == n).view(np.uint8)) for n in np.unique(ids[ids > 0])]
+        for ids in linked([mask.soft > 0.5 for mask in masks], frames)
+    ]
+    for number, own in enumerate(bodies):
+        found = [any(body[round(y), round(x)] for x, y in centres[t]) for t, body in own.items()]
+        if np.mean(found) < MIN_FOUND:
+            return f"animal {number} has a row in {sum(found)} of {len(found)} frames"
+    return None
+
+
+if __name__ == "__main__":
+    seeds = range(*map(int, sys.argv[1:]))
+    passed = 0
+    for seed in seeds:
+        if wrong := failure(seed):
+            print(f"{seed}: {wrong}", flush=True)
+        passed += not wrong
+    print(f"{passed} of {len(seeds)} pass")

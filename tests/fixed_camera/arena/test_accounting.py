@@ -1,0 +1,129 @@
+"""No animal in plain view is lost, whatever has more contrast or is seen for longer."""
+
+import cv2
+import numpy as np
+import pytest
+
+from lrtl.fixed_camera.arena.blobs import find_blobs
+from lrtl.fixed_camera.arena.masks import ArenaMasks
+from lrtl.machine.runner import SERIAL
+from tests.fixed_camera.arena.helpers import (
+    PAIR,
+    SIZE,
+    Animal,
+    blob_counts,
+    film,
+    floor,
+    segment,
+    survey,
+    worst_iou,
+)
+from tests.fixed_camera.arena.random_arenas import failure
+
+GOOD = 0.6  # IoU
+LONE = Animal((80, 60), radius=35, turn=6.2)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(12))
+def test_every_animal_of_a_random_arena_has_a_row(seed):
+    assert failure(seed) is None
+
+
+def test_an_animal_is_found_whole_on_a_darker_floor():
+    ground = floor(215, 1)
+    ground[:, :52] = 70
+    frames, truth = film([LONE._replace(colour=26)], ground)
+    assert worst_iou(segment(frames), truth) > GOOD
+
+
+@pytest.mark.parametrize("colour", [245, 100])
+def test_a_visitor_that_no_sample_shows_is_found(colour):
+    stretch = survey(film(PAIR[:1], floor(150))[0])
+    frames, truth = film([PAIR[0], PAIR[1]._replace(colour=colour)], floor(150), count=6)
+    masks = [mask.soft > 0.5 for mask in ArenaMasks().stream(stretch, range(6), frames, SERIAL)]
+    assert worst_iou(np.stack(masks), truth) > GOOD
+
+
+def test_a_pale_animal_that_keeps_beside_a_dark_one_is_found():
+    frames, truth = film([LONE, LONE._replace(radius=49, colour=230)], floor(170, 2))
+    masks = segment(frames)
+    assert blob_counts(masks) == {2}
+    assert worst_iou(masks, truth) > GOOD
+
+
+def test_a_hood_is_part_of_its_rat():
+    def hood(frame, time):
+        place, heading = LONE.pose(time)
+        centre = place + 11 * np.array([np.cos(heading), np.sin(heading)])
+        hoods.append(Animal(tuple(centre), radius=0)._replace(length=9).body(0))
+        frame[hoods[-1]] = 25
+
+    hoods = []
+    frames, truth = film([LONE._replace(colour=225)], floor(58, 1), over=hood)
+    masks = segment(frames)
+    assert blob_counts(masks) == {1}
+    assert worst_iou(masks, truth | hoods) > GOOD
+
+
+def test_the_shadow_of_a_pale_animal_is_no_part_of_it():
+    rat = LONE._replace(colour=225, length=12)
+    frames, _ = film([rat._replace(centre=(86, 66), colour=40), rat], floor(58, 1))
+    assert worst_iou(segment(frames), film([rat])[1]) > GOOD
+
+
+def test_a_trail_is_no_tail():
+    walker = LONE._replace(colour=60, turn=5)
+    trail = np.zeros(SIZE, np.uint8)
+
+    def mark(frame, time):
+        cv2.circle(trail, np.rint(walker.pose(time)[0]).astype(int).tolist(), 1, 1, cv2.FILLED)
+        frame[trail > 0] = 135
+
+    frames, truth = film([walker], floor(170, 1), count=120, under=mark)
+    assert worst_iou(segment(frames), truth) > GOOD
+
+
+def test_a_lamp_leaves_an_arena_one():
+    def light(frame, time):
+        frame[100:118, 10:30] = 255 if 0.3 < time < 0.6 else 90
+
+    assert survey(film(ground=floor(120), over=light)[0])
+
+
+def test_a_rim_hides_nothing_inside_it():
+    mask = cv2.circle(np.zeros((60, 80), np.uint8), (45, 30), 25, 1, 2)
+    rim = np.count_nonzero(mask)
+    mask[28:32, 40:45] = 1
+    inner, outer = sorted(find_blobs(mask.view(bool), 3), key=lambda blob: blob.area)
+    assert inner.box == np.s_[28:32, 40:45]
+    assert (inner.area, outer.area) == (20, rim)
+
+
+def test_a_count_prefers_a_late_animal_to_a_mark():
+    def arrive(frame, time):
+        if time > 0.93:
+            frame[PAIR[1].body(time)] = 30
+
+    frames, _ = film([PAIR[0], Animal((40, 100), radius=0, turn=0)], over=arrive)
+    assert not segment(frames, count=2)[:, 100, 40].any()
+
+
+def test_a_clock_beside_a_wall_covers_only_itself():
+    def stamp(frame, time):
+        text = f"10:{10 + round(40 * time)}"
+        ink = cv2.putText(np.zeros(frame.shape, np.uint8), text, (4, 16), 0, 0.5, (255,) * 3)
+        frame[:] = np.maximum(frame, ink)
+
+    ground = floor(130, 1, (180, 240))
+    ground[:10] = 20
+    (box,) = survey(film([Animal((120, 90))], ground, over=stamp)[0]).record["covered"]
+    assert box["x"][0] <= 4 and 40 < box["x"][1] < 80
+
+
+def test_the_choice_is_recorded_with_the_flaws_of_each_candidate():
+    record = survey(film()[0]).record
+    assert (record["first"], record["last"], record["chosen"]) == (0, 47, "dark animals")
+    misfit, *flaws = record["candidates"]["dark animals"].values()
+    assert misfit == pytest.approx(np.linalg.norm(flaws), abs=0.01)
+    assert misfit < record["candidates"]["background"]["misfit"]
