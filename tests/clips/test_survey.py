@@ -34,6 +34,12 @@ def test_exposure_and_infrared_make_no_cut(change):
     assert find_cuts(frames) == [0, 24]
 
 
+def test_infrared_in_which_dark_things_look_pale_makes_no_cut():
+    frames, _ = walk(24)
+    frames[12:] = 255 - frames[12:].mean(3, keepdims=True)
+    assert find_cuts(frames) == [0, 24]
+
+
 @pytest.mark.parametrize("bars", [Bars(), Bars(40, 40, 0, 0)])
 @pytest.mark.parametrize("grey", [False, True])
 def test_another_yard_is_a_cut(bars, grey):
