@@ -10,6 +10,7 @@ import sys
 import cv2
 import numpy as np
 
+import lrtl
 from lrtl.fixed_camera.arena.light import LOGARITHM
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.machine.runner import SERIAL
@@ -75,12 +76,13 @@ def random_arena(seed):
 def failure(seed):
     """Say what is wrong with the rows of a seed's arena, or return None."""
     frames, bodies = random_arena(seed)
-    if not (stretch := survey(frames)):
-        return "it is no arena"
-    masks = ArenaMasks().stream(stretch, range(FRAMES), frames, SERIAL)
+    if stretch := survey(frames):  # this saves most of the time of a call
+        masks = ArenaMasks().stream(stretch, range(FRAMES), frames, SERIAL)
+        objects = linked([mask.soft > 0.5 for mask in masks], frames)
+    else:
+        objects = lrtl.segment(frames, cores=1).objects
     centres = [
-        [body_centre((ids == n).view(np.uint8)) for n in np.unique(ids[ids > 0])]
-        for ids in linked([mask.soft > 0.5 for mask in masks], frames)
+        [body_centre((ids == n).view(np.uint8)) for n in np.unique(ids[ids > 0])] for ids in objects
     ]
     for number, own in enumerate(bodies):
         found = [any(body[round(y), round(x)] for x, y in centres[t]) for t, body in own.items()]
