@@ -139,4 +139,4 @@ def by_pair(pairs: pd.DataFrame) -> pd.DataFrame:
 
 def _difference(mean: float, low: float, high: float) -> str:
     interval = f" [{low:.1f}, {high:.1f}]" if pd.notna(low) else ""
-    return f"{mean:+.1f}{interval}" if pd.notna(mean) else ""
+    return f"{mean:+z.1f}{interval}" if pd.notna(mean) else ""

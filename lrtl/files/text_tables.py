@@ -115,7 +115,7 @@ def _latex(text: pd.DataFrame, notes: Sequence[str], best_in_rows: bool) -> str:
     for i, row in enumerate(rows):
         lines.append(_latex_row([_latex_cell(cell, (i, j) in best) for j, cell in enumerate(row)]))
     lines += [r"\bottomrule", r"\end{tabular}"]
-    lines += [rf"\par{{\footnotesize {_as_latex(note)}\par}}" for note in notes]
+    lines += [rf"\par\smallskip{{\footnotesize {_as_latex(note)}\par}}" for note in notes]
     return "\n".join(lines)
 
 

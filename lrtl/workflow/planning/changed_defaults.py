@@ -31,7 +31,7 @@ Stored = dict[str, Any]  # the description in an output
 Lines = Iterator[tuple[Keys, Any]]
 
 # These defaults name stores and runs, so their successors do not replace them, but lie beside them.
-FORMER_TRACKERS = {"long_dis": ("long_flow", "joint_flow")}
+FORMER_TRACKERS: dict[str, tuple[str, ...]] = {"long_dis": ("long_flow", "joint_flow")}
 # The experiments of LRTL's Table 8 read the longer stores that have their own names.
 SHORTENED_STORES = {f"{name}-20": name for name in ("tapir", "pips2", "bootstapir")}
 FORMER_TRACKERS |= {store: (name,) for store, name in SHORTENED_STORES.items()}
