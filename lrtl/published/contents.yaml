@@ -25,7 +25,7 @@ lrtl:
       file: davis_table.md
     - {label: Figure 4, caption: Masks on DAVIS-2016, table: lrtl_table4, sheet: masks, dataset: davis}
     - {label: Figure 5, caption: Masks on SegTrackv2, table: lrtl_table2, sheet: masks, dataset: segtrackv2}
-    - {label: Figure 5, caption: Masks on FBMS-59, table: lrtl_table2, sheet: masks, dataset: fbms59}
+    - {label: Like Figure 5, caption: Masks on FBMS-59, table: lrtl_table2, sheet: masks, dataset: fbms59}
     - {label: Table 5, caption: The rank r, table: lrtl_table5}
     - {label: Table 6, caption: The number of components k, table: lrtl_table6}
     - {label: Table 7, caption: The context length f, table: lrtl_table7}
