@@ -7,14 +7,6 @@ merge_reads_flow = lambda job: may_read_flow(
 )
 
 
-def merge_count(job):
-    """Pass `objects.count` only where it can change the masks: before a fixed camera."""
-    settings = paths.settings(job)
-    count = settings["objects"].get("count")
-    is_used = count and settings["merge"].get("fixed_camera") == "detect"
-    return f"--count={count}" if is_used else ""
-
-
 rule components:
     """Predict the components of one sequence, once for all ways of merging them."""
     input:
@@ -103,7 +95,7 @@ rule merge:
     params:
         device=device_flag,
         settings=paths.flags("merge"),
-        individuals=merge_count,
+        individuals=paths.count,
         gap=paths.gap,
         read=given(
             "flow",

@@ -1,10 +1,6 @@
 # Scores -> the tables of papers, by their numbers; workflow/papers/ says which experiment is which row.
 
-
-def paper_entry(name):
-    """Place the page of a whole paper in the report."""
-    labels = {"paper": name}
-    return {"caption": "../report/paper.rst", "category": "Papers", "labels": labels}
+PAPER_ENTRY = {"caption": "../report/paper.rst", "category": "Papers"}
 
 
 rule paper_table:
@@ -176,7 +172,7 @@ rule lrtl_paper:
     input:
         partial(papers.files, "lrtl"),
     output:
-        report("results/lrtl_paper.html", **paper_entry("LRTL")),
+        report("results/lrtl_paper.html", labels={"paper": "LRTL"}, **PAPER_ENTRY),
     log:
         "logs/lrtl_paper.log",
     conda:
@@ -200,7 +196,7 @@ use rule lrtl_paper as gwm_paper with:
     input:
         partial(papers.files, "gwm"),
     output:
-        report("results/gwm_paper.html", **paper_entry("GWM")),
+        report("results/gwm_paper.html", labels={"paper": "GWM"}, **PAPER_ENTRY),
     log:
         "logs/gwm_paper.log",
     params:
@@ -212,7 +208,7 @@ use rule lrtl_paper as ar_paper with:
     input:
         partial(papers.files, "ar"),
     output:
-        report("results/ar_paper.html", **paper_entry("AR")),
+        report("results/ar_paper.html", labels={"paper": "AR"}, **PAPER_ENTRY),
     log:
         "logs/ar_paper.log",
     params:

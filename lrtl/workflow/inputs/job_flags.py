@@ -111,6 +111,13 @@ class JobFlags(JobSettings):
         own = (f"{name}/{frame}" for home, name, frame in sorted(found) if home == dataset)
         return each_of("corrected", own)
 
+    def count(self, wildcards: Any) -> str:
+        """Params: `objects.count`, only where it can change the masks: before a fixed camera."""
+        settings = self.settings(wildcards)
+        count = settings["objects"].get("count")
+        is_used = count and settings["merge"].get("fixed_camera") == "detect"
+        return flag("count", count) if is_used else ""
+
     def mirrored(self, wildcards: Any) -> str:
         """Params: whether a network sees the mirror images of frames, too."""
         stated = self.config["experiments"][wildcards.experiment]
