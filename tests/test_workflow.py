@@ -149,7 +149,7 @@ def test_a_network_is_trained_once_however_often_it_is_merged(checkout):
 def test_an_experiment_is_trained_on_the_tracks_of_its_tracker(checkout):
     stores = {
         "lrtl": ("cotracker2", "cotracker2", 26),
-        "tapir": ("tapir", "tapir", 26),
+        "tapir": ("tapir-20", "tapir", 20),
         "context_30": ("longer", "cotracker2", 36),
         "released": ("released", "cotracker2", 50),
     }
@@ -159,12 +159,14 @@ def test_an_experiment_is_trained_on_the_tracks_of_its_tracker(checkout):
     commands = {kind: re.findall(rf"lrtl {kind} [^|]*", dry.stdout) for kind in ("train", "tracks")}
     read = {
         re.search(r"--out results/runs/davis/(\w+)/", command)[1]: re.findall(
-            r"results/tracks/davis/dog/(\w+)\.zarr", command
+            r"results/tracks/davis/dog/([\w-]+)\.zarr", command
         )
         for command in commands["train"]
     }
     assert read == {experiment: [store] for experiment, (store, _, _) in stores.items()}
-    made = re.compile(r"--out \S+/(\w+)\.zarr.*--tracker=(\w+) --size \d+ \d+ --radius=(\d+)", re.S)
+    made = re.compile(
+        r"--out \S+/([\w-]+)\.zarr.*--tracker=(\w+) --size \d+ \d+ --radius=(\d+)", re.S
+    )
     found = {made.search(command).groups() for command in commands["tracks"]}
     assert found == {(store, tracker, str(radius)) for store, tracker, radius in stores.values()}
 

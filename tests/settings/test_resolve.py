@@ -142,7 +142,8 @@ def test_experiments_name_the_stores_that_are_unlike_their_data_sets(config):
     unlike = {name: tracks for name, tracks in unlike.items() if name not in by_flow}
     assert unlike == {
         **as_command,
-        **{"context_30": "longer", "tapir": "tapir", "pips2": "pips2", "bootstapir": "bootstapir"},
+        "context_30": "longer",
+        **{name: f"{name}-20" for name in ("tapir", "pips2", "bootstapir")},
         **{"shared_tracks": "shared", "released": "released"},
         "lrtl_on_excerpts": "laptop",
         **{name: "rendered" for name in config["paper_tables"]["control"]["rows"].values()},
