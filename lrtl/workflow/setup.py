@@ -69,7 +69,8 @@ def _read_config(workflow: Any) -> dict[str, Any]:
     for section, key in custom_settings(config):
         section[key] = pinned(section[key])
     if is_macos():
-        _refuse_names_that_differ_in_case([*config["datasets"], *DATASETS])
+        own_datasets = [name for name in config["datasets"] if name not in DATASETS]
+        _refuse_names_that_differ_in_case([*own_datasets, *DATASETS])
     hold_out_teachers(config["experiments"])
     config["experiments"] |= merged_as_papers(config)
     return config
