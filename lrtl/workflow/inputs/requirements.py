@@ -94,7 +94,7 @@ class Requirements:
         needs |= dict.fromkeys([Need(benchmark)] if benchmark else [])
         usual = {*self._needs("davis", as_paper(self.config, "lrtl"))}
         further = [need for need in needs if need not in usual]
-        reasons = [*map(self._why_unchosen, further)]
+        reasons = [self._why_unchosen(need, need.dataset == dataset) for need in further]
         if self.is_for_cpus and not any(reasons) and not _is_scored(dataset, experiment, benchmark):
             # Without its package, a method's weights do not matter.
             reasons = [*map(self._why_not_installed, further)]
@@ -126,14 +126,16 @@ class Requirements:
         if refined := stated.get("refines"):
             yield from self._needs(dataset, refined)
 
-    def _why_unchosen(self, need: Need) -> str:
+    def _why_unchosen(self, need: Need, is_scored: bool) -> str:
+        """Say so if `sequences` leaves a benchmark nothing to score, or else to train on."""
         if not is_benchmark(need.dataset) or self.config["sequences"] is None:
             return ""
         known = (name for data in self.paths.datasets.values() for name in data.SEQUENCES)
         chosen = sequence_names(self.config, tuple(dict.fromkeys(known)))
-        if {*chosen} & {*self.paths.datasets[need.dataset].SCORED}:
+        benchmark = self.paths.datasets[need.dataset]
+        if {*chosen} & {*(benchmark.SCORED if is_scored else benchmark.SEQUENCES)}:
             return ""
-        return f"The setting sequences names no scored video of {need.dataset}."
+        return f"The setting sequences names no {'scored ' * is_scored}video of {need.dataset}."
 
     def _why_not_installed(self, need: Need) -> str:
         if not need.package or self.call().conda or need.package.is_installed():
