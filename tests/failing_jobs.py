@@ -17,7 +17,7 @@ KILLED = "#!/usr/bin/env bash\necho begun $1\nkill -KILL $$\n"  # in the place o
 ALONE = "paper_tables={gwm_table3: {rows: {GWM: gwm}}}"  # trained on DAVIS, not on others, too
 SEQUENCES = "dog,bear,birdfall,bear01,bear02,cars1,cars2,cars3,cars4,cats01,cats03,comet,005a527edd"
 MINE = "datasets={mine: {folder: mine}}"
-CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES},walk", ALONE, MINE]
+CONFIG = ["preset=cpu", "split=2", f"sequences={SEQUENCES},walk", ALONE, MINE, "movi_source=movi"]
 # A product of every rule that runs a command; none is made from another one.
 TARGETS = {
     "fetch": "resources/archives/SegTrackv2.zip",
@@ -74,7 +74,7 @@ TARGETS = {
     "score_selection": "results/selection/demo/refined/seed0.csv",
     "objects_table": "results/demo_objects.csv",
     "exact_video": "results/movi/movi/9.npz",
-    "exact_segment": "results/movi/movi/kmeans/0.npz",
+    "exact_segment": "results/movi/movi/kmeans/8.npz",
     "exact_table": "results/movi_mini_table.csv",
     "feasibility": "results/pictures/movi_mini_feasibility.png",
 }
@@ -93,6 +93,10 @@ def lay_out_rest(folder: Path) -> None:
     """Have all products but the targets, empty ones, and an environment whose `lrtl` is killed."""
     for name in ("JPEGImages/walk/0.png", "JPEGImages/walk/1.png", "Corrections/walk/1.png"):
         write_mask(folder / "mine" / name, np.zeros((8, 8), np.uint8))
+    # These decide which rows the papers' tables have, so they come before the plan.
+    for name in ("movi/video.npz", "resources/weights/dino_vitbase8_pretrain.pth"):
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).touch()
     venv.create(folder / "killed", symlinks=True)
     paths = sysconfig.get_paths(vars={"base": str(folder / "killed")})
     packages = f"import site; site.addsitedir({sysconfig.get_path('purelib')!r})\n"
