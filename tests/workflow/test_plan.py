@@ -236,7 +236,7 @@ def test_a_plan_of_a_table(checkout, monkeypatch):
     assert set(table["device"]) == {"CPU"}
     assert table["hours"][list(jobs)].notna().all() and table["hours"][["fetch"]].isna().all()
     assert table["hours"]["train"] == table["hours"].max()
-    hours = float(as_text(table.reset_index()).split("downloads, plus about ")[1].split(" CPU")[0])
+    hours = float(as_text(table.reset_index()).split("the call needs about ")[1].split(" CPU")[0])
     assert hours == pytest.approx(table["hours"].sum(), abs=0.06)
     (checkout / "my weights").mkdir()
     mirrored = estimate([*targets, "--config", *config, "mirror=my weights"])

@@ -143,7 +143,7 @@ def test_a_shared_job_counts_for_each_table_and_is_not_added_to_the_main_one():
     prices = price_tables(JobGraph(jobs), estimates, {"tracks", "a"})
     columns = ["table", "gpu_hours", "added_gpu_hours", "added_disk_gb", "unknown"]
     assert prices[columns].values.tolist() == [["t2", 103, 0, 0, ""], ["t10", 108, 5, 1, "other"]]
-    assert describe_total(estimates).startswith("an unknown time for the rule other, plus about")
+    assert describe_total(estimates).startswith("an unknown time for the rule other. Apart from")
     assert "minute" not in describe_total(estimates[3:4])
 
 

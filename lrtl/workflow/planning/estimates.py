@@ -162,7 +162,7 @@ def describe_total(table: pd.DataFrame) -> str:
     if others := [rule for rule in rules if rule != "fetch"]:
         unknown.append(f"the rule{'s' * (len(others) > 1)} {', '.join(others)}")
     totals = [f"an unknown time for {' and '.join(unknown)}"] if unknown else []
-    return ", plus ".join(filter(None, [*totals, ", ".join(parts)]))
+    return ". Apart from that, the call needs ".join(filter(None, [*totals, ", ".join(parts)]))
 
 
 def _describe_time(device: object, hours: float) -> str:
