@@ -155,7 +155,9 @@ def test_a_superseded_store_stops_a_call_and_its_fault_reaches_no_new_work(other
 
 @pytest.mark.long
 def test_the_longer_tracks_of_table_8_stop_a_call(tmp_path):
-    write_store(tmp_path, "tracks/davis/dog/tapir.zarr", tracker="tapir", radius=26)
+    write_store(
+        tmp_path, "tracks/davis/dog/tapir.zarr", tracker="tapir", radius=26, windows="shifted"
+    )
     run = dry_run(tmp_path, "results/scores/davis/tapir/seed0.csv", "--config", "sequences=dog")
     assert run.status and lines_in(run.text)["experiments"] == {"tapir": {"tracks": "tapir"}}
 
