@@ -64,7 +64,7 @@ def test_a_dry_run_ends_with_a_dropped_setting_and_its_cost(tmp_path):
     run = dry_run(tmp_path, "results/runs/davis/lrtl/seed0/weights.safetensors")
     *_, dropped, cost = filter(None, run.text.splitlines())
     assert "datasets.davis.samples.excerpts: 8 is dropped, and 0 is used" in dropped
-    assert re.match(r"This call needs (under a|about \w+) CPU minute", cost)
+    assert re.match(r"This call needs an unknown .* needs (under a|about \w+) CPU minute", cost)
 
 
 @pytest.mark.long
