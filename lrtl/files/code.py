@@ -62,6 +62,7 @@ def _read(path: Path) -> tuple[str, list[str]]:
         return hash_values(source)[:16], []
     if path == ROOT / REGISTRY:
         tree.body = [node for node in tree.body if isinstance(node, DEFINITIONS)]
+    tree.body = [node for node in tree.body if not _is_for_types(node)]
     imported = []
     for node in ast.walk(tree):
         if isinstance(node, DEFINITIONS) and ast.get_docstring(node) is not None:
@@ -72,3 +73,8 @@ def _read(path: Path) -> tuple[str, list[str]]:
             imported += [node.module, *(f"{node.module}.{alias.name}" for alias in node.names)]
     imported = [] if path == ROOT / REGISTRY else imported
     return hash_values(ast.unparse(tree))[:16], [n for n in imported if n.startswith("lrtl.")]
+
+
+def _is_for_types(node: ast.stmt) -> bool:
+    """Tell whether only a type checker reads a statement."""
+    return isinstance(node, ast.If) and ast.unparse(node.test) == "TYPE_CHECKING"
