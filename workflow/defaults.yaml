@@ -14,7 +14,7 @@ upgrade: false
 mirror: null
 # The number of jobs that share the flow, and the tracks, of one sequence.
 split: 1
-# The sequences to use, for training and for scoring. null uses all of them.
+# The sequences to use, for training and for scoring, as NAME or DATASET/NAME. null uses all.
 sequences: null
 # Each experiment is trained once per seed. null uses the seeds of the dataset or of the preset.
 seeds: null

@@ -174,7 +174,10 @@ class Config(Sections):
     split: PositiveInt
     """Jobs that share the flow, and the tracks, of one sequence."""
     sequences: Names | str | None
-    """Sequences to restrict a dataset to, a list or names joined by commas; null for all."""
+    """Sequences to restrict a dataset to, a list or names joined by commas; null for all.
+
+    A name applies to every dataset that has it, and DATASET/NAME to that dataset alone.
+    """
     preflight: bool = True
     """Whether a failed preflight check stops the run. If not, it is a warning."""
     complete_stores: bool = False

@@ -83,7 +83,8 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
         samples["boundary"] = "paper"
     on_features = network_entry(network["network"]).reads == ("features",)
     needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
-    needs_all = needs_all or not (on_features or is_custom(network["network"]))
+    is_asked = any("excerpts" in (x.get("samples") or {}) for k, x in layers if "experiments" in k)
+    needs_all = needs_all or not (on_features or is_custom(network["network"]) or is_asked)
     if any(has_teachers(layer) for _, layer in layers):
         own = settings["self_training"]  # a run records its clips as `samples.excerpts`
         own["clips"] = samples["excerpts"] = own["clips"] or samples["excerpts"]
@@ -277,27 +278,46 @@ def first_seed(config: dict, dataset: str) -> int:
     return run_seeds(config | {"seeds": None}, dataset)[0]
 
 
-def sequence_names(config: dict, available: tuple[str, ...]) -> list[str]:
+def sequence_names(config: dict, available: tuple[str, ...], dataset: str = "") -> list[str]:
     """The sequences of a data set that `config["sequences"]` leaves, in the data set's order.
 
     Raises:
         ValueError: a name in the restriction is of no data set, or none is of this one.
     """
-    wanted = config["sequences"]
-    if wanted is None:
-        return list(available)
-    wanted = [name.strip() for name in wanted.split(",")] if isinstance(wanted, str) else wanted
-    known = set(available).union(*(data.SEQUENCES for data in datasets_of(config).values()))
-    # macOS stores an accent as a character of its own, and people type it as part of its letter.
-    stored = {normalize("NFC", name): name for name in (*known, *available)}
-    wanted = [one if one in known else stored.get(normalize("NFC", one), one) for one in wanted]
-    left = [name for name in available if name in wanted]
-    unknown = [name for name in wanted if name not in known]
-    if unknown or not left:
-        names = ", ".join(map(repr, unknown or wanted))
-        fault = f"unknown sequence {names}" if unknown else f"sequences {names} leave none"
+    left = chosen_sequences(config, available, dataset)
+    if not left and config["sequences"] is not None:
+        names = ", ".join(map(repr, _wanted_sequences(config)))
+        fault = f"sequences {names} leave none"
         raise ValueError(f"{fault} in the config; one of {', '.join(available)}")
     return left
+
+
+def chosen_sequences(config: dict, available: tuple[str, ...], dataset: str) -> list[str]:
+    """List the sequences that `config["sequences"]` names, as NAME or as DATASET/NAME, if any.
+
+    Raises:
+        ValueError: a name in the restriction is of no data set.
+    """
+    if config["sequences"] is None:
+        return list(available)
+    known = set(available)
+    for owner, data in datasets_of(config).items():
+        known.update(data.SEQUENCES, (f"{owner}/{name}" for name in data.SEQUENCES))
+    # macOS stores an accent as a character of its own, and people type it as part of its letter.
+    stored = {normalize("NFC", name): name for name in (*known, *available)}
+    wanted = [
+        name if name in known else stored.get(normalize("NFC", name), name)
+        for name in _wanted_sequences(config)
+    ]
+    if unknown := [name for name in wanted if name not in known]:
+        fault = f"unknown sequence {', '.join(map(repr, unknown))}"
+        raise ValueError(f"{fault} in the config; one of {', '.join(available)}")
+    return [name for name in available if name in wanted or f"{dataset}/{name}" in wanted]
+
+
+def _wanted_sequences(config: dict) -> list[str]:
+    wanted = config["sequences"]
+    return [name.strip() for name in wanted.split(",")] if isinstance(wanted, str) else wanted
 
 
 def _of_dataset(config: dict, name: str) -> dict:

@@ -71,6 +71,21 @@ def test_a_restriction_may_name_sequences_of_several_data_sets():
         sequence_names({"sequences": "birdfall,cars1"}, available)
 
 
+def test_a_name_of_two_datasets_can_be_restricted_to_one():
+    config, available = {"sequences": "davis/tennis,dog,cars1"}, ("tennis", "dog", "cars1")
+    assert sequence_names(config, available[:2], "davis") == ["tennis", "dog"]
+    assert sequence_names(config, available[::2], "fbms59") == ["cars1"]
+    with pytest.raises(ValueError, match="unknown sequence 'davis/cars1'"):
+        sequence_names({"sequences": "davis/cars1"}, available, "davis")
+
+
+def test_table_9_compares_networks_on_the_same_frames_at_laptop(config):
+    laptop = config | {"preset": "laptop"}
+    unet, decoder = (resolve(laptop, "davis", name)["samples"] for name in ("unet", "lrtl"))
+    assert unet["excerpts"] == decoder["excerpts"] > 0
+    assert resolve(laptop, "davis", "maskformer_resnet")["samples"]["excerpts"] == 0
+
+
 def test_the_demo_is_the_same_at_any_preset(config):
     first, *rest = (resolve(config | {"preset": p}, "demo", "lrtl") for p in config["presets"])
     assert rest == [first] * len(rest)

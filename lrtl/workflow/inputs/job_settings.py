@@ -50,7 +50,7 @@ class JobSettings:
         if dataset in folders_of(self.config):
             self.datasets[dataset].check(whole=self.config["sequences"] is None)
         available = self.datasets[dataset].SEQUENCES
-        names = sequence_names(self.config, tuple(available))
+        names = sequence_names(self.config, tuple(available), dataset)
         if scored:
             names = [name for name in names if name in self.datasets[dataset].SCORED]
             if not names and dataset in folders_of(self.config):

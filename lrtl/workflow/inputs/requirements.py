@@ -14,7 +14,7 @@ from lrtl.machine.packages import TRACKER_CODE, Package
 from lrtl.settings.left_out import LeftOut
 from lrtl.settings.methods import MERGING, SYNTHETIC, TRACKERS, WEIGHTS, network_entry
 from lrtl.settings.packages import packages_for
-from lrtl.settings.resolve import as_paper, resolve, sequence_names
+from lrtl.settings.resolve import as_paper, chosen_sequences, resolve
 from lrtl.workflow.inputs.params import Wildcards
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.invocation import Call
@@ -130,9 +130,8 @@ class Requirements:
         """Say so if `sequences` leaves a benchmark nothing to score, or else to train on."""
         if not is_benchmark(need.dataset) or self.config["sequences"] is None:
             return ""
-        known = (name for data in self.paths.datasets.values() for name in data.SEQUENCES)
-        chosen = sequence_names(self.config, tuple(dict.fromkeys(known)))
         benchmark = self.paths.datasets[need.dataset]
+        chosen = chosen_sequences(self.config, tuple(benchmark.SEQUENCES), need.dataset)
         if {*chosen} & {*(benchmark.SCORED if is_scored else benchmark.SEQUENCES)}:
             return ""
         return f"The setting sequences names no {'scored ' * is_scored}video of {need.dataset}."
