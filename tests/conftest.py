@@ -268,7 +268,6 @@ def merge_config(**changes) -> MergeConfig:
         "outlines": "components",
         "steady": 0,
         "proposed": 0.0,
-        "still": 0.0,
     }
     return MergeConfig(**settings | changes)
 

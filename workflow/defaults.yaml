@@ -282,8 +282,6 @@ merge:
   steady: 0
   # With a proposer as the affinity, its masks are blended into the foreground with this weight.
   proposed: 0.0
-  # A foreground that moves less against the background, in pixels at 854 x 480, is dropped.
-  still: 0.0
   # background removes static objects that appear to move because of parallax.
   parallax: kept
   # detect ignores the static surround of an endoscope, fisheye lens or vignette.
@@ -439,7 +437,7 @@ datasets:
       fixed_camera: ignore, tracking: none,
     }
   # These are the clips of `lrtl segment` and `lrtl predict`.
-  clips: {seeds: [0], merge: {proposed: 0.5, still: 0.3}}
+  clips: {seeds: [0], merge: {proposed: 0.5}}
   # A synthetic substitute for MOVi-F, sized for two CPU cores.
   movi_mini:
     movi:

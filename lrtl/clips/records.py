@@ -4,6 +4,7 @@ import json
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lrtl.compat.removed import STILL
 from lrtl.files.digests import hash_values
 from lrtl.files.formats import check_format
 from lrtl.files.images import natural
@@ -34,7 +35,7 @@ class Record(NamedTuple):
         """Say why an output of this record is not the wanted one; None if it is."""
         for key in (*wanted.chosen, *self.chosen):
             old, new = self.settings.get(key), wanted.settings.get(key)
-            if old != new:
+            if old != new and key != STILL:
                 was, now = ("at its default" if one is None else one for one in (old, new))
                 return REASONS.get(key, f"{key} was {was} and is now {now}")
         return None

@@ -4,14 +4,12 @@ import logging
 from math import prod
 from pathlib import Path
 from statistics import median
-from typing import Any
 
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
-from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
 from lrtl.clips.shot_data.paths import is_fixed, trace_paths
 from lrtl.clips.shot_data.staging import holding, will_exist
@@ -88,7 +86,7 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         status, remark = _remark_on_network(summary, scene)
         notes = [EARLIER_PREDICTION] if (masks / PREDICTED).exists() else []
     else:
-        status, remark = _remark(summary, scene, read_json(masks / "motion.json"))
+        status, remark = _remark(summary, scene)
         notes = describe_methods(scene, len(summary["frames"]))
     notes += describe_gaps(scene, summary["objects"], len(summary["frames"]))
     if repairs := about.get("repairs"):
@@ -160,7 +158,7 @@ def _remark_on_network(summary: Summary, scene: Summary) -> tuple[str, str]:
     return "" if marked else "empty", empty
 
 
-def _remark(summary: Summary, scene: Summary, motion: dict[str, Any]) -> tuple[str, str]:
+def _remark(summary: Summary, scene: Summary) -> tuple[str, str]:
     """Return a status of "empty", "doubtful" or "", and what the user should know about it."""
     frames, stability = len(summary["frames"]), summary["stability"]
     if not summary["foreground_frames"]:
@@ -170,7 +168,4 @@ def _remark(summary: Summary, scene: Summary, motion: dict[str, Any]) -> tuple[s
         return "empty", f"{some}, but it is too brief or too small to be an object. {BRIEF_HINT}"
     if doubts := find_doubts(stability, scene, frames, median(summary["area"])):
         return "doubtful", f"The masks are doubtful: {'; '.join(doubts)}."
-    if motion and 2 * motion["frames"] < motion["of"]:
-        moves = f"The foreground moves in only {motion['frames']} of {motion['of']} frames"
-        return "", f"{moves}; in the others, regions that stay in place are kept."
     return "", ""

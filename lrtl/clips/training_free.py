@@ -97,7 +97,6 @@ class TrainingFree:
         flow = replace(flow, weights=weights(ESTIMATORS[flow.estimator]))
         merge = replace(
             merge,
-            still=merge.still if "merge.still" in options.chosen else 0.0,  # needs a whole shot
             refinement_weights=weights(REFINEMENTS[merge.refinement]),
             outline_weights=weights(OUTLINES[merge.outlines]),
             tracking_weights=weights(TRACKING[merge.tracking]),

@@ -12,8 +12,11 @@ Record = dict[str, Any]
 # A job's record keeps the subcommand that did its work before. That name is part of the hashes by
 # which later outputs refer to the job.
 FORMER_SUBCOMMANDS = {"self-train": "train"}
-# These hashes also have a flag that is gone, at the value with which it had no effect.
-FORMER_FLAGS = {"smoothness_weight": {"robust_track_weight": ["0"]}}  # by a flag of its section
+# These hashes also have flags that are gone, at the values with which they had no effect.
+FORMER_FLAGS = {  # by a flag of their section
+    "smoothness_weight": {"robust_track_weight": ["0"]},
+    "steady": {"still": ["0"]},
+}
 # The other flags that are gone never counted at those values.
 FORMER_DEFAULTS = {key: value for key, value in LOSS_KEYS.items() if key != "robust_track_weight"}
 

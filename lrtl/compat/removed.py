@@ -26,6 +26,7 @@ EXPERIMENTS = (
     *("lrtl_excerpts", "lrtl_clips", "taught", "unet_dino", "dino_with_proposals"),
 )
 REFERENCES = ("of", "start", "targets", "teachers", "refines")  # keys that name experiments
+STILL = "merge.still"  # the threshold of the static-scene check, which 0 disabled
 
 
 def without_removed(config: Layer, below: Layer) -> tuple[Layer, list[str]]:
@@ -41,6 +42,8 @@ def without_removed(config: Layer, below: Layer) -> tuple[Layer, list[str]]:
     config = deepcopy(config)
     config.pop("clips", None)  # only `lrtl segment` wrote these two, for a quality that trained
     _mapping(config, "tables").pop("clips", None)
+    for_clips = _mapping(_mapping(config, "datasets"), "clips")
+    _mapping(for_clips, "merge").pop("still", None)  # a default that `lrtl segment` never applied
     changes = [*_drop_experiments(config, below), *_drop_stores(config, below)]
     changes += _drop_presets(config, below)
     for layer in _nested(config):
@@ -122,12 +125,20 @@ def _drop_keys(layer: Layer) -> Iterator[str]:
     for key, without_effect in LOSS_KEYS.items():
         if layer.pop(key, without_effect) != without_effect:
             yield f"losses.{key} is ignored"
+    for merge in (_mapping(layer, "merge"), _mapping(layer, "paper_merge"), *_merges(layer)):
+        if merge.pop("still", 0):
+            yield f"{STILL} is ignored, so a foreground that hardly moves is kept (delete that key)"
     if layer.pop("consensus", None):
         yield "consensus is ignored, so the pseudo-labels are those of the first seed"
     for key in ("tracker", "tracks"):
         if isinstance(name := layer.get(key), str) and name in TRACKERS:
             layer[key] = TRACKERS[name]
             yield f"{layer[key]} takes the place of the tracker {name}"
+
+
+def _merges(layer: Layer) -> list[Layer]:
+    """List the named merges of format version 1."""
+    return [merge for merge in _mapping(layer, "merges").values() if isinstance(merge, dict)]
 
 
 def _nested(layer: Layer) -> list[Layer]:

@@ -99,7 +99,7 @@ class NetworkChain(Chain):
                 mask = mask._replace(missed=misses(mask.soft, moving))
             return mask._replace(fixed_camera=stands[t], is_photo=not is_video)
 
-        return Masks(runner.map("proposals", finish, enumerate(masks)), None, None)
+        return Masks(runner.map("proposals", finish, enumerate(masks)), None)
 
     def _interpolate(self, window: Window, network: Soft, runner: Runner) -> np.ndarray:
         """Compute the probabilities (F, h, w) of a window from those of its key frames."""

@@ -18,7 +18,7 @@ from lrtl.files.on_demand import OnDemand
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
 from lrtl.machine.threads import job_runner
-from lrtl.masks.foreground import blocks, read_flows, read_proposals, select_foreground
+from lrtl.masks.foreground import blocks, read_proposals, select_foreground
 from lrtl.masks.regions import NEARBY_FRAMES
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
@@ -27,7 +27,6 @@ from lrtl.motion.steps import steps_of
 from lrtl.motion.store import FlowStore
 from lrtl.postprocess.chain import Chain
 from lrtl.postprocess.scene import SCENE_FILE, TRACKED_FILE, Scene
-from lrtl.postprocess.static_scene import MOTION_FILE, describe_motion
 from lrtl.postprocess.step import Step
 from lrtl.postprocess.window import Window
 from lrtl.proposer.proposals import FlowProposer
@@ -52,8 +51,7 @@ def write_foreground(
 ) -> None:
     """Select a sequence's foreground components, post-process them, and write a PNG per frame.
 
-    All masks are empty if no frame has an affinity. With `still`, the result of the static-scene
-    check is written to `motion.json` beside the masks. `scene.json` and `tracked.npz` hold what
+    All masks are empty if no frame has an affinity. `scene.json` and `tracked.npz` hold what
     `fixed_camera`, `field_of_view` and `tracking` found. No ground truth is read.
 
     Args:
@@ -86,7 +84,6 @@ def write_foreground(
                 if mask.tracked is not None:
                     tracked.append(mask.tracked)
                 bar.update()
-            motion = masks.motion
             del window, masks  # frees them before the next window is read
         bar.close()
         layout.copy_to_repeats(folder, video)
@@ -95,9 +92,6 @@ def write_foreground(
         if config.fixed_camera == "detect" or config.field_of_view == "detect" or tracked:
             (folder / SCENE_FILE).write_text(json.dumps(scene.summary()) + "\n", "utf-8")
             logger.info("%s: %s", video.name, scene.summary())
-        if motion is not None:
-            (folder / MOTION_FILE).write_text(json.dumps(motion) + "\n", "utf-8")
-            logger.info("%s: %s", video.name, describe_motion(motion))
 
 
 def read_window(
@@ -138,15 +132,10 @@ def read_window(
     if flow is None:
         return window
     steps = cache(lambda: steps_of(flow, 2 * config.steady, size))
-
-    def reference_flow(t: int) -> np.ndarray:
-        return read_flows(flow, range(t, t + 1), gap, size)[0].numpy()
-
     return replace(
         window,
         forward=OnDemand(lambda t: steps()[0].read(t)[0].numpy(), range(count - 1)),
         backward=OnDemand(lambda t: steps()[1].read(t)[0].numpy(), range(count - 1)),
-        reference_flow=OnDemand(reference_flow, range(flow.attributes["frames"] - gap)),
     )
 
 
@@ -155,16 +144,14 @@ def split_window(
 ) -> Iterator[Window]:
     """Read a sequence in overlapping windows, so that memory does not grow with its length.
 
-    The check for a static scene needs all of a sequence in one window. If there are several, the
-    `steps` survey the whole sequence first.
+    If there are several windows, the `steps` survey the whole sequence first.
     """
     count, lookahead = len(whole), max(NEARBY_FRAMES, config.steady)
-    length = count if config.still else WINDOW_FRAMES
-    if count > length + lookahead:
+    if count > WINDOW_FRAMES + lookahead:
         for step in steps:
             whole = step.survey(whole)
-    for start in range(0, max(count - lookahead, 1), length):
-        first, end = max(start - config.steady, 0), min(start + length + lookahead, count)
+    for start in range(0, max(count - lookahead, 1), WINDOW_FRAMES):
+        first, end = max(start - config.steady, 0), min(start + WINDOW_FRAMES + lookahead, count)
         ahead = lookahead if end < count else 0
         yield replace(whole.crop(first, end), context=start - first, lookahead=ahead)
 

@@ -79,11 +79,6 @@ class StreamingSegmenter:
     def __init__(
         self, flow: FlowConfig, merge: MergeConfig, gap: int, build: Callable[..., Chain] = Chain
     ) -> None:
-        if merge.still:
-            raise ValueError(
-                f"merge.still is {merge.still}, but the static-scene check needs a whole sequence; "
-                "set it to 0, or use the workflow"
-            )
         if merge.steady > LOOKAHEAD:
             raise ValueError(
                 f"merge.steady is {merge.steady}, but streaming looks {LOOKAHEAD} frames ahead; "

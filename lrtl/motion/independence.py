@@ -79,19 +79,6 @@ def compare_with_background(
     return Residuals(every / noise(), is_near, every)
 
 
-def flow_residuals(foreground: np.ndarray, flow: np.ndarray) -> tuple[float, float]:
-    """Measure how far a flow (2, h, w) is from the background's motion, on a mask and outside it.
-
-    Both are root mean squares in the flow's pixels. An empty part has 0.
-    """
-    grid, inside = pixel_grid(foreground.shape), foreground.ravel()
-    tracks = np.stack([grid, grid + flow]).reshape(2, 2, -1)
-    fitted = ~inside | (np.count_nonzero(~inside) < MIN_FITTED)
-    squares = 2 * compare_with_background(tracks, fitted, inside.size**0.5).distances ** 2
-    own, rest = (float(squares @ part / max(part.sum(), 1)) ** 0.5 for part in (inside, ~inside))
-    return own, rest
-
-
 def _is_near_parallax(moves: np.ndarray, camera: np.ndarray, fitted: np.ndarray) -> np.ndarray:
     """Tell which displacements (N, D) are a larger multiple of the camera's (N, D), up to noise."""
     left = moves - camera

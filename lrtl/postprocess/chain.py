@@ -25,8 +25,6 @@ class Masks(NamedTuple):
     frames: Iterator[Mask]
     unrefined: Iterator[np.ndarray] | None
     """Soft masks without the refinement and tracking steps, if the chain was asked to keep them."""
-    motion: dict | None
-    """The result of the static-scene check, if it ran; see `measure_motion`."""
 
 
 def build_steps(
@@ -77,7 +75,7 @@ class Chain:
         """Apply the steps to a window; see `Step` for the order of calls."""
         steps = self.steps
         if window.propose_at:  # the background model draws the masks
-            return Masks(iter(apply_steps(_of(steps, "masks"), window, runner).masks), None, None)
+            return Masks(iter(apply_steps(_of(steps, "masks"), window, runner).masks), None)
         given = window.foreground[window.context :]
         early = _of(steps, "motion") if "field_of_view" in steps else _of(steps, "inside", "motion")
         window = apply_steps(early, window, runner).crop(window.context, len(window))
@@ -92,7 +90,7 @@ class Chain:
             mask._replace(given=given[t], matched=match_colours(window, t) if has_steps else None)
             for t, mask in enumerate(drawn.masks)
         )
-        return Masks(masks, unrefined, window.motion)
+        return Masks(masks, unrefined)
 
     def state(self) -> list[Any]:
         """Return what the steps carry to the next window, as lists, dicts, scalars and arrays."""

@@ -96,8 +96,6 @@ class Window:
     """Number of trailing frames whose masks will come from the next window."""
     proposals: np.ndarray | None = None
     """(F, h, w) probabilities of the flow network that selected another network's foreground."""
-    reference_flow: Sequence[np.ndarray] | None = None
-    """Flow (2, h, w) in pixels at 854 x 480 of the frames that have it; whole clips only."""
     numbers: Sequence[int] | None = None
     """The index of each frame in its shot, if the driver has surveyed the shot."""
     stretches: Sequence[Stretch] | None = None
@@ -106,8 +104,6 @@ class Window:
     """In place of flow and probabilities, if no step needs them and the camera stands."""
     field: np.ndarray | None = None
     """(h, w) bool, the pixels that show the scene, if an aperture hides the others."""
-    motion: dict | None = None
-    """The result of the static-scene check, if it ran."""
     from_motion: np.ndarray | None = None
     """(F, h, w) the probabilities before the refinement step."""
     masks: Iterable[Mask] = ()
@@ -136,7 +132,6 @@ class Window:
             context=max(self.context - first, 0),
             lookahead=max(self.lookahead - (len(self) - end), 0),
             proposals=None if self.proposals is None else self.proposals[frames],
-            reference_flow=None if self.reference_flow is None else self.reference_flow[frames],
             from_motion=None if self.from_motion is None else self.from_motion[frames],
             ruled_out=None if self.ruled_out is None else self.ruled_out[frames],
             numbers=None if self.numbers is None else self.numbers[frames],

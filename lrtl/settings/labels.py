@@ -77,7 +77,7 @@ def is_paper_merging(settings: dict[str, Any]) -> bool:
     """Tell whether a section `merge` cuts each frame by appearance, without post-processing."""
     merge = MergeConfig(**settings)
     groups_alike = merge.affinity in PAPER_AFFINITIES and merge.grouping == "normalised_cut"
-    is_plain = merge.outlines in ("components", "crf") and not (merge.steady or merge.still)
+    is_plain = merge.outlines in ("components", "crf") and not merge.steady
     is_plain &= {merge.refinement, merge.tracking} == {"none"} and merge.parallax == "kept"
     is_plain &= "detect" not in (merge.field_of_view, merge.fixed_camera)
     return groups_alike and merge.decision == "frame" and is_plain

@@ -484,8 +484,6 @@ class MergeConfig:
     """Radius in frames of temporal smoothing along the flow; 0 disables it."""
     proposed: Share
     """Weight with which the proposals are blended into the foreground."""
-    still: NonNegativeFloat
-    """Minimum foreground motion relative to the background, in px at 854 x 480; 0 is off."""
     parallax: Literal["kept", "background"] = "kept"
     """Whether static objects that appear to move by parallax are kept or become background."""
     affinity_weights: Path | None = None

@@ -52,7 +52,6 @@ STEPS = {
         lambda c: c.field_of_view == "detect",
         takes=("inside", "propose"),
     ),
-    "still": Entry("motion", "lrtl.postprocess.static_scene:RemoveStatic", lambda c: c.still),
     "refinement": Entry("draw", REFINEMENTS, lambda c: c.refinement),
     "boundaries": Entry("draw", OUTLINES, lambda c: c.outlines),
     "background": Entry(

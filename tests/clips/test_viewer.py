@@ -33,7 +33,7 @@ def two_objects():
     return ids
 
 
-def deliver(out, name, ids, stability=0.9, masks=None, motion=None):
+def deliver(out, name, ids, stability=0.9, masks=None):
     """Write a shot whose frames have names that need escaping, and summarise it."""
     clip = out.path.parent / SOURCE.replace("/", "") / name
     clip.mkdir(parents=True)
@@ -44,8 +44,6 @@ def deliver(out, name, ids, stability=0.9, masks=None, motion=None):
     result = Segmentation(masks, ids, stability, lambda p: write_mask(p, ids[0]))
     out.claim([shot])
     write_shot(shot, result, np.full((len(ids), *SIZE, 3), 100, np.uint8), out, 2)
-    if motion:  # as an earlier release wrote it
-        (out.path / name / "motion.json").write_text(json.dumps(motion))
     return summarise(out, name)
 
 
@@ -166,22 +164,19 @@ def test_many_clips_start_with_an_overview(visit, pages):
 
 
 @pytest.mark.parametrize(
-    ("masks", "objects", "stability", "motion", "status", "said"),
+    ("masks", "objects", "stability", "status", "said"),
     [
-        (0, 0, None, {"frames": 0, "of": 39}, "empty", "--every"),
-        (1, 0, None, None, "empty", "objects.shortest"),
-        (1, 0, 0.0, None, "empty", "2 of 2 frames"),
-        (1, 1, 0.1, None, "doubtful", "0.10"),
-        (1, 1, 0.9, {"frames": 19, "of": 39}, "", "19 of 39"),
-        (1, 1, 0.9, {"frames": 20, "of": 39}, "", None),
-        (1, 1, None, None, "", None),
+        (0, 0, None, "empty", "--every"),
+        (1, 0, None, "empty", "objects.shortest"),
+        (1, 0, 0.0, "empty", "2 of 2 frames"),
+        (1, 1, 0.1, "doubtful", "0.10"),
+        (1, 1, 0.9, "", None),
+        (1, 1, None, "", None),
     ],
 )
-def test_empty_and_doubtful_masks_get_a_remark(
-    tmp_path, masks, objects, stability, motion, status, said
-):
+def test_empty_and_doubtful_masks_get_a_remark(tmp_path, masks, objects, stability, status, said):
     out, ids = OutputFolder(tmp_path / "out"), two_objects()[:2]
-    summary = deliver(out, "a", objects * ids, stability, masks * ids > 0, motion)
+    summary = deliver(out, "a", objects * ids, stability, masks * ids > 0)
     first, *remark = describe(out, summary).splitlines()
     assert first.startswith(f"a: {objects} object") and summary["status"] == status
     assert said in remark[0] and "None" not in remark[0] if said else not remark

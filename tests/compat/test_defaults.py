@@ -43,6 +43,7 @@ def differences(now, was):
     now = json.loads(json.dumps(now))
     was = {key: DEFAULTS.get(key.partition(".")[2], value) for key, value in now.items()} | was
     now |= {f"losses.{key}": value for key, value in removed.LOSS_KEYS.items()}
+    now[removed.STILL] = 0.0
     return {key: (value, now.get(key)) for key, value in was.items() if now.get(key) != value}
 
 

@@ -3,6 +3,7 @@
 import pytest
 import yaml
 
+from lrtl.clips.records import Record
 from lrtl.settings.layers import read_yaml
 from lrtl.settings.loading import load_config
 from lrtl.settings.resolve import resolve
@@ -43,6 +44,21 @@ def test_a_removed_tracker_store_or_key_is_replaced(load, caplog):
     assert resolve(config, "davis", "mine")["tracks"]["tracker"] == "chained_flow"
     (said,) = caplog.messages
     assert all(name in said for name in ("multi_flow", "far", "consensus", "target_fade"))
+
+
+@pytest.mark.parametrize("section", ["merge", "paper_merge"])
+def test_the_static_scene_check_is_named_only_where_it_had_an_effect(load, caplog, section):
+    clips = {"clips": {"merge": {"still": 0.3}}}
+    assert load(datasets=clips, **{section: {"still": 0.0}}) == load() and not caplog.messages
+    assert load(**{section: {"still": 0.3}}) == load()
+    (said,) = caplog.messages
+    assert "merge.still" in said
+
+
+def test_a_clip_that_was_segmented_with_a_stated_static_scene_check_stays_current():
+    earlier = Record({"merge.still": 0.0, "every": 1}, ["merge.still", "every"])
+    assert earlier.difference(Record({"every": 1}, ["every"])) is None
+    assert "every" in earlier.difference(Record({"every": 2}, ["every"]))
 
 
 def test_the_options_of_a_users_code_keep_such_names(load):

@@ -1,6 +1,5 @@
 """From a run of random weights to masks, under every way of merging its components."""
 
-import json
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -9,7 +8,6 @@ import pytest
 import torch
 
 from lrtl.commands.components import write_components
-from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.evaluate.metrics import jaccard
 from lrtl.evaluate.score import score_sequence
@@ -32,8 +30,7 @@ from lrtl.postprocess import boundaries, temporal
 from lrtl.settings.methods import AFFINITIES, OUTLINES, SHIPPED, Method
 from lrtl.settings.stages import FlowConfig
 from lrtl.settings.steps import flow_readers
-from lrtl.synthetic.render import SIZE
-from tests.conftest import first_frames, merge_config, write_exact_flow, write_labels
+from tests.conftest import merge_config, write_exact_flow, write_labels
 from tests.inference.helpers import merged
 from tests.masks.helpers import parts_of_duet
 from tests.recordings import DARK, WALKER, record
@@ -157,7 +154,7 @@ def test_frames_that_are_read_some_at_a_time_make_the_same_masks(
 ):
     truth = np.stack([short.mask(t) > 0 for t in range(6)])
     objects = write_labels(tmp_path / "true.zarr", short.frames, truth.astype(int))
-    config = merge_config(affinity=affinity, steady=2, still=0.3, proposals=objects.path)
+    config = merge_config(affinity=affinity, steady=2, proposals=objects.path)
     whole = merged(objects, short, flow_of_short, config, tmp_path / "whole")
     assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(whole, truth, strict=True))
     for block in (2, 5):  # the last frame, without flow, is beside another, or alone
@@ -173,20 +170,6 @@ def test_masks_are_empty_where_no_frame_has_flow(components, short, tmp_path, ca
     masks = merged(components, short, flow, merge_config(), tmp_path / "masks", 6)
     assert len(masks) == 6 and not masks.any()
     assert "comet: 6 frames are too few for flow" in caplog.text
-
-
-def test_masks_are_empty_where_the_foreground_does_not_move(
-    components, short, flow_of_short, tmp_path, caplog
-):
-    """Random masks depart from the background by a part of the object's motion, far below 50 px."""
-    masks = merged(components, short, flow_of_short, merge_config(still=50.0), tmp_path / "still")
-    assert not masks.any()
-    assert "merge.still" in caplog.text
-    motion = json.loads((tmp_path / "still/motion.json").read_text())
-    assert motion["frames"] == 0 and motion["needed"] == 3 and motion["still"] == 50
-    assert 0 < motion["departure"] < 50
-    merged(components, short, flow_of_short, merge_config(), tmp_path / "asked")
-    assert not (tmp_path / "asked/motion.json").exists()
 
 
 def test_components_of_another_sequence_are_refused(components, comet, flow_of_short, tmp_path):
@@ -249,35 +232,6 @@ def test_frames_in_which_nothing_moves_do_not_hide_those_in_which_something_does
     soft, flow = torch.cat([soft, soft[:1].expand(200, -1, -1, -1)]), torch.cat([flow, rest])
     chosen = choose_alike(*compare_motion(soft, flow, merge_config()), merge_config())
     assert chosen.tolist() == [[False, True, True, False]]
-
-
-@pytest.mark.long
-def test_frames_at_rest_keep_what_goes_on_from_those_that_move(comet, tmp_path, caplog):
-    """Nothing moves in eight frames, in which a strip of the background is taken for more."""
-    scene, frames, rest = demo.scene("comet"), 16, 8
-    short = first_frames(comet, frames, tmp_path / "comet")
-    about = {"gaps": [1], "estimator": "exact", "weights_sha256": None, "updates": 1}
-    flow = FlowStore.build(tmp_path / "flow.zarr", frames, SIZE, about)
-    for t in range(frames - 1):
-        flow.write(0, t, scene.flow(t, 1) * (t >= rest))
-    flow.finish()
-    truth = np.stack([scene.mask(t) > 0 for t in range(frames)])
-    labels = torch.from_numpy(truth).long()
-    labels[:rest] = 0
-    labels[:rest, :, -SIZE[1] // 4 :] = 1
-    large = torch.nn.functional.one_hot(labels, 3).permute(0, 3, 1, 2).float()
-    soft = torch.nn.functional.interpolate(large, NETWORK.input_size, mode="area")
-    store = ComponentStore.build(
-        tmp_path / "comet.zarr", short.frames, 3, NETWORK.input_size, {"resize": "area"}
-    )
-    for t in range(frames):
-        store.write(t, soft[t].numpy())
-    store.finish()
-    config = merge_config(still=0.3)
-    found = merged(store, short, tmp_path / "flow.zarr", config, tmp_path / "masks")
-    assert "comet: its foreground moves on its own in 7 of 15 frames" in caplog.text
-    assert not found[:rest].any()
-    assert all(jaccard(a > 0, b) > 0.9 for a, b in zip(found[rest:], truth[rest:], strict=True))
 
 
 @pytest.mark.long
@@ -377,7 +331,7 @@ def test_a_merge_that_reads_no_flow_needs_none(
     np.testing.assert_array_equal(merged(components, short, None, config, tmp_path / "no"), given)
 
 
-@pytest.mark.parametrize("settings", [{"affinity": "motion"}, {"steady": 2}, {"still": 1.0}])
+@pytest.mark.parametrize("settings", [{"affinity": "motion"}, {"steady": 2}])
 def test_missing_flow_is_named(tmp_path, settings):
     config = merge_config(**{"affinity": "colour"} | settings)
     with pytest.raises(ValueError, match="--flow"):

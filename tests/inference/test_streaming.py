@@ -94,10 +94,9 @@ def test_both_drivers_agree_on_a_clip_that_fits_one_window(stored, changes, requ
     assert min(map(jaccard, found, expected)) > 0.99
 
 
-@pytest.mark.parametrize("changes", [{"still": 0.3}, {"steady": LOOKAHEAD + 1}])
-def test_a_setting_that_needs_more_than_a_window_is_refused(changes):
-    with pytest.raises(ValueError, match=f"merge.{next(iter(changes))}"):
-        StreamingSegmenter(FLOW, replace(MERGE, **changes), 10)
+def test_a_setting_that_needs_more_than_a_window_is_refused():
+    with pytest.raises(ValueError, match=r"merge\.steady"):
+        StreamingSegmenter(FLOW, replace(MERGE, steady=LOOKAHEAD + 1), 10)
 
 
 @pytest.mark.long

@@ -5,7 +5,6 @@ import torch
 import torch.nn.functional as F
 
 from lrtl.masks.affinity import ALIKE, appearance_affinity, evidence
-from lrtl.motion.independence import flow_residuals
 
 
 def random_masks(frames: int, count: int) -> torch.Tensor:
@@ -54,32 +53,6 @@ def test_mass_and_order_of_components_do_not_matter():
     affinity, order = appearance_affinity(masks, keys, 1e-12), [2, 0, 3, 1]
     changed = appearance_affinity(1e-3 * masks[:, order], 5 * keys, 1e-12)
     torch.testing.assert_close(changed, affinity[:, order][:, :, order], atol=1e-6, rtol=1e-5)
-
-
-def background_residual(masks, flows):
-    return torch.tensor([*map(flow_residuals, masks.numpy() > 0, flows.numpy())]).T
-
-
-def test_departure_is_the_foregrounds_own_motion():
-    """Against a background in quadratic motion; the foreground's model is not asked for."""
-    y, x = torch.meshgrid(torch.linspace(-1, 1, 30), torch.linspace(-1, 1, 50), indexing="ij")
-    background = torch.stack([3 + 2 * x - y * y, 0.5 * x * y - 1])
-    inside = (x.square() + y.square() < 0.2).float()
-    own = torch.tensor([3.0, -4.0])[:, None, None]
-    flow = torch.stack([background, background + own * inside, background + 0.1 * own * inside])
-    found, noise = background_residual(inside.expand(3, -1, -1), flow)
-    torch.testing.assert_close(found, torch.tensor([0.0, 5.0, 0.5]), atol=1e-3, rtol=1e-4)
-    torch.testing.assert_close(noise, torch.zeros(3), atol=1e-3, rtol=0)
-
-
-def test_noise_is_what_the_background_departs_by_from_its_own_model():
-    """White noise of 0.7 px in both directions is 0.7 sqrt(2) px long, inside and outside."""
-    inside = torch.zeros(2, 60, 100)
-    inside[:, 20:40, 30:70] = 1
-    generator = torch.Generator().manual_seed(0)
-    flow = 0.7 * torch.randn(2, 2, 60, 100, generator=generator)
-    for found in background_residual(inside, flow):
-        torch.testing.assert_close(found, torch.full((2,), 0.7 * 2**0.5), atol=0.05, rtol=0)
 
 
 def test_frames_weigh_by_the_distance_of_their_motions_up_to_unlike():

@@ -21,8 +21,8 @@ DEFAULTS = (ROOT / "workflow/defaults.yaml").read_text()
     ("text", "quality", "winner"),
     [
         ("merge: {fixed_camera: ignore}", "instant", None),
-        ("merge: {still: 0.1}", "instant", "datasets.clips.merge.still: 0.3"),
-        ("presets: {sam2: {merge: {still: 0.1}}}", "sam2", "datasets.clips.merge.still"),
+        ("merge: {proposed: 0.1}", "instant", "datasets.clips.merge.proposed: 0.5"),
+        ("presets: {sam2: {merge: {proposed: 0.1}}}", "sam2", "datasets.clips.merge.proposed"),
         ("datasets: {clips: {merge: {fixed_camera: ignore}}}", "instant", None),
         ("merge: {steady: 1}\ndatasets: {clips: {merge: {steady: 2}}}", "instant", None),
         ("training: {steps: 9}\nobjects: {gap: 4}", "instant", None),
@@ -40,9 +40,9 @@ def test_a_quality_names_the_layer_that_wins(tmp_path, caplog, text, quality, wi
 
 @pytest.mark.usefixtures("segmented")
 def test_the_command_warns_and_names_a_flag_too(caplog):
-    Path("config.yaml").write_text("merge: {refinement: none, still: 0.1}")
+    Path("config.yaml").write_text("merge: {refinement: none, proposed: 0.1}")
     segment_clips([clip_at(Path("a.mp4"))], out=Path("out"), refine=True)
-    assert "by a flag" in caplog.text and "by datasets.clips.merge.still" in caplog.text
+    assert "by a flag" in caplog.text and "by datasets.clips.merge.proposed" in caplog.text
 
 
 @pytest.mark.long

@@ -103,7 +103,6 @@ paper_merge:
   refinement: none
   outlines: components
   proposed: 0.0
-  still: 0.0
   parallax: kept
   field_of_view: whole
   fixed_camera: ignore
