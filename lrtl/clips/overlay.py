@@ -24,7 +24,6 @@ from lrtl.figures.videos import (
     video_writer,
 )
 from lrtl.files.images import resize_frame
-from lrtl.machine.runner import in_order
 from lrtl.media.copying import can_copy, copy_video
 from lrtl.media.decoding import Frame, is_image
 from lrtl.media.videos import VideoPixels, video_times
@@ -97,7 +96,7 @@ class Overlay:
             drawn = map(draw_frame, items)
             if cores > 1:
                 pool = stack.enter_context(ThreadPoolExecutor(cores))
-                drawn = in_order(pool, FRAMES_AHEAD, draw_frame, items)
+                drawn = pool.map(draw_frame, items, buffersize=FRAMES_AHEAD)
             for t, (frame, masks, picture, painted) in enumerate(drawn):
                 self.times += [] if frame.time is None else [frame.time]
                 if add_plain:

@@ -1,8 +1,7 @@
 """The interface through which steps and networks hand out their work."""
 
-from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 from lrtl.machine.clock import Clock
@@ -50,8 +49,8 @@ class ThreadRunner(TimedRunner):
         self.pool, self.cores = pool, cores
 
     def map(self, stage: str, function: Callable, items: Iterable) -> Iterator:
-        """Apply a function to items on the pool, and yield the results in order."""
-        return in_order(self.pool, self.cores + 1, self.timed(stage, function), items)
+        """Apply a function to items on the pool, from the first read on, and keep their order."""
+        yield from self.pool.map(self.timed(stage, function), items, buffersize=self.cores + 1)
 
 
 @contextmanager
@@ -67,14 +66,3 @@ def open_threads(cores: int, clock: Clock) -> Generator[ThreadRunner]:
 def open_no_threads(cores: int, clock: Clock) -> AbstractContextManager[TimedRunner]:
     """Stand in for `open_threads` on one core, where handing work to a thread only costs time."""
     return nullcontext(TimedRunner(clock))
-
-
-def in_order(pool: ThreadPoolExecutor, ahead: int, function: Callable, items: Iterable) -> Iterator:
-    """Yield a function's results in the order of its items, submitting `ahead` items in advance."""
-    running: deque[Future] = deque()
-    for item in items:
-        running.append(pool.submit(function, item))
-        if len(running) > ahead:
-            yield running.popleft().result()
-    while running:
-        yield running.popleft().result()
