@@ -11,7 +11,7 @@ from lrtl.clips.clip_masks import MOTION_SHEET, NO_MASKS, NO_MASKS_NOTE, OBJECTS
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import NO_CLOCK, FrameClock, stamped
 from lrtl.clips.overlay import Overlay
-from lrtl.clips.records import Record, write_json
+from lrtl.clips.records import Record
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.shot_data.manifest import Timeline
 from lrtl.clips.shot_data.mask_folder import encode_ids
@@ -26,7 +26,7 @@ from lrtl.files.whole import whole_folder
 from lrtl.media.decoding import Frame
 from lrtl.media.paths import mask_file
 from lrtl.media.spans import spans
-from lrtl.objects.labels import OBJECTS_FILE
+from lrtl.objects.description import write_description
 
 
 class MaskWriter:
@@ -84,7 +84,7 @@ def write_shot(
             with tqdm(drawn, title, shot.length, False, disable=is_quiet, unit=" frames") as bar:
                 manifest, measures = write_store(stage, shot, bar)
             summary = timeline_of(measures, names, overlay.times, shot.height * shot.width)
-            write_json(pair[-1] / OBJECTS_FILE, _about(shot, result, summary))
+            _describe(pair[-1], shot, result, summary)
             if not has_masks:
                 (pair[0] / NO_MASKS).write_bytes(NO_MASKS_NOTE)
         repeated = None if result.repeats is None else spans(result.repeats)
@@ -102,13 +102,15 @@ def write_shot(
         out.add(shot, record, stage, folders)
 
 
-def _about(shot: Shot, result: Segmentation, timeline: dict) -> dict:
-    """Make the content of `objects.json`."""
-    listed = listed_objects(timeline)
-    about = {"objects": listed["objects"], "stability": result.stability, "found": listed["found"]}
-    optional = {"scene": result.scene, "damaged": getattr(shot, "damaged", ())}
-    optional["uncertain"] = result.uncertain(timeline["frames"])
-    return about | {key: value for key, value in optional.items() if value}
+def _describe(folder: Path, shot: Shot, result: Segmentation, timeline: dict) -> None:
+    write_description(
+        folder,
+        listed_objects(timeline)["found"],
+        result.stability,
+        scene=result.scene,
+        damaged=getattr(shot, "damaged", ()),
+        uncertain=result.uncertain(timeline["frames"]),
+    )
 
 
 def _same(one: np.ndarray, other: np.ndarray) -> bool:

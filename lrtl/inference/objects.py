@@ -2,6 +2,8 @@
 
 import json
 import logging
+from collections import defaultdict
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -9,13 +11,14 @@ import numpy as np
 from tqdm import tqdm
 
 from lrtl.datasets import layout
-from lrtl.files.images import read_mask
+from lrtl.files.images import read_mask, write_mask
 from lrtl.files.packed import Packed
 from lrtl.files.whole import whole_folder
 from lrtl.models.components import ComponentStore
 from lrtl.motion.points import Points, as_pixels
 from lrtl.motion.store import TrackStore
 from lrtl.motion.windows import rows_of
+from lrtl.objects.description import describe_object, write_description
 from lrtl.objects.linking import ObjectLinker
 from lrtl.postprocess.crf import dense_crf
 from lrtl.postprocess.doubts import doubts_of_ids
@@ -83,12 +86,33 @@ def write_objects(
             components=cue,
         )
     with whole_folder(out) as written:
-        summary = linker.save(written, video.frames, scene)
+        summary = save_objects(linker, written, video.frames, scene)
         layout.copy_to_repeats(written, video)
     objects, stability = summary["objects"], summary["stability"]
     logger.info("%s: number of objects %d, stability %s", video.name, objects, stability)
     for doubt in doubts_of_ids(summary.get("scene", {}), objects):
         logger.warning(f"The ids of {video.name} are doubtful: {doubt}")
+
+
+def save_objects(
+    linker: ObjectLinker, folder: Path, names: Sequence[str], scene: dict[str, Any]
+) -> dict[str, Any]:
+    """End a clip, write a PNG for each frame and `objects.json`, and return the latter."""
+    scene = scene | linker.findings()
+    seen, pixels = defaultdict[int, list[tuple[int, int]]](list), 0
+    for index, (name, ids) in enumerate(zip(names, linker.objects(), strict=True)):
+        write_mask(folder / f"{name}.png", ids)
+        areas, pixels = np.bincount(ids[ids > 0]), ids.size
+        for number in np.flatnonzero(areas).tolist():
+            seen[number].append((index, int(areas[number])))
+    found = {
+        number: describe_object(*np.transpose(rows), names=names, pixels=pixels)
+        for number, rows in sorted(seen.items())
+    }
+    uncertain = linker.uncertain(names)
+    return write_description(
+        folder, found, linker.stability.value, scene=scene, uncertain=uncertain
+    )
 
 
 def _read_scene(masks: Path) -> tuple[dict[str, Any], Packed]:

@@ -27,6 +27,7 @@ from lrtl.evaluate.metrics import jaccard
 from lrtl.figures.videos import write_video
 from lrtl.files.images import read_mask
 from lrtl.files.verify import verify
+from lrtl.inference.objects import save_objects
 from lrtl.media.bars import Bars
 from lrtl.models import dino
 from lrtl.objects.linking import ObjectLinker
@@ -65,7 +66,7 @@ def test_a_clip_becomes_masks_objects_and_pictures(comet, frames, tmp_path, monk
         "pinned",
     ]
     (tmp_path / "linked").mkdir()
-    linker.save(tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
+    save_objects(linker, tmp_path / "linked", [f"{NAME}{t}" for t in range(LENGTH)], about["scene"])
     assert [about["found"]["1"].pop(key) for key in ("first_time", "last_time")] == [None, None]
     assert json.loads((tmp_path / "linked/objects.json").read_text()) == about
     for path in (tmp_path / "linked").glob("*.png"):  # as the workflow writes them

@@ -3,6 +3,7 @@
 import numpy as np
 import pytest
 
+from lrtl.inference.objects import save_objects
 from lrtl.postprocess.doubts import doubts_of_ids
 from tests.postprocess.helpers import linked, linker_of
 from tests.recordings import CAR, DARK, GREEN, RED, WALKER, id_on, record, yard
@@ -212,7 +213,7 @@ def test_a_long_contact_is_uncertain_only_between_lookalikes(colour, listed, tmp
         return [(70 + x, 90, CAR, RED), (240 - x, 94, CAR, colour)]
 
     frames, truth = record(70, things)
-    about = linker_of(truth > 0, frames).save(tmp_path, map(str, range(70)))
+    about = save_objects(linker_of(truth > 0, frames), tmp_path, [*map(str, range(70))], {})
     uncertain = about.get("uncertain", [])
     assert (about["objects"], len(uncertain)) == (2, listed)
     for one in uncertain:

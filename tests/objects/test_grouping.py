@@ -9,7 +9,7 @@ from bench.shared import scenes
 from lrtl.files.journal import decode, encode
 from lrtl.motion.estimators.dis import DisFlow
 from lrtl.motion.points import NO_POINTS, track_back
-from lrtl.objects import linking
+from lrtl.objects import by_tracks
 from lrtl.objects.bundles import UNSEEN, Trajectories, _linkage
 from lrtl.objects.linking import ObjectLinker
 from tests.objects.helpers import CONFIG, found, points_of, square
@@ -20,8 +20,8 @@ PARTING = [[(35 - max(t - 12, 0), 30), (50 + max(t - 12, 0), 30)] for t in range
 
 @pytest.fixture
 def short_blocks(monkeypatch):
-    monkeypatch.setattr(linking, "BLOCK", 16)
-    monkeypatch.setattr(linking, "OVERLAP", 4)
+    monkeypatch.setattr(by_tracks, "BLOCK", 16)
+    monkeypatch.setattr(by_tracks, "OVERLAP", 4)
 
 
 def linked(places, fixed=(), flowless=(), restart=False):
@@ -31,7 +31,7 @@ def linked(places, fixed=(), flowless=(), restart=False):
     for t, layer in enumerate(layers):
         points = NO_POINTS if t in flowless else of(t)
         linker.add(layer > 0, points, fixed_camera=t in fixed, frame=colours[layer])
-        assert len(linker.block) < linking.BLOCK
+        assert len(linker.by_tracks.block) < by_tracks.BLOCK
         if restart:
             state, linker = encode(linker.state()), ObjectLinker(CONFIG, store=linker.store)
             linker.restore(decode(state))

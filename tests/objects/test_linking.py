@@ -12,7 +12,7 @@ from scipy.optimize import linear_sum_assignment
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence, write_sequence
 from lrtl.files.images import encode_jpeg, read_mask, write_mask
-from lrtl.inference.objects import write_objects
+from lrtl.inference.objects import save_objects, write_objects
 from lrtl.masks.regions import find_regions
 from lrtl.motion.store import FlowStore
 from lrtl.motion.tracks import track_sequence
@@ -108,7 +108,7 @@ def test_what_is_found_of_an_object_is_counted(tmp_path):
     linking, (of, _) = ObjectLinker(CONFIG), points_of([[(30, 30)]] * 12)
     for t in range(12):
         linking.add(square(30) & (t not in (0, 5)), of(t))
-    about = linking.save(tmp_path, map(str, range(12)))
+    about = save_objects(linking, tmp_path, [*map(str, range(12))], {})
     share = 15**2 / 6000
     found = {"frames": 10, "first": "1", "last": "11", "missed": 1, "share": share}
     assert about["found"] == {1: found}
@@ -227,7 +227,7 @@ def test_of_too_many_objects_the_longest_are_kept(caplog, monkeypatch):
 def test_a_clip_may_flicker_for_hours():
     """More regions come and go than 16 bits number, and a later object still gets its id."""
     linking, (of, _) = ObjectLinker(CONFIG), points_of([[(30, 30)]] * 12)
-    linking.tracklets = {number: Tracklet(9, alone=1) for number in range(1, 2**16 + 1)}
+    linking.ledger.tracklets = {number: Tracklet(9, alone=1) for number in range(1, 2**16 + 1)}
     for t in range(12):
         linking.add(square(30, 30), of(t))
     assert np.array_equal(linking.objects()[11], square(30, 30))

@@ -9,6 +9,7 @@ import numpy as np
 from lrtl.clips.shot_data.measures import Measures
 from lrtl.clips.shot_data.paths import trace_paths
 from lrtl.media.spans import spans
+from lrtl.objects.description import describe_object
 
 NEIGHBOURS = 10  # frames on either side with which the foreground's area is compared
 AREA_JUMP = 1.5  # a foreground this many times larger or smaller than usual is doubtful
@@ -74,11 +75,7 @@ def _objects(
         yield {
             "id": int(own["id"][0]),
             "spans": present.tolist(),
-            "frames": len(own),
-            "first": names[first],
-            "last": names[last],
-            "missed": last - first + 1 - len(own),
-            "share": round(float(own["area"].mean()) / pixels, 6),
+            **describe_object(frames, own["area"], names, pixels),
             "first_time": times[first] if times else None,
             "last_time": times[last] if times else None,
         }
