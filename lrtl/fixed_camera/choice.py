@@ -1,17 +1,19 @@
 """Choose the method for each interval of a fixed camera. Both drivers do so here.
 
 The candidates are an arena with dark animals, one with pale animals, and the background model. The
-one with the least misfit wins. An arena's misfit is the root of the sum of its squared flaws, which
-are measured on the same samples. The background model assumes nothing that could fail there, so
-its misfit is a constant: the price of its shadows, its ghosts and its time.
+one with the least misfit wins, which is the root of the sum of its squared flaws in the same
+samples. An arena is charged for animals that it loses or distorts. The background model is charged
+for clutter that it would take for objects, on top of a prior for its shadows, ghosts and time.
 """
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from lrtl.fixed_camera.arena.evidence import measure_clutter
+from lrtl.fixed_camera.arena.still import with_still_animals
 from lrtl.fixed_camera.arena.survey import Fit, Read, fit_candidates
 from lrtl.fixed_camera.background.detail import in_detail
 from lrtl.fixed_camera.stretches import find_stretches
@@ -19,7 +21,9 @@ from lrtl.postprocess.window import Stretch
 from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
-BACKGROUND_MISFIT = 1.4  # raising it takes people for the animals of an arena
+BACKGROUND_PRIOR = 1.3  # raising it takes people for the animals of an arena
+CLUTTER = 0.7  # the unit of that flaw; see `measure_clutter`
+WORST_BACKGROUND = math.hypot(BACKGROUND_PRIOR, 1 / CLUTTER)  # if all that it finds is clutter
 GOOD_MISFIT = 0.7  # below which no further arena is fitted
 MAX_RECORDED = 99.0  # of a flaw, which may be infinite
 MAX_REFINED_BODY = 0.001  # fraction of the frame; DINOv2's patches resolve a larger animal
@@ -63,29 +67,39 @@ class Candidates(NamedTuple):
             read: yields them.
         """
         general = "network" if self.has_network else "background"
-        scores: dict[str, dict[str, float]] = {general: {"misfit": BACKGROUND_MISFIT}}
-        best, least = None, BACKGROUND_MISFIT
-        for fit in fit_candidates(size, numbers, read, self.max_body, self.count):
-            scores[fit.name] = _score(fit, least)
+        scores: dict[str, dict[str, float]] = {}
+        best, least = None, WORST_BACKGROUND
+        for fit in fit_candidates(size, numbers, read, self.max_body):
+            scores[fit.name] = _score(fit.flaws(), least)
             if scores[fit.name]["misfit"] < least:
                 best, least = fit, scores[fit.name]["misfit"]
             if least < GOOD_MISFIT:
                 break
+        scores[general] = _score(_background_flaws(best), least)
+        if scores[general]["misfit"] <= least:
+            best = None
         record: dict[str, Any] = {"first": stretch.first, "last": stretch.end - 1}
         record |= {"chosen": best.name if best else general, "candidates": scores}
         if best is None:
             stretch = in_detail(stretch, size[0] * size[1], numbers, read)
             return stretch._replace(method=general, record=record)
-        arena = best.finish()
+        arena = with_still_animals(best.arena, best.samples, self.count)
         if arena.clocks:
             record["covered"] = [one.in_pixels(size) for one in arena.clocks]
         return stretch._replace(method="arena", arena=arena, area=arena.area, record=record)
 
 
-def _score(fit: Fit, rival: float) -> dict[str, float]:
-    """List the flaws of an arena and its misfit, until that exceeds the misfit of a rival."""
+def _background_flaws(best: Fit | None) -> Iterator[tuple[str, float]]:
+    """Yield the flaws of the background model. Only an arena that fits can tell its clutter."""
+    yield "prior", BACKGROUND_PRIOR
+    if best:
+        yield "clutter", measure_clutter(best.arena, best.samples) / CLUTTER
+
+
+def _score(measured: Iterable[tuple[str, float]], rival: float) -> dict[str, float]:
+    """List a candidate's flaws and its misfit, until that exceeds the misfit of a rival."""
     flaws: dict[str, float] = {}
-    for name, flaw in fit.flaws:
+    for name, flaw in measured:
         flaws[name] = round(min(float(flaw), MAX_RECORDED), 2)
         if math.hypot(*flaws.values()) > rival:
             break

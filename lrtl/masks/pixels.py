@@ -78,7 +78,8 @@ def mean_by(labels: np.ndarray, count: int, values: np.ndarray) -> np.ndarray:
 def quantile(values: np.ndarray, ignored: np.ndarray, level: float) -> np.ndarray:
     """Take a quantile of the values (n, ...) uint8 that are not ignored, one bit at a time."""
     values = values | np.uint8(255) * ignored
-    rank = ((len(values) - 1 - ignored.sum(0)) * level).astype(np.uint8)
+    ranks = ((len(values) - 1 - np.arange(len(values) + 1)) * level).astype(np.uint8)
+    rank = ranks[ignored.view(np.uint8).sum(0, np.uint8)]
     result = np.zeros_like(values[0])
     for bit in (128, 64, 32, 16, 8, 4, 2, 1):
         below = (values < result + np.uint8(bit)).view(np.uint8).sum(0, np.uint8)

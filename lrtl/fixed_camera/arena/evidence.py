@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
-from lrtl.fixed_camera.arena.light import contrast, in_one_light, log_light
+from lrtl.fixed_camera.arena.light import contrast, in_one_light, log_light, median_of
 from lrtl.fixed_camera.arena.model import FLOORS, MIN_AREA, MIN_CLEARANCE, MIN_PART, Arena
 from lrtl.masks.pixels import quantile, resize_by_halving
 
@@ -33,12 +33,19 @@ SURROUND_WIDTH = 2.5  # in square roots of an animal's area; nothing so wide is 
 FEW_SAMPLES = 12  # for the slower measures
 
 
+def measure_main_flaws(arena: Arena, samples: np.ndarray) -> Iterator[tuple[str, float]]:
+    """Yield the flaws that no further kind of animal could mend, each in its unit."""
+    kind = arena.kinds[0]
+    yield "noise", MIN_CLEARANCE * arena.noise / kind.level
+    few = samples[:: max(1, len(samples) // FEW_SAMPLES)]
+    yield "open outline", _open_outline(arena, few) / (OPEN + OPEN_ERROR / kind.area)
+
+
 def measure_flaws(
     arena: Arena, samples: np.ndarray, pictures: Sequence[np.ndarray]
 ) -> Iterator[tuple[str, float]]:
-    """Yield each flaw in its unit, the cheap ones first, given samples and their small images."""
+    """Yield the other flaws, the cheap ones first, given samples and their small images."""
     kind = arena.kinds[0]
-    yield "noise", MIN_CLEARANCE * arena.noise / kind.level
     # A second look evens out the area of anything, so it is no evidence.
     plain = arena._replace(kinds=(kind._replace(total=0), *arena.kinds[1:]))
     found = [plain.animals(one) or arena.animals(one) for one in samples]
@@ -50,10 +57,26 @@ def measure_flaws(
     unit = strictness * UNSTEADINESS + OUTLINE_ERROR / kind.area**0.5
     yield "unsteady area", _unsteadiness_by_kind(plain, samples, in_view) / unit
     step = max(1, len(samples) // FEW_SAMPLES)
-    yield "open outline", _open_outline(arena, samples[::step]) / (OPEN + OPEN_ERROR / kind.area)
     yield "mottling", _mottling(arena, samples[::step]) / MOTTLING
     usual = np.median([*map(total_area, in_view)])
     yield "missed motion", _missed_area(arena, samples[::step], pictures[::step]) / (MISSED * usual)
+
+
+def measure_clutter(arena: Arena, samples: np.ndarray) -> float:
+    """Measure the fraction of a background model's foreground that is none of an arena's animals.
+
+    That model takes every clear difference from the median, also a cable or a reflection.
+    """
+    median = median_of(samples)
+    min_area = max(MIN_AREA, MIN_PART * arena.kinds[0].area)
+    clutter = total = 0
+    for image in samples[:: max(1, len(samples) // FEW_SAMPLES)]:
+        blobs = find_blobs(cv2.absdiff(image, median) > int(arena.clear_level), min_area)
+        changed = draw(blobs, image.shape)
+        animals = arena.around(arena.animals(image, with_limbs=True))
+        clutter += np.count_nonzero(changed & ~animals)
+        total += np.count_nonzero(changed)
+    return float(clutter / max(total, 1))
 
 
 def _unsteadiness_by_kind(arena: Arena, samples: np.ndarray, in_view: list[list[Blob]]) -> float:

@@ -1,21 +1,19 @@
 """Fit the candidate arenas of an interval to its samples, at the size that the animals need."""
 
 import math
-from collections.abc import Callable, Iterable, Iterator
-from functools import partial
-from itertools import chain
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 
 import numpy as np
 
 from lrtl.fixed_camera.arena.clocks import cover, find_clocks
-from lrtl.fixed_camera.arena.evidence import measure_flaws
+from lrtl.fixed_camera.arena.evidence import measure_flaws, measure_main_flaws
 from lrtl.fixed_camera.arena.fitting import fit_arenas, refit_scene
 from lrtl.fixed_camera.arena.kinds import with_all_kinds
 from lrtl.fixed_camera.arena.light import DARK, in_one_light, log_light, to_grey
 from lrtl.fixed_camera.arena.model import Arena
 from lrtl.fixed_camera.arena.shake import aligned, stabiliser_if_shaking
-from lrtl.fixed_camera.arena.still import with_still_animals
 from lrtl.masks.pixels import reduce, reduced_size
 from lrtl.media.spans import spread_over
 
@@ -30,16 +28,37 @@ UNLIKELIER = 1.2  # the flaw of the second sign; lowering it takes half of a car
 BODY_PIXELS = 2000  # to which a larger animal is reduced; raising it keeps finer legs and tails
 
 
-class Fit(NamedTuple):
-    """A candidate arena. Its flaws are measured as they are read."""
+@dataclass
+class Fit:
+    """A candidate arena. Most clips are none, so it is completed only as its flaws are read."""
 
-    name: str
-    flaws: Iterator[tuple[str, float]]  # see `measure_flaws`
-    finish: Callable[[], Arena]  # adds what only the chosen one needs
+    first_kind: Arena  # the model with only its most conspicuous animals
+    samples: np.ndarray  # (n, h, w), to which it was fitted
+    pictures: Sequence[np.ndarray]  # their small images in colour
+    is_likelier: bool  # whether most changes have the sign of its animals
+
+    @property
+    def name(self) -> str:
+        """The name under which it is recorded."""
+        return "dark animals" if self.first_kind.kinds[0].sign == DARK else "pale animals"
+
+    @cached_property
+    def arena(self) -> Arena:
+        """The model with all kinds of animals."""
+        if not self.is_likelier:  # it would only take the other's animals for a further kind
+            return self.first_kind
+        return with_all_kinds(self.first_kind, self.samples)
+
+    def flaws(self) -> Iterator[tuple[str, float]]:
+        """Yield each flaw in its unit, the cheap ones first."""
+        if not self.is_likelier:
+            yield "unlikelier sign", UNLIKELIER
+        yield from measure_main_flaws(self.first_kind, self.samples)
+        yield from measure_flaws(self.arena, self.samples, self.pictures)
 
 
 def fit_candidates(
-    size: tuple[int, ...], numbers: np.ndarray, read: Read, max_body: float, count: int
+    size: tuple[int, ...], numbers: np.ndarray, read: Read, max_body: float
 ) -> Iterator[Fit]:
     """Fit dark animals and pale ones to the frames of a fixed camera, the likelier first.
 
@@ -48,7 +67,6 @@ def fit_candidates(
         numbers: the rising indices of those that may be samples.
         read: yields them.
         max_body: the largest usual animal, as a fraction of the frame.
-        count: the user-specified number of individuals, or 0.
     """
     if not max_body or len(numbers) < MIN_SAMPLES:
         return
@@ -76,16 +94,7 @@ def fit_candidates(
     samples = in_one_light([log_light(one, reduced_size(size, area)) for one in greys])
     del greys, few
     for rank, arena in enumerate(fit_arenas(samples)):
-        kind = arena.kinds[0]
-        if kind.area > max_body * samples[0].size:
-            continue
-        arena = refit_scene(arena, samples)
-        if rank == 0:  # the second would only take the animals of the first for a further kind
-            arena = with_all_kinds(arena, samples)
-        arena = arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)
-        prior = [("unlikelier sign", UNLIKELIER)] if rank else []
-        yield Fit(
-            name="dark animals" if kind.sign == DARK else "pale animals",
-            flaws=chain(prior, measure_flaws(arena, samples, pictures)),
-            finish=partial(with_still_animals, arena, samples, count),
-        )
+        if arena.kinds[0].area <= max_body * samples[0].size:
+            arena = refit_scene(arena, samples)
+            arena = arena._replace(stabiliser=stabiliser, clocks=clocks, area=area)
+            yield Fit(arena, samples, pictures, is_likelier=rank == 0)

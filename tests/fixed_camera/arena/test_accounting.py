@@ -4,6 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
+from lrtl.fixed_camera import choice
 from lrtl.fixed_camera.arena.blobs import find_blobs
 from lrtl.fixed_camera.arena.masks import ArenaMasks
 from lrtl.machine.runner import SERIAL
@@ -127,3 +128,14 @@ def test_the_choice_is_recorded_with_the_flaws_of_each_candidate():
     misfit, *flaws = record["candidates"]["dark animals"].values()
     assert misfit == pytest.approx(np.linalg.norm(flaws), abs=0.01)
     assert misfit < record["candidates"]["background"]["misfit"]
+
+
+@pytest.mark.parametrize("has_cable", [False, True])
+def test_the_background_model_is_charged_for_a_cable(has_cable, monkeypatch):
+    def cable(frame, time):
+        head = np.rint(PAIR[0].pose(time)[0]).astype(int).tolist()
+        cv2.line(frame, head, (159, 10), (200,) * 3)
+
+    monkeypatch.setattr(choice, "BACKGROUND_PRIOR", 0.0)
+    frames, _ = film(PAIR[:1], floor(120), under=cable if has_cable else None)
+    assert bool(survey(frames)) == has_cable
