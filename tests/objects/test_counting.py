@@ -58,6 +58,13 @@ def test_an_animal_that_is_lost_while_it_sniffs_about_gets_its_id_back():
     assert ids.max() == 1
 
 
+@pytest.mark.parametrize(("axes", "count"), [(WALKER, 2), (CAR, 1)])
+def test_a_lookalike_that_comes_out_of_a_door_later_is_a_newcomer_if_it_is_upright(axes, count):
+    """People come and go by doors. For a lone animal, the same place is its shelter."""
+    ids, _ = ids_of(75, lambda t: [(200 - 3 * abs(t - 37), 90, axes, DARK)], np.s_[..., 150:])
+    assert ids.max() == count
+
+
 def test_a_lookalike_that_comes_out_of_a_door_to_a_street_is_a_newcomer():
     def things(t):
         return [(200 - 3 * abs(t - 37), 90, CAR, DARK), (130 - 5 * t, 90 + 2 * t, WALKER, RED)]
