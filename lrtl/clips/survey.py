@@ -101,10 +101,13 @@ class Surveys:
     Args:
         selection: applies to every clip.
         folder: holds a file for each clip. Without it, only the shots are found.
+        fps: the user-specified frame rate, in place of any that a clip states.
     """
 
-    def __init__(self, selection: Selection, folder: Path | None = None) -> None:
-        self.selection, self.folder = selection, folder
+    def __init__(
+        self, selection: Selection, folder: Path | None = None, fps: float | None = None
+    ) -> None:
+        self.selection, self.folder, self.fps = selection, folder, fps
 
     def find_shots(self, clip: Path) -> list[Shot]:
         """Read a video, an image of several pages or a folder of frames, and cut it into shots.
@@ -141,7 +144,7 @@ class Surveys:
         if self.folder is None:
             return self._cut(selected, "clip", None, [])
         with closing(Journal(self.file(""))) as journal:
-            shots = self._cut(selected, "clip", journal, [])
+            shots = self._cut(selected, "clip", journal, [], self.fps)
             journal.commit()
         return shots
 
@@ -172,7 +175,7 @@ class Surveys:
     def _about(self, content: str) -> list:
         *frames, ignored, no_cuts, keep_repeats, whole = self.selection
         region = ignored and ignored.digest
-        return [lrtl.__version__, content, *frames, region, no_cuts, keep_repeats, whole]
+        return [lrtl.__version__, content, *frames, region, no_cuts, keep_repeats, whole, self.fps]
 
     def _read(self, clip: Path, journal: Journal | None) -> list[Shot]:
         first, end, every, skip_damaged, ignored, *_ = self.selection
@@ -184,8 +187,8 @@ class Surveys:
             ignored.check_fits(clip, start.picture.shape, aspect_of(clip))
         frames = chain([start] if start else [], frames)
         with tqdm(frames, f"surveying {clip.name}", leave=False, unit=" frames", delay=2) as bar:
-            rate = frame_rate(clip) if start and journal else None
-            shots = self._cut(bar, name_of(clip), journal, damaged, rate and rate / every)
+            rate = (self.fps or frame_rate(clip)) if start and journal else None
+            shots = self._cut(bar, name_of(clip), journal, damaged, rate)
         self.selection.check_count(clip, sum(shot.length for shot in shots))
         return shots
 
@@ -200,11 +203,12 @@ class Surveys:
         """Cut frames into shots, and put the survey of each into a journal.
 
         A shot also spans the frames after it whose numbers are added to `damaged` meanwhile.
+        The `rate` is that of all the clip's frames.
         """
         first, _, every, _, ignored, no_cuts, keep_repeats, whole = self.selection
         small, builders = _reduce(frames, ignored), list[_ShotBuilder]()
         if journal and not keep_repeats:
-            marked = mark_repeats(small, lambda one: one.thumbnail, rate)
+            marked = mark_repeats(small, lambda one: one.thumbnail, rate and rate / every)
             small = (one._replace(is_repeat=is_repeat) for one, is_repeat in marked)
         for one, is_cut in mark_cuts(small, lambda one: one.thumbnail):
             if is_cut and whole and not no_cuts:

@@ -72,14 +72,15 @@ class Timing(NamedTuple):
 
     def find_shots(self, clip: Path, surveys: Surveys) -> list[Shot]:
         """Cut the selected part of a clip into shots, and say how its frames are timed."""
-        shots = Surveys(self.select_in(clip, surveys.selection), surveys.folder).find_shots(clip)
-        if self.fps and not self.rate_of(clip):
+        selection, fps = self.select_in(clip, surveys.selection), self.rate_of(clip)
+        shots = Surveys(selection, surveys.folder, fps).find_shots(clip)
+        if self.fps and not fps:
             logger.warning(f"{clip} has timestamps, so --fps does not apply to it")
         elif (
             not self.fps and not (clip.is_dir() or is_picture(clip)) and time_source(clip) == "none"
         ):
             logger.warning(f"{clip} states no frame rate, so it has no times; give it with --fps")
-        return at_rate(shots, self.rate_of(clip))
+        return at_rate(shots, fps)
 
     def select_in(self, clip: Path, selection: Selection) -> Selection:
         """Narrow a selection to the frames of a file or folder that lie in the range.

@@ -279,7 +279,7 @@ def _shots_of(
     array = as_frames(frames)
     least = 1 if surveys.selection.whole else 2
     require(len(array) >= least, "number of frames", len(array), f"{least} or more")
-    part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder)
+    part = Surveys(timing.select(surveys.selection, "the array", None), surveys.folder, timing.fps)
     shots = at_rate(part.cut_array(array), timing.fps)
     return shots, lambda _shot, numbers: (array[t] for t in numbers)
 

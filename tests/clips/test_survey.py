@@ -6,6 +6,7 @@ import pytest
 
 from lrtl.clips import survey as survey_module
 from lrtl.clips.survey import Selection, Surveys
+from lrtl.clips.timing import Timing
 from lrtl.files.journal import Journal
 from lrtl.fixed_camera.stretches import SAMPLES
 from lrtl.inference.survey import IDLE_AFTER
@@ -108,6 +109,18 @@ def test_samples_come_from_a_whole_stretch_and_fit_the_picture(tmp_path):
     errors = np.array([[cv2.norm(a, frame, cv2.NORM_L1) for frame in frames] for a, _ in pairs])
     assert len(pairs) <= SAMPLES and errors.min(1).max() < 2 * frames[0].size
     assert np.diff([0, *errors.argmin(1), 119]).max() <= 8
+
+
+def test_a_stated_rate_limits_the_time_for_which_a_picture_is_held(tmp_path):
+    """Four repeats are a seventh of a second at the usual rate, and a rest in a time lapse."""
+    (clip := tmp_path / "frames").mkdir()
+    pictures = record(3, lambda t: [(30 + 20 * t, 50, CAR, RED)], yard(160, 96))[0]
+    for t, frame in enumerate(pictures[[0, 1, 1, 1, 1, 1, 2]]):
+        cv2.imwrite(clip / f"{t}.png", frame)
+    surveys = Surveys(Selection(), tmp_path)
+    for fps, repeats in ((None, 4), (1.0, 0)):
+        (shot,) = Timing(fps=fps).find_shots(clip, surveys)
+        assert len(surveys.of(shot).repeats) == repeats
 
 
 def test_a_survey_is_made_again_only_for_other_frames(tmp_path, monkeypatch):
