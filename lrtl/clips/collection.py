@@ -18,11 +18,9 @@ from lrtl.clips.records import read_record, write_record
 from lrtl.clips.references import without_folder
 from lrtl.clips.shot_data.staging import ABOVE, collection_around, holding, holding_collection
 from lrtl.clips.summary import summarise
-from lrtl.files.collections import KEPT, keep_changes
+from lrtl.files.collections import KEPT, TABLE, keep_changes
 from lrtl.files.formats import FORMAT
 from lrtl.files.whole import sha256_of, whole_file
-
-TABLE = "objects.csv"
 
 logger = logging.getLogger(__name__)
 

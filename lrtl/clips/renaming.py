@@ -5,12 +5,28 @@ from collections import Counter, defaultdict
 from collections.abc import Mapping
 from pathlib import Path
 
-from lrtl.clips.clip_masks import ENDINGS, RECORD, files_of_shot, write_sources
+from lrtl.clips.clip_masks import (
+    ENDINGS,
+    RECORD,
+    SUMMARY,
+    WORK,
+    files_of_shot,
+    read_sources,
+    write_sources,
+)
 from lrtl.clips.naming import Sources, clip_name
 from lrtl.clips.references import locate, reference_to
-from lrtl.clips.shot_data.staging import holding, stage_move, staged
+from lrtl.clips.shot_data.staging import (
+    collection_around,
+    finish_staged,
+    holding,
+    holding_collection,
+    stage_move,
+    staged,
+)
+from lrtl.files.collections import TABLE
 from lrtl.files.whole import LONGEST_NAME
-from lrtl.media.decoding import is_image
+from lrtl.media.decoding import content_of, is_image
 from lrtl.media.paths import folded, name_of
 
 type Renamed = dict[Path, dict[str, str]]  # for each clip, the old and new names of its shots
@@ -26,8 +42,51 @@ def follow_renamed(out: Path, contents: Mapping[Path, str], sources: Sources) ->
         contents: the content hash of each clip of a call.
         sources: the shots in the folder.
     """
-    if not (renamed := _find_renamed(out, contents, sources)):
+    if renamed := _find_renamed(out, contents, sources):
+        _rename(out, renamed, sources)
+
+
+def follow_renamed_video(out: Path, clip: Path) -> None:
+    """Move the results of a collection's renamed video into its new output folder.
+
+    The next call finishes an interrupted move.
+    """
+    if not (root := collection_around(out)) or is_image(clip):
         return
+    if not (out / WORK).exists() and _former_folder(out, clip):
+        with holding_collection(root):
+            if former := _former_folder(out, clip):  # unless a copy of the video has taken it
+                _move_results(former, out)
+    finish_staged(out)
+    if len(sources := read_sources(out)) == 1:
+        ((name, (path, content)),) = sources.items()
+        if name != out.name and path != reference_to(clip) and content == content_of(clip):
+            _rename(out, {clip: {name: out.name}}, sources)
+
+
+def _former_folder(out: Path, clip: Path) -> Path | None:
+    """Find the folder beside `out` of a video that had the content of a clip, and is gone."""
+    others = {
+        folder: source
+        for folder in sorted(out.parent.glob("*/"))
+        for source in read_sources(folder).values()
+    }
+    paths = locate((path for path, _ in others.values()), out)
+    gone = {content: one for one, (path, content) in others.items() if not paths[path].exists()}
+    return gone.get(content_of(clip)) if gone else None
+
+
+def _move_results(former: Path, out: Path) -> None:
+    """Move all but the job's own outputs and records. `WORK` goes last, as it has the index."""
+    out.mkdir(exist_ok=True)
+    with holding(former):  # waits for an export
+        (former / SUMMARY).unlink(missing_ok=True)  # so that its job runs if the name returns
+    for path in sorted(former.glob("[!.]*"), key=lambda path: path.name == WORK):
+        if not path.name.startswith((TABLE, SUMMARY)):
+            path.replace(out / path.name)
+
+
+def _rename(out: Path, renamed: Renamed, sources: Sources) -> None:
     leaving = {name for names in renamed.values() for name in names}
     index = {name: [*source] for name, source in sources.items() if name not in leaving}
     is_free = _are_free(out, renamed, leaving, {*index})

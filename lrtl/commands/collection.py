@@ -12,6 +12,7 @@ from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
 from lrtl.clips.records import read_json
 from lrtl.clips.references import without_folder
+from lrtl.clips.renaming import follow_renamed_video
 from lrtl.commands.segment import segment_paths
 from lrtl.datasets.video_folder import LINKS
 from lrtl.machine.cores import usable_cores
@@ -50,6 +51,7 @@ def predict_video(
     options = Options(user_config=stated, cores=cores, network=network)
     forced, error = bool(read_json(out / BEGUN).get("forced")), None
     try:
+        follow_renamed_video(out, clip)
         shots = segment_paths(
             [clip], out, options, skip_damaged=True, name=out.name, forced=forced, no_masks=no_masks
         )

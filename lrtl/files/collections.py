@@ -10,7 +10,8 @@ from pathlib import Path
 from lrtl.files.outputs import EARLIER
 from lrtl.files.whole import sha256_of, whole_file
 
-KEPT = ("objects.csv", "index.html")
+TABLE = "objects.csv"  # of a collection, and of each of its videos
+KEPT = (TABLE, "index.html")
 
 logger = logging.getLogger(__name__)
 

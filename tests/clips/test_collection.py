@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from lrtl.clips import renaming
 from lrtl.clips.collection import collect
 from lrtl.commands import collection
 from lrtl.commands.export import export
@@ -161,6 +162,35 @@ def test_the_table_follows_edits_and_repairs_and_loses_no_notes(tmp_path, monkey
     assert pd.read_csv(table)[["frame", "id"]].to_numpy().tolist() == [[1, 1]]
     assert Path("results/videos/a/a.mp4").exists() and not Path("results/replaced").exists()
     assert Path("results/earlier.results/1/objects.csv").read_text().endswith("my notes")
+
+
+@pytest.mark.parametrize(("name", "file"), [("b", "b.mp4"), ("sub_a", "sub/a.mp4")])
+def test_a_renamed_video_keeps_its_repairs_and_a_copy_has_none(tmp_path, monkeypatch, name, file):
+    def ids_after(files):
+        for one in files.items():
+            predict(tmp_path, *one)
+        collect(tmp_path / "out", [*files])
+        rows = pd.read_csv(tmp_path / "out/objects.csv")
+        return rows.groupby("clip")["id"].agg(set).to_dict()
+
+    def stop(*_):
+        raise KeyboardInterrupt
+
+    (tmp_path / "sub").mkdir()
+    write_h264(first := tmp_path / "a.mp4", cars(4)[0])
+    ids_after({"a": "a.mp4"})
+    repair(tmp_path / "out/a", remove=2)
+    calls, renamed = RedNetwork.calls, first.rename(tmp_path / file)
+    with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
+        patch.setattr(renaming, "finish_staged", stop)
+        predict(tmp_path, name, file)
+    assert ids_after({name: file}) == {name: {1}} and RedNetwork.calls == calls
+    assert not (tmp_path / "out/videos/a/summary.json").exists()
+    repair(tmp_path / "out" / name, undo=True)
+    repair(tmp_path / "out" / name, remove=1)
+    shutil.copy(renamed.rename(first), tmp_path / "copy.mp4")
+    assert ids_after({"a": "a.mp4", "copy": "copy.mp4"}) == {"a": {2}, "copy": {1, 2}}
+    assert not [*tmp_path.rglob("earlier.results")]
 
 
 def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
