@@ -97,6 +97,12 @@ def test_missing_numbers_are_missing_time(segmented):
     assert times() == dict.fromkeys(range(6))
 
 
+def test_short_runs_of_a_fast_camera_are_no_bursts(segmented):
+    numbers = [50 * run + t for run in range(4) for t in range(3)]
+    segment(frames(Path("a"), [f"{n:05d}.png" for n in numbers]), fps=100)
+    assert times() == {t: number / 100 for t, number in enumerate(numbers)}
+
+
 def test_a_rate_is_refused_from_a_short_step_in_the_frame_numbers_on(segmented):
     clip = frames(Path("a"), [f"{n:05d}.png" for n in (0, 10, 20, 23, 33, 43)])
     with pytest.raises(ValueError, match=r"step .*00020 and 00023.*--fps"):

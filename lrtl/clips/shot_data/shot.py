@@ -197,7 +197,10 @@ class ShotData:
         """Map its frames to their seconds since the clip's first frame, if it has stored any."""
         if not (self.timeline and self.timeline.times):
             return {}
-        return dict(zip(self.timeline.frames, spread_bursts(self.timeline.times), strict=False))
+        times = self.timeline.times
+        if not self.timeline.slots:  # else the numbers of its files gave them, and are exact
+            times = spread_bursts(times)
+        return dict(zip(self.timeline.frames, times, strict=False))
 
     def repeated(self) -> set[str] | None:
         """Name the frames that only repeat a picture; None if its release did not record them."""
