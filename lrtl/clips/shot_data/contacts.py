@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from lrtl.clips.shot_data.measures import Changes
+from lrtl.clips.shot_data.measures import Changes, box_gaps
 
 MAX_SEARCH = 250  # frames before and after a contact in which its objects may part
 MIN_GAP = 0.25  # between two objects that are apart, as a fraction of the smaller one's length
@@ -163,16 +163,10 @@ def _starts_within(
 
 def _frames_apart(rows: np.ndarray, ids: list[int]) -> np.ndarray:
     """List the frames that show an object, or two whose boxes are clearly apart."""
-    one = rows[rows["id"] == ids[0]]
-    other = rows[rows["id"] == ids[-1]]
-    frames, in_one, in_other = np.intersect1d(one["frame"], other["frame"], return_indices=True)
+    frames, gaps, sides = box_gaps(rows[rows["id"] == ids[0]], rows[rows["id"] == ids[-1]])
     if len(ids) == 1:
         return frames
-    boxes = np.stack([one[in_one], other[in_other]])
-    corners = np.stack([boxes["left"], boxes["top"]])  # (axis, object, frame)
-    sides = np.stack([boxes["width"], boxes["height"]])
-    gaps = (corners.max(1) - (corners + sides).min(1)).max(0)
-    return frames[gaps > MIN_GAP * sides.max(0).min(0)]
+    return frames[gaps > MIN_GAP * sides.min(0)]
 
 
 def _repaired_from(

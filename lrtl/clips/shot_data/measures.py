@@ -129,3 +129,18 @@ def _keys(frames: np.ndarray, ids: np.ndarray) -> np.ndarray:
 
 def _ordered(rows: np.ndarray) -> np.ndarray:
     return rows[np.argsort(_keys(rows["frame"], rows["id"]), kind="stable")]
+
+
+def box_gaps(one: np.ndarray, other: np.ndarray) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Compare the `Measures.rows` of two objects.
+
+    Returns:
+        The frames (n,) that show both, the gaps (n,) between their boxes, and the longer sides
+        (2, n) of those boxes, in pixels.
+    """
+    frames, in_one, in_other = np.intersect1d(one["frame"], other["frame"], return_indices=True)
+    boxes = np.stack([one[in_one], other[in_other]])
+    corners = np.stack([boxes["left"], boxes["top"]])  # (axis, object, frame)
+    sides = np.stack([boxes["width"], boxes["height"]])
+    gaps = (corners.max(1) - (corners + sides).min(1)).max(0)
+    return frames, gaps, sides.max(0)

@@ -20,7 +20,7 @@ from lrtl.clips.shot_data.conversion import listed_id_range, sums_before_repair
 from lrtl.clips.shot_data.edits import EditedMasks
 from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mask_folder import encode_ids
-from lrtl.clips.shot_data.measures import Masks, Measures, relabel
+from lrtl.clips.shot_data.measures import Masks, Measures, box_gaps, relabel
 from lrtl.clips.shot_data.outlines import fill
 from lrtl.clips.shot_data.staging import stage_removal
 from lrtl.clips.shot_data.store import Store, is_intact_zip
@@ -137,13 +137,8 @@ def _changed_since(path: Path) -> ValueError:
 
 def _check_one_individual(measures: Measures, join: Repair, start: int, names: list[str]) -> None:
     """Raise ValueError if the two ids of a join are often in view together, and apart."""
-    a, b = (measures.rows_of([number], start) for number in join.ids)
-    frames, in_a, in_b = np.intersect1d(a["frame"], b["frame"], return_indices=True)
-    boxes = np.stack([a[in_a], b[in_b]])
-    corners = np.stack([boxes["left"], boxes["top"]])  # (axis, object, frame)
-    sides = np.stack([boxes["width"], boxes["height"]])
-    gaps = (corners.max(1) - (corners + sides).min(1)).max(0)
-    apart = frames[gaps > MAX_GAP * sides.max((0, 1))]
+    frames, gaps, sides = box_gaps(*(measures.rows_of([number], start) for number in join.ids))
+    apart = frames[gaps > MAX_GAP * sides.max(0)]
     if len(apart) > MAX_APART_FRAMES:
         raise ValueError(
             f"the ids {join.ids[0]} and {join.ids[1]} are both in view, and apart, in {len(apart)} "
