@@ -1,4 +1,4 @@
-"""What several files of tests share."""
+"""Helpers for the tests of flow and tracks."""
 
 import numpy as np
 

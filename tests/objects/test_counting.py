@@ -58,6 +58,7 @@ def test_an_animal_that_is_lost_while_it_sniffs_about_gets_its_id_back():
     assert ids.max() == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(("axes", "count"), [(WALKER, 2), (CAR, 1)])
 def test_a_lookalike_that_comes_out_of_a_door_later_is_a_newcomer_if_it_is_upright(axes, count):
     """People come and go by doors. For a lone animal, the same place is its shelter."""

@@ -26,7 +26,7 @@ MAX_NAMED = 5  # files that a message lists
 
 
 class Context(NamedTuple):
-    """What reading the edits of a shot needs to know of its output folder."""
+    """The facts about a shot's output folder that are needed to read its edits."""
 
     out: Path
     name: str
