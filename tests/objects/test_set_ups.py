@@ -168,6 +168,15 @@ def test_with_a_count_a_stranger_does_not_take_the_id_of_a_hidden_animal(strange
     assert [{*ids} - {0} for ids in found] == [{1}, {2}, set()]
 
 
+@pytest.mark.parametrize(("count", "expected"), [(2, [1, 0, 2]), (3, [1, 2, 3])])
+def test_with_a_count_a_brief_visitor_comes_before_a_mark(count, expected):
+    def things(t):
+        visitor = (5 + 3 * (t - 45), 100) if t >= 45 else None
+        return [(to_and_fro(t, 20, 120), 20), (170, 60), visitor]
+
+    assert ids_of_things(60, things, count=count) == [[one] for one in expected]
+
+
 @pytest.mark.parametrize("tracked_ones", [1, 2])
 def test_with_a_count_a_ball_does_not_displace_what_a_tracker_follows(tracked_ones):
     linker = new_linker(count=2)

@@ -11,6 +11,8 @@ MIN_PARTNER = 0.3
 # Ticks for which the kinds of a stated count must be in view together. More admit more kinds.
 MIN_COMPLETE = 8
 MAX_KINDS = 32  # that are told apart; the rarer ones are admitted
+MAX_MARK_TRAVEL = 0.25  # sides; raising it takes animals that wriggle for marks on the floor
+MIN_MARK_TIME = 0.8  # of the clip; in the rest, animals may cover a mark
 
 
 def find_pairs(graph: Graph, evidence: np.ndarray) -> np.ndarray:
@@ -49,6 +51,27 @@ def find_strangers(graph: Graph, flow: Flow, chains: np.ndarray, most: int) -> n
     is_used = (flow.links > 0) & has_kind[graph.sources] & has_kind[graph.targets]
     paths = connected(len(kinds), graph.sources[is_used], graph.targets[is_used])
     return np.bincount(paths, is_admitted)[paths] == 0
+
+
+def find_marks(graph: Graph, counts: np.ndarray, most: int) -> np.ndarray:
+    """Tell which tracklets (T,) never move, and must leave their id to one that does.
+
+    The detector admits as many still things as its samples lack animals. An animal that those
+    samples missed makes the `counts` (T,) of individuals exceed `most`.
+    """
+    tracklets = graph.tracklets
+    sides = np.sqrt(tracklets["area"])
+    is_resting = (counts == 1) & (tracklets["travel"] < MAX_MARK_TRAVEL * sides)
+    marks = []
+    for first in np.flatnonzero(is_resting & (tracklets["first"] == 0)):
+        distances = np.abs(tracklets["start"] - tracklets["start"][first])
+        own = is_resting & (distances < MAX_MARK_TRAVEL * sides[first])
+        if graph.frames[own].sum() > MIN_MARK_TIME * graph.length:
+            marks.append(own)
+    marks.sort(key=lambda own: tracklets["evidence"][own].mean())
+    fullest = np.sort(graph.in_view(counts))[-round(MIN_COMPLETE * graph.pace.tick) :]
+    surplus = max(int(fullest.min()) - most, 0)
+    return np.any([np.zeros(len(counts), bool), *marks[:surplus]], 0)
 
 
 def _kinds(graph: Graph, is_single: np.ndarray, chains: np.ndarray) -> np.ndarray:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import ArrayLike
 
-from lrtl.objects.counting.cast import find_pairs, find_strangers
+from lrtl.objects.counting.cast import find_marks, find_pairs, find_strangers
 from lrtl.objects.counting.compartments import Compartments, confined, find_compartments
 from lrtl.objects.counting.evidence import rate_chains, rate_extras, rate_tracklets
 from lrtl.objects.counting.flow import Flow, Prices, cheapest_flow
@@ -72,7 +72,9 @@ def count_individuals(graph: Graph, shortest: int, most: int, keeps_still: bool)
         )
     in_view = graph.in_view(flow.counts)
     if most:
-        evidence = np.where(find_strangers(graph, flow, chains.firsts, most), STRANGER, evidence)
+        is_stranger = find_strangers(graph, flow, chains.firsts, most)
+        is_stranger |= find_marks(graph, flow.counts * ~is_stranger, most)
+        evidence = np.where(is_stranger, STRANGER, evidence)
         least = np.where(find_pairs(graph, evidence), MIN_STATED_CROWDING, MIN_CROWDING)
         flow = cheapest_flow(graph, _prices(graph, evidence, brief, brief, least=least), most)
     return Census(graph, flow, compartments, chains.reality < 0, in_view)
