@@ -3,6 +3,7 @@
 import re
 import shlex
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from itertools import takewhile
 from pathlib import Path
 from typing import Any, NamedTuple, Self
@@ -18,6 +19,7 @@ END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
 # An output stays current if these change. A recording counts by its content, wherever it lies.
 WITHOUT_EFFECT = ("threads", "device", "mirror", "part", "recording", *PACE)
 IMPLIED = FORMER_DEFAULTS | DEFAULTS  # the values of flags that are left out
+SINGLE_QUOTED_WORD = re.compile(r"(?:[^ \t\r\n']+|'[^']*')+")
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
 
 PLAN_FILE = "LRTL_PLAN"  # this variable names a file to which a call writes its jobs as JSON
@@ -50,9 +52,8 @@ class Command(NamedTuple):
         """Find the call of `lrtl` in a rule's shell command, if there is exactly one."""
         calls = []
         for line in (text or "").replace("\\\n", " ").splitlines():
-            split = shlex.split if re.search(r"""['"\\]""", line) else str.split  # much faster
             try:
-                words = split(line) if not line.lstrip().startswith("#") else []
+                words = split_words(line) if not line.lstrip().startswith("#") else []
             except ValueError:  # a quotation spans lines
                 return None
             if "lrtl" in words[:-1]:
@@ -84,9 +85,7 @@ class Command(NamedTuple):
         for name in FORMER_FLAGS.keys() & self.flags.keys():
             flags = FORMER_FLAGS[name] | flags
         stated = {
-            name: canonical([*map(portable, values)])
-            for name, values in flags.items()
-            if name not in WITHOUT_EFFECT
+            name: _spelled(*values) for name, values in flags.items() if name not in WITHOUT_EFFECT
         }
         usual = {name: canonical(IMPLIED[name]) for name in stated.keys() & IMPLIED.keys()}
         return {"lrtl": (self.family,)} | {k: v for k, v in stated.items() if v != usual.get(k)}
@@ -128,6 +127,24 @@ class Job(NamedTuple):
     def uses_gpu(self) -> bool:
         """Whether the job asks for a GPU."""
         return bool(int(self.resources.get("gpu", 0)))
+
+
+def split_words(text: str) -> list[str]:
+    """Split a text like `shlex.split`, which takes ten times as long for the usual commands.
+
+    >>> split_words("merge --name='Tom & Co' ''")
+    ['merge', '--name=Tom & Co', '']
+    """
+    if not any(mark in text for mark in "'\"\\"):
+        return text.split()
+    if '"' in text or "\\" in text or text.count("'") % 2:
+        return shlex.split(text)
+    return [word.replace("'", "") for word in SINGLE_QUOTED_WORD.findall(text)]
+
+
+@lru_cache(maxsize=4096)  # most values are the same in thousands of jobs
+def _spelled(*words: str) -> tuple[str, ...]:
+    return canonical([*map(portable, words)])
 
 
 def portable(path: str) -> str:

@@ -161,9 +161,11 @@ class ChangedDefaults:
 
     def _of_record(self, job: Job) -> Lines:
         """Compare the job of a table, of masks or of a sequence with its finished output."""
+        if not job.home.exists():
+            return
         record, verb, flags = read_record(job.home), job.command.verb, job.command.flags
         version = record and record.code and record.code["version"]
-        if not job.home.exists() or version == lrtl.__version__:
+        if version == lrtl.__version__:
             return
         if job.step.output == "masks" and record:
             for key, value in differing(verb, record.settings, flags).items():

@@ -10,7 +10,7 @@ from lrtl.datasets.sparse import split_part
 from lrtl.settings.resolve import SELF_TRAINED, resolve, run_of
 from lrtl.workflow.inputs.job_settings import JobSettings
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.planning.costs import estimate_job
+from lrtl.workflow.planning.costs import Estimate
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.lengths import with_own_footage
 
@@ -29,9 +29,13 @@ MAX_SLOWDOWN = 4  # of a processor, relative to that of `costs.csv`
 NETWORK_PER_VIDEO = Total(0.1, 0.2)  # an upper bound, beyond reading the video once
 
 
-def advise(jobs: Sequence[Job], config: dict[str, Any]) -> tuple[str, list[str]] | None:
-    """Say which limits some jobs exceed, and how to stay lower. None if nothing is cheaper."""
-    rough = [estimate_job(job) for job in jobs]
+def advise(
+    jobs: Sequence[Job], rough: Sequence[Estimate], config: dict[str, Any]
+) -> tuple[str, list[str]] | None:
+    """Say which limits some jobs exceed, and how to stay lower. None if nothing is cheaper.
+
+    `rough` has the jobs' estimates, not yet adapted to this machine.
+    """
     is_quick = MAX_SLOWDOWN * sum(one.hours or 0 for one in rough) < LIMITS.hours
     if is_quick and sum(one.disk_gb or 0 for one in rough) < LIMITS.disk_gb:
         return None

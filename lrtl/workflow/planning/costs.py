@@ -12,8 +12,7 @@ megapixel in the prepared frames. `1080p` is the work on those frames of DAVIS.
 
 import csv
 import math
-import shlex
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -25,7 +24,7 @@ from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.stages import reach_from_end
 from lrtl.settings.subcommands import STEPS, step_of
 from lrtl.workflow.inputs.params import PerJob
-from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.jobs import Command, Job, split_words
 from lrtl.workflow.planning.lengths import (
     USUAL_PIXELS,
     Footage,
@@ -99,7 +98,8 @@ def estimate_job(
 ) -> Estimate:
     """Estimate a job on the device that it asks for. `slowdown` adapts the time to a CPU."""
     memory, costs = int(job.resources.get("mem_mb", 0)) / 1000, costs or read_costs()
-    parts = _parts(job, "GPU" if job.uses_gpu else "CPU", folder, costs)
+    footage = footage_of(job, folder)
+    parts = _parts(job, "GPU" if job.uses_gpu else "CPU", footage, costs)
     if not parts:
         return Estimate(None, None, memory, None if job.uses_gpu else 0.0, "unknown")
     seconds = [work * cost.seconds for work, cost in parts if cost.seconds is not None]
@@ -109,7 +109,7 @@ def estimate_job(
     if start := costs.get((job.command.family, "start", "CPU")):
         disk += (start.megabytes or 0) / 1000
     if by_size := costs.get((job.command.family, "pixels", "CPU")):
-        further = _further_megapixels(job, folder)
+        further = _further_megapixels(job, footage)
         speed = slowdown(None) if slowdown and not job.uses_gpu else 1
         seconds.append(max(speed * further * (by_size.seconds or 0), -SAVED * sum(seconds)))
         disk += max(further * (by_size.megabytes or 0) / 1000, -SAVED * disk)
@@ -127,22 +127,38 @@ def estimate_job(
     return Estimate(hours, disk, memory, gpu_memory, parts[0][1].source)
 
 
+def map_estimates[T](estimate: Callable[[Job], T], jobs: Iterable[Job]) -> list[T]:
+    """Estimate each of a call's jobs, and those on a sequence only once for all seeds."""
+    known: dict[Hashable, T] = {}
+
+    def of(job: Job) -> T:
+        if "seed" not in job.wildcards or "sequence" not in job.wildcards:
+            return estimate(job)
+        key = job.rule, *{**job.wildcards, "seed": ""}.items()
+        if key not in known:
+            known[key] = estimate(job)
+        return known[key]
+
+    return [*map(of, jobs)]
+
+
 def hours_without_gpu(job: Job, gflops_per_core: float, threads: int) -> float:
     """Estimate how long a GPU job takes on a CPU of a given speed."""
-    costs = read_costs()
-    parts = _parts(job, "GPU", Path(), costs)
+    costs, footage = read_costs(), footage_of(job, Path())
+    parts = _parts(job, "GPU", footage, costs)
     if any(cost.gflop for _, cost in parts):
         gflop = sum(work * (cost.gflop or 0) for work, cost in parts)
         return gflop / (gflops_per_core * threads) / 3600
     return (
-        sum(work * (cost.seconds or 0) for work, cost in _parts(job, "CPU", Path(), costs)) / 3600
+        sum(work * (cost.seconds or 0) for work, cost in _parts(job, "CPU", footage, costs)) / 3600
     )
 
 
-def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[float, Cost]]:
+def _parts(job: Job, device: str, footage: list[Footage], costs: Costs) -> list[tuple[float, Cost]]:
     """List the amounts of a job's work with their costs, its main work first."""
     command = job.command._replace(verb=job.command.family)
-    method = Path(command.value(command.step.method)).name
+    frames = sum(one.frames for one in footage)
+    method = command.value(command.step.method).rpartition("/")[2]
     if "checkpoint" in job.wildcards:  # one network, in place of a run's snapshots
         method = "checkpoint"
     if command.value("davis_frames") == davis_1080p.LEVEL:
@@ -151,14 +167,14 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if main is None:
         return []
     if command.step.unit == "point" and main.seconds and main.gflop:
-        factor = _tracking_factor(command, count_frames(job, folder))
+        factor = _tracking_factor(command, frames)
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
     if method == davis_1080p.LEVEL and main.seconds and main.gflop:  # only the store has `size`
         factor = math.prod(davis_1080p.SIZE) / _pixels(command, "size")
         main = main._replace(seconds=factor * main.seconds, gflop=factor * main.gflop)
     if method == "long_dis" and main.seconds:  # its time is that of the frames in its windows
-        tracked = _stored_frames(job, folder, 2 * command.number("radius") + KEY_FRAME_MARGIN)
-        points = _stored_frames(job, folder) * _points(command) * (2 * command.number("radius") + 1)
+        tracked = _stored_frames(job, frames, 2 * command.number("radius") + KEY_FRAME_MARGIN)
+        points = _stored_frames(job, frames) * _points(command) * (2 * command.number("radius") + 1)
         main = main._replace(seconds=main.seconds * tracked * _pixels(command, "size") / points)
     if command.step.unit == "picture" and main.seconds:
         encoded = float(command.value("encoded_fraction", "1")) + UPDATING_WORK
@@ -166,7 +182,7 @@ def _parts(job: Job, device: str, folder: Path, costs: Costs) -> list[tuple[floa
     if method.startswith("raft") and (update := costs.get((command.verb, "update", device))):
         updating = command.number("updates") * (update.seconds or 0)
         main = main._replace(seconds=(main.seconds or 0) + updating)
-    work = amount(job, folder)
+    work = _amount(job, frames)
     parts = [(work, main)]
     if "adapt" in command.flags:  # test-time adaptation comes first
         parts.append((command.number("adapt"), costs["adapt", "any", device]))
@@ -197,20 +213,24 @@ def _tracking_factor(command: Command, frames: int) -> float:
 
 def amount(job: Job, folder: Path = Path()) -> float:
     """Count a job's work in the units of `costs.csv`."""
+    return _amount(job, count_frames(job, folder))
+
+
+def _amount(job: Job, frames: int) -> float:
     command = job.command
     share = 1 / int(command.value("part", "1/1").partition("/")[2])
     match command.step.unit:
         case "pair":
-            frames = _stored_frames(job, folder)
-            ways = 0.5 if frames < count_frames(job, folder) else 1  # a quad's frame has one
+            stored = _stored_frames(job, frames)
+            ways = 0.5 if stored < frames else 1  # a quad's frame has one
             if ways < 1 and "only_quads" in command.flags:  # two of its frames have each gap
                 ways = 2 / len(Excerpts.parse(command.value("excerpts")).frames)
-            return share * frames * ways * len(command.flags["gaps"]) * load(command)
+            return share * stored * ways * len(command.flags["gaps"]) * load(command)
         case "picture":
-            return _stored_frames(job, folder) * load(command)
+            return _stored_frames(job, frames) * load(command)
         case "point":
             window = 2 * command.number("radius") + 1
-            return share * _stored_frames(job, folder) * _points(command) * window / 1e6
+            return share * _stored_frames(job, frames) * _points(command) * window / 1e6
         case "batch":
             grows = command.value("network").startswith(("unet", "maskformer_dinov2"))
             wider = max(command.number("width") / 16, 1) ** 2 if grows and not job.uses_gpu else 1
@@ -218,21 +238,19 @@ def amount(job: Job, folder: Path = Path()) -> float:
         case "step":
             return command.number("steps")
         case unit:
-            return count_frames(job, folder) if unit == "frame" else 1
+            return frames if unit == "frame" else 1
 
 
-def _further_megapixels(job: Job, folder: Path) -> float:
+def _further_megapixels(job: Job, footage: list[Footage]) -> float:
     """Sum by how much the frames that a job works on exceed the usual size; it may be negative."""
-    footage = footage_of(job, folder)
-    further = sum(frames * (pixels - USUAL_PIXELS) for frames, pixels in footage) / 1e6
-    is_store = job.step.writes_store
-    worked_on = _stored_frames(job, folder) / max(count_frames(job, folder), 1) if is_store else 1
+    frames = sum(one.frames for one in footage)
+    further = sum(one.frames * (one.pixels - USUAL_PIXELS) for one in footage) / 1e6
+    worked_on = _stored_frames(job, frames) / max(frames, 1) if job.step.writes_store else 1
     return further * worked_on / int(job.command.value("part", "1/1").partition("/")[2])
 
 
-def _stored_frames(job: Job, folder: Path, around: int = 0) -> int:
+def _stored_frames(job: Job, frames: int, around: int = 0) -> int:
     """Count the frames that a store holds, with some further ones `around` each excerpt."""
-    frames = count_frames(job, folder)
     if "excerpts" not in job.command.flags:
         return frames
     excerpts = Excerpts.parse(job.command.value("excerpts"))
@@ -286,9 +304,14 @@ def time_limit(
     step = step_of(verb)
     gpu, least = int(has_gpu and step.gpu) if gpu is None else gpu, least or step.minutes
 
+    @cache
+    def command_with(settings: str, is_part: bool) -> Command:
+        part = [f"--part=1/{parts}"] if is_part else []
+        return Command.from_words([verb, *part, *split_words(settings)])
+
     def minutes(wildcards: Any, input: Iterable[str] = (), attempt: int = 1) -> int:
-        part = [f"--part=1/{parts}"] if "part" in wildcards.keys() else []  # noqa: SIM118
-        command = Command.from_words([verb, *part, *shlex.split(flags(wildcards) if flags else "")])
+        is_part = "part" in wildcards.keys()  # noqa: SIM118
+        command = command_with(flags(wildcards) if flags else "", is_part)
         resources = {"gpu": gpu if isinstance(gpu, int) else gpu(wildcards)}
         job = Job(verb, dict(wildcards.items()), resources, command, (*map(str, input),))
         own = with_own_footage(job, datasets or {}).lengths

@@ -4,6 +4,7 @@ import json
 import re
 from collections import defaultdict
 from collections.abc import Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +15,7 @@ from lrtl.machine.gpu import list_cards
 from lrtl.machine.timings import Timing, processor, read_timings
 from lrtl.settings.subcommands import STEPS
 from lrtl.workflow.jobs import Command, Job
-from lrtl.workflow.planning.costs import amount, estimate_job
+from lrtl.workflow.planning.costs import amount, estimate_job, map_estimates
 from lrtl.workflow.planning.lengths import footage_of, with_lengths
 
 SUMMED = ["jobs", "hours", "disk_gb"]
@@ -85,11 +86,13 @@ def estimate_each(jobs: list[Job], folder: Path) -> pd.DataFrame:
         return timings[_key(job.command, device)][:MAX_TIMINGS] if timings else []
 
     order = [n for n in sorted(range(len(jobs)), key=place_of) if jobs[n].rule not in split]
+    ordered = [jobs[index] for index in order]
+    estimates = map_estimates(partial(estimate_job, folder=folder, slowdown=slowdown), ordered)
     rows = [
         {"rule": job.rule, "device": "GPU" if job.uses_gpu else "CPU", "jobs": 1}
-        | estimate_job(job, folder, slowdown=slowdown)._asdict()
+        | estimate._asdict()
         | measured(job, alike(job), folder)
-        for job in map(jobs.__getitem__, order)
+        for job, estimate in zip(ordered, estimates, strict=True)
     ]
     table = pd.DataFrame(rows, index=order, columns=COLUMNS)
     return table.astype(dict.fromkeys([*SUMMED[1:], *LARGEST], float))

@@ -1,6 +1,7 @@
 """The number and size of the frames that a planned job will work on."""
 
 import json
+import os
 import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
@@ -47,10 +48,12 @@ def with_lengths(jobs: Sequence[Job]) -> list[Job]:
 
 def with_own_footage(job: Job, datasets: Mapping[str, Any]) -> Job:
     """Give one job the `Footage` of those of its sequences that are in the user's `datasets`."""
+    if job.wildcards.get("dataset") in DATASETS:
+        return job
 
     def source_of(dataset: str, name: str) -> Path | None:
         with suppress(KeyError):  # the job's inputs report an unknown sequence
-            return None if dataset in DATASETS else datasets[dataset].recording(name)
+            return datasets[dataset].recording(name)
         return None
 
     return _with_footage(job, source_of)
@@ -139,9 +142,11 @@ def _footage(job: Job, folder: Path, name: str) -> Footage | None:
     part, whole = split_part(name)
     if part != ANNOTATED and whole in known:
         return Footage(*known[whole])
-    condensed = re.sub("^@(?:clips|frames)", "@condensed", name)
-    for stored in [name] if part in ("", ANNOTATED) else [name, condensed, whole]:
-        about = folder / "results/datasets" / dataset / stored / "sequence.json"
+    names = [name]
+    if part not in ("", ANNOTATED):
+        names += [re.sub("^@(?:clips|frames)", "@condensed", name), whole]
+    for stored in names:
+        about = f"{folder}/results/datasets/{dataset}/{stored}/sequence.json"  # `Path` is slow
         if footage := _read(about, _prepared):
             return footage
     if not (extent := extent_of(dataset, whole)):
@@ -150,13 +155,13 @@ def _footage(job: Job, folder: Path, name: str) -> Footage | None:
     return Footage(frames, extent.size[0] * extent.size[1] if extent.size else USUAL_PIXELS)
 
 
-def _read(path: Path, reader: Callable[[Path, str], Footage | None]) -> Footage | None:
+def _read(path: Path | str, reader: Callable[[Path, str], Footage | None]) -> Footage | None:
     """Call a reader with a stamp, by which it reads each version of a file only once."""
     try:
-        stat = path.stat()
+        stat = os.stat(path)
     except OSError:
         return None
-    return reader(path.absolute(), f"{stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}")
+    return reader(Path(path).absolute(), f"{stat.st_size} {stat.st_mtime_ns} {stat.st_ctime_ns}")
 
 
 @cache

@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 import time
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -24,7 +25,7 @@ from lrtl.settings.subcommands import step_of
 from lrtl.workflow.inputs.large_frames import missing_large_frames
 from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.cheaper import advise
-from lrtl.workflow.planning.costs import estimate_job, hours_without_gpu
+from lrtl.workflow.planning.costs import Estimate, estimate_job, hours_without_gpu, map_estimates
 from lrtl.workflow.planning.graph import JobGraph
 from lrtl.workflow.planning.sources import missing_files, missing_packages
 
@@ -68,15 +69,15 @@ def preflight(
         config: the call's, from which cheaper targets follow.
         asks_servers: try the addresses of the downloads that tables need, if the call could start.
     """
-    graph = JobGraph(jobs)
+    graph, estimates = JobGraph(jobs), map_estimates(estimate_job, jobs)
     findings = [] if conda else [*_missing_packages(graph)]
     if on_gpu := [job for job in jobs if job.uses_gpu]:
         findings += _check_cluster_build(conda) if on_cluster else _check_gpu(on_gpu, conda)
     if missing := missing_large_frames(jobs):
         findings.append(Finding(*missing))
-    if advice := config and advise(jobs, config):
+    if advice := config and advise(jobs, estimates, config):
         findings.append(Finding(advice[0], "\n  ".join(advice[1]), fatal=False, is_advice=True))
-    findings = [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs)]
+    findings = [*_with_one_remedy(findings), *_check_weights(jobs), *_check_disk(jobs, estimates)]
     asks_servers = asks_servers and not any(finding.fatal for finding in findings)
     return [*findings, *(Finding(*missing) for missing in missing_files(graph, asks_servers))]
 
@@ -180,8 +181,8 @@ def _check_gpu_memory(
     jobs: Sequence[Job], memory: list[float], cards: list[gpu.Card]
 ) -> Iterator[Finding]:
     needs: dict[str, float] = {}
-    for job in jobs:
-        need = (estimate_job(job).gpu_memory_gb or 0) + CUDA_CONTEXT_GB
+    for job, estimate in zip(jobs, map_estimates(estimate_job, jobs), strict=True):
+        need = (estimate.gpu_memory_gb or 0) + CUDA_CONTEXT_GB
         needs[job.command.verb] = max(needs.get(job.command.verb, 0), need)
     largest = max(memory, default=0) or math.inf  # a card that shares the host's memory states none
     for verb, need in needs.items():
@@ -215,8 +216,11 @@ def _cpu_hours(jobs: Sequence[Job]) -> float:
             seconds.append(time.thread_time() - start)
     gflops = NETWORK_EFFICIENCY * 2 * 512**3 / min(seconds) / 1e9
     cores = bound_cores()
-    threads = [min(int(job.command.value("threads", "1")), cores) for job in jobs]
-    return sum(hours_without_gpu(job, gflops, n) for job, n in zip(jobs, threads, strict=True))
+
+    def hours(job: Job) -> float:
+        return hours_without_gpu(job, gflops, min(int(job.command.value("threads", "1")), cores))
+
+    return sum(map_estimates(hours, jobs))
 
 
 def _duration(hours: float) -> str:
@@ -227,14 +231,17 @@ def _duration(hours: float) -> str:
     return f"{hours / 24:.0f} days" if hours < 730 * 24 else f"{hours / 8766:.0f} years"
 
 
-def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:
+def _check_disk(jobs: Sequence[Job], estimates: Sequence[Estimate]) -> Iterator[Finding]:
     """Compare the space of new outputs with what is free, per file system."""
+    sizes: dict[str, float] = defaultdict(float)
+    for job, estimate in zip(jobs, estimates, strict=True):
+        sizes["results" if job.step.has_record else "resources"] += _new_gigabytes(job, estimate)
     needed: dict[int, tuple[Path, float]] = {}
-    for job in jobs:
-        folder = Path("results" if job.step.has_record else "resources")
+    for name, size in sizes.items():
+        folder = Path(name)
         folder = (folder if folder.exists() else Path()).resolve()
         named, total = needed.get(folder.stat().st_dev, (folder, 0.0))
-        needed[folder.stat().st_dev] = named, total + _new_gigabytes(job)
+        needed[folder.stat().st_dev] = named, total + size
     for folder, size in needed.values():
         free = shutil.disk_usage(folder).free / 1e9
         if size > free:
@@ -242,14 +249,13 @@ def _check_disk(jobs: Sequence[Job]) -> Iterator[Finding]:
             yield Finding(problem, "free some space,\nor work elsewhere with `--directory FOLDER`")
 
 
-def _new_gigabytes(job: Job) -> float:
+def _new_gigabytes(job: Job, estimate: Estimate) -> float:
     command = job.command
-    mirrored = Path(
-        command.value("mirror", os.environ.get(FETCH_MIRROR, "")), command.value("name")
-    )
-    if command.step.output == "download" and os.path.isfile(mirrored):
-        return mirrored.stat().st_size / 1e9
-    is_begun = Path(f"{command.value('out')}.partial").exists()
+    if command.step.output == "download":
+        mirror = command.value("mirror", os.environ.get(FETCH_MIRROR, ""))
+        if os.path.isfile(mirrored := Path(mirror, command.value("name"))):
+            return mirrored.stat().st_size / 1e9
+    is_begun = os.path.exists(f"{command.value('out')}.partial")
     if is_begun or "part" in command.flags:  # the job that finishes a split store counts for all
         return 0.0
-    return estimate_job(job).disk_gb or 0.0
+    return estimate.disk_gb or 0.0

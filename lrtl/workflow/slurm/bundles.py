@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from lrtl.workflow.jobs import Job
-from lrtl.workflow.planning.costs import START_MINUTES, TIME_MARGIN, estimate_job
+from lrtl.workflow.planning.costs import START_MINUTES, TIME_MARGIN, estimate_job, map_estimates
 from lrtl.workflow.quoting import for_sbatch
 from lrtl.workflow.slurm.job_states import IS_BUNDLED
 from lrtl.workflow.slurm.site_limits import Partitions
@@ -50,7 +50,7 @@ def describe_submissions(jobs: Sequence[Job]) -> str:
     """Count the submissions of some jobs, each of which is listed after those that it reads."""
     submissions: list[list[int]] = []
     submission_of: dict[str, int] = {}  # by output
-    seconds = {index: short_seconds(job) for index, job in enumerate(jobs)}
+    seconds = dict(enumerate(map_estimates(short_seconds, jobs)))
     for level in _levels(jobs):
         # Jobs that wait for the same submissions are ready at the same time.
         ready: dict[Hashable, list[int]] = defaultdict(list)
