@@ -20,6 +20,7 @@ from lrtl.workflow.inputs.learning import LearningCurves
 from lrtl.workflow.planning.notices import print_new_tables, warn_of_collapses
 from lrtl.workflow.inputs.papers import Papers
 from lrtl.workflow.inputs.params import device_flag, each_of, folder_of, given, memory
+from lrtl.workflow.inputs.params import per_sequence
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.tables import TIMED, Tables
 from lrtl.workflow.inputs.teaching import Teaching

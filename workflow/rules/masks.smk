@@ -11,14 +11,22 @@ rule components:
     """Predict the components of one sequence, once for all ways of merging them."""
     input:
         unpack(paths.network),
-        sequence="results/datasets/{dataset}/{sequence}",
-        backbone_weights=paths.weights("network"),
-        features=paths.features("results/features/{dataset}/{sequence}/{features}.zarr"),
-        flow=paths.every(
-            "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
-            needed=paths.sees_flow,
+        unpack(
+            per_sequence(
+                sequence="results/datasets/{dataset}/{sequence}",
+                backbone_weights=paths.weights("network"),
+                features=paths.features(
+                    "results/features/{dataset}/{sequence}/{features}.zarr"
+                ),
+                flow=paths.every(
+                    "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+                    needed=paths.sees_flow,
+                ),
+                masks=paths.refined(
+                    "results/objects/{dataset}/{refines}/seed{seed}/{sequence}"
+                ),
+            )
         ),
-        masks=paths.refined("results/objects/{dataset}/{refines}/seed{seed}/{sequence}"),
     output:
         directory(
             "results/components/{dataset}/{experiment}/seed{seed}/{sequence}.zarr"
@@ -61,23 +69,30 @@ rule components:
 rule merge:
     """Merge the components of one sequence to its foreground."""
     input:
-        components=paths.every(
-            "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
-        ),
-        sequence="results/datasets/{dataset}/{sequence}",
-        flow=paths.every(
-            "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
-            needed=merge_reads_flow,
-        ),
-        affinity_weights=paths.weights("affinity"),
-        refinement_weights=paths.weights("refinement"),
-        outline_weights=paths.weights("outlines"),
-        tracking_weights=paths.weights("tracking"),
-        prior_weights=paths.prior,
-        fixed_camera_weights=paths.fixed_camera,
-        proposals=paths.proposed("results/components/{dataset}/{run}/{sequence}.zarr"),
-        features=paths.features(
-            "results/features/{dataset}/{sequence}/{features}.zarr", merging=True
+        unpack(
+            per_sequence(
+                components=paths.every(
+                    "results/components/{dataset}/{components}/seed{seed}/{sequence}.zarr"
+                ),
+                sequence="results/datasets/{dataset}/{sequence}",
+                flow=paths.every(
+                    "results/flow/{dataset}/{sequence}/{inference_flow}.zarr",
+                    needed=merge_reads_flow,
+                ),
+                affinity_weights=paths.weights("affinity"),
+                refinement_weights=paths.weights("refinement"),
+                outline_weights=paths.weights("outlines"),
+                tracking_weights=paths.weights("tracking"),
+                prior_weights=paths.prior,
+                fixed_camera_weights=paths.fixed_camera,
+                proposals=paths.proposed(
+                    "results/components/{dataset}/{run}/{sequence}.zarr"
+                ),
+                features=paths.features(
+                    "results/features/{dataset}/{sequence}/{features}.zarr",
+                    merging=True,
+                ),
+            )
         ),
     output:
         directory("results/masks/{dataset}/{experiment}/seed{seed}/{sequence}"),

@@ -22,6 +22,7 @@ from lrtl.settings.resolve import (
     resolve_store,
     run_of,
     sequence_names,
+    shipped_run,
     stores_of,
 )
 from lrtl.settings.stages import CELL, PATCH, UPDATED_PATCHES, LossConfig, NetworkConfig
@@ -44,13 +45,15 @@ class JobSettings:
         self.resolve = cache(partial(resolve, config))
         self.resolve_store = cache(partial(resolve_store, config))
         self.stores_of = cache(partial(stores_of, config))
+        self.sequence_names = cache(partial(sequence_names, config))
+        self.shipped_run = cache(partial(shipped_run, config))
 
     def sequences(self, dataset: str, scored: bool = False) -> list[str]:
         """The sequences of a data set, or those with ground truth, that the config leaves."""
         if dataset in folders_of(self.config):
             self.datasets[dataset].check(whole=self.config["sequences"] is None)
         available = self.datasets[dataset].SEQUENCES
-        names = sequence_names(self.config, tuple(available), dataset)
+        names = self.sequence_names(tuple(available), dataset)
         if scored:
             names = [name for name in names if name in self.datasets[dataset].SCORED]
             if not names and dataset in folders_of(self.config):

@@ -29,7 +29,6 @@ from lrtl.settings.resolve import (
     first_seed,
     run_of,
     run_seeds,
-    shipped_run,
     store_overlay,
     tracks_follow,
 )
@@ -247,9 +246,7 @@ class Paths(PartialStores):
     def _run(self, wildcards: Any, experiment: str, *names: str) -> list[str]:
         """Files of the run that an experiment uses, of a job's seed."""
         dataset, experiment = run_of(self.config, wildcards.dataset, experiment)
-        shipped = (
-            shipped_run(self.config, experiment, wildcards.seed) if dataset == SYNTHETIC else None
-        )
+        shipped = self.shipped_run(experiment, wildcards.seed) if dataset == SYNTHETIC else None
         if shipped:
             return _shipped(shipped, *names)
         return [f"results/runs/{dataset}/{experiment}/seed{wildcards.seed}/{n}" for n in names]
