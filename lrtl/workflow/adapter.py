@@ -1,4 +1,4 @@
-"""Make Snakemake follow the cache. Only this module and `quoting` touch its internals.
+"""Make Snakemake follow the cache. Only this module, `quoting` and `shortcuts` use its internals.
 
 No public mechanism can do that. `ancient()` misses changed data, `update()` copies every output
 and queues an empty job for it, and the rerun triggers apply to all rules alike. So this module
@@ -17,7 +17,6 @@ The run stops if an internal is missing, or if Snakemake bypasses a wrapper. It 
 deletes an output that was not kept.
 """
 
-import gc
 import logging
 import os
 import re
@@ -37,7 +36,7 @@ from lrtl.files.formats import LaterFormatError
 from lrtl.machine.cores import GPU_REQUIRED
 from lrtl.settings.overridden import Keys, describe_overridden
 from lrtl.settings.types import TargetError
-from lrtl.workflow import quoting
+from lrtl.workflow import quoting, shortcuts
 from lrtl.workflow.cache.actions import Cache, remove_records
 from lrtl.workflow.cache.adoption import LastRun
 from lrtl.workflow.cache.imported_motion import (
@@ -111,6 +110,7 @@ def attach(workflow: Any, config: dict[str, Any]) -> None:
     _check_version(warns=workflow.is_main_process)
     workflow.lrtl_adapter = adapter = Adapter(workflow, config)
     quoting.install()
+    shortcuts.install()
     _wrap(workflow, "_prepare_dag", adapter.prepare_dag)
     _wrap(workflow, "_build_dag", adapter.build_dag)
 
@@ -234,17 +234,14 @@ class Adapter:
         if self.writes:
             with as_workflow_error():
                 cancel_left_jobs()  # they would change the outputs that are judged next
-        gc.disable()  # the graph stays, so looking for garbage in it only takes time
         try:
-            build()
+            with shortcuts.building(dag, own_rules(self.workflow.rules)):
+                build()
         except InputFunctionException as error:  # a user's mistake needs no traceback
             names = f"{LayoutError.__name__}|{TargetError.__name__}"
             if said := re.search(rf"(?s)(?:{names}): (.*)\nWildcards:", str(error)):
                 raise WorkflowError(said[1]) from None
             raise
-        finally:
-            gc.freeze()
-            gc.enable()
         if not self.has_judged:
             raise _unsupported("has bypassed lrtl's choice of jobs")
 
@@ -471,12 +468,12 @@ class Adapter:
 
     def _describe(self, nodes: Iterable[Any]) -> None:
         """Turn the jobs of lrtl's rules into data."""
-        rules = own_rules({rule.name: rule.shellcmd for rule in self.workflow.rules})
+        rules = own_rules(self.workflow.rules)
         self.dag.update_jobids()  # a command cannot be formatted without
         self.described = {
             node: describe(node.rule.name, node.wildcards_dict, command, node.input, node.output)
             for node in nodes
-            if node.rule.name in rules and (command := Command.from_shell(node.shellcmd))
+            if node.rule in rules and (command := Command.from_shell(shortcuts.shell_command(node)))
         }
 
     def _read_dag(self) -> Verdicts:

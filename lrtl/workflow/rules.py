@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterable, Mapping
+from typing import Any
 
 from lrtl.files.runs import SNAPSHOTS
 from lrtl.settings.layers import ROOT
@@ -13,11 +14,11 @@ PART_MARK = re.compile(r"\.part\d+$")  # such a file only marks that a part of a
 SNAPSHOT_FOLDER = re.compile(rf"results/runs/.+/seed\d+/{SNAPSHOTS}$")
 
 
-def own_rules(commands: Mapping[str, str | None]) -> set[str]:
+def own_rules(rules: Iterable[Any]) -> set[Any]:
     """Select lrtl's rules by name, unless a user has added to their shell commands."""
     texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
     shipped = RULE_NAME.findall("\n".join(texts))
-    return {name for name in shipped if SOLE_CALL.fullmatch(commands.get(name) or "")}
+    return {one for one in rules if one.name in shipped and SOLE_CALL.fullmatch(one.shellcmd or "")}
 
 
 def describe(
