@@ -10,6 +10,7 @@ not, the verdict waits until that job has run.
 Nothing here changes a result, and nothing here knows Snakemake.
 """
 
+import os
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
@@ -27,6 +28,7 @@ from lrtl.workflow.cache.preview import preview_frames
 from lrtl.workflow.cache.records import (
     Digests,
     Record,
+    Settings,
     inputs_of,
     job_key,
     lineage_key,
@@ -58,6 +60,16 @@ class Verdict(NamedTuple):
     is_waived: bool = False  # the record does not match, but the call goes by dates
 
 
+class _JobSettings(dict[str, Settings]):
+    """The settings of jobs by name, spelled out when needed. Those of a new job rarely are."""
+
+    def __init__(self, jobs: dict[str, Job]) -> None:
+        self.jobs = jobs
+
+    def __missing__(self, name: str) -> Settings:
+        return self.setdefault(name, settings_of(self.jobs[name]))
+
+
 class Verdicts:
     """The verdicts on the jobs of one call. Each is made when it is first asked for.
 
@@ -77,7 +89,7 @@ class Verdicts:
     ) -> None:
         self.jobs = {job.name: job for job in jobs}
         self.producers = {path: job for job in self.jobs.values() for path in job.outputs}
-        self.settings = {name: settings_of(job) for name, job in self.jobs.items()}
+        self.settings = _JobSettings(self.jobs)
         self.inputs = {name: inputs_of(job) for name, job in self.jobs.items()}
         self.readers: dict[str, list[Job]] = defaultdict(list)
         for job in self.jobs.values():
@@ -137,8 +149,7 @@ class Verdicts:
         """Hash a path once per call. Kept copies change their names, so they are not memoised."""
         if path not in self._digests or path.startswith(f"{REPLACED}/"):
             is_input = any(job.step.output == "sequence" for job in self.readers.get(path, ()))
-            digest = digest_of(Path(path), is_input)
-            self._digests[path] = digest
+            self._digests[path] = digest_of(Path(path), is_input) if os.path.exists(path) else None
         return self._digests[path]
 
     def read_by(self, job: Job, path: str) -> str | None:
@@ -354,7 +365,8 @@ class Verdicts:
 
 def begun_path(job: Job) -> Path:
     """Find the file that describes a job's unfinished work."""
-    return job.home.with_name(f".{job.home.name}.begun")
+    home = job.home
+    return home.with_name(f".{home.name}.begun")
 
 
 def _within(job: Job, kept: Path | None, path: str) -> str:

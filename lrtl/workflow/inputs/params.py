@@ -23,12 +23,14 @@ def per_sequence(**inputs: str | PerJob) -> PerJob:
 
     Such jobs are most of a workflow, so each input function is called once for all sequences of a
     subfolder. Its result may hold the sequence's name, but must not depend on it in another way.
+    Inputs without files are left out.
     """
 
     @cache
     def for_any(**wildcards: str) -> dict[str, Any]:
         job = Wildcards(wildcards)
-        return {name: one(job) if callable(one) else one for name, one in inputs.items()}
+        found = {name: one(job) if callable(one) else one for name, one in inputs.items()}
+        return {name: paths for name, paths in found.items() if paths}
 
     def of(wildcards: Any) -> dict[str, Any]:
         part, sequence = split_part(wildcards.sequence)

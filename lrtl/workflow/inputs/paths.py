@@ -5,6 +5,7 @@ inputs are.
 """
 
 from collections.abc import Callable
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +43,13 @@ def _shipped(run: Path, *names: str) -> list[str]:
     if run.is_relative_to(Path.cwd()):  # a checkout that was moved is the same
         run = run.relative_to(Path.cwd())
     return [local(str(run / name)) for name in names]
+
+
+def _expand(pattern: str, values: dict[str, Any]) -> list[str]:
+    """Fill in a pattern with all combinations of some values, like the slower `expand`."""
+    used = {name: value for name, value in values.items() if f"{{{name}}}" in pattern}
+    choices = (value if isinstance(value, list | tuple) else [value] for value in used.values())
+    return [pattern.format_map(dict(zip(used, one, strict=True))) for one in product(*choices)]
 
 
 class Paths(PartialStores):
@@ -92,7 +100,7 @@ class Paths(PartialStores):
                     values["inference_flow"] = self.inference_flow(wildcards, str(values["flow"]))
                 if "{frames}" in pattern:
                     values["frames"] = self.scored_frames(wildcards)
-                paths += expand(pattern, **values | {"dataset": dataset})
+                paths += _expand(pattern, values | {"dataset": dataset})
             return paths
 
         return of

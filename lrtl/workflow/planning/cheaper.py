@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from lrtl.datasets.registry import folders_of, is_benchmark
 from lrtl.datasets.sparse import split_part
+from lrtl.machine.timings import read_timings
 from lrtl.settings.resolve import SELF_TRAINED, resolve, run_of
 from lrtl.workflow.inputs.job_settings import JobSettings
 from lrtl.workflow.jobs import Command, Job
@@ -39,10 +40,12 @@ def advise(
     is_quick = MAX_SLOWDOWN * sum(one.hours or 0 for one in rough) < LIMITS.hours
     if is_quick and sum(one.disk_gb or 0 for one in rough) < LIMITS.disk_gb:
         return None
-    total = _total(jobs)
+    datasets = sorted({job.wildcards.get("dataset", "") for job in jobs} & {*folders_of(config)})
+    total = _without_cpu_hours(jobs, rough)
+    if datasets or total.hours <= LIMITS.hours or read_timings(Path()):
+        total = _total(jobs)
     if not (exceeded := [n for n, limit in enumerate(LIMITS) if total[n] > limit]):
         return None
-    datasets = sorted({job.wildcards.get("dataset", "") for job in jobs} & {*folders_of(config)})
     remedies: list[str] = []
     for dataset in datasets:
         with suppress(ValueError):  # a misnamed video, for instance, would stop those targets
@@ -51,6 +54,14 @@ def advise(
     remedies += _presets(jobs, config["preset"])
     limits = " and ".join(f"more than {LIMIT_NAMES[n]}" for n in exceeded)
     return (f"This call needs {limits}.", remedies) if remedies else None
+
+
+def _without_cpu_hours(jobs: Sequence[Job], rough: Sequence[Estimate]) -> Total:
+    """Sum what is known without measuring this processor, which takes some seconds."""
+    pairs = zip(jobs, rough, strict=True)
+    whole = [(job, one) for job, one in pairs if "part" not in job.command.flags]
+    hours = sum(one.hours or 0 for job, one in whole if job.uses_gpu)
+    return Total(hours, sum(one.disk_gb or 0 for _, one in whole))
 
 
 def _total(jobs: Sequence[Job]) -> Total:
