@@ -253,6 +253,8 @@ class Adapter:
     async def update_needrun(self, update: Callable[..., Any], **options: Any) -> None:
         """Let the cache choose among lrtl's jobs, and Snakemake among the others."""
         dag, verdicts = self.dag, self._read_dag()
+        if len(self.cached) == len(self.described):  # local dates need not be read in advance
+            options.pop("create_inventory", None)
         others = [node for node in dag.jobs if node not in self.cached and not dag.finished(node)]
         wanted = {*map(str, dag.targetfiles)}
         wanted |= {str(f) for n in dag.targetjobs if n.rule in dag.targetrules for f in n.output}
@@ -525,7 +527,7 @@ class Adapter:
         for node, job in self.cached.items():
             if job.name in planned and not dag.finished(node):
                 verdict, reason = verdicts.of(job), dag.reason(node)
-                reason.missing_output.update(f for f in node.output if not Path(f).exists())
+                reason.missing_output.update(f for f in node.output if not os.path.exists(f))
                 reason.updated_input_run.update(f for f in node.input if f in verdict.waits_for)
                 if _is_on_disk(node) and not (verdict.waits_for or self._is_part(node)):
                     reason.params_changed = _Reasons(verdict.reasons or ["an output is damaged"])
@@ -640,7 +642,7 @@ def _is_estimated(runtime: Any) -> bool:
 
 
 def _is_on_disk(node: Any) -> bool:
-    return bool(node.output) and all(Path(file).exists() for file in node.output)
+    return bool(node.output) and all(map(os.path.exists, node.output))
 
 
 def _wrap(owner: Any, name: str, wrapper: Callable[..., Any]) -> None:

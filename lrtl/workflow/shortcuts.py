@@ -1,6 +1,6 @@
 """Spare Snakemake the work that it would repeat for each of tens of thousands of jobs.
 
-It has no option for that, so this module wraps four internal functions. None decides which jobs
+It has no option for that, so this module wraps some internal functions. None decides which jobs
 run, and a Snakemake that lacks one of them only plans more slowly.
 """
 
@@ -23,16 +23,20 @@ JOB_FIELDS = frozenset(["input", "output", "params", "wildcards", "threads", "lo
 
 @cache
 def install() -> list[str]:
-    """Wrap the functions of modules once per process, and list those that were not found."""
+    """Wrap the global functions once per process, and list those that were not found."""
+    path = getattr(snakemake.io, "_IOFile", None)
     wrappers = [
         (snakemake.common, "get_function_params", _inspecting_once),
         (snakemake.rules, "get_function_params", _inspecting_once),
+        (snakemake.rules, "Wildcards", _naming_once),
         (snakemake.io, "apply_wildcards", _parsing_constraints_once),
+        (path, "__eq__", lambda _compare: str.__eq__),  # its own methods do the same in Python
+        (path, "__hash__", lambda _hash: str.__hash__),
     ]
-    missing = [name for module, name, _ in wrappers if not hasattr(module, name)]
-    for module, name, wrapper in wrappers:
+    missing = [name for owner, name, _ in wrappers if not (owner and hasattr(owner, name))]
+    for owner, name, wrapper in wrappers:
         if name not in missing:
-            setattr(module, name, wrapper(getattr(module, name)))
+            setattr(owner, name, wrapper(getattr(owner, name)))
     return missing
 
 
@@ -91,6 +95,19 @@ def _inspecting_once(inspect: Callable[[Any], Any]) -> Callable[[Any], Any]:
     """Read the signature of a rule's function once. Other callables may not be hashable."""
     remembered = lru_cache(MAX_FUNCTIONS)(inspect)
     return lambda function: remembered(function) if isroutine(function) else inspect(function)
+
+
+def _naming_once(kind: Any) -> Callable[..., list]:
+    """Give each function of a job a copy of its `Wildcards`, which are slow to construct."""
+    latest = lru_cache(1)(lambda *items: kind(fromdict=dict(items)))
+
+    def copied(fromdict: Mapping[str, str]) -> list:
+        original, copy = latest(*fromdict.items()), kind.__new__(kind)
+        copy.extend(original)
+        vars(copy).update(vars(original))
+        return copy
+
+    return copied
 
 
 def _parsing_constraints_once(apply: Callable[..., str]) -> Callable[..., str]:

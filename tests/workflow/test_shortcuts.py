@@ -7,6 +7,7 @@ from operator import attrgetter
 
 import pytest
 import snakemake.io
+import snakemake.rules
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -33,6 +34,13 @@ def test_the_wrapped_functions_exist_and_fill_in_constrained_patterns():
     for name in ("a", "{seed},"):
         filled = snakemake.io.apply_wildcards(pattern, {"name": name, "seed": 7})
         assert filled == f"{name}/seed7, {name}"
+
+
+def test_functions_do_not_share_their_wildcards():
+    shortcuts.install()
+    first, second = (snakemake.rules.Wildcards(fromdict={"seed": "0"}) for _ in range(2))
+    first.seed = "1"
+    assert (second.seed, [*second], dict(second.items())) == ("0", ["0"], {"seed": "0"})
 
 
 def test_an_input_function_is_called_once_for_the_sequences_of_a_subfolder():
