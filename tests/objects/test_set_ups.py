@@ -150,6 +150,14 @@ def test_a_faint_shadow_that_follows_at_a_distance_has_no_id():
     assert ids_of_things(40, things) == [[1], [0]]
 
 
+def test_a_resting_animal_whose_mask_flickers_is_no_heap():
+    def things(t):
+        is_lost = t % 15 == 14 or t > 70
+        return [(to_and_fro(t, 20, 120), 20), None if is_lost else (160, 80)]
+
+    assert [{*ids} - {0} for ids in ids_of_things(100, things)] == [{1}, {2}]
+
+
 def test_a_stated_count_cuts_no_large_lone_animal():
     def things(t):
         return [(30 + 2 * t + 9 * n, 15 + 28 * n, (8, 4) if n else (13, 6)) for n in range(4)]

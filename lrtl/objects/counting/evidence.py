@@ -125,7 +125,7 @@ def _find_scenery(graph: Graph, is_still: np.ndarray, is_waiting: np.ndarray) ->
     """Tell which tracklets (T,) at an end of the clip show a change of the scene.
 
     An animal that rests at only one end has walked to or from its place. A nudged wall or a heap
-    of bedding appears or vanishes there.
+    of bedding appears or vanishes there, and only once. The mask of a huddling animal flickers.
     """
     tracklets = graph.tracklets
     count = len(tracklets)
@@ -139,12 +139,12 @@ def _find_scenery(graph: Graph, is_still: np.ndarray, is_waiting: np.ndarray) ->
     vanishes = ~is_last & (np.bincount(graph.sources, graph.touches, count) == 0)
     own = tracklets[is_still & is_waiting]
 
-    def is_at_place(is_chosen: np.ndarray) -> np.ndarray:
+    def count_at_place(is_chosen: np.ndarray) -> np.ndarray:
         distances = np.abs(own["start"][:, None] - tracklets["start"][is_still & is_chosen])
-        return distances.min(1, initial=np.inf) < np.sqrt(own["area"]) / 2
+        return np.count_nonzero(distances < np.sqrt(own["area"][:, None]) / 2, axis=1)
 
-    stays = is_at_place(is_first) & is_at_place(is_last)
-    is_scenery[is_still & is_waiting] = is_at_place(appears | vanishes) & ~stays
+    stays = (count_at_place(is_first) > 0) & (count_at_place(is_last) > 0)
+    is_scenery[is_still & is_waiting] = (count_at_place(appears | vanishes) == 1) & ~stays
     return is_scenery
 
 
