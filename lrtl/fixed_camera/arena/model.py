@@ -9,7 +9,7 @@ import numpy as np
 from lrtl.activity.camera import Stabiliser, to_reference
 from lrtl.fixed_camera.arena.blobs import Blob, draw, find_blobs, total_area
 from lrtl.fixed_camera.arena.clocks import Clock, cover
-from lrtl.fixed_camera.arena.light import contrast, is_halo, log_light, relight, to_grey
+from lrtl.fixed_camera.arena.light import DARK, PALE, contrast, is_halo, log_light, relight, to_grey
 from lrtl.fixed_camera.arena.shake import camera_motion
 from lrtl.masks.pixels import close
 
@@ -28,7 +28,8 @@ MAX_HOLES = 0.2  # of the usual body; raising it fills more glints, and floor be
 LIMB_LEVEL = 0.15  # of a kind's level; raising it drops faint tails, and loose bedding
 LIMB_WIDTH = 0.25  # in square roots of the usual body; anything wider and faint is a shadow
 MIN_LIMB_WIDTH = 3  # pixels
-MAX_BLURRED = 200  # pixels of an animal up to which its blurred edge is trimmed
+# Pixels of an animal up to which its blurred edge is trimmed. Blur widens a pale cable the most.
+MAX_BLURRED = {DARK: 200, PALE: 800}
 MARGIN = 0.15  # around a body, where the floor is shaded, in square roots of the usual body
 MIN_MARGIN = 2  # pixels
 FLOORS = np.arange(256)  # every brightness of a scene
@@ -133,7 +134,7 @@ class Arena(NamedTuple):
             mask &= (kind.sign * (kind.coat - FLOORS) > self.outline_level(kind))[self.scene]
         if with_limbs:
             mask |= self._limbs(values, kind)
-        if with_limbs and kind.area < MAX_BLURRED:
+        if with_limbs and kind.area < MAX_BLURRED[kind.sign]:
             mask &= ~is_halo(values, kind.sign)
         min_area = max(MIN_AREA, (MIN_PART if is_first else MIN_FAINT_PART) * kind.area)
         blobs = find_blobs(mask, min_area, MAX_HOLES * kind.area)
