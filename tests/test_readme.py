@@ -89,7 +89,7 @@ def test_each_row_of_the_readme_and_of_our_additions_has_the_first_three_seeds()
     trained = [one for one in rows if one["column"] != "J in the paper"]
     assert {one["row"] for one in trained} >= {row for *_, row in results.HEADLINE.values()}
     fewer = {one["row"] for one in trained if not one["seeds"].startswith("0, 1, 2")}
-    assert fewer <= {"`flow_and_tracks`"}
+    assert not fewer
 
 
 def test_each_trained_row_of_the_main_results_is_the_mean_of_all_its_seeds():
