@@ -83,8 +83,7 @@ def combine(config: dict, dataset: str, layers: list[Layer]) -> dict[str, dict]:
         samples["boundary"] = "paper"
     on_features = network_entry(network["network"]).reads == ("features",)
     needs_all = settings["losses"]["target_weight"] or tracks["tracker"] in FOLLOW_FLOW
-    is_asked = any("excerpts" in (x.get("samples") or {}) for k, x in layers if "experiments" in k)
-    needs_all = needs_all or not (on_features or is_custom(network["network"]) or is_asked)
+    needs_all = needs_all or not (on_features or is_custom(network["network"]))
     if any(has_teachers(layer) for _, layer in layers):
         own = settings["self_training"]  # a run records its clips as `samples.excerpts`
         own["clips"] = samples["excerpts"] = own["clips"] or samples["excerpts"]

@@ -192,9 +192,8 @@ class SamplesConfig:
     """Above 0, training reads this many quads of each video, in place of all frames.
 
     A video whose motion is brief gets fewer. The workflow then computes features, flow and
-    tracks only there. It ignores this setting for the pseudo-labels of a single experiment and
-    for trackers that follow stored flow. A built-in network without stored features gets
-    excerpts only if its experiment states them.
+    tracks only there. It ignores this setting for the pseudo-labels of a single experiment,
+    trackers that follow stored flow, and built-in networks without stored features.
     Self-training has `self_training.clips` instead.
     """
 

@@ -70,7 +70,6 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
     benchmarks = "davis", "segtrackv2", "fbms59"
     expected = {*product(["paper", "gpu"], benchmarks, ["samples.batches", "network.resize"])}
     expected |= {*product(["paper"], benchmarks, ["samples.track_count"])}
-    expected |= {("laptop", "davis", "samples.excerpts")}  # of the experiment unet
     assert changed == expected | {*product(["paper", "gpu"], ["davis"], ["flow.davis_frames"])}
 
 

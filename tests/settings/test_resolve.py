@@ -79,13 +79,6 @@ def test_a_name_of_two_datasets_can_be_restricted_to_one():
         sequence_names({"sequences": "davis/cars1"}, available, "davis")
 
 
-def test_table_9_compares_networks_on_the_same_frames_at_laptop(config):
-    laptop = config | {"preset": "laptop"}
-    unet, decoder = (resolve(laptop, "davis", name)["samples"] for name in ("unet", "lrtl"))
-    assert unet["excerpts"] == decoder["excerpts"] > 0
-    assert resolve(laptop, "davis", "maskformer_resnet")["samples"]["excerpts"] == 0
-
-
 def test_the_demo_is_the_same_at_any_preset(config):
     first, *rest = (resolve(config | {"preset": p}, "demo", "lrtl") for p in config["presets"])
     assert rest == [first] * len(rest)

@@ -76,8 +76,6 @@ experiments:
       weight_decay: 1.0e-4
       gradient_clip: 5.0
       warmup_steps: 0
-    # It reads the same frames as this preset's decoder. All frames' flow takes hours on a CPU.
-    presets: {laptop: {samples: {excerpts: 3}}}
   maskformer_swin:
     network: {network: maskformer_swin}
     training: {learning_rate: 6.0e-5, weight_decay: 0.01, gradient_clip: 0.01}
