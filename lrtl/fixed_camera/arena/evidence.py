@@ -65,18 +65,21 @@ def measure_flaws(
 def measure_clutter(arena: Arena, samples: np.ndarray) -> float:
     """Measure the fraction of a background model's foreground that is none of an arena's animals.
 
-    That model takes every clear difference from the median, also a cable or a reflection.
+    That model takes every clear difference from the median, also a cable or a reflection. It
+    explains a change of light, which is also in the sample before or after.
     """
     median = median_of(samples)
+    level = int(arena.clear_level)
     min_area = max(MIN_AREA, MIN_PART * arena.kinds[0].area)
-    clutter = total = 0
-    for image in samples[:: max(1, len(samples) // FEW_SAMPLES)]:
-        blobs = find_blobs(cv2.absdiff(image, median) > int(arena.clear_level), min_area)
-        changed = draw(blobs, image.shape)
+    clutter = bodies = 0
+    for n in range(1, len(samples) - 1, max(1, len(samples) // FEW_SAMPLES)):
+        before, image, after = samples[n - 1 : n + 2]
+        changed = draw(find_blobs(cv2.absdiff(image, median) > level, min_area), image.shape)
+        stirred = np.minimum(cv2.absdiff(image, before), cv2.absdiff(image, after)) > level
         animals = arena.around(arena.animals(image, with_limbs=True))
-        clutter += np.count_nonzero(changed & ~animals)
-        total += np.count_nonzero(changed)
-    return float(clutter / max(total, 1))
+        clutter += np.count_nonzero(changed & stirred & ~animals)
+        bodies += np.count_nonzero(changed & animals)
+    return float(clutter / max(clutter + bodies, 1))
 
 
 def _unsteadiness_by_kind(arena: Arena, samples: np.ndarray, in_view: list[list[Blob]]) -> float:
