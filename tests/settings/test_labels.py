@@ -48,7 +48,7 @@ def test_the_papers_merging_has_no_post_processing_at_any_preset():
         name = with_paper_merging(config, "davis", "lrtl")
         merge = MergeConfig(**resolve(config, "davis", name)["merge"])
         affinity = "dinov2_contrast" if preset == "laptop" else "dino_vits8"
-        steps = "none", "components", 0, 0.0, 0.0
+        steps = "none", "components", 0, 0.0
         assert merge == MergeConfig(affinity, 1e-6, "normalised_cut", "frame", *steps)
 
 
