@@ -1,9 +1,9 @@
 """Choose the method for each interval of a fixed camera. Both drivers do so here.
 
 The candidates are an arena with dark animals, one with pale animals, and the background model. The
-one with the least misfit wins, which is the root of the sum of its squared flaws in the same
-samples. An arena is charged for animals that it loses or distorts. The background model is charged
-for clutter that it would take for objects, on top of a prior for its shadows, ghosts and time.
+one with the least misfit wins. A misfit is the root of the sum of squared flaws, all measured on
+the same samples. An arena is charged for animals that it loses or distorts. The background model
+is charged for clutter that it takes for objects, and a fixed prior for shadows, ghosts and time.
 """
 
 import math
@@ -22,7 +22,7 @@ from lrtl.settings.methods import BY_LABELS
 from lrtl.settings.stages import MergeConfig
 
 BACKGROUND_PRIOR = 1.3  # raising it takes people for the animals of an arena
-CLUTTER = 0.7  # the unit of that flaw; see `measure_clutter`
+CLUTTER = 0.7  # the fraction from `measure_clutter` that counts as a flaw of 1
 WORST_BACKGROUND = math.hypot(BACKGROUND_PRIOR, 1 / CLUTTER)  # if all that it finds is clutter
 GOOD_MISFIT = 0.7  # below which no further arena is fitted
 MAX_RECORDED = 99.0  # of a flaw, which may be infinite

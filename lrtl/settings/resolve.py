@@ -295,7 +295,7 @@ def chosen_sequences(config: dict, available: tuple[str, ...], dataset: str) -> 
     """List the sequences that `config["sequences"]` names, as NAME or as DATASET/NAME, if any.
 
     Raises:
-        ValueError: a name in the restriction is of no data set.
+        ValueError: no dataset has a sequence that is named.
     """
     if config["sequences"] is None:
         return list(available)
