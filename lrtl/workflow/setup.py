@@ -19,6 +19,7 @@ from lrtl.settings.overridden import read_stated, read_written
 from lrtl.settings.resolve import merged_as_papers
 from lrtl.settings.unseen import hold_out_teachers
 from lrtl.workflow import adapter
+from lrtl.workflow.adapter.internals import as_workflow_error
 from lrtl.workflow.call import collect_warnings
 from lrtl.workflow.slurm.submission import SUBMISSION, submitted_config
 
@@ -34,7 +35,7 @@ def configure(workflow: Any, config: dict[str, Any]) -> None:
         WorkflowError: a file or a setting is not valid.
     """
     collect_warnings()
-    with adapter.as_workflow_error():
+    with as_workflow_error():
         require_unix("The workflow")
         submitted = None if workflow.is_main_process else submitted_config()
         stated = submitted or _read_config(workflow)
