@@ -103,8 +103,9 @@ def test_long_flow_reads_the_features_of_training():
     assert paths.features(pattern)(run) == ["results/features/davis/bear/dinov2-420x756-0.12.zarr"]
 
 
-def test_the_fine_example_reads_more_patches_only_in_inference():
-    check(config := layered(ROOT, [ROOT / "examples/fine.yaml"], {"sequences": "bear"}))
+def test_a_larger_inference_scale_reads_more_patches_only_in_inference():
+    stated = {"preset": "laptop", "network": {"inference_scale": 2.0}, "sequences": "bear"}
+    check(config := layered(ROOT, [], stated))
     paths = Paths(config)
     run = Wildcards(fromdict={"dataset": "davis", "experiment": "lrtl", "seed": "0"})
     assert paths.features("{features}")(run) == ["dinov2-560x1008-0.12"]
