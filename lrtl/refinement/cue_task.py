@@ -37,7 +37,7 @@ def pooled_clip(seed: int, index: int, network: NetworkConfig) -> tuple[Appearan
     rng = np.random.default_rng([seed, index, 3])
     while True:
         video = draw_video(rng, network.input_size, TIMES)
-        numbers = np.setdiff1d(video.ids, 0)
+        numbers = np.setdiff1d(video.ids, 0).astype(int)
         if len(numbers) <= MAX_OBJECTS and AREA[0] < np.mean(video.ids > 0) < AREA[1]:
             break
     frames = network_input(video.frames, network.frame_size, "area")
