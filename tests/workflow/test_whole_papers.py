@@ -100,6 +100,19 @@ def test_a_benchmark_that_no_server_delivers_is_left_out_or_stops_the_call(monke
     assert "SegTrackv2.zip" in problem and "for two" in problem and "mirror" in fix
 
 
+def test_an_archive_without_any_chosen_video_is_not_needed(monkeypatch):
+    def left_out(sequences):
+        papers = papers_of(preset="laptop", dry_run=False, sequences=sequences)
+        return reasons(papers, "lrtl_table2")
+
+    with serve() as server:
+        for name in ARCHIVES:
+            path = "missing.bin" if name == "FBMS_Trainingset.zip" else "data.bin"
+            monkeypatch.setitem(ARCHIVES, name, Source(f"{server.url}/{path}"))
+        assert not left_out("dog,bmx,cars1")
+        assert "FBMS_Trainingset.zip" in left_out("dog,bmx,cars1,cars2")["fbms59", "lrtl"]
+
+
 def test_sequences_leave_out_a_benchmark_but_a_typo_is_refused():
     papers = papers_of(preset="paper", sequences="dog,cars1")
     assert [*reasons(papers, "lrtl_table2")] == [("segtrackv2", "lrtl")]

@@ -159,14 +159,17 @@ class Requirements:
         return " ".join(filter(None, reasons))
 
     def _archives(self, dataset: str) -> list[str]:
-        """Name the archives of a dataset, unless its frames are there already."""
+        """Name the archives of a dataset's chosen videos, unless their frames are there already."""
         if dataset in BENCHMARKS:
             return [*BENCHMARKS[dataset].archives]
         if not dataset or copy_of(self.config, dataset):
             return []
-        frames = Path("results/datasets", dataset)
-        is_prepared = all((frames / name).exists() for name in self.paths.sequences(dataset))
-        return [] if is_prepared else [*self.paths.datasets[dataset].ARCHIVES]
+        needed: list[str] = []
+        for name in self.paths.sequences(dataset):
+            if not Path("results/datasets", dataset, name).exists():
+                found = self.paths.datasets[dataset].archive_of(name)
+                needed += [found] if isinstance(found, str) else found
+        return [Path(path).name for path in dict.fromkeys(needed)]
 
 
 def _is_for_gpu(section: str, settings: dict[str, dict]) -> bool:
