@@ -79,7 +79,7 @@ def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():
     )
     names = {one for text in commands for one in re.findall(r"\w+", text.removesuffix("_as_paper"))}
     config, was = load(STUDIES), recorded("defaults", "3de4ff5")["laptop"]["runs"]
-    assert len(names) > 15
+    assert names >= {"gwm", "gwm_affine", "maskformer_dinov2"}
     for run in (f"{name}{suffix}" for name in names for suffix in ("", "_as_paper")):
         assert not differences(describe_run(config, "davis", run), was[f"davis {run}"]), run
 
