@@ -32,7 +32,7 @@ PARTITION_FILE = "SNAKEMAKE_SLURM_PARTITIONS"  # a variable that has the plugin 
 
 
 class SlurmCall:
-    """What a call does besides, if it submits its jobs to Slurm."""
+    """Watches the jobs that a call submits to Slurm, and bundles the short ones."""
 
     def __init__(self, workflow: Any) -> None:
         self.workflow = workflow
