@@ -17,6 +17,9 @@ UNWATCHED = tuple(
         *("files.cache", "files.download", "files.fetch", "files.hub", "files.logins"),
     )
 )
+# It says what a precision means, so it counts for every job that chooses a device.
+ARITHMETIC = "lrtl.machine.precision"
+DEVICE = "lrtl.machine.device"
 # It lists all datasets, of which a job uses one. Only its functions count, and no import.
 REGISTRY = "lrtl/datasets/registry.py"
 DEFINITIONS = (ast.Module, ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
@@ -33,7 +36,10 @@ def code_of(modules: Iterable[str]) -> dict[str, Any]:
     waiting, seen = [*modules], set()
     while waiting:
         module = waiting.pop()
-        if module in seen or not module.startswith("lrtl.") or f"{module}.".startswith(UNWATCHED):
+        if module == DEVICE:
+            module = ARITHMETIC
+        is_unwatched = module != ARITHMETIC and f"{module}.".startswith(UNWATCHED)
+        if module in seen or not module.startswith("lrtl.") or is_unwatched:
             continue
         seen.add(module)
         stem = module.replace(".", "/")

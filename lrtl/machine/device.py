@@ -15,6 +15,7 @@ from filelock import BaseFileLock, FileLock
 
 from lrtl.machine.cores import CHOSEN_DEVICE, GPU_FOUND, GPU_REQUIRED
 from lrtl.machine.gpu import gpu_remedy, list_cards, run_kernels
+from lrtl.machine.precision import state_tf32
 from lrtl.machine.timings import announce_device
 
 logger = logging.getLogger(__name__)
@@ -28,7 +29,7 @@ def device() -> torch.device:
     """Find the device that was chosen, else a GPU if there is one, else the CPU.
 
     If a GPU that nobody asked for is too old or full, a warning is logged and the process uses the
-    CPU. A GPU becomes the current one of the calling thread, and TF32 convolutions are turned off.
+    CPU. A GPU becomes the current one of the calling thread, and `state_tf32` is called.
 
     Raises:
         ValueError: a device that was asked for does not work, or a cluster's GPU job has no GPU.
@@ -44,7 +45,7 @@ def device() -> torch.device:
     opened = _opened(name or "cpu")
     if opened.type == "cuda":
         torch.cuda.set_device(opened)  # else pinned memory creates a context on the first GPU
-        torch.backends.cudnn.allow_tf32 = False  # so that float32 is the same on every card
+        state_tf32()
     return opened
 
 

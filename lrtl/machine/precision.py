@@ -1,4 +1,4 @@
-"""Half precision: where it is fast, and running a network in it.
+"""What a precision means, where half precision is fast, and running a network in it.
 
 The hardware's features decide, so a busy machine gives the same answer as an idle one. A GPU needs
 tensor cores. A CPU needs AMX, or AMD's avx512_bf16, which halves the time of a training step. A
@@ -7,14 +7,48 @@ avx512_bf16, 4 times with AVX-512 alone and 11 times with AVX2.
 """
 
 import os
-from collections.abc import Mapping
-from contextlib import AbstractContextManager
+from collections.abc import Generator, Mapping
+from contextlib import AbstractContextManager, contextmanager
 from functools import cache
+from typing import Any
 
 import torch
 
 CAPABILITY = {"bfloat16": (8, 0), "float16": (7, 0)}  # of the first GPUs with tensor cores for it
 ISA_LIMITS = ("ONEDNN_MAX_CPU_ISA", "DNNL_MAX_CPU_ISA")  # variables that restrict torch's kernels
+
+_tf32_blocks: list[object] = []  # an entry for each open `with_tf32` block
+
+
+def tf32_operations() -> tuple[Any, ...]:
+    """List torch's objects whose `fp32_precision` decides on TF32."""
+    backends: Any = torch.backends
+    return backends.cudnn.conv, backends.cudnn.rnn, backends.cuda.matmul
+
+
+def state_tf32() -> None:
+    """Forbid TF32 in a GPU's convolutions and matrix products, except inside `with_tf32`.
+
+    So float32 means the same on every card, whatever a container or a caller has set.
+    """
+    is_allowed = bool(_tf32_blocks)
+    # torch has older and newer switches, and raises an error where they disagree.
+    torch.backends.cudnn.allow_tf32 = is_allowed
+    torch.backends.cuda.matmul.allow_tf32 = is_allowed
+    for operation in tf32_operations():
+        operation.fp32_precision = "tf32" if is_allowed else "ieee"
+
+
+@contextmanager
+def with_tf32() -> Generator[None]:
+    """Let a GPU round the factors of float32 products to TF32, in all threads, inside a block."""
+    _tf32_blocks.append(object())
+    state_tf32()
+    try:
+        yield
+    finally:
+        _tf32_blocks.pop()
+        state_tf32()
 
 
 def resolve_precision(precision: str, device: torch.device) -> str:

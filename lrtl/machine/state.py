@@ -5,6 +5,7 @@ import random
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager
 from threading import Lock
+from typing import Any, cast
 
 import cv2
 import numpy as np
@@ -13,6 +14,7 @@ from threadpoolctl import threadpool_limits
 
 from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.guest import in_fork
+from lrtl.machine.precision import tf32_operations
 
 _lock = Lock()
 _open_blocks = 0
@@ -88,14 +90,18 @@ def _save(restore: ExitStack, generators: bool) -> None:
 
     # The older switch overwrites the newer ones, and cannot be read while they disagree with it.
     cudnn = torch.backends.cudnn
-    for name in ("conv", "rnn"):
-        operation = getattr(cudnn, name)
+    for operation in (*tf32_operations(), cast(Any, torch.backends.mkldnn).matmul):
         restore.callback(setattr, operation, "fp32_precision", operation.fp32_precision)
     try:
         allows_tf32 = cudnn.allow_tf32
     except RuntimeError:
         allows_tf32 = True
     restore.callback(setattr, cudnn, "allow_tf32", allows_tf32)
+    try:
+        products = torch.get_float32_matmul_precision()
+    except RuntimeError:
+        products = "highest"
+    restore.callback(torch.set_float32_matmul_precision, products)
 
     if CHOSEN_DEVICE in os.environ:
         restore.callback(os.environ.update, {CHOSEN_DEVICE: os.environ[CHOSEN_DEVICE]})

@@ -60,6 +60,8 @@ def test_every_subcommand_of_a_rule_is_watched():
         ("train-synthetic --network gaps_net", ["proposer/gaps_task.py", "proposer/gaps_net.py"]),
         ("objects", ["inference/objects.py", "objects/linking.py"]),
         ("flow --estimator=dis", ["files/images.py", "datasets/layout.py", "files/store.py"]),
+        ("flow --estimator=raft_large", ["machine/precision.py"]),
+        ("flow --estimator=arflow", ["machine/precision.py"]),
         ("prepare --dataset davis", ["datasets/registry.py", "datasets/davis.py"]),
         ("prepare --dataset demo", ["datasets/demo.py", "synthetic/render.py"]),
         ("prepare --dataset mine", ["datasets/folder.py", "media/pictures.py"]),
