@@ -8,14 +8,18 @@ from lrtl.files.runs import SNAPSHOTS
 from lrtl.settings.layers import ROOT
 from lrtl.workflow.jobs import Command, Job
 
-SOLE_CALL = re.compile(r"(\s*#.*\n)*\s*lrtl (\\\n|[^;&|\n])*2>&1 \| tee \S+\s*")
+WORDS = r"(\\\n|[^;&|\n])*"  # of one command, which may be continued over lines
+# Variables and a wrapper such as `nice` may stand before the call.
+SOLE_CALL = re.compile(
+    rf"(\s*(#.*|export {WORDS})\n)*\s*{WORDS}(?<!\S)lrtl {WORDS}2>&1 \| tee \S+\s*"
+)
 RULE_NAME = re.compile(r"^(?:use rule \w+ as|rule) (\w+)", re.MULTILINE)
 PART_MARK = re.compile(r"\.part\d+$")  # such a file only marks that a part of a store is done
 SNAPSHOT_FOLDER = re.compile(rf"results/runs/.+/seed\d+/{SNAPSHOTS}$")
 
 
 def own_rules(rules: Iterable[Any]) -> set[Any]:
-    """Select lrtl's rules by name, unless a user has added to their shell commands."""
+    """Select lrtl's rules by name, unless a user has added further shell commands."""
     texts = (path.read_text("utf-8") for path in (ROOT / "workflow/rules").glob("*.smk"))
     shipped = RULE_NAME.findall("\n".join(texts))
     return {one for one in rules if one.name in shipped and SOLE_CALL.fullmatch(one.shellcmd or "")}

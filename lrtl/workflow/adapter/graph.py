@@ -41,7 +41,9 @@ from lrtl.workflow.adapter.nodes import (
 )
 from lrtl.workflow.cache.actions import Cache, remove_records
 from lrtl.workflow.cache.adoption import LastRun
+from lrtl.workflow.cache.edited_rules import expensive_among, refuse_deleting
 from lrtl.workflow.cache.imported_motion import refuse_refuted, warn_before_training
+from lrtl.workflow.cache.replacing import keep_copy
 from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
 from lrtl.workflow.invocation import Call
@@ -153,6 +155,10 @@ class Adapter:
         """Check the machine, give notice, and restore kept outputs."""
         workflow, dag = self.workflow, self.dag
         await process(*args, **options)
+        with as_workflow_error(ApiError):
+            for node in () if workflow.touch else dag.needrun_jobs():
+                if (homes := self._unguarded(node)) and not self._is_forced(node):
+                    refuse_deleting(node.rule.name, homes)
         if workflow.executor_plugin is not None and not workflow.touch:
             nodes = [n for n in self.described if dag.needrun(n) and not dag.finished(n)]
             jobs = [*map(self.with_resources, nodes)]
@@ -183,6 +189,8 @@ class Adapter:
         self.slurm.follow()  # `--no-hooks` leaves out `on_start`
         for node in members(self.dag, batch) if writes(self.workflow) else ():
             self.running.add(node)
+            for home in self._unguarded(node):
+                keep_copy(home)
             if node in self.cached:
                 self.cache.start(self.cached[node])
                 warn_before_training(self.cached[node], self.cache.verdicts.producers)
@@ -337,6 +345,12 @@ class Adapter:
             state.clear()
         await dag.postprocess()
         dag._len += scheduler.finished_jobs
+
+    def _unguarded(self, node: Any) -> list[Path]:
+        """List the finished stores and runs that a job would replace without the cache's care."""
+        job = self.cached.get(node)
+        guarded = job.home if job and job.step.is_expensive else None
+        return [home for home in expensive_among(map(str, node.output)) if home != guarded]
 
     def _is_forced(self, node: Any) -> bool:
         dag = self.dag
