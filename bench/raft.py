@@ -55,13 +55,13 @@ def raft_winograd():
     yield "raft_winograd_error", error, "px", f"{case}, random weights"
 
 
-def published_pair(model, first, second, size, updates):
+def published_pair(model, first, second, size, updates, budget=HELD_BYTES):
     """The flow of a pair as the published loop computes it, everything again for every update."""
     images = torch.cat([first, second]) / 127.5 - 1  # sides are multiples of 8: no padding
     features = model.fnet(images)
     hidden, context = model.cnet(images[:1]).split([model.hidden, model.context], 1)
     hidden, context = torch.tanh(hidden), torch.relu(context)
-    correlations = Correlations(features[:1], features[1:], model.radius, HELD_BYTES)
+    correlations = Correlations(features[:1], features[1:], model.radius, budget)
     flow, block = torch.zeros_like(hidden[:, :2]), model.update_block
     for _ in range(updates):
         motion = block.encoder(flow, correlations.around(flow))

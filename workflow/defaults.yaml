@@ -44,6 +44,7 @@ flow:
   gaps: [-2, -1, 1, 2]
   # RAFT refines its estimate this many times.
   updates: 20
+  # The presets paper and gpu have float16, for flow and for tracks.
   precision: float32
   # With 1080p, raft_large runs on those frames of DAVIS, and its flow is reduced to `size`, as in the
   # authors' code. The presets paper and gpu do so. Other estimators and datasets ignore this.
@@ -69,7 +70,8 @@ tracks:
   queries: every_frame
   # Shared tracks cover this fraction of each frame's grid cells.
   coverage: 0.95
-  # CoTracker also tracks auxiliary grids from 7 frames away: paper (stride 32), released or none.
+  # CoTracker also tracks auxiliary grids from 7 frames away: paper (stride 32), released (32 x 32
+  # points, as in the authors' code and at preset=paper) or none.
   auxiliary: paper
   # The points of one call attend to each other, so a lower limit changes the tracks slightly.
   points_per_call: 32768

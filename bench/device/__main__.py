@@ -46,9 +46,10 @@ import torch  # noqa: E402
 
 from bench.device.agreement import agreement  # noqa: E402
 from bench.device.comparing import Call  # noqa: E402
+from bench.device.motion import flow, tracks  # noqa: E402
 from bench.device.paper import cotracker  # noqa: E402
 from bench.device.rows import Rows  # noqa: E402
-from bench.device.speed import halves, losses, raft, trackers  # noqa: E402
+from bench.device.speed import halves, losses  # noqa: E402
 from bench.device.synthetic import best_row, proposers  # noqa: E402
 from bench.device.training import training  # noqa: E402
 from lrtl.machine.cores import CHOSEN_DEVICE  # noqa: E402
@@ -59,7 +60,7 @@ from lrtl.settings.layers import PACKAGE, ROOT  # noqa: E402
 
 COMPARISONS = agreement, cotracker, proposers  # with the CPU; only --minutes limits them
 # Minutes each may take, in the order of what is most worth knowing; the last have what is left.
-PARTS = dict.fromkeys(COMPARISONS, math.inf) | {losses: 1, raft: 1, halves: 1, trackers: 0.5}
+PARTS = dict.fromkeys(COMPARISONS, math.inf) | {flow: 3, tracks: 15, losses: 1, halves: 1}
 PARTS |= {training: 60, best_row: 90}
 
 

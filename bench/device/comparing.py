@@ -22,16 +22,16 @@ class Call(NamedTuple):
 
 def full_float32():
     """No TF32."""
-    return tf32(False)
+    return tf32(convolutions=False, products=False)
 
 
 @contextmanager
-def tf32(allowed: bool) -> Iterator[None]:
+def tf32(convolutions: bool, products: bool) -> Iterator[None]:
     """Allow or forbid TF32 in convolutions and matrix products."""
     flags = torch.backends.cudnn, torch.backends.cuda.matmul
     before = [flag.allow_tf32 for flag in flags]
     try:
-        for flag in flags:
+        for flag, allowed in zip(flags, (convolutions, products), strict=True):
             flag.allow_tf32 = allowed
         yield
     finally:

@@ -3,6 +3,7 @@
     python -m bench.device.costs [--rules flow tracks ...] [--shared DAVIS-data.zip SEQUENCE ...]
 
 Prints CSV: rule, case, peak_gib, tflop, and the unit of work that the FLOPs are counted for.
+For that unit, some rows also have the GB moved, the kernel launches and the copies from the host.
 The rows of `tracks` need CoTracker's code, but no weights. See `tracing` for what is counted.
 """
 
@@ -14,10 +15,12 @@ from contextlib import redirect_stdout
 from copy import deepcopy
 from dataclasses import replace
 from functools import cache
+from itertools import product
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
+import numpy as np
 import torch
 
 from bench.device import tracker_costs
@@ -38,7 +41,9 @@ from lrtl.train.muon import Muon
 from lrtl.train.objective import loss_terms
 
 ROOT = Path(__file__).parents[2]
-PRECISIONS = ("float32", "bfloat16")  # float16 takes the same memory and FLOPs as bfloat16
+PRECISIONS = ("float32", "float16")
+CARDS_GIB = (140, 8)
+DOG_FRAMES = 60
 CUDA_CONTEXT_BYTES = GIB // 2
 TRAINED = ("flow_only", "tracks_only", "flow_and_tracks", "lrtl")
 
@@ -66,26 +71,34 @@ def network(experiment):
 def flow():
     """A batch of pairs, with the encodings of the frames that `lrtl flow` holds meanwhile."""
     config, model = settings("flow"), raft.Raft(small=False).to(META).eval()
-    cases = [("480p", config.size, 24), *(("1080p", davis_1080p.SIZE, gib) for gib in (24, 8))]
-    for name, size, card_gib in cases:
+    cases = [("480p", config.size, 24), *(("1080p", davis_1080p.SIZE, gib) for gib in CARDS_GIB)]
+    for (name, size, card_gib), precision in product(cases, PRECISIONS):
         batch, budget = raft.gpu_batch(size, card_gib * GIB - CUDA_CONTEXT_BYTES)
         new_frames = max(batch // len(config.gaps), 1)
-        with traced(model) as trace, torch.inference_mode(), cuda_autocast(META, config.precision):
+        with traced(model) as trace, torch.inference_mode(), cuda_autocast(META, precision):
             held = [model.encode(empty(1, 3, *size)) for _ in range(len(config.gaps) + new_frames)]
-            encoding_flops, trace.flops = trace.flops / len(held), 0
+            encoding = work_of(trace)
             pairs = [raft.Encoding(*(torch.cat([x] * batch) for x in held[t])) for t in range(2)]
             model.flow(*pairs, size, config.updates, budget)
-        flops = trace.flops / batch + encoding_flops / len(config.gaps)
-        yield f"raft_large at {name} on {card_gib} GiB, batch of {batch}", trace.peak, flops, "pair"
+        work = (work_of(trace) - encoding) / batch + encoding / len(held) / len(config.gaps)
+        case = f"raft_large at {name} on {card_gib} GiB, {precision}, batch of {batch}"
+        yield case, trace.peak, work[0], "pair", *work[1:]
+
+
+def work_of(trace):
+    return np.array([trace.flops, trace.moved, trace.launches, trace.copies], float)
 
 
 def tracks():
     config = settings("tracks")
-    flops, unit = tracker_costs.sequence_flops(config, davis.LENGTH), f"{davis.LENGTH} frames"
-    for precision in PRECISIONS:
-        for how, blocks in (("as published", False), ("in blocks", True)):
-            peak = tracker_costs.peak_bytes(replace(config, precision=precision), blocks=blocks)
-            yield f"cotracker2 {how}, {precision}", peak, flops, unit
+    published = tracker_costs.peak_bytes(replace(config, precision="float32"), blocks=False)
+    yield "cotracker2 as published", published, None, ""
+    for card_gib, precision in product(CARDS_GIB, PRECISIONS):
+        changed, free = replace(config, precision=precision), card_gib * GIB - CUDA_CONTEXT_BYTES
+        peak, flops, *rest = tracker_costs.query_frame_work(changed, DOG_FRAMES, free)
+        yield f"cotracker2 on {card_gib} GiB, {precision}", peak, flops, "query frame", *rest
+    flops = tracker_costs.sequence_flops(config, davis.LENGTH)
+    yield "cotracker2", None, flops, f"{davis.LENGTH} frames"
     for part, flops in zip(
         ("encoded frame", "window", "point in a window"),
         tracker_costs.unit_flops(config),
@@ -109,7 +122,7 @@ def tracks_scaling():
 
 def cotracker3():
     for tracker, fewer in (("cotracker3_online", 12_840), ("cotracker3_offline", 6_420)):
-        config = replace(settings("tracks"), tracker=tracker)
+        config = replace(settings("tracks"), tracker=tracker, precision="float32")
         yield f"{tracker} as published", tracker_costs.peak_bytes(config, blocks=False), None, ""
         yield f"{tracker} in blocks", tracker_costs.peak_bytes(config), None, ""
         peak = tracker_costs.peak_bytes(config, fewer)
@@ -217,11 +230,14 @@ def main():
     parts = {name: known[name]() for name in arguments.rules}
     parts |= {"shared": shared(arguments.tracks, *arguments.shared)} if arguments.shared else {}
     table = csv.writer(sys.stdout, lineterminator="\n")
-    table.writerow(["rule", "case", "peak_gib", "tflop", "per"])
+    table.writerow(["rule", "case", "peak_gib", "tflop", "per", "gb_moved", "launches", "copies"])
     for name, rows in parts.items():
-        for case, peak, flops, unit in rows:
+        for case, peak, flops, unit, *traffic in rows:
             figures = peak and f"{peak / GIB:.2f}", flops and f"{flops / 1e12:.5g}"
-            table.writerow([name, case, *figures, unit])
+            counts = (
+                f"{value / scale:.0f}" for value, scale in zip(traffic, (1e9, 1, 1), strict=False)
+            )
+            table.writerow([name, case, *figures, unit, *counts])
             sys.stdout.flush()
 
 

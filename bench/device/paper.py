@@ -96,33 +96,40 @@ def maskformer_step(call: Call) -> Iterator[Row]:
 
 
 def cotracker(call: Call) -> Iterator[Row]:
-    """Compare the tracks of CoTracker2, through the adapter that the workflow uses."""
-    from cotracker.models.core.cotracker.cotracker import CoTracker2
-
+    """Compare our tracks of CoTracker2 with those of the published forward pass on the CPU."""
     from lrtl.motion.grids import query_grid
-    from lrtl.motion.trackers.cotracker import CoTracker
+    from lrtl.motion.trackers.cotracker import CoTracker, CoTracker2
 
-    config = settings("tracks", weights=__file__, auxiliary="none")  # weights are only hashed
+    # The weights are only hashed.
+    config = settings("tracks", weights=__file__, auxiliary="none", precision="float32")
     seen, size = ((64, 96), (96, 160)) if call.short else ((384, 512), config.size)
-    torch.manual_seed(0)
-    model = CoTracker2(window_len=8, model_resolution=seen).eval().requires_grad_(False)
-    # These columns read sines of the displacements. Random weights there amplify rounding errors.
-    model.updateformer.input_transform.weight[:, :128] *= 1e-3
+    model = random_cotracker(seen)
     image = (255 * smooth_noise(1, 3, size).sigmoid())[0].permute(1, 2, 0).byte()
     video = SimpleNamespace(
         frames=range(TRACKED_FRAMES), frame=lambda t: image.roll(2 * t, 1).numpy(), content=None
     )
     points = query_grid(size, 32, 0)
 
-    def track(device: torch.device) -> Tensor:
-        tracker = CoTracker(video, replace(config, size=size), model.to(device))
+    def track(adapter: type[CoTracker], device: torch.device) -> Tensor:
+        tracker = adapter(video, replace(config, size=size), model.to(device))
         return torch.from_numpy(tracker.track(points, 0, 0, TRACKED_FRAMES - 1)[0])
 
     with full_float32():
-        found, expected = track(call.device), track(CPU)
+        found, expected = track(CoTracker2, call.device), track(CoTracker, CPU)
     motion = (expected - expected[0]).norm(dim=1).mean()
     case = f"float32 on the CPU, {points.shape[1]} points that move by {motion:.2f} px"
     yield "cotracker2_tracks", (found - expected).norm(dim=1).mean().item(), "px", case, 0.02
+
+
+def random_cotracker(seen: tuple[int, int]) -> Any:
+    """Build the published CoTracker2 for frames of a size, with random weights."""
+    from cotracker.models.core.cotracker.cotracker import CoTracker2
+
+    torch.manual_seed(0)
+    model = CoTracker2(window_len=8, model_resolution=seen).eval().requires_grad_(False)
+    # These columns read sines of the displacements. Random weights there amplify rounding errors.
+    model.updateformer.input_transform.weight[:, :128] *= 1e-3
+    return model
 
 
 def settings(section: str, **changes: Any) -> Any:

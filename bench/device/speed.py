@@ -4,7 +4,6 @@ import statistics
 import time
 from collections.abc import Callable
 from functools import partial
-from types import SimpleNamespace
 
 import torch
 import torch.nn.functional as F
@@ -106,61 +105,6 @@ def _step_losses(call):
         yield "step_losses_memory", peak, "GB", case
 
 
-def raft(call):
-    """Pairs a second at four gaps, against loops that share nothing between pairs."""
-    from bench.raft import PAIRS, published_pair
-    from lrtl.motion.estimators.raft import Raft
-
-    size, updates = ((64, 96), 2) if call.short else ((480, 856), 20)
-    images = 255 * torch.rand(5, 1, 3, *size, device=call.device)
-    for small in (False, True):
-        model = Raft(small).eval().requires_grad_(False).to(call.device)
-
-        @torch.inference_mode()
-        def shared(model=model):
-            frames = [model.encode(image) for image in images]
-            for pairs in (PAIRS[:7], PAIRS[7:]):
-                many = ([frames[pair[i]] for pair in pairs] for i in (0, 1))
-                batch = [type(frames[0])(*map(torch.cat, zip(*f, strict=True))) for f in many]
-                model.flow(*batch, size, updates)
-
-        others = _torchvision_raft(call.device, images, small, updates)
-        if not small:  # of which the published loop is
-            others["unshared"] = torch.inference_mode()(
-                lambda model=model: [
-                    published_pair(model, images[a], images[b], size, updates) for a, b in PAIRS
-                ]
-            )
-        name = "raft_small" if small else "raft_large"
-        case = f"{updates} updates, {size[0]} x {size[1]}, gaps +-1 and +-2 of 5 frames, float32"
-        ours, *theirs = seconds(call, shared, *others.values())
-        yield f"{name}_pairs_per_second", len(PAIRS) / ours, "1/s", case
-        for other, taken in zip(others, theirs, strict=True):
-            yield f"{name}_over_{other}", taken / ours, "ratio", case
-        for peak in memory(call, shared):
-            yield f"{name}_memory", peak, "GB", f"7 pairs at once, {case}"
-
-
-def _torchvision_raft(device, images: Tensor, small: bool, updates: int) -> dict:
-    """torchvision's RAFT pair by pair, by name, if it can be imported."""
-    from bench.raft import PAIRS
-
-    try:
-        from torchvision.models.optical_flow import raft_large, raft_small
-    except (ImportError, RuntimeError) as error:  # it refuses another build of torch so
-        print(f"raft: torchvision is left out ({error})")
-        return {}
-    model = (raft_small if small else raft_large)(weights=None).eval().to(device)
-    scaled = images / 127.5 - 1
-
-    @torch.inference_mode()
-    def pairs():
-        for a, b in PAIRS:
-            model(scaled[a], scaled[b], num_flow_updates=updates)
-
-    return {"torchvision": pairs}
-
-
 def halves(call):
     """TF32, bfloat16 and float16 against float32: seconds and errors of RAFT and of the U-Net."""
     from lrtl.machine.precision import autocast
@@ -197,7 +141,7 @@ def _compared(call, name: str, function, ways: dict, unit: str, error):
 
 def _in_way(function: Callable[[str], Tensor], way: str, precision: str) -> Tensor:
     """Call a function with a precision. Only the way `tf32` has TF32, which jobs turn off."""
-    with tf32(way == "tf32"):
+    with tf32(convolutions=way == "tf32", products=way == "tf32"):
         return function(precision)
 
 
@@ -225,49 +169,3 @@ def _network_step(call, ways: dict):
     for way, precision in ways.items():
         for peak in memory(call, partial(_in_way, step, way, precision)):
             yield f"unet_step_{way}_memory", peak, "GB", f"width {width}, {images} of {size}"
-
-
-def trackers(call):
-    """Millions of points times frames a second: chained flow, and CoTracker2 if its code is there.
-
-    Chained flow runs on the CPU; both have random flow or weights.
-    """
-    from lrtl.motion.grids import query_grid
-    from lrtl.motion.trackers.chained import ChainedFlow
-
-    torch.manual_seed(0)
-    size, frames, stride = ((48, 80), 9, 8) if call.short else ((480, 854), 41, 4)
-    about = {"frames": frames, "height": size[0], "width": size[1], "estimator": "random"}
-    field = torch.randn(2, *size).numpy()
-    store = SimpleNamespace(
-        attributes=about | {"weights_sha256": None, "updates": 1, "gaps": [-1, 1]},
-        read=lambda t, gap: field,
-    )
-    points = query_grid(size, stride, 0)
-    work = frames * points.shape[1] / 1e6
-    chained = ChainedFlow(store, frames // 2)
-    (taken,) = seconds(call, lambda: chained.track(points, frames // 2, 0, frames - 1))
-    case = f"{points.shape[1]} points, {frames} frames of {size[0]} x {size[1]}"
-    yield "chained_flow_point_frames_per_second", work / taken, "million/s", f"CPU, {case}"
-    yield from _cotracker(call, size, points)
-
-
-def _cotracker(call, size, points, frames=8):
-    """CoTracker2 as published, with random weights. A whole window would take minutes."""
-    import numpy as np
-    from cotracker.models.core.cotracker.cotracker import CoTracker2
-
-    from bench.shared.small import tracks_config
-    from lrtl.motion.trackers.cotracker import CoTracker
-
-    model = CoTracker2(window_len=8, model_resolution=(384, 512)).eval().to(call.device)
-    images = np.random.default_rng(0).integers(0, 256, (frames, *size, 3), dtype=np.uint8)
-    video = SimpleNamespace(frames=range(frames), frame=images.__getitem__, content=None)
-    work, case = frames * points.shape[1] / 1e6, f"{points.shape[1]} points, {frames} frames"
-    for precision in ("float32",) if call.short else ("float32", "bfloat16"):
-        about = {"tracker": "cotracker2", "size": size, "weights": __file__, "auxiliary": "paper"}
-        config = tracks_config(20, 4, **about, precision=precision, points_per_call=32_768)
-        tracker = CoTracker(video, config, model)
-        track = partial(tracker.track, points, 0, 0, frames - 1)
-        (taken,) = seconds(call, track)
-        yield f"cotracker2_{precision}_point_frames_per_second", work / taken, "million/s", case

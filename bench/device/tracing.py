@@ -2,6 +2,7 @@
 
 The peak is the sum of live tensors. It leaves out CUDA's context, the workspaces of cuDNN and
 cuBLAS, and the allocator's fragmentation. FLOPs count matrix products, convolutions and attention.
+An operation that is no view counts as one launch, which moves its inputs and outputs once.
 """
 
 import weakref
@@ -24,14 +25,17 @@ IN_HALF = {
     *("scaled_dot_product_attention", "multi_head_attention_forward"),
 }
 IN_FLOAT = {"layer_norm", "group_norm", "softmax", "log_softmax", "sum", "exp", "grid_sample"}
+WITHOUT_KERNEL = {"empty", "empty_like", "empty_strided", "new_empty", "_unsafe_view"}
+SAMPLING = {"gather", "index", "grid_sampler_2d"}  # these read as many values as they write
 
 
 class Trace(TorchDispatchMode):
-    """Counts `flops`, and the `peak` bytes of the meta tensors made while it is active."""
+    """Counts the work on meta tensors while it is active, and the `peak` of their bytes."""
 
     def __init__(self):
         super().__init__()
         self.live, self.bytes, self.peak, self.flops = set(), 0, 0, 0
+        self.moved, self.launches, self.copies = 0, 0, 0  # bytes, kernels, and copies from the host
 
     def __torch_dispatch__(self, function, types, arguments=(), options=None):
         options = options or {}
@@ -45,9 +49,25 @@ class Trace(TorchDispatchMode):
         made = [each for each in tree_leaves(out) if isinstance(each, Tensor) and each.is_meta]
         if count and made:
             self.flops += count(*arguments, **options, out_val=out)
+        if made:
+            self._count_traffic(function, arguments, made)
         for tensor in made:
             self.hold(tensor)
         return out
+
+    def _count_traffic(self, function, arguments, made):
+        name = function.overloadpacket.__name__
+        if function.is_view or name in WITHOUT_KERNEL:
+            return
+        read = [each for each in tree_leaves(arguments) if isinstance(each, Tensor)]
+        if name in ("_to_copy", "copy_") and not read[-1].is_meta:
+            self.copies += 1
+        if name in SAMPLING:
+            read = [*read[1:], made[0]]
+        elif name == "copy_":
+            read = read[1:]
+        self.launches += 1
+        self.moved += sum(each.numel() * each.element_size() for each in (*read, *made))
 
     def hold(self, *tensors):
         """Count tensors until their storage is freed."""

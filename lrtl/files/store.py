@@ -30,12 +30,25 @@ from zarr.codecs import BloscCodec, Crc32cCodec
 from zarr.storage import LocalStore
 
 from lrtl.files.formats import FORMAT, LaterFormatError, check_format, same_store
+from lrtl.files.precisions import CHECK, serves
 from lrtl.files.whole import check_folder, write_sums
 
 MISSING = np.iinfo(np.int16).min
 SHARD_UNITS = 64
 SHARD_BYTES = 128 * 2**20  # the largest shard, uncompressed; it is written from memory
 SMALL = 1024  # bytes; arrays with smaller units are one chunk when finished
+
+
+class NotFiniteError(ValueError):
+    """Values were refused by a store. `where` names them."""
+
+    def __init__(self, where: str, count: int, total: int) -> None:
+        super().__init__(where, count, total)
+        self.where = where
+
+    def __str__(self) -> str:
+        found = "{}: {} of {} values are not finite".format(*self.args)
+        return f"{found}; nothing was stored; use precision float32 or other weights"
 
 
 class Store:
@@ -71,8 +84,18 @@ class Store:
             ) from error
 
     @classmethod
-    def _build(cls, path: Path, layout: dict, units: dict[str, int], attributes: dict) -> Self:
-        """Open the partial store of an interrupted build, or begin a new one."""
+    def _build(
+        cls,
+        path: Path,
+        layout: dict,
+        units: dict[str, int],
+        attributes: dict,
+        precision: str | None = None,
+    ) -> Self:
+        """Open the partial store of an interrupted build, or begin a new one.
+
+        A partial store keeps its own precision if that serves the setting `precision`.
+        """
         if Path(path).is_dir() and any(Path(path).iterdir()) and not (path / "zarr.json").exists():
             raise ValueError(f"{path} is not a Zarr store; choose another folder")
         partial = Path(f"{path}.partial")
@@ -90,7 +113,8 @@ class Store:
                 store = partial_store()
                 kinds = (array_of(store._group, name).dtype for name in layout)
                 same = [*kinds] == [array["dtype"] for array in layout.values()]
-                if same and same_store(store.attributes, attributes):
+                wanted = _with_precision_of(store.attributes, attributes, precision)
+                if same and same_store(store.attributes, wanted):
                     return store
                 print(f"{partial} has other settings; starting again")
             except LaterFormatError:
@@ -226,6 +250,15 @@ class Store:
             raise ValueError(f"{where} is damaged ({error}); {remedy}") from error
 
 
+def _with_precision_of(stored: dict, attributes: dict, precision: str | None) -> dict:
+    """Give attributes the precision of a partial store, if that serves a setting."""
+    if precision is None or not serves(stored.get("precision"), precision):
+        return attributes
+    keys = "precision", CHECK
+    others = {key: value for key, value in attributes.items() if key not in keys}
+    return others | {key: stored[key] for key in keys if key in stored}
+
+
 def _with_rows(layout: dict[str, dict], more: int) -> dict[str, dict]:
     """Lengthen the arrays of a layout by the rows of repeated frames, which stay empty."""
 
@@ -299,10 +332,7 @@ def quantise(values: np.ndarray, scale: float, where: str, dtype=np.int16) -> np
         ValueError: some are not finite; `where` names them.
     """
     if not np.isfinite(values).all():
-        count, remedy = int((~np.isfinite(values)).sum()), "use precision float32 or other weights"
-        raise ValueError(
-            f"{where}: {count} of {values.size} values are not finite; nothing was stored; {remedy}"
-        )
+        raise NotFiniteError(where, int((~np.isfinite(values)).sum()), values.size)
     return saturate(np.rint(np.asarray(values, np.float64) / scale), scale, where, dtype)
 
 

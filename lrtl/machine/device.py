@@ -10,6 +10,7 @@ from functools import cache
 from pathlib import Path
 from threading import Lock
 
+import numpy as np
 import torch
 from filelock import BaseFileLock, FileLock
 
@@ -88,6 +89,20 @@ def using_device(name: str | torch.device | None = None) -> Generator[torch.devi
         finally:
             with _choosing:
                 _in_use.remove(str(chosen))
+
+
+def memory_bytes(where: torch.device) -> int:
+    """Count the bytes of a GPU that this process holds or could take now."""
+    return torch.cuda.mem_get_info(where)[0] + torch.cuda.memory_reserved(where)
+
+
+def to_host(tensor: torch.Tensor) -> np.ndarray:
+    """Copy a large result to NumPy. From a GPU it goes to pinned memory, which is much faster."""
+    if not tensor.is_cuda:
+        return tensor.cpu().numpy()
+    copy = tensor.to("cpu", non_blocking=True)
+    torch.cuda.synchronize(tensor.device)
+    return copy.numpy()
 
 
 def without_opening_gpu() -> AbstractContextManager[torch.device]:

@@ -1,7 +1,10 @@
 """The flow of a sequence at several frame gaps."""
 
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from itertools import chain
+from functools import partial
+from itertools import chain, islice
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -16,6 +19,13 @@ from lrtl.datasets.layout import Sequence
 from lrtl.files.images import resize_frame
 from lrtl.files.sources import checked_sha256
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
+from lrtl.motion.half_precision import (
+    FLOW_LIMITS,
+    Figures,
+    choose_precision,
+    fill_store,
+    median_distance,
+)
 from lrtl.motion.parts import Part
 from lrtl.motion.repeats import refuse_repeats
 from lrtl.motion.store import FlowStore
@@ -23,6 +33,10 @@ from lrtl.motion.workers import Workers, open_workers
 from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
+
+WRITERS = 3  # threads; a large GPU estimates a pair in less time than one thread stores it
+
+type Pair = tuple[int, int]  # the frames from which and to which a flow leads
 
 
 def estimate_flow(
@@ -64,22 +78,33 @@ def estimate_flow(
     pairs = _wanted_pairs(count, gaps, excerpts, starts, only_quads)
     source = _frames_to_estimate(frames, config, large_frames)
     input_size = size if source is frames else source.size
-    with open_workers(replace(config, size=input_size), threads) as workers:
-        made_by = {
-            "estimator": config.estimator,
-            "weights_sha256": checked_sha256(config.weights),
-            "updates": config.updates,
-            "precision": config.precision,
-            "gaps": gaps,
-            "content": frames.content,
-            "version": lrtl.__version__,
-            "opencv_version": cv2.__version__,
-        }
-        made_by |= describe(excerpts, starts, positions) | frames.skipped
-        if source is not frames:
-            made_by |= {"davis_frames": config.davis_frames, "large_content": source.content}
-        store = FlowStore.build(out, count, size, made_by)
-        _fill(store, source, input_size, share.of(count), pairs, workers)
+    network = replace(config, size=input_size)
+    is_raft = config.estimator.startswith("raft")
+    compare = partial(_compare_precisions, source, network, size) if is_raft else None
+    chosen = choose_precision(config.precision, compare, FLOW_LIMITS)
+    made_by = {
+        "estimator": config.estimator,
+        "weights_sha256": checked_sha256(config.weights),
+        "updates": config.updates,
+        "precision": config.precision,
+        "gaps": gaps,
+        "content": frames.content,
+        "version": lrtl.__version__,
+        "opencv_version": cv2.__version__,
+    }
+    made_by |= describe(excerpts, starts, positions) | frames.skipped
+    if source is not frames:
+        made_by |= {"davis_frames": config.davis_frames, "large_content": source.content}
+
+    def build(precision: dict[str, Any], wanted: str) -> FlowStore:
+        return FlowStore.build(out, count, size, made_by | precision, wanted)
+
+    def fill(store: FlowStore) -> None:
+        stated = replace(network, precision=store.attributes["precision"])
+        with open_workers(stated, threads) as workers:
+            _fill(store, source, input_size, share.of(count), pairs, workers)
+
+    store = fill_store(build, fill, chosen, config.precision, share)
     if share.is_all:
         store.finish()
 
@@ -111,7 +136,7 @@ def _frames_to_estimate(frames: Sequence, config: FlowConfig, folder: Path | Non
 
 def _wanted_pairs(
     count: int, gaps: list[int], excerpts: str | None, starts: list[int] | None, only_quads: bool
-) -> set[tuple[int, int]]:
+) -> set[Pair]:
     """List the pairs of frames whose flow a store holds."""
     if only_quads and excerpts and starts:
         pairs = Excerpts.parse(excerpts).pairs(gaps)
@@ -125,10 +150,10 @@ def _fill(
     frames: Sequence,
     input_size: tuple[int, int],
     sources: range,
-    wanted: set[tuple[int, int]],
+    wanted: set[Pair],
     workers: Workers,
 ) -> None:
-    """Estimate the missing flow of some frames. Each frame is encoded once, and kept briefly."""
+    """Estimate the missing flow of some frames. Other threads store it meanwhile."""
     gaps, size = store.attributes["gaps"], (store.attributes["height"], store.attributes["width"])
     pairs = [
         (frame, frame + gap)
@@ -136,25 +161,56 @@ def _fill(
         for index, gap in enumerate(gaps)
         if (frame, frame + gap) in wanted and not store.is_done(index, frame)
     ]
+
+    def write(pair: Pair, flow: np.ndarray) -> None:
+        store.write(gaps.index(pair[1] - pair[0]), pair[0], reduce_flow(flow, size))
+
+    flows = _estimate(frames, input_size, pairs, gaps, workers)
+    with ThreadPoolExecutor(WRITERS, "lrtl-write") as writers:
+        written = writers.map(write, pairs, flows, buffersize=2 * workers.batch)
+        for _ in tqdm(written, f"flow {frames.name}", len(pairs), unit="pair"):
+            pass
+
+
+def _estimate(
+    frames: Sequence, size: tuple[int, int], pairs: list[Pair], gaps: list[int], workers: Workers
+) -> Iterator[np.ndarray]:
+    """Yield the flow of each pair. A frame is decoded ahead, encoded once, and kept briefly."""
+    step = workers.batch if workers.threads == 1 else workers.threads * len(gaps)
+    batches = _split(pairs, step)
+    needed = dict.fromkeys(frame for some in batches for frame in sorted({*chain(*some)}))
     encodings: dict[int, Any] = {}
 
-    def encode(estimator: Any, frame: int) -> Any:
-        return estimator.encode(resize_frame(frames.frame(frame), input_size))
+    def decode(frame: int) -> np.ndarray:
+        return resize_frame(frames.frame(frame), size)
 
-    def estimate(estimator: Any, batch: list[tuple[int, int]]) -> np.ndarray:
+    def encode(estimator: Any, image: np.ndarray) -> Any:
+        return estimator.encode(image)
+
+    def estimate(estimator: Any, batch: list[Pair]) -> np.ndarray:
         return estimator.flow(*([encodings[t] for t in side] for side in zip(*batch, strict=True)))
 
-    step = workers.batch if workers.threads == 1 else workers.threads * len(gaps)
-    with tqdm(total=len(pairs), desc=f"flow {frames.name}", unit="pair") as bar:
-        for some in _split(pairs, step):
+    with ThreadPoolExecutor(1, "lrtl-decode") as decoder:
+        images = decoder.map(decode, needed, buffersize=step + len(gaps))
+        for some in batches:
             new = sorted({*chain(*some)} - encodings.keys())
-            encodings.update(zip(new, workers.map(encode, new), strict=True))
-            flows = chain.from_iterable(workers.map(estimate, _split(some, workers.batch)))
-            for (frame, other), flow in zip(some, flows, strict=True):
-                store.write(gaps.index(other - frame), frame, reduce_flow(flow, size))
+            encodings.update(zip(new, workers.map(encode, islice(images, len(new))), strict=True))
+            yield from chain.from_iterable(workers.map(estimate, _split(some, workers.batch)))
             for frame in [t for t in encodings if t < some[-1][0] - max(map(abs, gaps))]:
                 del encodings[frame]
-            bar.update(len(some))
+
+
+def _compare_precisions(frames: Sequence, config: FlowConfig, size: tuple[int, int]) -> Figures:
+    """Compare float16 with float32 on a pair at the largest gap, in px of the stored `size`."""
+    gap = min(max(map(abs, config.gaps)), len(frames.frames) - 1)
+    first = (len(frames.frames) - 1 - gap) // 2
+    images = [resize_frame(frames.frame(frame), config.size) for frame in (first, first + gap)]
+    flows = []
+    for precision in ("float16", "float32"):
+        estimator = ESTIMATORS[config.estimator](replace(config, precision=precision))
+        (flow,) = estimator.flow(*([estimator.encode(image)] for image in images))
+        flows.append(reduce_flow(flow, size)[None])
+    return {"median_px": median_distance(*flows)}
 
 
 def _split(items: list, length: int) -> list[list]:

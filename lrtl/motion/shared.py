@@ -15,7 +15,7 @@ from tqdm import tqdm
 from lrtl.motion.grids import query_grid
 from lrtl.motion.parts import Part
 from lrtl.motion.store import TrackStore
-from lrtl.motion.windows import Tracker, Window, reflected_window, rows_of, track_queries
+from lrtl.motion.windows import Tracker, Window, reflected_window, rows_of, track_window
 from lrtl.settings.stages import TracksConfig
 
 
@@ -73,7 +73,9 @@ class Plantation:
                 grid = query_grid(self.tracker.size, self.config.stride, frame)
                 free = grid[:, ~covered[frame, self.cells(grid)]]
                 window = reflected_window(frame, 2 * radius, frames)
-                track_queries(self.tracker, free, frame, *window, self.store)
+                self.store.write(
+                    frame, *track_window(self.tracker, free, frame, window[0]), *window
+                )
             self.own[frame] = True
             first, positions, visibility = self.tracks(frame)
             for other in range(frames):

@@ -20,7 +20,14 @@ class FlowStore(Store):
     """
 
     @classmethod
-    def build(cls, path: Path, frames: int, size: tuple[int, int], attributes: dict) -> Self:
+    def build(
+        cls,
+        path: Path,
+        frames: int,
+        size: tuple[int, int],
+        attributes: dict,
+        precision: str | None = None,
+    ) -> Self:
         """Begin or continue a store; `attributes` has what made it, `gaps` among it."""
         gaps = len(attributes["gaps"])
         flow = {
@@ -30,7 +37,9 @@ class FlowStore(Store):
             "attributes": fixed_point(FLOW_SCALE),
         }
         attributes = attributes | {"frames": frames, "height": size[0], "width": size[1]}
-        return cls._build(path, {"flow": flow}, {"gap": gaps, "frame": frames}, attributes)
+        return cls._build(
+            path, {"flow": flow}, {"gap": gaps, "frame": frames}, attributes, precision
+        )
 
     def coordinates(self) -> dict[str, np.ndarray]:
         """The gaps, which xarray selects by."""
@@ -63,7 +72,15 @@ class TrackStore(Store):
     """
 
     @classmethod
-    def build(cls, path: Path, frames: int, window: int, points: int, attributes: dict) -> Self:
+    def build(
+        cls,
+        path: Path,
+        frames: int,
+        window: int,
+        points: int,
+        attributes: dict,
+        precision: str | None = None,
+    ) -> Self:
         """Begin or continue a store for `window` = T frames and at most `points` = N tracks."""
         fixed = {"dtype": "int16", "attributes": fixed_point(TRACK_SCALE)}
         arrays = {
@@ -92,7 +109,7 @@ class TrackStore(Store):
             "count": {"shape": (frames,), "dtype": "int32", "dimensions": ["frame"]},
         }
         attributes = attributes | {"frames": frames, "window": window, "points": points}
-        return cls._build(path, arrays, {"frame": frames}, attributes)
+        return cls._build(path, arrays, {"frame": frames}, attributes, precision)
 
     def write(self, frame: int, positions, visibility, window, query_index: int) -> None:
         """Store the tracks queried at `frame`.

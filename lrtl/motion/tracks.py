@@ -4,26 +4,40 @@ The points of a query frame form a grid of `stride` px whose offset cycles from 
 are tracked `radius` = f frames either way, a window of T = 2f + 1 frames.
 """
 
-from dataclasses import asdict
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import asdict, replace
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import cv2
+import numpy as np
 from tqdm import tqdm
 
 import lrtl
 from lrtl.datasets.layout import Sequence
 from lrtl.motion.excerpts import describe, first_frames, stored_frames
 from lrtl.motion.grids import query_grid
+from lrtl.motion.half_precision import (
+    DECIMALS,
+    TRACK_LIMITS,
+    Figures,
+    choose_precision,
+    fill_store,
+    median_distance,
+)
 from lrtl.motion.own_tracker import OwnTracker
 from lrtl.motion.parts import Part
 from lrtl.motion.repeats import refuse_repeats, without_repeats
 from lrtl.motion.shared import share_tracks
 from lrtl.motion.store import TrackStore
-from lrtl.motion.windows import track_queries, tracked_window
+from lrtl.motion.windows import Tracker, Window, track_window, tracked_window
 from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.excerpts import tracks_excerpts
 from lrtl.settings.methods import IMPORTED, TRACKERS
 from lrtl.settings.stages import TracksConfig
+
+SAMPLE_COLUMNS = 32  # of the grid on which float16 is compared with float32
 
 
 def track_sequence(
@@ -58,7 +72,14 @@ def track_sequence(
             refuse_repeats(Sequence.distinct(source)), folder, out, config, Part.parse(part)
         )
     build = TRACKERS.get(config.tracker) or OwnTracker
-    (tracker, skipped), share = without_repeats(build(source, config), source), Part.parse(part)
+    wanted, share = config.precision, Part.parse(part)
+    if wanted == "float16":  # until `choose_precision` has found it safe
+        config = replace(config, precision="float32")
+    built: Any = build(source, config)
+    tracker, skipped = without_repeats(built, source)
+    has_precision = hasattr(built, "use_precision")
+    compare = partial(_compare_precisions, built, config) if has_precision else None
+    chosen = choose_precision(wanted, compare, TRACK_LIMITS)
     frames, size = tracker.frames, tracker.size
     points = query_grid(size, config.stride, 0).shape[1]
     stated = ("weights", "sequence", "features", "size")  # by the tracker, or by height and width
@@ -78,15 +99,54 @@ def track_sequence(
     }
     starts = first_frames(Sequence.distinct(source), excerpts, positions) if excerpts else None
     attributes |= describe(excerpts, starts, positions) | skipped
-    store = TrackStore.build(out, frames, 2 * config.radius + 1, points, attributes)
     windows = [tracked_window(i, config, frames) for i in range(frames)]
-    if config.queries == "shared":
-        share_tracks(tracker, windows, config, store, share)
-    else:
-        stored = stored_frames(frames, excerpts, starts)
-        todo = [t for t in stored if t in share.of(frames) and not store.is_done(t)]
-        for frame in tqdm(todo, desc=f"tracks {store.path.parent.name}", unit="frame"):
-            grid = query_grid(size, config.stride, frame)
-            track_queries(tracker, grid, frame, *windows[frame], store)
+    queried = [t for t in stored_frames(frames, excerpts, starts) if t in share.of(frames)]
+
+    def build_store(precision: dict[str, Any], wanted: str) -> TrackStore:
+        length = 2 * config.radius + 1
+        return TrackStore.build(out, frames, length, points, attributes | precision, wanted)
+
+    def fill(store: TrackStore) -> None:
+        if has_precision:
+            built.use_precision(store.attributes["precision"])
+        if config.queries == "shared":
+            share_tracks(tracker, windows, config, store, share)
+        else:
+            _track_frames(tracker, config.stride, queried, windows, store)
+
+    store = fill_store(build_store, fill, chosen, wanted, share)
     if share.is_all:
         store.finish()
+
+
+def _track_frames(
+    tracker: Tracker, stride: int, queried: list[int], windows: list[Window], store: TrackStore
+) -> None:
+    """Track the grids of the query frames that a store lacks, while a thread stores the last."""
+    todo = [frame for frame in queried if not store.is_done(frame)]
+
+    def track(frame: int) -> tuple[np.ndarray, np.ndarray]:
+        grid = query_grid(tracker.size, stride, frame)
+        return track_window(tracker, grid, frame, windows[frame][0])
+
+    def write(frame: int, tracks: tuple[np.ndarray, np.ndarray]) -> None:
+        store.write(frame, *tracks, *windows[frame])
+
+    with ThreadPoolExecutor(1, "lrtl-write") as writer:
+        written = writer.map(write, todo, map(track, todo), buffersize=1)
+        for _ in tqdm(written, f"tracks {store.path.parent.name}", len(todo), unit="frame"):
+            pass
+
+
+def _compare_precisions(tracker: Any, config: TracksConfig) -> Figures:
+    """Compare float16 with float32 on a coarse grid, from the first frame to the radius."""
+    points = query_grid(tracker.size, max(config.stride, max(tracker.size) // SAMPLE_COLUMNS), 0)
+    last = min(config.radius, tracker.frames - 1)
+    positions, visible = [], []
+    for precision in ("float16", "float32"):
+        tracker.use_precision(precision)
+        tracks = tracker.track(points, 0, 0, last)
+        positions.append(tracks[0][1:])
+        visible.append(tracks[1][1:])
+    differs = round(float((visible[0] != visible[1]).mean()), DECIMALS)
+    return {"median_px": median_distance(*positions), "visibility_differs": differs}

@@ -4,7 +4,6 @@ from typing import Protocol
 
 import numpy as np
 
-from lrtl.motion.store import TrackStore
 from lrtl.settings.stages import TracksConfig, reach_from_end
 
 Window = tuple[np.ndarray, int]  # the frames (T,) of a window, and the query frame's index there
@@ -80,10 +79,10 @@ def rows_of(window: np.ndarray, frames: np.ndarray) -> np.ndarray:
 BOUNDARIES = {"paper": reflected_window, "released": shifted_window}
 
 
-def track_queries(
-    tracker: Tracker, points, frame: int, window, query_index: int, store: TrackStore
-) -> None:
-    """Track points (2, N) queried at `frame` through a window, and store their tracks."""
+def track_window(
+    tracker: Tracker, points: np.ndarray, frame: int, window: np.ndarray
+) -> tuple[np.ndarray, np.ndarray]:
+    """Track points (2, N) from `frame` through a window: positions (T, 2, N) and visibility."""
     first, last = int(window.min()), int(window.max())
     positions, visibility = tracker.track(points, frame, first, last)
     shape = last - first + 1, *points.shape
@@ -93,4 +92,4 @@ def track_queries(
             f"{np.shape(visibility)}; return positions {shape} and visibility {shape[::2]}"
         )
     rows = window - first
-    store.write(frame, positions[rows], visibility[rows], window, query_index)
+    return positions[rows], visibility[rows]

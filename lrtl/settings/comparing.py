@@ -5,6 +5,7 @@ from dataclasses import MISSING, fields
 from typing import Any
 
 from lrtl.files.formats import migrate_run, same_store, without_release
+from lrtl.files.precisions import serves
 from lrtl.settings.custom import OPTIONS, is_custom, spell_options, upgraded
 from lrtl.settings.stages import PACE, SECTIONS, weighs_tracks
 
@@ -63,6 +64,8 @@ def _changes(
         if name in OPTIONS.values():  # a flag is a list of one word
             values = [spell_options(one[0] if isinstance(one, list) else one) for one in values]
         was, now = ([*map(upgraded, canonical(one))] for one in values)
+        if name == "precision" and serves(was[0], now[0]):
+            continue
         if (sorted(was) != sorted(now)) if name in UNORDERED else (was != now):
             yield name, values[0], _shown(was), _shown(now)
 

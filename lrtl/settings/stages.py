@@ -61,7 +61,11 @@ class FlowConfig:
     updates: PositiveInt
     """Number of RAFT's recurrent updates."""
     precision: Literal[Precision, "auto"]
-    """Precision of RAFT's networks; auto uses bfloat16 where it is faster. Flow is float32."""
+    """Precision of RAFT's products. Flow is float32.
+
+    float16 is used on a GPU with tensor cores if a sample agrees with float32, and else float32.
+    auto is float16 on a GPU. On a CPU, it is bfloat16 where that is faster.
+    """
     weights: Path | None = None
     """The estimator's pretrained weights, if it has any."""
     davis_frames: Literal["480p", "1080p"] = "480p"
@@ -99,7 +103,10 @@ class TracksConfig:
     points_per_call: PositiveInt
     """Largest number of points tracked together."""
     precision: Precision
-    """Precision of a learned tracker."""
+    """Precision of a learned tracker's products.
+
+    float16 is used on a GPU with tensor cores if a sample agrees with float32, and else float32.
+    """
     weights: Path | None = None
     """The tracker's pretrained weights, if it has any."""
     sequence: Path | None = None

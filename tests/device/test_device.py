@@ -7,15 +7,14 @@ import sys
 import time
 import zipfile
 from pathlib import Path
-from unittest.mock import Mock
 
 import pytest
 import torch
 
 from bench.device.__main__ import Call, run
 from bench.device.carry import FRAMES, MASKS, reduce
+from bench.device.motion import tracks
 from bench.device.rows import COLUMNS, Rows
-from bench.device.speed import trackers
 from tests.conftest import ROOT
 
 pytestmark = pytest.mark.long
@@ -48,35 +47,32 @@ def test_all_parts_end_on_a_cpu_and_are_not_done_twice(tmp_path):
     assert finished == [
         "agreement",
         "proposers",
+        "flow",
         "losses",
-        "raft",
         "halves",
         "training",
         "best_row",
     ]
-    assert "trackers: the rest is left out" in printed
+    assert "tracks: the rest is left out" in printed
     assert "0 above their bound" in printed
     assert printed.splitlines()[-1].endswith("Not compared with the CPU: cotracker")
-    assert {row["name"] for row in rows} >= {"J", "training_steps", "raft_large_over_unshared"}
+    assert {row["name"] for row in rows} >= {"J", "training_steps", "flow_over_authors"}
     assert {row["name"] for row in rows} >= {"J_shipped", "J_with_segmenter", "J_trained"}
     _, again = call(tmp_path, "--parts", *finished)
     assert again == rows
 
 
-def test_cotracker_is_timed_if_its_code_is_there(tmp_path, monkeypatch):
-    model = torch.nn.Identity()
-    model.model_resolution = 32, 32
-    code = Mock(CoTracker2=lambda **_: model)
-    monkeypatch.setitem(sys.modules, "cotracker.models.core.cotracker.cotracker", code)
-    monkeypatch.setattr("lrtl.motion.trackers.cotracker.CoTracker.track", track := Mock())
-    *_, (name, *_) = trackers(Call(torch.device("cpu"), True, tmp_path, time.monotonic() + 60))
-    assert name.startswith("cotracker2") and track.called
+def test_cotracker_is_timed_beside_the_authors_call_if_its_code_is_there(tmp_path):
+    pytest.importorskip("cotracker.predictor", reason="cotracker is not installed")
+    rows = {name: value for name, value, *_ in tracks(Call(torch.device("cpu"), True, tmp_path, 0))}
+    assert rows["tracks_over_authors"] > 0
+    assert rows["tracks_float32_median_error"] < 1e-3
 
 
 def test_a_part_that_lacks_a_package_says_so(tmp_path):
-    printed, rows = call(tmp_path, "--parts", "trackers", "training", missing=("zarr",))
+    printed, rows = call(tmp_path, "--parts", "tracks", "training", missing=("zarr",))
     assert rows == []
-    for part in ("trackers", "training"):
+    for part in ("tracks", "training"):
         assert f"{part}: the rest is left out" in printed
     assert printed.count("pip install zarr") == 2
 

@@ -107,7 +107,7 @@ def test_rows_of_another_device_neither_pass_nor_fail(tmp_path, capsys):
 
 
 def test_a_call_that_only_measures_speed_does_not_end_as_a_healthy_one(tmp_path, capsys):
-    assert check.judge(finished(tmp_path / "device.csv", "a GPU", ["raft"]), ["raft"], False) == 0
+    assert check.judge(finished(tmp_path / "device.csv", "a GPU", ["flow"]), ["flow"], False) == 0
     assert capsys.readouterr().out.endswith(f"{', '.join(COMPARISONS)}\n")
 
 

@@ -7,13 +7,16 @@ gpu: true
 # settings for that one.
 like: paper
 
+flow:
+  precision: float16
+
 tracks:
   radius: 25
   windows: shifted
   stride: 8
   queries: shared
   coverage: 0.8
-  precision: bfloat16
+  precision: float16
 
 samples:
   track_count: 5000

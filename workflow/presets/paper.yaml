@@ -4,8 +4,15 @@ seeds: [0, 1, 2]
 # Jobs that run a network ask for a GPU.
 gpu: true
 
+# A job computes in float32 where float16 is slow, or differs from float32 on a sample.
+flow:
+  precision: float16
+
 tracks:
   windows: shifted
+  # These are the 2,048 points of the authors' code.
+  auxiliary: released
+  precision: float16
 
 training:
   # This is the cap of the authors' training command.

@@ -6,14 +6,15 @@ from torch import Tensor
 
 LEVELS = 4  # of the correlation pyramid
 HELD_BYTES = 2**32  # of correlations held on a CPU
-BLOCK_BYTES = 2**28  # of correlations made at once
+BLOCK_BYTES = 2**28  # of correlations made at once, unless all of them are held on a GPU
 
 
 class Correlations:
     """Correlations of each pixel of one frame with all of another, looked up around a flow.
 
     Their pyramid takes 16/3 (h w)^2 bytes a pair, 5.6 GB at 1080p. It is made in blocks of source
-    pixels; blocks up to `budget` bytes are held, the others made anew at every look-up.
+    pixels; blocks up to `budget` bytes are held, the others made anew at every look-up. It is
+    float32. Features in float16 are multiplied in that type, and all others in float32.
     """
 
     def __init__(self, first: Tensor, second: Tensor, radius: int, budget: int) -> None:
@@ -23,9 +24,15 @@ class Correlations:
         self.targets = [second.float()]
         for _ in range(LEVELS - 1):  # correlation is linear, so pooling the features pools it
             self.targets.append(F.avg_pool2d(self.targets[-1], 2))
-        self.block = max(BLOCK_BYTES // (batch * pyramid_bytes(height * width)), 1)
+        if first.dtype == torch.float16:
+            sources = sources.half()
+            self.targets = [level.half() for level in self.targets]
+        source_bytes = batch * pyramid_bytes(height * width)
+        self.block = max(BLOCK_BYTES // source_bytes, 1)
+        if not first.is_cpu and 2 * height * width * source_bytes <= budget:
+            self.block = height * width
         self.sources = sources.split(self.block, 1)
-        hold = budget // (self.block * batch * pyramid_bytes(height * width))
+        hold = budget // (self.block * source_bytes)
         self.held = [self._pyramid(block) for block in self.sources[:hold]]
 
     def around(self, flow: Tensor) -> Tensor:
@@ -37,8 +44,7 @@ class Correlations:
         Returns:
             (B, LEVELS (2 radius + 1)^2, h, w)
         """
-        height, width = self.size
-        ys, xs = torch.arange(height).to(flow), torch.arange(width).to(flow)
+        ys, xs = (torch.arange(side, device=flow.device).to(flow) for side in self.size)
         grid = torch.stack(torch.meshgrid(ys, xs, indexing="ij")[::-1])  # (2, h, w)
         targets = (flow + grid).flatten(2).transpose(1, 2).split(self.block, 1)  # of (B, hw, 2)
         found = []
@@ -50,15 +56,15 @@ class Correlations:
 
     def _pyramid(self, sources: Tensor) -> list[Tensor]:
         """Correlations of sources (B, n, C) with all targets, and their averages over 2x2."""
-        with torch.autocast(sources.device.type, enabled=False):  # float32, as published
-            return [
-                (sources @ level.flatten(2)).reshape(-1, 1, *level.shape[2:])  # (B n, 1, h, w)
+        with torch.autocast(sources.device.type, enabled=False):
+            return [  # of (B n, 1, h, w)
+                (sources @ level.flatten(2)).float().reshape(-1, 1, *level.shape[2:])
                 for level in self.targets
             ]
 
     def _look_up(self, pyramid: list[Tensor], targets: Tensor) -> Tensor:
         """Sample the pyramid of n sources around their targets (B, n, 2)."""
-        offset = torch.arange(-self.radius, self.radius + 1).to(targets)
+        offset = torch.arange(-self.radius, self.radius + 1, device=targets.device).to(targets)
         samples = []
         for level, volume in enumerate(pyramid):
             # Each axis is normalised before the two are broadcast to a window of (x, y). A

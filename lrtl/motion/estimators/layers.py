@@ -19,6 +19,11 @@ NORMS = {
 }
 
 
+def widened(maps: Tensor) -> Tensor:
+    """Turn float16 into float32, for a state that later layers or updates add to."""
+    return maps.float() if maps.dtype == torch.float16 else maps
+
+
 class ResidualBlock(nn.Module):
     """Two 3x3 convolutions with a skip connection (raft_large)."""
 
@@ -37,7 +42,7 @@ class ResidualBlock(nn.Module):
         """Map (B, inputs, H, W) to (B, outputs, H/stride, W/stride)."""
         y = F.relu_(self.norm1(self.conv1(x)))
         y = F.relu_(self.norm2(self.conv2(y)))
-        return F.relu_(y.add_(x if self.downsample is None else self.downsample(x)))
+        return F.relu_(widened(y).add_(x if self.downsample is None else self.downsample(x)))
 
 
 class BottleneckBlock(nn.Module):
@@ -60,7 +65,7 @@ class BottleneckBlock(nn.Module):
         y = F.relu_(self.norm1(self.conv1(x)))
         y = F.relu_(self.norm2(self.conv2(y)))
         y = F.relu_(self.norm3(self.conv3(y)))
-        return F.relu_(y.add_(x if self.downsample is None else self.downsample(x)))
+        return F.relu_(widened(y).add_(x if self.downsample is None else self.downsample(x)))
 
 
 class Encoder(nn.Module):
@@ -161,9 +166,10 @@ class GRU(nn.Module):
     def forward(self, hidden: Tensor, motion: Tensor, prepared: list[GatedPass]) -> Tensor:
         """Return the next hidden state (B, hidden, h, w)."""
         for kernels in prepared:
-            gates = kernels.update_reset(torch.cat([hidden, motion], 1))
+            factor = hidden.to(motion.dtype)
+            gates = kernels.update_reset(torch.cat([factor, motion], 1))
             update, reset = torch.sigmoid(gates + kernels.context[0]).chunk(2, 1)
-            state = torch.cat([reset * hidden, motion], 1)
+            state = torch.cat([reset * factor, motion], 1)
             candidate = kernels.candidate(state) + kernels.context[1]
             hidden = (1 - update) * hidden + update * torch.tanh(candidate)
         return hidden

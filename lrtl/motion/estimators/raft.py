@@ -16,11 +16,17 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights
-from lrtl.machine.device import device
+from lrtl.machine.device import device, memory_bytes, to_host
 from lrtl.machine.guest import private_random
 from lrtl.machine.precision import autocast
 from lrtl.motion.estimators.correlation import HELD_BYTES, LEVELS, Correlations, pyramid_bytes
-from lrtl.motion.estimators.layers import BottleneckBlock, Encoder, ResidualBlock, UpdateBlock
+from lrtl.motion.estimators.layers import (
+    BottleneckBlock,
+    Encoder,
+    ResidualBlock,
+    UpdateBlock,
+    widened,
+)
 from lrtl.settings.stages import FlowConfig
 
 
@@ -79,7 +85,8 @@ class Raft(nn.Module):
             part.contiguous(memory_format=torch.channels_last)
             for part in first.context.split([self.hidden, self.context], 1)
         )
-        hidden, passes = torch.tanh(hidden), self.update_block.gru.prepare(F.relu(context))
+        hidden = torch.tanh(widened(hidden))
+        passes = self.update_block.gru.prepare(F.relu(context))
         flow = hidden.new_zeros(len(hidden), 2, *hidden.shape[2:], dtype=torch.float32)
         flow = flow.contiguous(memory_format=torch.channels_last)
         for _ in range(updates):
@@ -162,7 +169,7 @@ class RaftFlow:
         self.updates, self.size = config.updates, config.size
         self.batch, self.budget = 1, HELD_BYTES
         if self.device.type == "cuda":
-            self.batch, self.budget = gpu_batch(self.size, torch.cuda.mem_get_info(self.device)[0])
+            self.batch, self.budget = gpu_batch(self.size, memory_bytes(self.device))
 
     @torch.inference_mode()
     def encode(self, frame: np.ndarray) -> Encoding:
@@ -177,4 +184,4 @@ class RaftFlow:
         frames = [Encoding(*map(torch.cat, zip(*many, strict=True))) for many in (first, second)]
         with autocast(self.device, self.precision):
             flow = self.model.flow(*frames, self.size, self.updates, self.budget)
-        return flow.float().cpu().numpy()
+        return to_host(flow.float())

@@ -1,27 +1,30 @@
 """CoTracker2 and CoTracker3, over the sliding windows that see the wanted frames and no others.
 
 Karaev et al., "CoTracker: It is better to track together", ECCV 2024, and "CoTracker3", 2024. The
-model is the published one, called as its predictors call it: 6 updates on frames of the model's
-own resolution. Licence of code and weights: CC BY-NC 4.0, not for commercial use.
+model is the published one, used as its predictors use it: 6 updates on frames of the model's
+own resolution. Licence of its code and weights: CC BY-NC 4.0, not for commercial use.
 """
 
 from collections.abc import Callable
-from contextlib import AbstractContextManager, nullcontext
+from concurrent.futures import ThreadPoolExecutor
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple
-from unittest.mock import patch
 
 import numpy as np
 import torch
 from torch import Tensor
 
 from lrtl.datasets.layout import Sequence
+from lrtl.machine.device import memory_bytes
 from lrtl.machine.precision import autocast
 from lrtl.motion.grids import AUXILIARY
+from lrtl.motion.trackers.cotracker2.network import Network, encode
 from lrtl.motion.trackers.cotracker_blocks import in_blocks
 from lrtl.motion.trackers.learned import (
     Learned,
     import_code,
+    read_frame,
     with_weights,
 )
 from lrtl.settings.stages import TracksConfig
@@ -29,6 +32,8 @@ from lrtl.settings.stages import TracksConfig
 UPDATES = 6
 CLIP = 101  # frames tracked at once in the papers' released schedule
 AUXILIARY_OFFSETS = np.array([-7, 7])  # frames from the query frame to the auxiliary points
+BLOCKS_IN_MEMORY = 8  # a block of CoTracker2's correlations takes this part of a GPU
+CPU_BLOCK_BYTES = 2**28
 
 
 class Variant(NamedTuple):
@@ -36,7 +41,6 @@ class Variant(NamedTuple):
 
     build: dict  # arguments of the published constructor
     joint: bool  # one pass over the whole window, not sliding windows either way
-    masked: bool  # a window attends only to points queried by its end
     visible: Callable[..., Tensor]
 
 
@@ -44,18 +48,15 @@ VARIANTS = {
     "cotracker2": Variant(
         {"v2": True, "window_len": 8},
         False,
-        True,
         lambda visibility, *_: visibility > 0.9,
     ),
     "cotracker3_offline": Variant(
         {"offline": True, "window_len": 60},
         True,
-        False,
         lambda visibility, *_: visibility > 0.9,
     ),
     "cotracker3_online": Variant(
         {"offline": False, "window_len": 16},
-        False,
         False,
         lambda visibility, confidence, *_: visibility * confidence > 0.6,
     ),
@@ -71,7 +72,8 @@ def open_cotracker(source: Path, config: TracksConfig) -> "CoTracker":
     variant = VARIANTS[config.tracker]
     code = import_code("cotracker")
     model = code.build_cotracker(**variant.build)
-    return CoTracker(Sequence.distinct(source), config, with_weights(model, config))
+    adapter = CoTracker2 if config.tracker == "cotracker2" else CoTracker
+    return adapter(Sequence.distinct(source), config, with_weights(model, config))
 
 
 class CoTracker(Learned):
@@ -144,45 +146,66 @@ class CoTracker(Learned):
         queries = np.concatenate(
             [np.vstack([np.full(p.shape[1], i), p * self.scale]) for i, p in groups], axis=1
         ).T  # (N + auxiliary, 3): index, x, y
+        with torch.inference_mode():
+            positions, visible = self._forward(frames, queries)
+            tracked = np.s_[:, : points.shape[1]]
+            positions = positions[tracked].float().transpose(1, 2).cpu().numpy()  # (T, 2, N)
+            return positions / self.scale, visible[tracked].cpu().numpy()
+
+    def _forward(self, frames: np.ndarray, queries: np.ndarray) -> tuple[Tensor, Tensor]:
+        """Call the published model: positions (T, N, 2) in its px, and visibility (T, N)."""
         where = next(self.model.parameters()).device
-        video = self.images[frames].to(where)[None]  # (1, T, 3, h, w)
-        masked = queried_only(self.model) if self.variant.masked else nullcontext()
-        precision = autocast(where, self.config.precision)
-        with torch.inference_mode(), precision, masked, in_blocks(self.model):
+        with autocast(where, self.config.precision), in_blocks(self.model):
             positions, *seen = self.model(
-                video=video,
+                video=self.images[frames].to(where)[None],  # (1, T, 3, h, w)
                 queries=torch.tensor(queries, dtype=torch.float32, device=where)[None],
                 iters=UPDATES,
             )
-            visible = self.variant.visible(*seen)
-        tracked = np.s_[0, :, : points.shape[1]]
-        positions = positions[tracked].float().transpose(1, 2).cpu().numpy()  # (T, 2, N)
-        return positions / self.scale, visible[tracked].cpu().numpy()
+        scores = (one[0] for one in seen if isinstance(one, Tensor))
+        return self._judged(positions[0], *scores)
+
+    def _judged(self, positions: Tensor, *scores: Tensor) -> tuple[Tensor, Tensor]:
+        """Turn scores into visibility. A score that is not finite spoils its position too."""
+        return positions.where(scores[0].isfinite()[..., None], torch.nan), self.variant.visible(
+            *scores
+        )
 
 
-def queried_only(model: Any) -> AbstractContextManager:
-    """Let windows of CoTracker2 update the points queried by their end, and no others.
+class CoTracker2(CoTracker):
+    """CoTracker2 by our own forward pass. A thread decodes ahead, and encodings are kept."""
 
-    The published model updates all, and keeps those still to come out of the others' attention by a
-    mask, which it puts on the wrong side where there are as many points as virtual tracks.
-    """
-    forward_window = model.forward_window
+    def __init__(self, sequence: Sequence, config: TracksConfig, model: Any) -> None:
+        super().__init__(sequence, config, model)
+        where = model.pos_emb.device
+        self.block_bytes = (
+            memory_bytes(where) // BLOCKS_IN_MEMORY if where.type == "cuda" else CPU_BLOCK_BYTES
+        )
+        self.use_precision(config.precision)
+        decoder = ThreadPoolExecutor(1, "lrtl-decode")
+        read = partial(read_frame, sequence, size=self.size, seen=self.seen)
+        decoded = [decoder.submit(read, frame) for frame in range(self.frames)]
+        decoder.shutdown(wait=False)
 
-    def update(fmaps, attention_mask, iters, **points):  # each of points (B, S, N, ...)
-        queried = attention_mask[0, 0]  # (N,)
-        points = {name: values[:, :, queried] for name, values in points.items()}
-        mask = attention_mask[:, :, queried]
-        updates, seen = forward_window(fmaps=fmaps, attention_mask=mask, iters=iters, **points)
-        return [_among(queried, updates[-1])], _among(queried, seen)
+        @lru_cache(kept_frames(config.radius, model.window_len))
+        def pyramid(frame: int) -> Tensor:
+            return encode(model, decoded[frame].result().to(where))
 
-    return patch.object(model, "forward_window", update)
+        self.pyramid = pyramid
+
+    def use_precision(self, precision: str) -> None:
+        """Multiply in another precision from now on. Frames are always encoded in float32."""
+        super().use_precision(precision)
+        self.network = Network(self.model, getattr(torch, precision), self.block_bytes)
+
+    def _forward(self, frames: np.ndarray, queries: np.ndarray) -> tuple[Tensor, Tensor]:
+        pyramids = [*map(self.pyramid, frames.tolist())]
+        positions, logits = self.network.track(pyramids, queries, UPDATES)
+        return self._judged(positions, logits.sigmoid())
 
 
-def _among(queried: Tensor, values: Tensor) -> Tensor:
-    """Values (B, S, queried, ...) among zeros for the other points: (B, S, N, ...)."""
-    everyone = values.new_zeros(*values.shape[:2], len(queried), *values.shape[3:])
-    everyone[:, :, queried] = values
-    return everyone
+def kept_frames(radius: int, window: int) -> int:
+    """Count the encodings to keep. Shared tracks reach twice the radius and a window either way."""
+    return 2 * (2 * radius + window)
 
 
 def released_clip(frame: int, frames: int) -> tuple[int, int]:

@@ -1,4 +1,4 @@
-"""Run the published CoTracker models in blocks, which bounds the size of their temporaries.
+"""Run the published CoTracker3 models in blocks, which bounds the size of their temporaries.
 
 The models correlate all points with the frames at once, which takes tens of GiB at 480 x 854.
 Correlations are independent per point, the encoder per frame, and each attention layer per point or
@@ -6,7 +6,6 @@ per frame. Here the authors' own functions are called on blocks along these axes
 attend to each other, so the tracks stay the same.
 """
 
-import sys
 from collections.abc import Callable, Generator
 from contextlib import ExitStack, contextmanager
 from functools import partial
@@ -20,17 +19,16 @@ from torch import Tensor
 BLOCK_FRAMES = 8  # encoded at once
 BLOCK_CORRELATIONS = 2**13  # points times frames
 BLOCK_TOKENS = 2**16  # points times frames in an attention layer
-COTRACKER2_MODULE = "cotracker.models.core.cotracker.cotracker"
 ATTENTION_LAYERS = ("time_blocks", "space_virtual2point_blocks", "space_point2virtual_blocks")
 
 
 @contextmanager
 def in_blocks(model: Any) -> Generator[None]:
-    """Make a CoTracker2 or CoTracker3 work in blocks while the context lasts; batches hold one."""
+    """Make a CoTracker3 work in blocks while the context lasts; batches hold one."""
     with ExitStack() as stack:
 
         def replace(owner: Any, name: str, wrapper: Callable) -> None:
-            if hasattr(owner, name):  # the generations differ in their parts
+            if hasattr(owner, name):
                 wrapped = partial(wrapper, getattr(owner, name))
                 stack.enter_context(patch.object(owner, name, wrapped))
 
@@ -38,11 +36,9 @@ def in_blocks(model: Any) -> Generator[None]:
         for name in ATTENTION_LAYERS:
             for layer in getattr(getattr(model, "updateformer", None), name, ()):
                 replace(layer, "forward", _attend)
-        replace(sys.modules.get(COTRACKER2_MODULE), "CorrBlock", BlockedCorrelations)
-        if hasattr(model, "corr_mlp"):  # CoTracker3
-            replace(model, "get_track_feat", _support_only)
-            replace(model, "get_correlation_feat", _DeferredCorrelations)
-            replace(model.corr_mlp, "forward", _embed_correlations)
+        replace(model, "get_track_feat", _support_only)
+        replace(model, "get_correlation_feat", _DeferredCorrelations)
+        replace(getattr(model, "corr_mlp", None), "forward", _embed_correlations)
         yield
 
 
@@ -72,29 +68,6 @@ def _attend(layer: Callable[..., Tensor], *tokens: Tensor, mask: Tensor | None =
 
     length = max(1, *(each.shape[1] for each in tokens))
     return _concatenated(compute, len(tokens[0]), BLOCK_TOKENS // length)
-
-
-class BlockedCorrelations:
-    """CoTracker2's `CorrBlock`, which correlates a block of points only when it is sampled."""
-
-    def __init__(self, published: type, *arguments: Any, **options: Any) -> None:
-        self.published = published(*arguments, **options)
-
-    def corr(self, targets: Tensor) -> None:
-        """Keep the points' features (1, S, N, C) for `sample`."""
-        self.targets = targets
-
-    def sample(self, coords: Tensor) -> Tensor:
-        """Sample the correlations (N, S, D) around positions (1, S, N, 2)."""
-
-        def compute(part: slice) -> Tensor:
-            self.published.corr(self.targets[:, :, part])
-            sampled = self.published.sample(coords[:, :, part])
-            self.published.corrs_pyramid.clear()
-            return sampled
-
-        _, frames, points, _ = coords.shape
-        return _concatenated(compute, points, BLOCK_CORRELATIONS // frames)
 
 
 class _DeferredCorrelations:

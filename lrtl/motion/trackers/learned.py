@@ -6,6 +6,8 @@ Their code is not part of this package and is imported when one of them is chose
 import importlib
 from collections.abc import Callable
 from contextlib import AbstractContextManager
+from dataclasses import replace
+from functools import cached_property
 from types import ModuleType
 from typing import Any
 from unittest.mock import patch
@@ -64,13 +66,21 @@ class Learned:
     def __init__(
         self, sequence: Sequence, config: TracksConfig, model: Any, seen: tuple[int, int]
     ) -> None:
-        """Read the frames, `seen` at (h, w) px; points are in pixels of `config.size`."""
+        """Take frames that are `seen` at (h, w) px; points are in pixels of `config.size`."""
         self.model, self.config, self.size = model, config, tuple(config.size)
-        self.images = read_frames(sequence, self.size, seen)  # (F, 3, h, w)
-        self.frames = len(self.images)
+        self.sequence, self.seen, self.frames = sequence, seen, len(sequence.frames)
         self.scale = pixel_scale(self.size, seen)
         weights = checked_sha256(config.weights)
         self.made_by = {"weights_sha256": weights, "content": sequence.content}
+
+    @cached_property
+    def images(self) -> Tensor:
+        """All frames (F, 3, h, w), as the model sees them."""
+        return read_frames(self.sequence, self.size, self.seen)
+
+    def use_precision(self, precision: str) -> None:
+        """Compute in another precision from now on."""
+        self.config = replace(self.config, precision=precision)
 
 
 def read_frames(sequence: Sequence, size: tuple[int, int], seen: tuple[int, int]) -> Tensor:
@@ -86,10 +96,17 @@ def read_frames(sequence: Sequence, size: tuple[int, int], seen: tuple[int, int]
     """
     frames = torch.empty(len(sequence.frames), 3, *seen)
     for index in range(len(frames)):
-        image = Image.fromarray(sequence.frame(index)).resize(size[::-1], Image.Resampling.LANCZOS)
-        pixels = torch.from_numpy(np.array(image)).permute(2, 0, 1)[None].float()  # (1, 3, H, W)
-        frames[index] = F.interpolate(pixels, seen, mode="bilinear", align_corners=True)[0]
+        frames[index] = read_frame(sequence, index, size, seen)
     return frames
+
+
+def read_frame(
+    sequence: Sequence, index: int, size: tuple[int, int], seen: tuple[int, int]
+) -> Tensor:
+    """Read one frame (3, h, w); see `read_frames`."""
+    image = Image.fromarray(sequence.frame(index)).resize(size[::-1], Image.Resampling.LANCZOS)
+    pixels = torch.from_numpy(np.array(image)).permute(2, 0, 1)[None].float()  # (1, 3, H, W)
+    return F.interpolate(pixels, seen, mode="bilinear", align_corners=True)[0]
 
 
 def pixel_scale(size: tuple[int, int], seen: tuple[int, int]) -> np.ndarray:

@@ -21,12 +21,14 @@ from lrtl.workflow.cache.lineages import Lineage, lineage_name, store_lineage, w
 from lrtl.workflow.cache.records import (
     Digests,
     Record,
+    as_computed,
     job_key,
     lineage_key,
     output_label,
     read_json,
     read_record,
     record_path,
+    serving,
     write_json,
     write_record,
 )
@@ -114,7 +116,8 @@ class Cache:
             return
         key, code = job_key(verdicts.settings[job.name], inputs), code_of_job(job)
         before = read_json(begun_path(job)) or {}
-        if before and (before.get("key") != key or edited_files(before.get("code"), code)):
+        keys = [job_key(settings, inputs) for settings in serving(verdicts.settings[job.name])]
+        if before and (before.get("key") not in keys or edited_files(before.get("code"), code)):
             remove(Path(f"{job.home}.partial"))  # a checkpoint tells by itself whether it fits
         record, digest = read_record(job.home), verdicts.digest(job.name)
         unrecorded = digest.data if digest and digest.intact is not False else None
@@ -173,7 +176,8 @@ class Cache:
         outputs |= changed_masks(job)
         begun = read_json(begun_path(job)) or {}
         code = begun.get("code") or code_of_job(job)
-        record = Record(verdicts.settings[job.name], self.hash_inputs(job), outputs, {}, code)
+        settings = as_computed(job, verdicts.settings[job.name])
+        record = Record(settings, self.hash_inputs(job), outputs, {}, code)
         return record._replace(first=begun.get("first"), imported=read_note(job.home) or None)
 
     def _keep(self, job: Job) -> Path | None:

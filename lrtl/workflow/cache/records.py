@@ -14,7 +14,8 @@ from lrtl.datasets.folder_rules import READER
 from lrtl.datasets.registry import DATASETS
 from lrtl.files.code import Code
 from lrtl.files.digests import hash_values
-from lrtl.files.formats import FORMAT, check_format
+from lrtl.files.formats import FORMAT, check_format, store_attributes
+from lrtl.files.precisions import OUTCOMES
 from lrtl.files.whole import RECORD, whole_file
 from lrtl.settings.comparing import canonical, unread_settings
 from lrtl.settings.custom import KEYS, upgraded
@@ -106,6 +107,22 @@ def settings_of(job: Job) -> Settings:
     is_folder = command.step.output == "sequence" and command.value("dataset") not in DATASETS
     settings = {name: " ".join(words) for name, words in meaning.items()}
     return settings | READER if is_folder else settings
+
+
+def serving(settings: Settings) -> list[Settings]:
+    """List a job's settings, and then those with each other precision that it may compute in."""
+    others = OUTCOMES.get(settings.get("precision", ""), ())
+    return [settings, *(settings | {"precision": precision} for precision in others)]
+
+
+def as_computed(job: Job, settings: Settings) -> Settings:
+    """Put the precision that a finished store states in the place of the one that was asked for."""
+    if "precision" not in settings or job.step.output not in ("flow", "tracks"):
+        return settings
+    with suppress(OSError, ValueError, KeyError):
+        computed = settings | {"precision": store_attributes(job.home)["precision"]}
+        return computed if computed in serving(settings) else settings
+    return settings
 
 
 def ignored_flags(command: Command) -> list[str]:

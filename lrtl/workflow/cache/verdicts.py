@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from lrtl.files.digests import Digest, digest_of
 from lrtl.files.imported import edited_among
+from lrtl.files.precisions import serves
 from lrtl.files.runs import is_converted
 from lrtl.workflow.cache import adoption
 from lrtl.workflow.cache.collected_video import MASKS, changed_masks, loses_no_edit
@@ -35,6 +36,7 @@ from lrtl.workflow.cache.records import (
     output_label,
     read_json,
     read_record,
+    serving,
     settings_of,
     without_unread,
 )
@@ -180,14 +182,19 @@ class Verdicts:
         return self._pending[job.name]
 
     def key_of(self, job: Job, lineage: Lineage) -> str | None:
-        """Find the `job_key` that a job is going to have, if its inputs can be foreseen."""
+        """Find the `job_key` that a job is going to have, if its inputs can be foreseen.
+
+        If the lineage knows the job in another precision that serves, the key is that one's.
+        """
         if job.name not in lineage.keys:
             inputs = {}
             for label, path in self.inputs[job.name].items():
                 if (digest := self._expected(job, path, lineage)) is None:
                     return lineage.keys.setdefault(job.name, None)
                 inputs[label] = digest
-            lineage.keys[job.name] = job_key(self.settings[job.name], inputs)
+            keys = [job_key(settings, inputs) for settings in serving(self.settings[job.name])]
+            known = (key for key in keys if lineage_key(key, job.name) in lineage.digests)
+            lineage.keys[job.name] = next(known, keys[0])
         return lineage.keys[job.name]
 
     def _expected(self, reader: Job, path: str, lineage: Lineage) -> str | None:
@@ -306,6 +313,8 @@ class Verdicts:
     def _differences(self, job: Job, record: Record) -> tuple[tuple[str, ...], tuple[str, ...]]:
         """List how a record differs from a job, and the inputs that cannot be compared yet."""
         was, now, inputs = record.settings, self.settings[job.name], self.inputs[job.name]
+        if serves(was.get("precision"), now.get("precision")) and "precision" in was:
+            now = now | {"precision": was["precision"]}
         reasons = [
             f"{name} was {was.get(name, 'the default')}, is now {now.get(name, 'the default')}"
             for name in sorted(was.keys() | now.keys())

@@ -12,19 +12,19 @@ from lrtl.motion.grids import AUXILIARY
 from lrtl.motion.trackers.cotracker import (
     VARIANTS,
     CoTracker,
+    CoTracker2,
     open_cotracker,
     released_clip,
     wanted_windows,
 )
 from tests.conftest import tracks_config
-from tests.motion.trackers.helpers import real_model
+from tests.motion.trackers.helpers import predict, real_model
 
 
 class StandIn(torch.nn.Module):
     """Points that move a px to the right from frame to frame; a frame's number is its colour."""
 
     window_len, model_resolution = 8, SEEN
-    forward_window = None
 
     def __init__(self):
         super().__init__()
@@ -58,7 +58,6 @@ class Attending(torch.nn.Module):
             tracker == "cotracker2",
             VARIANTS[tracker].build["window_len"],
         )
-        self.updated = []
 
     def forward(self, video, queries, iters):
         size, (frames, _, _, _), index = self.window_len, video[0].shape, queries[0, :, 0]
@@ -81,7 +80,6 @@ class Attending(torch.nn.Module):
         return positions[:, :frames], seen[:, :frames], torch.ones_like(seen)[:, :frames], None
 
     def forward_window(self, fmaps, coords, attention_mask, iters):
-        self.updated.append(coords.shape[2])
         mask = attention_mask[..., None]
         mean = (coords * mask).sum(2, keepdim=True) / mask.sum(2, keepdim=True)
         coords = coords + 0.1 * (mean - coords) + 0.1 * fmaps[..., None, None]
@@ -169,7 +167,6 @@ def test_tracks_are_those_of_the_released_schedule(config, tracker, frames, fram
     start, stop = released_clip(frame, frames)
     grid, points = adapter.auxiliary * adapter.scale, POINTS * adapter.scale
     queries = released_queries(points, frame - start, stop - start, grid)
-    model.updated.clear()
     expected, shown = whole_clip(model, adapter.images[start:stop], queries)
     rows = np.s_[first - start : last + 1 - start, : POINTS.shape[1]]
     others = np.arange(first, last + 1) != frame
@@ -177,14 +174,6 @@ def test_tracks_are_those_of_the_released_schedule(config, tracker, frames, fram
     assert np.abs(positions - expected)[others].max() < 1e-3
     assert (visible == (shown[rows] > 0.9))[others].all()
     assert np.ptp(expected) > 1
-
-
-def test_a_window_updates_the_points_queried_by_its_end(config):
-    model = Attending("cotracker2")
-    adapter = CoTracker(counted(40), config("cotracker2"), model)
-    adapter.auxiliary = adapter.auxiliary[:, :5]
-    adapter.track(POINTS, 20, 20, 24)  # windows begin at 8; the grids are at 13, 27
-    assert model.updated == [5, 5, 5 + 3, 5 + 3 + 5, 5 + 3 + 5]
 
 
 def test_auxiliary_grids():
@@ -210,25 +199,6 @@ def test_as_many_points_as_virtual_tracks_are_asked_for_as_they_are(config, trac
     adapter = CoTracker(counted(20), config(tracker, auxiliary="none"), model)
     adapter.track(np.zeros((2, 64), np.float32), 5, 5, 9)
     assert [len(queries) for _, queries in model.calls] == [64]
-
-
-def test_as_many_points_as_virtual_tracks_would_see_one_still_to_come(config):
-    """The real model, with 8 virtual tracks: a point of a later window changes no earlier one."""
-    model, images = real_model("cotracker2"), moving_texture(16)
-    generator = np.random.default_rng(2)
-    points = generator.uniform([[0], [0]], [[159], [119]], (2, 7)).astype(np.float32)
-
-    def change(masked):
-        tracks = []
-        for x in (10, 150):
-            adapter = CoTracker(Frames(images), config("cotracker2"), model)
-            adapter.variant = adapter.variant._replace(masked=masked)
-            adapter.auxiliary = np.array([[x], [60]], np.float32)
-            tracks.append(adapter._call(points, np.arange(16), 0, [12])[0][:4])
-        return np.abs(tracks[0] - tracks[1]).max()
-
-    assert change(masked=False) > 1e-3
-    assert change(masked=True) < 1e-4
 
 
 @pytest.mark.parametrize("window", [8, 16])
@@ -267,33 +237,14 @@ def test_settings_out_of_range_are_named(config):
         config("cotracker2", auxiliary="all")
 
 
-def predict(model, images, queries, both_ways):
-    """Tracks of the real predictor over a whole clip, for `queries` (N, 3) in px.
-
-    Returns:
-        positions (T, 2, N) in px and visibility (T, N).
-    """
-    from cotracker.predictor import CoTrackerPredictor
-
-    predictor = CoTrackerPredictor.__new__(CoTrackerPredictor)
-    torch.nn.Module.__init__(predictor)
-    predictor.model, predictor.interp_shape = model, SEEN
-    video = torch.from_numpy(np.stack(images)).permute(0, 3, 1, 2)[None].float()
-    queries = torch.tensor(queries, dtype=torch.float32)[None]
-    with torch.no_grad():
-        positions, visible = predictor._compute_sparse_tracks(
-            video, queries, backward_tracking=both_ways
-        )
-    return positions[0].transpose(1, 2).numpy(), visible[0].numpy()
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("frame", [14, 22])
 @pytest.mark.parametrize("tracker", ["cotracker2", "cotracker3_online"])
 def test_tracks_are_those_of_the_predictor(config, tracker, frame):
     """Positions to 1e-3 px within 5 frames of the query frame, with all points of the schedule."""
     model, images = real_model(tracker), moving_texture(25)
-    adapter = CoTracker(Frames(images), config(tracker), model)
+    build = CoTracker2 if tracker == "cotracker2" else CoTracker
+    adapter = build(Frames(images), config(tracker), model)
     adapter.auxiliary = adapter.auxiliary[:, ::10]  # 9 points in all, with 8 virtual tracks
     generator = np.random.default_rng(1)
     points = generator.uniform([[0], [0]], [[159], [119]], (2, 5)).astype(np.float32)

@@ -1,0 +1,156 @@
+"""Float16 is used only where a sample agrees with float32, and a store has one precision."""
+
+import numpy as np
+import pytest
+import torch
+
+from lrtl.machine import precision as machine
+from lrtl.motion.estimators.raft import Raft, RaftFlow
+from lrtl.motion.flow import estimate_flow
+from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.motion.tracks import track_sequence
+from lrtl.settings.methods import TRACKERS
+from lrtl.settings.stages import FlowConfig
+from tests.conftest import assert_same_bytes, tracks_config
+
+SIZE = (64, 96)
+
+
+@pytest.fixture
+def tensor_cores(monkeypatch):
+    monkeypatch.setattr(machine, "is_fast", lambda *_: True)
+
+
+class Shifted:
+    """A tracker whose points stay where they are in float32, and are shifted in float16."""
+
+    size, made_by = SIZE, {}
+
+    def __init__(self, frames, shift=0.0, hidden=0.0, overflows=None):
+        self.frames, self.shift, self.hidden, self.overflows = frames, shift, hidden, overflows
+
+    def use_precision(self, precision):
+        self.is_half = precision == "float16"
+
+    def track(self, points, frame, first, last):
+        positions = np.repeat(points[None], last - first + 1, 0)
+        visible = np.ones_like(positions[:, 0], bool)
+        if self.is_half:
+            positions[:, 0] += np.inf if frame == self.overflows else self.shift
+            visible[:, : round(self.hidden * points.shape[1])] = False
+        return positions, visible
+
+
+@pytest.fixture
+def track(short, tmp_path, monkeypatch):
+    """Write a store with `Shifted`. A finished one is returned with the shifts of its frames."""
+
+    def run(precision="float16", part="1/1", **faults):
+        tracker = Shifted(len(short.frames), **faults)
+        monkeypatch.setitem(TRACKERS, "cotracker2", lambda *_: tracker)
+        config = tracks_config(2, 4, tracker="chained_flow", size=SIZE, precision=precision)
+        object.__setattr__(config, "tracker", "cotracker2")
+        track_sequence(short.folder, tmp_path / "tracks.zarr", config, part)
+        if part != "1/1":
+            return None
+        store = TrackStore.open(tmp_path / "tracks.zarr")
+        return store.attributes, {store.read(t)[0][0, 0, 0] - t % 4 for t in range(tracker.frames)}
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("faults", "precision", "figures"),
+    [
+        ({"shift": 0.25}, "float16", (0.25, 0)),
+        ({"shift": 0.26}, "float32", (0.26, 0)),
+        ({"hidden": 7 / 384}, "float16", (0, 7 / 384)),
+        ({"hidden": 8 / 384}, "float32", (0, 8 / 384)),
+        ({"overflows": 0}, "float32", (None, 0)),
+    ],
+)
+def test_a_sample_decides_on_the_precision_of_tracks(
+    tensor_cores, track, capsys, faults, precision, figures
+):
+    attributes, shifts = track(**faults)
+    assert attributes["precision"] == precision
+    assert (*attributes["precision_check"].values(),) == pytest.approx(figures, abs=1e-4)
+    assert shifts == {faults.get("shift", 0) if precision == "float16" else 0}
+    assert ("Computing in float32" in capsys.readouterr().out) == (precision == "float32")
+
+
+def test_an_overflow_after_the_sample_starts_the_store_again_in_float32(
+    tensor_cores, track, capsys
+):
+    attributes, shifts = track(shift=0.125, overflows=3)
+    assert (attributes["precision"], shifts) == ("float32", {0})
+    assert "overflowed in the tracks of frame 3" in capsys.readouterr().out
+
+
+def test_a_part_that_overflows_stops_and_names_the_remedy(tensor_cores, track):
+    with pytest.raises(ValueError, match=r"frame 1 .* not finite.*float32"):
+        track(part="1/2", overflows=1)
+
+
+@pytest.mark.parametrize(
+    ("first", "then", "precision"),
+    [
+        ({"shift": 0.125}, {"shift": 0.125, "hidden": 0.5}, "float16"),
+        ({"shift": 1.0}, {"shift": 0.125}, "float32"),
+        ({"precision": "float32"}, {"shift": 0.125}, "float32"),
+        ({"shift": 0.125}, {"precision": "float32"}, "float32"),
+    ],
+)
+def test_a_continued_store_has_one_precision(tensor_cores, track, first, then, precision):
+    track(part="1/2", **first)
+    attributes, shifts = track(**then)
+    assert attributes["precision"] == precision
+    assert shifts == {0.125 if precision == "float16" else 0}
+
+
+def test_without_tensor_cores_nothing_is_compared(track):
+    attributes, shifts = track(shift=0.125)
+    assert (attributes["precision"], shifts) == ("float32", {0})
+    assert "precision_check" not in attributes
+
+
+@pytest.fixture
+def flow(short, tmp_path):
+    torch.manual_seed(0)
+    torch.save(Raft(small=True).state_dict(), tmp_path / "raft.pth")
+
+    def run(precision, estimator="raft_small"):
+        weights = tmp_path / "raft.pth" if estimator == "raft_small" else None
+        out = tmp_path / f"{precision}.zarr"
+        estimate_flow(short.folder, out, FlowConfig(estimator, SIZE, (2,), 2, precision, weights))
+        return out
+
+    return run
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("estimator", ["raft_small", "dis"])
+def test_float16_on_a_cpu_gives_the_store_of_float32(flow, estimator):
+    assert_same_bytes(flow("float16", estimator), flow("float32", estimator))
+
+
+@pytest.mark.long
+def test_flow_in_float16_is_near_float32_and_says_how_near(tensor_cores, flow):
+    half, exact = (FlowStore.open(flow(precision)) for precision in ("float16", "float32"))
+    assert half.attributes["precision"] == "float16"
+    assert 0 < half.attributes["precision_check"]["median_px"] < 0.02
+    assert np.abs(half.read(1, 2) - exact.read(1, 2)).mean() < 0.02
+
+
+@pytest.mark.long
+def test_flow_that_float16_moves_is_computed_in_float32(tensor_cores, flow, monkeypatch):
+    estimate = RaftFlow.flow
+
+    def moved(self, first, second):
+        return estimate(self, first, second) + 0.04 * (self.precision == "float16")
+
+    monkeypatch.setattr(RaftFlow, "flow", moved)
+    found, exact = (FlowStore.open(flow(precision)) for precision in ("float16", "float32"))
+    assert found.attributes["precision"] == "float32"
+    assert found.attributes["precision_check"]["median_px"] > 0.05
+    assert (found.read(1, 2) == exact.read(1, 2)).all()
