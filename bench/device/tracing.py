@@ -25,6 +25,7 @@ IN_HALF = {
     *("scaled_dot_product_attention", "multi_head_attention_forward"),
 }
 IN_FLOAT = {"layer_norm", "group_norm", "softmax", "log_softmax", "sum", "exp", "grid_sample"}
+FLOPS = flop_registry | {torch.ops.aten._addmm_activation: flop_registry[torch.ops.aten.addmm]}
 WITHOUT_KERNEL = {"empty", "empty_like", "empty_strided", "new_empty", "_unsafe_view"}
 SAMPLING = {"gather", "index", "grid_sampler_2d"}  # these read as many values as they write
 
@@ -39,7 +40,7 @@ class Trace(TorchDispatchMode):
 
     def __torch_dispatch__(self, function, types, arguments=(), options=None):
         options = options or {}
-        count = flop_registry.get(function.overloadpacket)
+        count = FLOPS.get(function.overloadpacket)
         if count is None:
             with self:  # under inference_mode composite operations arrive whole
                 out = function.decompose(*arguments, **options)

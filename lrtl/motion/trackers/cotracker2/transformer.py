@@ -85,8 +85,7 @@ def over_time(queries: Tensor, keys: Tensor, values: Tensor, own_frames: Tensor)
 
 def _attend_in_frames(attention: Any, mlp: Any, tokens: Tokens, context: Tensor) -> Tokens:
     """Attend to a context (M, S, C) within each frame, by taking the frames for further heads."""
-    projected = _project(attention, tokens.normed, context)
-    found = _attention(*(one.flatten(1)[None] for one in projected))
+    found = _attention(*(x.flatten(1)[None] for x in _project(attention, tokens.normed, context)))
     return _finish(attention, mlp, tokens, found.view(tokens.normed.shape))
 
 
@@ -114,7 +113,7 @@ def _finish(attention: Any, mlp: Any, tokens: Tokens, found: Tensor) -> Tokens:
 
 def _with_gelu(layer: nn.Linear, tokens: Tensor) -> Tensor:
     if tokens.is_cpu or tokens.dtype == torch.float32:
-        return F.gelu(layer(tokens), approximate="tanh")
+        return torch.ops.aten.gelu_(layer(tokens), approximate="tanh")  # in place, for small cards
     # On a GPU, the product's own kernel applies this GELU. On a CPU, it would apply the exact one.
     hidden = torch._addmm_activation(
         layer.bias, tokens.flatten(0, 1), layer.weight.T, use_gelu=True
