@@ -399,7 +399,7 @@ datasets:
     flow: {estimator: dis_fast, size: [180, 320], gaps: [-1, 1], updates: 1, precision: float32}
     tracks: {
       tracker: chained_flow, size: [180, 320], radius: 20, windows: reflected, stride: 6,
-      queries: every_frame, coverage: 0.95, precision: float32,
+      queries: every_frame, coverage: 0.95, auxiliary: paper, precision: float32,
     }
     samples: {
       quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,
@@ -421,7 +421,7 @@ datasets:
     flow: {estimator: dis, size: [270, 480], gaps: [-1, 1], updates: 1, precision: float32}
     tracks: {
       tracker: chained_flow, size: [270, 480], radius: 20, windows: reflected, stride: 6,
-      queries: every_frame, coverage: 0.95, precision: float32,
+      queries: every_frame, coverage: 0.95, auxiliary: paper, precision: float32,
     }
     samples: {
       quad_gaps: [1], flow_size: [64, 128], flow_centre: median, track_count: 1024,

@@ -9,7 +9,7 @@ stores:
   tracks:
     laptop: {
       tracker: long_dis, size: [320, 568], radius: 25, windows: shifted, stride: 8,
-      queries: every_frame,
+      queries: every_frame, auxiliary: paper, precision: float32,
     }
     # These are enough to link objects.
     instant: {flow: instant, tracker: chained_flow, radius: 10, stride: 4, windows: reflected}

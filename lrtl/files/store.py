@@ -19,6 +19,7 @@ import tempfile
 import warnings
 from collections.abc import Generator
 from contextlib import ExitStack, contextmanager, suppress
+from itertools import batched
 from math import prod
 from pathlib import Path
 from typing import Any, Self, cast
@@ -31,6 +32,7 @@ from zarr.storage import LocalStore
 
 from lrtl.files.formats import FORMAT, LaterFormatError, check_format, same_store
 from lrtl.files.precisions import CHECK, serves
+from lrtl.files.shards import is_intact, shard_of
 from lrtl.files.whole import check_folder, write_sums
 
 MISSING = np.iinfo(np.int16).min
@@ -128,7 +130,7 @@ class Store:
             group = zarr.open_group(new, mode="w", zarr_format=3, attributes=attributes)
             for name, array in layout.items():
                 chunks = (1,) * len(units) + array["shape"][len(units) :]
-                _create(group, name, array, chunks, level=1)  # `finish` compresses it again
+                _create(group, name, array, chunks)
             try:
                 new.rename(partial)
             except OSError:
@@ -218,14 +220,25 @@ class Store:
         if self.is_sparse or self.has_repeats:
             target = _create(group, name, array, (*ones, 1, *unit))
             for index in map(tuple, np.argwhere(self._done).tolist()):
-                target[index] = self._stored(name, index)
+                _write_chunk(target, index, self._encoded(name, index))
             return
         target = _create(group, name, array, (*ones, 1, *unit), (*ones, length, *unit))
         for first in np.ndindex(*leading):
-            for start in range(0, frames, length):
-                stop = min(start + length, frames)
-                shard = [self._stored(name, (*first, frame)) for frame in range(start, stop)]
-                target[(*first, slice(start, stop))] = np.stack(shard)
+            for number, some in enumerate(batched(range(frames), length)):  # noqa: B911
+                chunks = [self._encoded(name, (*first, frame)) for frame in some]
+                _write_chunk(target, (*first, number), shard_of(chunks, length))
+
+    def _encoded(self, name: str, unit: tuple[int, ...]) -> bytes:
+        """Read a chunk of the partial store as it is on disk. An empty one has no file there."""
+        path = _chunk_path(self._array(name), unit)
+        if path.exists() and is_intact(chunk := path.read_bytes()):
+            return chunk
+        values = self._stored(name, unit)  # this names any damage
+        files: dict[str, Any] = {}
+        alone = self._layout[name] | {"shape": self._array(name).chunks}
+        encoded = _create(zarr.create_group(files), name, alone, alone["shape"])
+        encoded[:] = values.reshape(encoded.shape)
+        return files[f"{name}/{_chunk_key(encoded, ())}"].to_bytes()
 
     def _array(self, name: str) -> zarr.Array:
         """Open an array once, since parsing its metadata takes as long as writing a chunk."""
@@ -274,14 +287,25 @@ def array_of(group: zarr.Group, name: str) -> zarr.Array:
     return cast(zarr.Array, group[name])
 
 
-def _create(
-    group, name, array: dict, chunks: tuple, shards: tuple | None = None, level: int = 5
-) -> zarr.Array:
+def _chunk_key(array: zarr.Array, first: tuple[int, ...]) -> str:
+    """Name the chunk or shard that has these first indices, and 0 in the others."""
+    return array.metadata.encode_chunk_key(first + (0,) * (array.ndim - len(first)))
+
+
+def _chunk_path(array: zarr.Array, first: tuple[int, ...]) -> Path:
+    return cast(LocalStore, array.store).root / array.path / _chunk_key(array, first)
+
+
+def _write_chunk(array: zarr.Array, first: tuple[int, ...], data: bytes) -> None:
+    path = _chunk_path(array, first)
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(data)
+
+
+def _create(group, name, array: dict, chunks: tuple, shards: tuple | None = None) -> zarr.Array:
     """Create an array with core codecs only: little-endian bytes, Blosc zstd, crc32c."""
     dtype = array["dtype"]
-    codec = BloscCodec(
-        cname="zstd", clevel=level, shuffle="shuffle", typesize=np.dtype(dtype).itemsize
-    )
+    codec = BloscCodec(cname="zstd", clevel=5, shuffle="shuffle", typesize=np.dtype(dtype).itemsize)
     return group.create_array(
         name,
         shape=array["shape"],

@@ -34,7 +34,7 @@ from lrtl.settings.excerpts import Excerpts
 from lrtl.settings.methods import ESTIMATORS, IMPORTED
 from lrtl.settings.stages import FlowConfig
 
-WRITERS = 3  # threads; a large GPU estimates a pair in less time than one thread stores it
+WRITERS = 4  # threads; a large GPU estimates a pair in less time than one thread stores it
 
 type Pair = tuple[int, int]  # the frames from which and to which a flow leads
 

@@ -14,7 +14,6 @@ from lrtl.settings.comparing import DEFAULTS
 from lrtl.settings.config import check
 from lrtl.settings.layers import ROOT, layered
 from lrtl.settings.resolve import merged_as_papers, resolve
-from lrtl.workflow.planning.changed_defaults import SHORTENED_STORES
 from tests.compat.defaults import describe_run
 from tests.compat.fixtures import (
     FOLDER_TARGET,
@@ -64,13 +63,9 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
             assert config["tables"][dataset] == rows
         for run, settings in was["runs"].items():
             keys = differences(describe_run(config, *run.split()), settings)
-            if run.split()[1].removesuffix("_as_paper") in SHORTENED_STORES.values():
-                keys = keys.keys() - {"stores.tracks", "tracks.radius"}
-            changed |= {(preset, run.split()[0], key) for key in keys}
-    benchmarks = "davis", "segtrackv2", "fbms59"
-    expected = {*product(["paper", "gpu"], benchmarks, ["samples.batches", "network.resize"])}
-    expected |= {*product(["paper"], benchmarks, ["samples.track_count"])}
-    assert changed == expected | {*product(["paper", "gpu"], ["davis"], ["flow.davis_frames"])}
+            changed |= {(preset, key) for key in keys}
+    precisions = product(["paper", "gpu"], ["flow.precision", "tracks.precision"])
+    assert changed == {*precisions, ("paper", "tracks.auxiliary")}
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():

@@ -319,3 +319,20 @@ def test_tracks_sum_back_exactly(tmp_path):
     np.testing.assert_array_equal(visible, visibility[0])
     assert (window.tolist(), index) == ([0, 1, 2, 3, 4], 2)
     np.testing.assert_array_equal(store.read(1)[0], positions[1][..., :4])
+
+
+def test_copied_chunks_give_the_shards_that_zarr_writes(tmp_path, monkeypatch):
+    """The last shard is short, and one unit was never written."""
+    monkeypatch.setattr(module, "SHARD_UNITS", 3)
+    store = FlowStore.build(tmp_path / "ours.zarr", 5, (24, 32), {"gaps": [1]})
+    for frame, flow in enumerate(np.random.default_rng(0).normal(size=(4, 2, 24, 32))):
+        store.write(0, frame, flow)
+    store.finish()
+    ours = zarr.open_array(tmp_path / "ours.zarr/flow")
+    theirs = zarr.from_array(
+        tmp_path / "theirs", data=ours, write_data=False, fill_value=ours.fill_value
+    )
+    theirs.with_config({"write_empty_chunks": True})[:] = ours[:]
+    for shard in ("c/0/0/0/0/0", "c/0/1/0/0/0"):
+        expected = (tmp_path / "theirs" / shard).read_bytes()
+        assert (tmp_path / "ours.zarr/flow" / shard).read_bytes() == expected

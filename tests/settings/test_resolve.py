@@ -26,7 +26,7 @@ def test_layers_overlay_each_other(config):
     config["preset"] = "cpu"
     cpu = resolve(config, "davis", "flow_only")
     assert cpu["flow"]["estimator"] == "raft_refined"
-    assert cpu["flow"]["updates"] == 12 and cpu["flow"]["precision"] == paper["flow"]["precision"]
+    assert cpu["flow"]["updates"] == 12 and cpu["flow"]["precision"] == config["flow"]["precision"]
     assert cpu["losses"]["trajectory_weight"] == 0
     assert resolve(config, "demo")["flow"]["estimator"] == "dis_fast"
     assert config["losses"]["trajectory_weight"] == 5e-5  # untouched
