@@ -94,8 +94,8 @@ def assert_jobs_used_the_card(environment, expected):
 def kernels_of_a_curve(precision):
     """Name a kernel and its type for each subcommand that a learning curve runs on a GPU."""
     return {
-        "flow": ("grid_sampler_2d", "float32"),
-        **({"tracks": ("addmm", precision)} if HAS_COTRACKER else {}),
+        "flow": ("convolution", "float16"),
+        **({"tracks": ("addmm", "float16")} if HAS_COTRACKER else {}),
         "train": ("convolution_backward", precision),
         "score-snapshots": ("native_group_norm", "float32"),
     }
