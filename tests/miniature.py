@@ -33,7 +33,10 @@ MINIATURE = {
     "sequences": "dog",
     "seeds": [0],
     "flow": {"size": [128, 224]},
-    "tracks": {"tracker": TRACKER, "size": [32, 56] if HAS_COTRACKER else [128, 224], "radius": 4},
+    "tracks": {
+        **{"tracker": TRACKER, "size": [32, 56] if HAS_COTRACKER else [128, 224], "radius": 4},
+        "auxiliary": "paper",  # these grids shrink with the frames
+    },
     "samples": {
         **{"quads": 1, "quad_offset": 2, "flow_size": [128, 224], "context": 2},
         **{"track_count": 100, "track_least": 16, "track_filter": 3},

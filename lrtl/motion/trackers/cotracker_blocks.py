@@ -36,9 +36,10 @@ def in_blocks(model: Any) -> Generator[None]:
         for name in ATTENTION_LAYERS:
             for layer in getattr(getattr(model, "updateformer", None), name, ()):
                 replace(layer, "forward", _attend)
-        replace(model, "get_track_feat", _support_only)
-        replace(model, "get_correlation_feat", _DeferredCorrelations)
-        replace(getattr(model, "corr_mlp", None), "forward", _embed_correlations)
+        if hasattr(model, "corr_mlp"):  # CoTracker2 lacks it, and comes here only as a reference
+            replace(model, "get_track_feat", _support_only)
+            replace(model, "get_correlation_feat", _DeferredCorrelations)
+            replace(model.corr_mlp, "forward", _embed_correlations)
         yield
 
 
