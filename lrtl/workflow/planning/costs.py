@@ -34,7 +34,9 @@ from lrtl.workflow.planning.lengths import (
 )
 
 # CoTracker2's work that does not grow with the query points is as large as that of this many.
-FIXED_POINTS, PAPER_POINTS = 1056, 25620
+# It depends on the auxiliary grids.
+FIXED_POINTS = {"released": 2130, "paper": 890, "none": 85}
+PAPER_POINTS = 25620
 # With `queries: shared`, these values of `coverage` leave these fractions of its FLOPs.
 SHARED_WORK = (0.8, 0.95, 1.0), (0.14, 0.28, 1.0)
 # The work of a frame that a shifted window adds, relative to the mean of a window's stored frames.
@@ -202,7 +204,8 @@ def _parts(job: Job, device: str, footage: list[Footage], costs: Costs) -> list[
 
 def _tracking_factor(command: Command, frames: int) -> float:
     """Relate a learned tracker's work per stored point to that of the paper's setting."""
-    factor = (1 + FIXED_POINTS / _points(command)) / (1 + FIXED_POINTS / PAPER_POINTS)
+    fixed = FIXED_POINTS[command.value("auxiliary", "released")]
+    factor = (1 + fixed / _points(command)) / (1 + FIXED_POINTS["released"] / PAPER_POINTS)
     if command.value("queries") == "shared":  # these tracks are long enough for shifted windows
         return factor * float(np.interp(float(command.value("coverage")), *SHARED_WORK))
     radius = command.number("radius")
