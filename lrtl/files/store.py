@@ -34,6 +34,7 @@ from lrtl.files.precisions import CHECK, serves
 from lrtl.files.whole import check_folder, write_sums
 
 MISSING = np.iinfo(np.int16).min
+NO_INDEX = -1  # fills counts and indices, which `_FillValue` would turn into floats in xarray
 SHARD_UNITS = 64
 SHARD_BYTES = 128 * 2**20  # the largest shard, uncompressed; it is written from memory
 SMALL = 1024  # bytes; arrays with smaller units are one chunk when finished
@@ -210,7 +211,9 @@ class Store:
         unit = array["shape"][self._done.ndim :]
         unit_bytes = prod(unit) * np.dtype(array["dtype"]).itemsize
         if unit_bytes < SMALL:
-            _create(group, name, array, array["shape"])[:] = self._stored(name, ())
+            values = self._stored(name, ())
+            values[~self._done] = _fill_value(array)  # an earlier release may have begun the store
+            _create(group, name, array, array["shape"])[:] = values
             return
         length = min(max(SHARD_BYTES // unit_bytes, 1), SHARD_UNITS, frames)
         ones = (1,) * len(leading)
@@ -289,11 +292,18 @@ def _create(
         shards=shards,  # their index is under crc32c by default
         dtype=dtype,
         compressors=[codec, Crc32cCodec()] if array.get("compressed", True) else [Crc32cCodec()],
-        fill_value=MISSING if dtype == "int16" else 0,
+        fill_value=_fill_value(array),
         dimension_names=array["dimensions"],
         attributes=array.get("attributes"),
         config={"write_empty_chunks": True},
     )
+
+
+def _fill_value(array: dict) -> float:
+    """Choose what the missing units of an array read as. It is no valid value, if there is one."""
+    if "_FillValue" in array.get("attributes", {}):
+        return array["attributes"]["_FillValue"]
+    return {"f": np.nan, "i": NO_INDEX}.get(np.dtype(array["dtype"]).kind, 0)
 
 
 def _remove(store: Path) -> None:
