@@ -37,7 +37,7 @@ class FeatureStore(Store):
             "shape": shape,
             "dtype": "int8",
             "dimensions": [*grid, "channel"],
-            "attributes": {"scale_factor": INT8_STEP},
+            "attributes": {"scale_factor": INT8_STEP, "_FillValue": np.iinfo(np.int8).min},
             "compressed": False,
         }
         arrays = {
