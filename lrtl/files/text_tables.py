@@ -2,49 +2,26 @@
 
 Such a table is a data frame whose cells are strings or `Score`s. Its first column names the rows.
 A column is named by its heading, or by a pair of a group and a heading.
+Under the heading `LABELS`, LaTeX sets `L_x` as a loss.
 """
 
 import math
 import re
-import unicodedata
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from pathlib import Path
 
 import pandas as pd
 
+from lrtl.files.latex import FOREIGN_COMMAND, FOREIGN_DEFINITION, as_latex
 from lrtl.files.whole import whole_file
 
 MARKDOWN = re.compile(r"[\\`*|]|(?<![^\W_])_|_(?![^\W_])|(?<=\])[(\[]")  # escaped by a backslash
 ENTITIES = str.maketrans({"&": "&amp;", "<": "&lt;", ">": "&gt;", "~": "&#126;", "$": "&#36;"})
-GREEK = "αβγδεζηθικλμνξπρστυφχψωΓΔΘΛΞΠΣΦΨΩ"  # the letters for which LaTeX has a command
-LOSS = re.compile(r"\bL\\_([a-z]+(?:@\d+)?)\b(?!\\_)")  # the papers' name of a loss, once escaped
-
-
-def _greek_command(letter: str) -> str:
-    name = unicodedata.name(letter).split()[-1].replace("LAMDA", "LAMBDA")
-    return rf"$\{name.capitalize() if letter.isupper() else name.lower()}$"
-
-
-LATEX = str.maketrans(
-    {character: f"\\{character}" for character in "&%$#_{}"}
-    | {letter: _greek_command(letter) for letter in GREEK}
-    | {
-        "\\": r"\textbackslash{}",
-        "~": r"\textasciitilde{}",
-        "^": r"\textasciicircum{}",
-        "<": r"\textless{}",
-        ">": r"\textgreater{}",
-        "|": r"\textbar{}",
-        "`": r"\textasciigrave{}",
-        "±": r"$\pm$",
-        "≤": r"$\leq$",
-        "≥": r"$\geq$",
-        "−": "$-$",
-    }
-)
+LABELS = "Method"  # the heading of a first column with labels; any other one has names
+LOSS = re.compile(r"\bL\\_([a-z]+(?:@\d+)?)\b(?!\\_)")  # a loss in a label, once escaped
 
 
 @dataclass(frozen=True)
@@ -109,14 +86,18 @@ def _latex(text: pd.DataFrame, notes: Sequence[str], best_in_rows: bool) -> str:
     groups, headings = zip(*_headings(text), strict=True)
     rows = [*text.itertuples(index=False, name=None)]
     best = _best_cells(rows, groups, best_in_rows)
+    labels = [row[0] for row in rows] if headings[0] == LABELS else []
+    losses = {name for label in labels for name in LOSS.findall(_as_latex(str(label)))}
     lines = [rf"\begin{{tabular}}{{l{'c' * (len(headings) - 1)}}}", r"\toprule"]
     lines += _group_lines(groups) if any(groups) else []
     lines += [_latex_row([*map(_as_latex, headings)]), r"\midrule"]
-    for i, row in enumerate(rows):
-        lines.append(_latex_row([_latex_cell(cell, (i, j) in best) for j, cell in enumerate(row)]))
+    for i, (name, *others) in enumerate(rows):
+        cells = [_latex_cell(cell, (i, j) in best) for j, cell in enumerate(others, 1)]
+        lines.append(_latex_row([_as_latex(str(name), losses), *cells]))
     lines += [r"\bottomrule", r"\end{tabular}"]
-    lines += [rf"\par\smallskip{{\footnotesize {_as_latex(note)}\par}}" for note in notes]
-    return "\n".join(lines)
+    lines += [rf"\par\smallskip{{\footnotesize {_as_latex(note, losses)}\par}}" for note in notes]
+    table = "\n".join(lines)
+    return f"{FOREIGN_DEFINITION}\n{table}" if FOREIGN_COMMAND in table else table
 
 
 def _best_cells(rows: list[tuple], groups: Sequence[str], in_rows: bool) -> set[tuple[int, int]]:
@@ -155,15 +136,14 @@ def _latex_cell(cell: Score | str, is_best: bool) -> str:
     return _as_latex(str(cell))
 
 
-def _as_latex(text: str) -> str:
-    escaped = re.sub("-(?=-)", "-{}", _one_line(text).translate(LATEX))  # -- would be a dash
-    escaped = LOSS.sub(_loss_symbol, escaped)
-    return re.sub(r"^(?=[\[*])", "{}", escaped)  # the \\ that ends the row before takes [ and *
+def _as_latex(text: str, losses: Collection[str] = ()) -> str:
+    """Escape a text, and set some names of losses in it as symbols."""
 
+    def symbol(name: re.Match[str]) -> str:
+        index = r"\tau" if name[1] == "tau" else rf"\mathrm{{{name[1]}}}"
+        return rf"$\mathcal{{L}}_{{{index}}}$" if name[1] in losses else name[0]
 
-def _loss_symbol(name: re.Match[str]) -> str:
-    index = r"\tau" if name[1] == "tau" else rf"\mathrm{{{name[1]}}}"
-    return rf"$\mathcal{{L}}_{{{index}}}$"
+    return LOSS.sub(symbol, as_latex(_one_line(text)))
 
 
 def _one_line(text: str) -> str:

@@ -7,7 +7,8 @@ import pandas as pd
 import pytest
 from markdown_it import MarkdownIt
 
-from lrtl.files.text_tables import GREEK, Score, write_text
+from lrtl.files.latex import GREEK
+from lrtl.files.text_tables import Score, write_text
 from tests.files.helpers import NAMES, compile_latex
 
 
@@ -66,11 +67,43 @@ def test_the_best_score_of_a_row_is_sought_within_its_group(tmp_path):
 
 @pytest.mark.long
 def test_any_name_compiles(tmp_path):
-    latin = [name for name in NAMES if "猫" not in name]  # other scripts need XeLaTeX or LuaLaTeX
-    names = [*latin, GREEK, "L_f + L_tau", "L_rec@3", "L_my_loss", "é ≤ −1", "{", "%", "\\", "[a"]
+    names = [*NAMES, GREEK, "L_f + L_tau", "L_rec@3", "L_my_loss", "é ≤ −1", "{", "%", "\\", "[a"]
+    names += ["мышь", "e\u0301 q\u0301", "chuột 🐭", "\x01\x7f\u200b", "όνομα", "\x01a"]
+    names += ["".join(map(chr, range(first, first + 16))) for first in range(0xA0, 0x200, 16)]
     text = {("", "Method"): names, ("A & B", "J_1"): [*map(Score, range(len(names)))]}
     write_text(pd.DataFrame(text), tmp_path / "a.csv", ["100 % of a_b}"])
     compile_latex([tmp_path / "a.tex"], tmp_path)
     assert (
         r"$\mathcal{L}_{\mathrm{f}}$ + $\mathcal{L}_{\tau}$ & " in (tmp_path / "a.tex").read_text()
     )
+
+
+@pytest.mark.parametrize("heading", ["Sequence", "Video", "Row", "Experiment"])
+def test_a_name_is_no_loss(tmp_path, heading):
+    write_text(pd.DataFrame({heading: ["L_eye", "L_t"], "L_f": "L_f"}), tmp_path / "a.csv", ["L_t"])
+    assert "$" not in (tmp_path / "a.tex").read_text()
+    assert latex_rows(tmp_path / "a.tex")[1] == r"L\_eye & L\_f"
+
+
+def test_a_note_sets_only_the_losses_of_the_labels(tmp_path):
+    write_text(pd.DataFrame({"Method": ["L_t"]}), tmp_path / "a.csv", ["L_t fails on L_eye"])
+    assert r"$\mathcal{L}_{\mathrm{t}}$ fails on L\_eye" in (tmp_path / "a.tex").read_text()
+
+
+@pytest.mark.long
+def test_a_character_that_the_fonts_lack_is_shown_by_its_code_point(tmp_path):
+    write_text(pd.DataFrame({"Video": ["猫", "þ", "e\u0301"]}), tmp_path / "a.csv")
+    first, *_ = (tmp_path / "a.tex").read_text().splitlines()
+    cat, thorn, accented = latex_rows(tmp_path / "a.tex")[1:]
+    assert accented == "é"
+    lines = [first]
+    for encoding, cell, shown in (
+        ("OT1", cat, "[U+732B]"),
+        ("OT1", thorn, "[U+00FE]"),
+        ("T1", cat, "[U+732B]"),
+        ("T1", thorn, "þ"),
+    ):
+        boxes = rf"\fontencoding{{{encoding}}}\selectfont\sbox0{{{cell}}}\sbox2{{{shown}}}"
+        lines.append(rf"{boxes}\ifdim\wd0=\wd2 same\else\errmessage{{it differs}}\fi")
+    (tmp_path / "b.tex").write_text("\n".join(lines))
+    assert compile_latex([tmp_path / "b.tex"], tmp_path).exists()
