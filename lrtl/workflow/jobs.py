@@ -16,8 +16,9 @@ from lrtl.settings.stages import PACE
 from lrtl.settings.subcommands import Step, step_of
 
 END_OF_COMMAND = re.compile(r"\d?>.*|\|\|?|&&|;")
-# An output stays current if these change. A recording counts by its content, wherever it lies.
-WITHOUT_EFFECT = ("threads", "device", "mirror", "part", "recording", *PACE)
+# An output stays current if these change. A recording counts by its content, wherever it lies. The
+# remarks of a table only describe the settings of its inputs.
+WITHOUT_EFFECT = ("threads", "device", "mirror", "part", "recording", "remarks", *PACE)
 IMPLIED = FORMER_DEFAULTS | DEFAULTS  # the values of flags that are left out
 SINGLE_QUOTED_WORD = re.compile(r"(?:[^ \t\r\n']+|'[^']*')+")
 SHIPPED_RUN = re.compile(r".*/(?=models/shipped/)")
