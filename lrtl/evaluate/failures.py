@@ -6,12 +6,13 @@ from typing import Any
 
 import pandas as pd
 
+from lrtl.evaluate.versions import write_versions
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.text_tables import write_text
 
 GOOD_J = 70  # a video with a lower J fails
 MIN_GAIN = 5  # points of J by which a score is clearly better
 MARGIN = 0.1  # the fraction by which a loss is clearly lower
+MIN_RELATIVE_LOSS = 1e-6  # a video's loss below this fraction of the largest is rounding noise
 FAILURES = {
     "motion": "the motion does not show the object",
     "network": "the network has not learned the object",
@@ -63,12 +64,13 @@ def _recovers(better: float, worse: float) -> bool:
     return better >= max(GOOD_J, worse + MIN_GAIN)
 
 
-def write_diagnosis_table(rows: list[Path], out: Path) -> None:
-    """Collect the diagnoses of sequences, the worst first, with a short version as text.
+def write_diagnosis_table(rows: list[Path], out: Path, *, remarks: list[str] | None = None) -> None:
+    """Collect the diagnoses of sequences, the worst first, with a short version and a page.
 
     Args:
         rows: the CSV files from `lrtl diagnose`, one per sequence.
         out: the CSV file to write.
+        remarks: sentences that say what the scores are, for all versions but the CSV file.
     """
     table = pd.concat([read_csv(path, dtype={"sequence": str}) for path in rows])
     first = [name for name in FIRST_COLUMNS if name in table]
@@ -78,12 +80,18 @@ def write_diagnosis_table(rows: list[Path], out: Path) -> None:
     write_csv(table, out)
     text = table.reindex(columns=[*HEADINGS]).map(lambda cell: _format(cell, 1))
     text = text.rename(columns=HEADINGS)
+    notes = [*(remarks or [])]
     for loss in losses_in(table):
-        single = table[f"{loss}_single"]
-        if "J" not in table and f"{loss}_true" in table and (single > 0).all():
-            ratios = (table[f"{loss}_true"] / single).map(lambda ratio: _format(ratio, 2))
-            text[f"{loss}: true / single"] = ratios.array
-    write_text(text, out, [*_notes(table, out)])
+        if "J" in table or f"{loss}_true" not in table:
+            continue
+        true, single = table[f"{loss}_true"], table[f"{loss}_single"]
+        has_ratio = single > MIN_RELATIVE_LOSS * single.abs().max()
+        ratios = (true / single.where(has_ratio)).map(lambda ratio: _format(ratio, 2))
+        text[f"{loss}: true / single"] = ratios.array
+        if has_ratio.any() and (names := [*table["sequence"][true.notna() & ~has_ratio]]):
+            reason = "a single segment's loss is not above 0"
+            notes.append(f"The {loss} loss has no ratio where {reason}: {', '.join(names)}.")
+    write_versions(text, out, [*notes, *_notes(table, out)])
 
 
 def _format(cell: str | float, decimals: int) -> str:

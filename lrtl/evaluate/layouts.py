@@ -5,11 +5,12 @@ from typing import Any
 
 import pandas as pd
 
-from lrtl.files.text_tables import Score
+from lrtl.files.text_tables import LABELS, Score
 from lrtl.settings.resolve import AS_PAPER
 
 type Cell = Callable[[pd.Series], Score | str]  # of a line of the CSV table
 
+NAMES = "Experiment"  # the heading of a first column that has no labels
 AS_PAPER_HEADING = "J, paper's protocol"
 REPORTED_HEADING = "J in the paper"
 LABEL_FREE_HEADING = "J, label-free"
@@ -59,11 +60,13 @@ def lay_out(
     columns: Mapping[str, Cell],
     group: str = "",
     order: Sequence[str] = (),
+    first: str = LABELS,
 ) -> pd.DataFrame:
     """Give each value of the column `row` a row, and repeat `columns` for each value of `group`.
 
     The lines of one row and group are joined, so that a reported result stands beside ours. The
-    groups are in the `order` given, or else in that of the table.
+    groups are in the `order` given, or else in that of the table. `first` is the heading of the
+    column that names the rows.
     """
     is_grouped = bool(group) and table[group].nunique() > 1
     labels = [*dict.fromkeys(table[row])]
@@ -76,7 +79,7 @@ def lay_out(
             cells = text.setdefault(name, dict.fromkeys(labels, ""))
             if str(content := cell(line)):
                 cells[line[row]] = content
-    named = {("", "Method"): labels} | {name: [*cells.values()] for name, cells in text.items()}
+    named = {("", first): labels} | {name: [*cells.values()] for name, cells in text.items()}
     return pd.DataFrame(named, dtype=object)
 
 
@@ -126,7 +129,7 @@ def by_sequence(ours: pd.DataFrame, reported: pd.DataFrame) -> pd.DataFrame:
 
 def by_pair(pairs: pd.DataFrame) -> pd.DataFrame:
     """Lay out the differences in J of pairs of experiments, each with its 95 % interval."""
-    text = {"Method": [*pairs["experiment"]], "Compared with": [*pairs["compared_with"]]}
+    text = {NAMES: [*pairs["experiment"]], "Compared with": [*pairs["compared_with"]]}
     measures = {
         AS_PAPER_HEADING: ["J_as_paper_difference", "J_as_paper_low", "J_as_paper_high"],
         LABEL_FREE_HEADING: ["J_difference", "low", "high"],

@@ -15,13 +15,14 @@ from cyclopts import Parameter
 from lrtl.datasets.layout import VOID, Sequence, checked_masks
 from lrtl.datasets.registry import scored_sequences
 from lrtl.evaluate import layouts
+from lrtl.evaluate.coverage import coverage_of
 from lrtl.evaluate.metrics import similarities
 from lrtl.evaluate.score import check_sequences, corrected_frames
 from lrtl.evaluate.tables import by_experiment_name, whole_numbers
-from lrtl.figures.pages import write_page
+from lrtl.evaluate.versions import write_versions
 from lrtl.files.images import read_mask
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.text_tables import write_text
+from lrtl.files.text_tables import LABELS
 from lrtl.settings.left_out import describe_left_out
 
 FIGURES = ["J_and_F", "J", "F", "J_gt_identity"]
@@ -133,12 +134,14 @@ def write_objects_table(
     table: str = "ar_table1",
     *,
     labels: list[str] | None = None,
+    sequences: list[str] | None = None,
+    remarks: list[str] | None = None,
     left_out: list[str] | None = None,
 ) -> None:
     """Average object scores, from 0 to 100, over all objects of a dataset and then over seeds.
 
     The papers' reported results follow the measured rows. In those results, ground truth links the
-    objects from clip to clip.
+    objects from clip to clip. The versions for readers show them only beside a whole benchmark.
 
     Args:
         scores: the CSV files from `lrtl score-objects` or `lrtl score-selection`, for all
@@ -148,6 +151,9 @@ def write_objects_table(
         table: the table in `lrtl/published/objects.csv` whose reported results are appended.
         labels: EXPERIMENT=TEXT, the paper's name of a row. The versions in Markdown and LaTeX show
             the reported result of that name beside it.
+        sequences: DATASET/SEQUENCE of all that were scored. By default, they are those in `scores`,
+            but the scores of a selector lack a sequence without both good and bad masks.
+        remarks: sentences that say what the scores are, for all versions but the CSV file.
         left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
     """
     rows = pd.concat([read_csv(path, dtype={"sequence": str}) for path in scores])
@@ -167,12 +173,18 @@ def write_objects_table(
     measured = measured.reset_index().assign(source="measured")
     write_csv(whole_numbers(pd.concat([measured, published])), out)
     measured = measured.replace({"experiment": by_experiment_name(labels)})
-    text = _lay_out(pd.concat([published, measured]).round(6), is_selection="J" not in rows)
-    write_text(text, out, describe_left_out(left_out))
-    write_page(out)
+    notes = [*(remarks or []), *describe_left_out(left_out)]
+    for dataset, names in rows.groupby("dataset", sort=False)["sequence"]:
+        tried = {path.name for path in map(Path, sequences or []) if path.parent.name == dataset}
+        coverage = coverage_of(str(dataset), tried or {*names})
+        notes += coverage.notes
+        if not coverage.is_comparable and len(published):
+            published = published[published["dataset"] != dataset]
+    both, heading = pd.concat([published, measured]).round(6), LABELS if labels else layouts.NAMES
+    write_versions(_lay_out(both, heading, is_selection="J" not in rows), out, notes)
 
 
-def _lay_out(table: pd.DataFrame, is_selection: bool) -> pd.DataFrame:
+def _lay_out(table: pd.DataFrame, heading: str, is_selection: bool) -> pd.DataFrame:
     """Put our figures beside the reported ones of the same protocol."""
     if is_selection:
         columns = {
@@ -184,10 +196,11 @@ def _lay_out(table: pd.DataFrame, is_selection: bool) -> pd.DataFrame:
             first.assign(experiment=name, AP=first[f"AP_{name}"], AP_std=np.nan)
             for name in ("random", "propagation")
         ]
-        return layouts.lay_out(pd.concat([table, *baselines]), "experiment", columns, "dataset")
+        table = pd.concat([table, *baselines])
+        return layouts.lay_out(table, "experiment", columns, "dataset", first=heading)
     columns = {
         layouts.AS_PAPER_HEADING: layouts.score("J_gt_identity", "measured"),
         layouts.REPORTED_HEADING: layouts.score("J", "reported"),
         layouts.LABEL_FREE_HEADING: layouts.score("J", "measured"),
     }
-    return layouts.lay_out(table, "experiment", columns, "dataset")
+    return layouts.lay_out(table, "experiment", columns, "dataset", first=heading)

@@ -25,9 +25,8 @@ from lrtl.evaluate.tables import (
     read_runs,
     whole_numbers,
 )
-from lrtl.figures.pages import write_page
+from lrtl.evaluate.versions import write_versions
 from lrtl.files.tables import write_csv
-from lrtl.files.text_tables import write_text
 from lrtl.settings.labels import OF_ALL
 from lrtl.settings.left_out import LeftOut, describe_left_out
 from lrtl.settings.resolve import AS_PAPER
@@ -43,6 +42,7 @@ PROTOCOL_COLUMNS = [
     *("seeds", "sequences", "frames"),
 ]
 PUBLISHED = {"J": "J_paper", "J_oracle": "J_oracle_paper"}  # the papers' figures beside ours
+NO_PAPER_MERGING = "A row that merges its components in another way lacks the paper's protocol."
 
 
 def write_paper_table(
@@ -56,6 +56,7 @@ def write_paper_table(
     protocol_only: bool = False,
     prepared: list[Path] | None = None,
     notes: list[str] | None = None,
+    remarks: list[str] | None = None,
     left_out: list[str] | None = None,
 ) -> None:
     """Write a table as CSV, a line per row and data set, as text in .md and .tex, and as a page.
@@ -66,7 +67,8 @@ def write_paper_table(
     says, ground truth chooses between mask and complement in every frame, the frames are those the
     released code counts, and over all of them a data set is averaged where papers do so; where a
     paper scores as we do it is `J`. Of `J_oracle` ground truth chooses the components, in the same
-    frames. A row that no experiment repeats has the paper's figures alone.
+    frames. A row that no experiment repeats has the paper's figures alone. Unless we scored the
+    whole, unaltered benchmark, our rows lack the paper's figures, and so does all of the text.
 
     Args:
         name: the table's name in `lrtl/published/papers.csv`. Any other name gives a table without
@@ -78,12 +80,12 @@ def write_paper_table(
         scores: the CSV files from `lrtl score`, for all of these experiments, datasets and seeds.
         out: the CSV file to write, `results/tables/{name}.csv`.
         protocol_only: leave out the label-free scores, so that only `as_paper` needs `scores`. The
-            deviation and the interval are then those of `J_as_paper`, and `J_paper` is empty unless
-            all of the paper's sequences were scored. A table of two rows also gets the gain of the
-            second; see `lrtl.evaluate.gains`.
+            deviation and the interval are then those of `J_as_paper`. A table of two rows also gets
+            the gain of the second; see `lrtl.evaluate.gains`.
         prepared: the folders of all sequences that the runs used. The column `note` says if they
             are a subset or an altered copy of a benchmark.
         notes: EXPERIMENT=TEXT for that column, which says how a row differs from the others.
+        remarks: sentences that say what the scores are, for all versions but the CSV file.
         left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
     """
     published = pd.read_csv(str(files("lrtl.published") / "papers.csv"))
@@ -96,10 +98,11 @@ def write_paper_table(
             str(dataset): coverage_of(str(dataset), {*names}, prepared or [], trains)
             for dataset, names in runs.groupby("dataset", sort=False)["sequence"]
         }
-    own_notes, below = by_experiment_name(notes), describe_left_out(left_out)
+    own_notes, below = by_experiment_name(notes), [*(remarks or []), *describe_left_out(left_out)]
     if protocol_only:
         merged = pd.DataFrame({"row": rows, "experiment": as_paper}).merge(_under_protocol(runs))
         table, text = _beside_published(merged, published, coverages)
+        below += _describe_unmerged(named, left_out)
         _write(table, text, coverages, own_notes, out, [*_add_gain(table, runs), *below])
         return
     if scores:
@@ -113,8 +116,19 @@ def write_paper_table(
     table = table.sort_values("row", key=lambda names: names.map(order.index), kind="stable")
     table = table.reindex(columns=[*COLUMNS, *table.columns.intersection(["note"])])
     datasets = list(dict.fromkeys([*published["dataset"], *repeated["dataset"]]))
-    text = layouts.by_dataset(table.round(6), datasets)
-    _write(table, text, coverages, own_notes, out, below)
+    partial = [dataset for dataset, coverage in coverages.items() if not coverage.is_comparable]
+    is_partial, is_ours = table["dataset"].isin(partial), table["experiment"].notna()
+    table.loc[is_partial & is_ours, [*PUBLISHED.values()]] = np.nan
+    shown = table[~is_partial | table["row"].isin(rows)]
+    shown = shown.assign(J_paper=shown["J_paper"].mask(is_partial))
+    _write(table, layouts.by_dataset(shown.round(6), datasets), coverages, own_notes, out, below)
+
+
+def _describe_unmerged(named: pd.DataFrame, left_out: list[str] | None) -> list[str]:
+    """Name the rows that a table under the paper's protocol lacks for their own merging."""
+    explained = [LeftOut.parse(text).experiment for text in left_out or []]
+    rows = named.loc[(named["as_paper"] == "") & ~named["experiment"].isin(explained), "row"]
+    return [f"Not made: {', '.join(rows)}. {NO_PAPER_MERGING}"] if len(rows) else []
 
 
 def _repeated(name: str, named: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
@@ -162,8 +176,7 @@ def _write(
         is_made = table["experiment"].notna()
         table = table.assign(note=pd.Series(of_rows, table.index).where(is_made, table.get("note")))
     write_csv(whole_numbers(table), out)
-    write_text(text, out, [*findings, *own_notes.values(), *notes.values()])
-    write_page(out)
+    write_versions(text, out, [*findings, *own_notes.values(), *notes.values()])
 
 
 def _measured(runs: pd.DataFrame) -> pd.DataFrame:

@@ -8,9 +8,9 @@ import pandas as pd
 import torch
 
 from lrtl.datasets.layout import Sequence
-from lrtl.figures.pages import write_page
+from lrtl.evaluate.versions import write_versions
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.text_tables import Score, write_text
+from lrtl.files.text_tables import Score
 from lrtl.inference.runs import load_run, predict_components
 from lrtl.machine.device import device
 from lrtl.models.interface import Inputs
@@ -93,5 +93,4 @@ def write_speed_table(rows: list[Path], out: Path, *, left_out: list[str] | None
         "Frames per second": table["fps"].map(Score),
         "In the paper": table["fps_paper"].map(Score),
     }
-    write_text(pd.DataFrame(text), out, describe_left_out(left_out))
-    write_page(out)
+    write_versions(pd.DataFrame(text), out, describe_left_out(left_out))

@@ -15,10 +15,9 @@ from tqdm import tqdm
 from lrtl.datasets.stills import BENCHMARKS, read_stills
 from lrtl.evaluate import layouts
 from lrtl.evaluate.tables import whole_numbers
-from lrtl.figures.pages import write_page
+from lrtl.evaluate.versions import write_versions
 from lrtl.figures.stills import StillsSheet
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.text_tables import write_text
 from lrtl.inference.components import soft_masks
 from lrtl.inference.runs import load_run
 from lrtl.masks.shares import read_foreground
@@ -27,6 +26,7 @@ from lrtl.settings.left_out import describe_left_out
 
 LEVELS = 255  # thresholds are k / 255, k = 1 to 254
 BETA2 = 0.3  # the squared beta of the F-measure, which weights recall
+MAX_SKIPPED_IMAGES = 2  # some copies of DUTS-TE have so many masks of another size
 HEADINGS = {"accuracy": "Acc.", "J": "J", "F": "F"}  # of the versions in Markdown and LaTeX
 FIGURES = ["accuracy", "J", "F", "J_gt_choice"]
 
@@ -108,12 +108,23 @@ def write_stills_table(scores: list[Path], out: Path, *, left_out: list[str] | N
     order = {name: place for place, name in enumerate(BENCHMARKS)}
     table = table.sort_values("benchmark", key=lambda names: names.map(order), kind="stable")
     write_csv(whole_numbers(table), out)
+    scored = table.groupby("benchmark", sort=False)["images"].min().astype(int).items()
+    subsets = {name: count for name, count in scored if _is_subset(name, count)}
+    table = table[(table["source"] == "measured") | ~table["benchmark"].isin(subsets)].copy()
+    notes = [
+        f"Subset: these scores are for {count:,} of the {BENCHMARKS[name].count:,} images of "
+        f"{name}, and cannot be compared with the papers' means."
+        for name, count in subsets.items()
+    ]
     marks = np.where(table["source"] == "measured", " (ours)", "")
     table["row"] = table["experiment"] + marks
     columns = {heading: layouts.score(name) for name, heading in HEADINGS.items()}
-    text = layouts.lay_out(table.round(6), "row", columns, "benchmark")
-    write_text(text, out, describe_left_out(left_out))
-    write_page(out)
+    text = layouts.lay_out(table.round(6), "row", columns, "benchmark", first=layouts.NAMES)
+    write_versions(text, out, [*describe_left_out(left_out), *notes])
+
+
+def _is_subset(benchmark: str, images: int) -> bool:
+    return images < BENCHMARKS[benchmark].count - MAX_SKIPPED_IMAGES
 
 
 def figures(soft: np.ndarray, truth: np.ndarray) -> dict[str, float]:

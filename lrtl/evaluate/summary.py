@@ -20,11 +20,14 @@ PAPER_COLUMNS = {
 
 def write_summary(
     table: pd.DataFrame, csv: Path, baseline: pd.DataFrame | None = None, notes: Sequence[str] = ()
-) -> None:
+) -> Sequence[str]:
     """Write the measured rows of a table as Markdown and LaTeX beside it, with notes below them.
 
     Rows that were also scored under the paper's protocol come first. Only they get its results.
     If there are such rows, a paper's `baseline` on the same videos comes last.
+
+    Returns:
+        All notes, for the table's page.
     """
     rows = table[table["source"] == "measured"]
     columns = COLUMNS
@@ -44,6 +47,7 @@ def write_summary(
         names = names.mask(rows["origin"] == CORRECTED, names + " (not label-free)")
     text = pd.concat([names.rename("Row"), figures], axis=1).rename(columns=columns)
     write_text(text, csv, notes)
+    return notes
 
 
 def describe_custom_rows(pairs: pd.DataFrame, origins: Mapping[str, str]) -> Iterator[str]:

@@ -27,9 +27,10 @@ from lrtl.evaluate.reported import (
     with_reported,
 )
 from lrtl.evaluate.summary import describe_custom_rows, write_summary
+from lrtl.evaluate.versions import write_versions
 from lrtl.figures.pages import write_page
 from lrtl.files.tables import read_csv, write_csv
-from lrtl.files.text_tables import write_text
+from lrtl.settings.left_out import describe_left_out
 
 CHOICES = ("J", "J_gt_choice", "J_oracle", "F", "J_crf")
 BEST = 10  # frames of a sequence, as many as refinement takes for exemplars
@@ -74,6 +75,8 @@ def write_tables(
     learning: list[Path] | None = None,
     prepared: list[Path] | None = None,
     notes: list[str] | None = None,
+    remarks: list[str] | None = None,
+    left_out: list[str] | None = None,
 ) -> None:
     """Write the result table of a dataset, the same per sequence, and how far its rows differ.
 
@@ -105,6 +108,8 @@ def write_tables(
         prepared: the folders of all sequences that the runs used. Their lengths and sizes are
             compared with the benchmark's.
         notes: EXPERIMENT=TEXT for the column `note`, which says how a row differs from the others.
+        remarks: sentences that say what the scores are, for all versions but the CSV files.
+        left_out: EXPERIMENT/DATASET=REASON for each row that could not be made.
 
     Raises:
         ValueError: runs cover different sequences, or a sequence has no frame that counts.
@@ -113,10 +118,9 @@ def write_tables(
         print(f"{dataset} has no ground truth, so {table} has no rows; see results/masks/{dataset}")
         for csv, columns in ((table, TABLE), (sequences, SEQUENCES), (differences, DIFFERENCES)):
             write_csv(pd.DataFrame(columns=columns), csv)
-            write_page(csv)
-        write_summary(pd.DataFrame(columns=TABLE), table)
-        write_text(pd.DataFrame(columns=["Sequence"]), sequences)
-        write_text(layouts.by_pair(pd.DataFrame(columns=DIFFERENCES)), differences)
+        write_page(table, write_summary(pd.DataFrame(columns=TABLE), table))
+        write_versions(pd.DataFrame(columns=["Sequence"]), sequences)
+        write_versions(layouts.by_pair(pd.DataFrame(columns=DIFFERENCES)), differences)
         return
     measured, pooled = read_runs(scores), is_pooled(dataset)
     coverage = coverage_of(dataset, {*measured["sequence"]}, prepared or [])
@@ -141,16 +145,17 @@ def write_tables(
     by_sequence = over_seeds(measured, ["experiment", "sequence"])
     write_csv(_with_published(by_experiment, reported, TABLE), table)
     pairs = with_protocol_differences(compared(measured), measured, pooled)
-    below = [*describe_custom_rows(pairs, stated), *own_notes.values(), *coverage.notes]
-    write_summary(by_experiment.round(6), table, baseline_of(reported, coverage), below)
+    below = [*(remarks or []), *describe_left_out(left_out), *own_notes.values(), *coverage.notes]
+    findings, baseline = describe_custom_rows(pairs, stated), baseline_of(reported, coverage)
+    write_page(table, write_summary(by_experiment.round(6), table, baseline, [*findings, *below]))
     published = read_reported("sequences.csv", dataset)
     write_csv(_with_published(by_sequence, published, SEQUENCES), sequences)
-    text = layouts.by_sequence(by_sequence.round(6), published)
-    write_text(text, sequences, coverage.notes, best_in_rows=True)
+    text = layouts.by_sequence(
+        by_sequence.round(6), published[:0] if coverage.is_altered else published
+    )
+    write_versions(text, sequences, below, best_in_rows=True)
     write_csv(pairs, differences)
-    write_text(layouts.by_pair(pairs), differences, coverage.notes)
-    for csv in (table, sequences, differences):
-        write_page(csv)
+    write_versions(layouts.by_pair(pairs), differences, below)
 
 
 def by_experiment_name(pairs: list[str] | None) -> dict[str, str]:

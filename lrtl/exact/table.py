@@ -8,10 +8,9 @@ import pandas as pd
 
 from lrtl.evaluate import layouts
 from lrtl.evaluate.metrics import adjusted_rand, foreground_rand
+from lrtl.evaluate.versions import write_versions
 from lrtl.exact.movi import read_video
-from lrtl.figures.pages import write_page
 from lrtl.files.tables import write_csv
-from lrtl.files.text_tables import write_text
 from lrtl.settings.left_out import describe_left_out
 
 TABLE = ["method", "ARI", "ARI_std", "FG_ARI", "FG_ARI_std", "clusters", "videos", "source"]
@@ -66,8 +65,7 @@ def write_exact_table(
         columns[heading] = layouts.score(name, "measured")
         columns[f"{heading} in the paper"] = layouts.score(name, "reported")
     text = layouts.lay_out(result.replace({"method": METHODS}).round(6), "method", columns)
-    write_text(text, table, describe_left_out(left_out))
-    write_page(table)
+    write_versions(text, table, describe_left_out(left_out))
 
 
 def _rows(path: Path, truth: dict[str, np.ndarray]) -> list[dict]:

@@ -1,6 +1,7 @@
 """Tables and videos as pages of HTML of their own, which Snakemake's report shows as they are."""
 
 from base64 import b64encode
+from collections.abc import Sequence
 from html import escape
 from pathlib import Path
 from urllib.parse import quote
@@ -19,6 +20,7 @@ table {{ border-collapse: collapse; font-variant-numeric: tabular-nums; }}
 th, td {{ padding: 4px 10px; text-align: right; border-bottom: 1px solid #ddd; }}
 th {{ cursor: pointer; }}
 tbody tr:hover {{ background: #f3f3f3; }}
+p {{ max-width: 900px; }}
 video {{ display: block; max-width: 100%; height: 80vh; }}
 </style>
 {body}
@@ -38,19 +40,23 @@ It plays only while this page lies beside it. Otherwise, open <a href="{link}">{
 <video controls muted preload="metadata" src="{link}" onerror="this.remove()"></video>"""
 
 
-def write_page(product: Path) -> None:
+def write_page(product: Path, notes: Sequence[str] = ()) -> None:
     """Write a page `NAME.html` beside a table `NAME.csv` or a video `NAME.mp4`.
 
-    A table has the cells of the CSV as they stand there. A video of up to `MAX_EMBEDDED_BYTES` is
-    embedded, so that the page needs no other file. The page links to a larger one.
+    The page begins with the `notes`. A table has the cells of the CSV as they stand there, without
+    the columns that no row fills. A video of up to `MAX_EMBEDDED_BYTES` is embedded, so that the
+    page needs no other file. The page links to a larger one.
     """
-    body = {".csv": _table, ".mp4": _video}[product.suffix](product)
+    body = "".join(f"<p>{escape(note, quote=False)}</p>\n" for note in notes)
+    body += {".csv": _table, ".mp4": _video}[product.suffix](product)
     with whole_file(product.with_suffix(".html")) as temporary:
         temporary.write_text(PAGE.format(title=escape(product.name), body=body), "utf-8")
 
 
 def _table(csv: Path) -> str:
     cells = read_csv(csv, dtype=str, na_filter=False)
+    if len(cells):
+        cells = cells.loc[:, (cells != "").any()]
     return cells.to_html(index=False, border=0) + SORT
 
 

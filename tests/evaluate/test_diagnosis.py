@@ -4,6 +4,7 @@ import sys
 from dataclasses import replace
 
 import numpy as np
+import pandas as pd
 import pytest
 from PIL import Image
 
@@ -14,7 +15,7 @@ from lrtl.evaluate import diagnosis
 from lrtl.evaluate.failures import judge, write_diagnosis_table
 from lrtl.evaluate.partitions import PARTITIONS, best_union
 from lrtl.files.images import encode_jpeg, write_mask
-from lrtl.files.tables import read_csv
+from lrtl.files.tables import read_csv, write_csv
 from lrtl.models.components import ComponentStore
 from lrtl.motion.grids import query_grid
 from lrtl.motion.store import FlowStore, TrackStore
@@ -209,3 +210,16 @@ def test_the_best_union_joins_the_parts_of_an_object():
     labels = np.arange(4).repeat(3)[None]
     components = 0.1 + 0.6 * (labels == np.arange(4)[:, None, None])
     assert np.array_equal(best_union(components, labels % 2 == 1), labels % 2 == 1)
+
+
+@pytest.mark.parametrize("single", [0, 1.7e-9, -1, np.nan])
+def test_an_odd_video_takes_no_ratio_from_the_others(tmp_path, single):
+    rows = []
+    for name, loss in {"walk": 8, "L_eye": single}.items():
+        row = {"sequence": name, "flow_true": loss / 4, "flow_shifted": loss, "flow_single": loss}
+        rows.append(tmp_path / f"{name}.csv")
+        write_csv(pd.DataFrame([row]), rows[-1])
+    write_diagnosis_table(rows, tmp_path / "motion.csv")
+    latex = (tmp_path / "motion.tex").read_text()
+    assert r"walk & 0.25 \\" in latex and r"L\_eye &  \\" in latex
+    assert "prefers the true mask" in (tmp_path / "motion.html").read_text()

@@ -5,6 +5,7 @@ import pandas as pd
 import pytest
 
 from lrtl.datasets.layout import VOID, Sequence, write_sequence
+from lrtl.datasets.registry import DATASETS
 from lrtl.evaluate import objects
 from lrtl.evaluate.metrics import boundary_measure, jaccard, similarities
 from lrtl.evaluate.objects import score_objects, score_sequence, write_objects_table
@@ -112,7 +113,8 @@ def test_a_table_averages_over_objects_then_seeds(score, truth, tmp_path):
     assert table.loc[0, ["J_and_F", "J", "F", "seeds", "objects"]].tolist() == [75, 75, 75, 2, 2]
 
 
-def test_papers_tables_have_their_own_figures_beside(score, truth, tmp_path):
+def test_papers_tables_have_their_own_figures_beside(score, truth, tmp_path, monkeypatch):
+    monkeypatch.setattr(DATASETS["davis17m"], "SCORED", ("squares",))
     score(truth)
     about = {"experiment": "ar", "out": tmp_path / "seed0.csv"}
     score_objects(tmp_path / "objects", "davis", tmp_path / "data", "squares", **about)
@@ -129,3 +131,16 @@ def test_papers_tables_have_their_own_figures_beside(score, truth, tmp_path):
     table = pd.read_csv(tmp_path / "ar_table4.csv")
     assert table["experiment"].tolist() == ["ar", "OCLR-flow", "AR without adaptation"]
     assert table["J"].tolist() == [100, 54.5, 60]
+
+
+@pytest.mark.parametrize("is_whole", [False, True])
+def test_a_subset_stands_beside_no_reported_result(tmp_path, is_whole):
+    """A selector's scores lack some sequences, also if all were scored."""
+    names = DATASETS["davis17m"].SCORED
+    row = {"dataset": "davis17m", "experiment": "ar", "seed": 0, "sequence": names[0]}
+    row |= dict.fromkeys(objects.SELECTION, 0.5)
+    write_csv(pd.DataFrame([row]), scores := tmp_path / "seed0.csv")
+    tried = [f"davis17m/{name}" for name in (names if is_whole else names[:2])]
+    write_objects_table([scores], tmp_path / "t.csv", "ar_table3", sequences=tried)
+    for text in ((tmp_path / name).read_text() for name in ("t.md", "t.tex")):
+        assert ("in the paper" in text) == is_whole == ("2 of the 30" not in text)

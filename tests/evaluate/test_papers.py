@@ -37,7 +37,7 @@ def test_rows_by_hand(tmp_path):
     rows = {"r = 3": "rank_3", "r = 5": "lrtl"}
     table = paper_table(tmp_path, "lrtl_table5", rows, runs)
     assert [row for row, _ in table.index] == ["r = 3", "r = 4", "r = 5", "r = 6"]
-    assert table["J_paper"].tolist() == [76.0, 79.6, 82.2, 80.9]
+    assert table["J_paper"].fillna(0).tolist() == [0, 79.6, 0, 80.9]  # none beside our subset
     assert table["experiment"].fillna("").tolist() == ["rank_3", "", "lrtl", ""]
     ours = table.loc["r = 5", "davis"]
     assert (ours["J"], ours["J_std"], ours["seeds"], ours["frames"]) == (62.5, 0, 2, 8)
@@ -76,7 +76,26 @@ def test_the_papers_average_some_datasets_over_frames(tmp_path):
     assert table.loc["fbms59", "J"] == 80
     assert table.loc["fbms59", "J_frames"] == 88.57  # 10 and 4 frames
     assert table.loc["fbms59", "J_as_paper"] == 90  # 9 and 3 frames
-    assert table["J_paper"].to_dict() == {"davis": 82.2, "segtrackv2": 81.2, "fbms59": 79.6}
+    assert table["J_paper"].dropna().to_dict() == {"segtrackv2": 81.2}
+
+
+@pytest.mark.long
+def test_a_reported_mean_stands_only_beside_a_whole_benchmark(tmp_path):
+    whole = dict.fromkeys(DATASETS["segtrackv2"].SCORED, CAT)
+    runs = {("davis", "lrtl", 0): {"dog": DOG}, ("segtrackv2", "lrtl", 0): whole}
+    table = paper_table(tmp_path, "lrtl_table2", {"LRTL": "lrtl"}, runs).loc["LRTL"]
+    assert table["J_paper"].dropna().to_dict() == {"segtrackv2": 81.2, "fbms59": 79.6}
+    for suffix in (".md", ".tex", ".html"):
+        text = (tmp_path / f"tables/lrtl_table2{suffix}").read_text()
+        assert "81.2" in text and "82.2" not in text and "1 of the 20 scored videos" in text
+    header = (tmp_path / "tables/lrtl_table2.md").read_text().splitlines()[0]
+    assert "SegTrackv2: Reported" in header and "DAVIS-2016: Reported" not in header
+
+
+def test_the_text_of_a_subset_has_only_our_rows(tmp_path):
+    paper_table(tmp_path, "lrtl_table4", {"L_t": "lrtl"}, {("davis", "lrtl", 0): {"dog": DOG}})
+    header, _, row, gap, *_ = (tmp_path / "tables/lrtl_table4.md").read_text().splitlines()
+    assert "in the paper" not in header and row.startswith("| L_t ") and not gap
 
 
 def test_a_table_of_ones_own_has_no_published_figures(tmp_path):
@@ -85,7 +104,8 @@ def test_a_table_of_ones_own_has_no_published_figures(tmp_path):
     assert table["J"].tolist() == [62.5] and table["J_paper"].isna().all()
 
 
-def test_the_text_beside(tmp_path):
+def test_the_text_beside(tmp_path, monkeypatch):
+    monkeypatch.setattr(DATASETS["davis"], "SCORED", ("cat", "dog"))
     runs = {("davis", "tracks_only", s): {"cat": CAT, "dog": DOG if s else CAT} for s in (0, 1)}
     paper_table(tmp_path, "lrtl_table4", {"L_t": "tracks_only"}, runs)
     lines = (tmp_path / "tables/lrtl_table4.md").read_text().splitlines()
@@ -174,6 +194,9 @@ def test_the_protocol_alone_has_the_score_of_the_whole_table(tmp_path, dataset):
     weight = 1 / 2 if dataset == "davis" else 3 / 12  # of the cat
     assert row["J_as_paper_std"] == round(10 * weight / 2**0.5, 2)
     assert pd.isna(row["J_paper"]) and not {"J", "J_std", "F"} & {*row.index}
+    for suffix in (".md", ".tex", ".html"):
+        text = (tmp_path / f"tables/lrtl_table2_as_paper{suffix}").read_text()
+        assert "Not made: merged otherwise." in text
 
 
 @pytest.mark.long

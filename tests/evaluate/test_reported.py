@@ -1,5 +1,7 @@
 """Each benchmark's table: the paper's way of averaging, its results, and subsets and copies."""
 
+from itertools import product
+
 import numpy as np
 import pandas as pd
 import pytest
@@ -135,6 +137,7 @@ def test_an_altered_copy_is_named_and_stands_beside_no_reported_result(tmp_path)
     table, text = tables(tmp_path, "davis", scores, prepared)
     ours = table.loc["lrtl", "measured"]
     assert pd.isna(ours["J_paper"]) and "82.2" not in text and "GWM" not in text
+    assert "J in the paper" not in (tmp_path / "s.md").read_text()
     assert all("bear has 2 frames instead of 82" in said for said in (ours["note"], text))
     rows, runs = (["LRTL"], ["lrtl"], ["lrtl_as_paper"]), [*tmp_path.glob("lrtl*.csv")]
     for alone in (False, True):
@@ -158,3 +161,19 @@ def test_the_best_checkpoint_has_the_best_mean_of_the_paper(pooled, best):
     curves = pd.DataFrame({"step": [1, 1, 2, 2], "sequence": [*"abab"], "frames": [1, 9, 1, 9]})
     curves = curves.assign(experiment="lrtl", seed=0, J_as_paper=[90, 50, 50, 80])
     assert with_best_checkpoint(curves[2:], curves, pooled)[BEST_CHECKPOINT].tolist() == best
+
+
+def test_remarks_and_missing_rows_are_in_every_version_but_the_csv(tmp_path):
+    runs = [tmp_path / f"{name}.csv" for name in ("flow_only", "lrtl")]
+    for path in runs:
+        write_scores(path, {"cat": CAT}, "mine", path.stem, 0)
+    outs, names = [tmp_path / f"{name}.csv" for name in "tsdp"], [path.stem for path in runs]
+    written = []
+    for notes in ({}, {"remarks": ["Networks redraw."], "left_out": ["other/mine=It is absent."]}):
+        write_tables("mine", runs, *outs[:3], **notes)
+        write_paper_table("own", names, names, ["", ""], runs, outs[3], **notes)
+        written.append([out.read_text() for out in outs[:3]])
+    assert written[0] == written[1] and "redraw" not in outs[3].read_text()
+    for out, suffix in product(outs, (".md", ".tex", ".html")):
+        text = out.with_suffix(suffix).read_text()
+        assert "Networks redraw." in text and "Not made: other on mine. It is absent." in text

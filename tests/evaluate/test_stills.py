@@ -49,7 +49,7 @@ def test_figures_of_a_mask(soft, truth):
     assert found["J_gt_choice"] == pytest.approx(max(found["J"], inverse))
 
 
-def test_a_network_is_scored_on_images_of_any_size(untrained, tmp_path):
+def test_a_network_is_scored_on_images_of_any_size(untrained, tmp_path, monkeypatch):
     images, truth = {}, {}
     for number, (height, width) in enumerate([(40, 60), (61, 33)]):
         pixels = np.repeat(half(height, width)[..., None], 3, 2)
@@ -68,6 +68,7 @@ def test_a_network_is_scored_on_images_of_any_size(untrained, tmp_path):
     rows = pd.read_csv(scores[0])
     assert rows["accuracy"].tolist() == pytest.approx([0.5, 16 / 33], abs=1e-6)  # all is foreground
     write_csv(rows.assign(J=0.0, seed=1), scores[1])
+    monkeypatch.setitem(BENCHMARKS, "ecssd", BENCHMARKS["ecssd"]._replace(count=2))
     write_stills_table(scores, tmp_path / "davis_stills.csv")
     table = pd.read_csv(tmp_path / "davis_stills.csv").set_index("experiment")
     assert table.loc["lrtl", "J"] == pytest.approx(50 * rows["J"].mean(), abs=0.01)
@@ -89,3 +90,14 @@ def test_every_benchmark_has_published_figures():
 
     published = pd.read_csv(ROOT / "lrtl/published/stills.csv")
     assert set(published["benchmark"]) == set(BENCHMARKS)
+
+
+@pytest.mark.parametrize("missing", [0, 10])
+def test_a_subset_of_the_images_stands_beside_no_reported_result(tmp_path, missing):
+    about = {"benchmark": "ecssd", "experiment": "mine", "seed": 0}
+    scores = dict.fromkeys(["accuracy", "J", "F", "F_best", "J_gt_choice"], 0.5)
+    images = range(BENCHMARKS["ecssd"].count - missing)
+    write_csv(pd.DataFrame(about | scores, images), tmp_path / "seed0.csv")
+    write_stills_table([tmp_path / "seed0.csv"], tmp_path / "t.csv")
+    text = (tmp_path / "t.md").read_text()
+    assert (text.count("\n|") == 2) == bool(missing) == ("990 of the 1,000 images" in text)

@@ -39,3 +39,16 @@ def test_only_the_tables_of_this_run_are_printed(tmp_path, monkeypatch, capsys):
     print_new_tables(200)
     printed = capsys.readouterr().out
     assert "| new |" in printed and "old" not in printed
+
+
+def test_a_target_prints_its_table_once_however_old_it_is(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "results/tables").mkdir(parents=True)
+    for name in ("a_table", "a_sequences", "a_differences", "tables/thesis"):
+        (tmp_path / f"results/{name}.md").write_text(f"| {name} |")
+    targets = ["./results/a_table.csv", "results/a_table.tex", "results/a_sequences.html"]
+    targets += [f"{tmp_path}/results/tables/thesis.tex", "demo", "results/scores/a.csv"]
+    for since in (0, np.inf):
+        print_new_tables(since, targets)
+        rows = [line for line in capsys.readouterr().out.splitlines() if line.startswith("|")]
+        assert rows == ["| a_sequences |", "| a_table |", "| tables/thesis |"]

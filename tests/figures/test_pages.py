@@ -60,3 +60,10 @@ def test_a_linked_video_plays_beside_its_page_and_is_named_elsewhere(
         page.goto(f"data:text/html;base64,{b64encode(moved.read_bytes()).decode()}")  # as a report
         page.wait_for_selector("video", state="detached")
         assert str(video) in page.inner_text("body")
+
+
+def test_a_table_has_its_notes_as_text_and_no_empty_column(tmp_path):
+    (tmp_path / "table.csv").write_text("name,J_paper,J\na,,1\n")
+    write_page(tmp_path / "table.csv", ["<b> & c"])
+    page = (tmp_path / "table.html").read_text()
+    assert re.findall("<(?:p|th)>(.*)</", page) == ["&lt;b&gt; &amp; c", "name", "J"]
