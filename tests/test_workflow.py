@@ -307,7 +307,8 @@ def test_demo_from_frames_to_table(demo_run):
     assert set(masks) == {"proposals", "lrtl", "lrtl_as_paper"}
     assert own["row"].tolist() == ["Proposed", "All of it"]
     assert own["J"].tolist() == table["J"].tolist()
-    assert (demo_run / "results/tables/own.md").read_text().count("\n") == 4
+    text = (demo_run / "results/tables/own.md").read_text()
+    assert text.count("|\n") == 4 and "predict the masks of Proposed." in text
     assert (demo_run / "results/pictures/demo_comparison.png").stat().st_size > 1000
     for name in ("comet.mp4", "comet.png"):
         assert (demo_run / "results/pictures/demo/lrtl/seed0" / name).stat().st_size > 1000

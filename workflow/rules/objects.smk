@@ -110,7 +110,7 @@ rule objects_table:
         runtime=time_limit("objects-table"),
     params:
         order=tables.order,
-        published="",
+        published=tables.remarks,
     shell:
         r"""
         lrtl objects-table \

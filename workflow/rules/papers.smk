@@ -72,7 +72,7 @@ use rule paper_table as paper_protocol with:
     wildcard_constraints:
         table=tables.named_with_protocol(),
     params:
-        rows=lambda wildcards: f"--protocol-only {tables.labels(wildcards)}",
+        rows=tables.protocol_labels,
         experiments=tables.order,
         read=given("prepared"),
 

@@ -82,7 +82,7 @@ rule stills_table:
         mem_mb=memory(1000),
         runtime=time_limit("stills-table"),
     params:
-        left_out=tables.left_out,
+        left_out=tables.stills_left_out,
     shell:
         r"""
         lrtl stills-table {params.left_out} \

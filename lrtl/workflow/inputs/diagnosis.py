@@ -5,8 +5,9 @@ from typing import Any
 from lrtl.datasets.registry import is_benchmark
 from lrtl.settings.flags import flag
 from lrtl.settings.resolve import components_of, run_of
-from lrtl.workflow.inputs.params import Wildcards
+from lrtl.workflow.inputs.params import Wildcards, each_of
 from lrtl.workflow.inputs.paths import Paths
+from lrtl.workflow.inputs.remarks import Row, describe_pretrained
 
 MOTION = "motion"  # in the place of a seed, for a diagnosis that needs no network
 RUNS = f"seed[0-9]+|{MOTION}"
@@ -56,6 +57,11 @@ class Diagnoses:
             names = [name for name in names if name in scored] or names
         folder = f"results/diagnosis/{job.dataset}/{job.experiment}/{job.run}"
         return [f"{folder}/{name}.csv" for name in names]
+
+    def remarks(self, job: Any) -> str:
+        """Build the flags that say where pretrained networks have changed a run's J."""
+        rows = [Row(job.experiment, job.dataset, job.experiment)] if job.run != MOTION else []
+        return each_of("remarks", describe_pretrained(self.config, rows))
 
     def _training(self, job: Any) -> Wildcards:
         """Name the experiment that trains a job's network, on the job's dataset."""

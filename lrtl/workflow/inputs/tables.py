@@ -12,7 +12,7 @@ from lrtl.datasets.registry import is_benchmark
 from lrtl.files.runs import CONFIG, FIXED_CAMERA, WEIGHTS
 from lrtl.settings.excerpts import training_excerpts
 from lrtl.settings.labels import OF_ALL, row_labels, row_note, with_paper_merging
-from lrtl.settings.left_out import describe_left_out
+from lrtl.settings.left_out import LeftOut, describe_left_out
 from lrtl.settings.methods import RIGID, SYNTHETIC, network_entry
 from lrtl.settings.origin import CORRECTED, origin
 from lrtl.settings.resolve import (
@@ -30,11 +30,13 @@ from lrtl.settings.types import TargetError
 from lrtl.workflow.inputs.params import PerJob, each_of, folder_of
 from lrtl.workflow.inputs.paths import Paths
 from lrtl.workflow.inputs.protocol_rows import protocol_rows
+from lrtl.workflow.inputs.remarks import Row, describe_pretrained, describe_protocol
 from lrtl.workflow.inputs.requirements import Requirements
 from lrtl.workflow.inputs.training_videos import sample_videos
 from lrtl.workflow.invocation import Call
 
 TIMED = {"lrtl": "lrtl_table9", "ar": "ar_table14"}  # each paper's table of timed networks
+NEEDS_VIDEO = "Its network needs a video, and cannot segment a still image."
 DRY_RUN = Call(dry_run=True, on_cluster=False, conda=False, config={}, written=())
 
 
@@ -101,7 +103,35 @@ class Tables:
         """Build the flags that name a paper's table of objects, and label its rows."""
         rows = self.config["paper_tables"][job.table]["rows"]
         labels = each_of("labels", (f"{name}={label}" for label, name in rows.items()))
-        return f"--table {job.table} {labels} {self.left_out(job)}"
+        if self.config["paper_tables"][job.table]["each"] == "object":
+            about = self.remarks(job)
+        else:
+            datasets = dict.fromkeys(dataset for dataset, _ in self.required(job.table))
+            names = (f"{d}/{name}" for d in datasets for name in self.paths.sequences(d, True))
+            about = each_of("sequences", names)
+        return f"--table {job.table} {labels} {about} {self.left_out(job)}"
+
+    def remarks(self, job: Any) -> str:
+        """Build the flags that say where pretrained networks have changed the label-free scores."""
+        return each_of("remarks", describe_pretrained(self.config, self._shown_rows(job)))
+
+    def _protocol_remarks(self, job: Any) -> str:
+        """Build the same for the scores under the paper's protocol."""
+        rows = self._shown_rows(job)
+        if not job.get("table"):
+            scored = self.rows_under_protocol(job)
+            rows = [row for row in rows if row.experiment in scored]
+        merged = (row._replace(experiment=as_paper(self.config, row.experiment)) for row in rows)
+        return each_of("remarks", describe_protocol(self.config, merged))
+
+    def _shown_rows(self, job: Any) -> list[Row]:
+        """List the rows of a table that can be made, under the names that it shows."""
+        if not (table := job.get("table")):
+            return [Row(name, job.dataset, name) for name in self.order(job)]
+        names = dict(zip(self.order(job), row_labels(self.config, table), strict=True))
+        if self.config["paper_tables"][table].get("each") == "sequence":
+            names = {name: name for name in names}
+        return [Row(names[name], place, name) for place, name in self.requirements.made(table)]
 
     def table4_as_paper(self, pattern: str) -> PerJob:
         """Build an input function for `rows_under_protocol`, with the paper's merging."""
@@ -128,21 +158,26 @@ class Tables:
 
     def labels(self, wildcards: Any) -> str:
         """Build the flags that label each row of a paper's table, and name its paper's merging."""
+        return f"{self._labels(wildcards)} {self.remarks(wildcards)}".rstrip()
+
+    def protocol_labels(self, wildcards: Any) -> str:
+        """Build the same for a table without label-free scores."""
+        return f"--protocol-only {self._labels(wildcards)}"
+
+    def _labels(self, wildcards: Any) -> str:
         table = self.config["paper_tables"][wildcards.table]
         dataset, rows = table["datasets"][0], table["rows"].values()
         merged = (with_paper_merging(self.config, dataset, name) for name in rows)
         labels = row_labels(self.config, wildcards.table)
         flags = each_of("rows", labels), each_of("as_paper", merged), self._notes(wildcards)
-        return " ".join([*flags, self.left_out(wildcards)]).rstrip()
+        return " ".join([*flags, self.left_out(wildcards), self._protocol_remarks(wildcards)])
 
     def stills(self, pattern: str) -> PerJob:
         """Build an input function for every benchmark and every image network's run in a table."""
 
         def of(wildcards: Any) -> list[str]:
-            dataset, names = self.of_dataset(wildcards), self.order(wildcards)
-            runs = [resolve(self.config, *run_of(self.config, dataset, name)) for name in names]
-            networks = zip(names, (run["network"]["network"] for run in runs), strict=True)
-            names = [name for name, kind in networks if not network_entry(kind).is_pretrained]
+            dataset = self.of_dataset(wildcards)
+            names = [name for name in self.order(wildcards) if not self._needs_video(dataset, name)]
             pairs = product(self.config["stills"], names)
             if table := wildcards.get("table"):
                 pairs = (pair for pair in pairs if pair in self.required(table))
@@ -153,6 +188,17 @@ class Tables:
             ]
 
         return of
+
+    def stills_left_out(self, job: Any) -> str:
+        """Build the flags that give the reason for each row that a table of still images lacks."""
+        names = [name for name in self.order(job) if self._needs_video(self.of_dataset(job), name)]
+        pairs = product(self.config["stills"], names)
+        rows = (str(LeftOut(name, benchmark, NEEDS_VIDEO)) for benchmark, name in pairs)
+        return f"{self.left_out(job)} {each_of('left_out', rows)}".strip()
+
+    def _needs_video(self, dataset: str, experiment: str) -> bool:
+        run = resolve(self.config, *run_of(self.config, dataset, experiment))
+        return network_entry(run["network"]["network"]).is_pretrained
 
     def named(self, each: str) -> str:
         """Build a regular expression for the papers' tables that report results per `each`."""
@@ -177,10 +223,11 @@ class Tables:
         return self.config["tables"][wildcards.dataset]
 
     def origins(self, wildcards: Any) -> str:
-        """Build the flags that mark each row as from a paper or as our addition, and its notes."""
+        """Build the flags that mark each row as from a paper or as our addition, and all notes."""
         dataset, names = self.of_dataset(wildcards), self.order(wildcards)
         marks = each_of("origins", (f"{n}={self._origin(dataset, n)}" for n in names))
-        return f"{marks} {self._notes(wildcards)}"
+        remarks = self.remarks(wildcards), self._protocol_remarks(wildcards)
+        return " ".join([marks, self._notes(wildcards), *remarks, self.left_out(wildcards)])
 
     def _origin(self, dataset: str, experiment: str) -> str:
         is_corrected = self.paths.corrections_behind(dataset, experiment)
