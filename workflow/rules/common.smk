@@ -116,5 +116,5 @@ onsuccess:
     local_jobs.stop_server()
     quiet_call.finish()
     adapter.on_success(workflow)
-    print_new_tables(STARTED)
+    print_new_tables(STARTED, workflow.dag_settings.targets)
     warn_of_collapses(adapter.jobs_of(workflow))

@@ -13,6 +13,7 @@ turns Snakemake's jobs into data, and wraps these methods of its DAG:
 """
 
 import logging
+import math
 import os
 import re
 from collections.abc import Callable, Iterable
@@ -48,6 +49,7 @@ from lrtl.workflow.cache.verdicts import Verdicts
 from lrtl.workflow.call import POSTPONED, before_jobs, settings_used
 from lrtl.workflow.invocation import Call
 from lrtl.workflow.jobs import Command, Job
+from lrtl.workflow.planning.notices import print_new_tables
 from lrtl.workflow.rules import own_rules
 from lrtl.workflow.slurm import bundles
 from lrtl.workflow.slurm.queued import cancel_left_jobs
@@ -180,6 +182,7 @@ class Adapter:
                 refuse_refuted(job for job in verdicts.jobs.values() if verdicts.of(job).record)
             if not self.has_begun and not any(map(dag.needrun, dag.jobs)):  # no `onsuccess` follows
                 say_closing(dag)
+                print_new_tables(math.inf, self.workflow.dag_settings.targets)
         self.has_begun = True
 
     def register_running(self, register: Callable[[Any], None], batch: Any) -> None:

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from functools import cache as memoised
+from os.path import relpath
 from pathlib import Path
 
 from lrtl.files.code import code_of, edited_files
@@ -20,6 +21,7 @@ from lrtl.workflow.jobs import Job
 from lrtl.workflow.planning.conflicts import describe_conflicts
 
 MAX_LISTED = 5  # stores and other outputs per reason; trained networks are all named
+TABLE_SUFFIXES = (".csv", ".md", ".tex", ".html")
 PRINTED_TABLES = ("*_table.md", "tables/*_as_paper.md", "authors/*/*.md", "diagnosis/*/*/*.md")
 
 
@@ -153,13 +155,20 @@ def listed(paths: Iterable[Path]) -> Iterator[str]:
         yield f"    and {len(others) - MAX_LISTED} more"
 
 
-def print_new_tables(since: float) -> None:
-    """Print the short version of each table that was written after a Unix time."""
-    for path in sorted(path for pattern in PRINTED_TABLES for path in RESULTS.glob(pattern)):
-        if path.stat().st_mtime >= since:
-            print(
-                f"\n{path.with_suffix('.csv')} in short:\n\n{path.read_text('utf-8')}", flush=True
-            )
+def print_new_tables(since: float, targets: Iterable[str] = ()) -> None:
+    """Print the main tables that were written after a Unix time, and then those among `targets`."""
+    asked = _tables_among(targets)
+    found = (path for pattern in PRINTED_TABLES for path in RESULTS.glob(pattern))
+    new = sorted(path for path in found if path.stat().st_mtime >= since and path not in asked)
+    for path in (*new, *asked):
+        print(f"\n{path.with_suffix('.csv')} in short:\n\n{path.read_text('utf-8')}", flush=True)
+
+
+def _tables_among(targets: Iterable[str]) -> list[Path]:
+    """Find the short version of each table that a call asks for, in whichever format."""
+    paths = (Path(relpath(target)) for target in targets if str(target).endswith(TABLE_SUFFIXES))
+    short = {path.with_suffix(".md") for path in paths if path.is_relative_to(RESULTS)}
+    return sorted(filter(Path.is_file, short))
 
 
 def warn_of_collapses(jobs: Iterable[Job]) -> None:
