@@ -207,6 +207,13 @@ rule diagnosis_table:
         table="results/diagnosis/{dataset}/{experiment}/{run}.csv",
         summary="results/diagnosis/{dataset}/{experiment}/{run}.md",
         latex="results/diagnosis/{dataset}/{experiment}/{run}.tex",
+        page=report(
+            "results/diagnosis/{dataset}/{experiment}/{run}.html",
+            caption="../report/diagnosis_table.rst",
+            category="Tables",
+            subcategory="{dataset}",
+            labels={"table": "diagnosis of {experiment}, {run}"},
+        ),
     log:
         "logs/diagnosis_table/{dataset}/{experiment}/{run}.log",
     benchmark:
@@ -218,9 +225,11 @@ rule diagnosis_table:
     resources:
         mem_mb=memory(1000),
         runtime=time_limit("diagnosis-table"),
+    params:
+        remarks=diagnoses.remarks,
     shell:
         r"""
-        lrtl diagnosis-table \
+        lrtl diagnosis-table {params.remarks} \
             --rows {input:q} \
             --out {output.table:q} \
             2>&1 | tee {log:q}
