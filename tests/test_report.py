@@ -80,6 +80,28 @@ def test_a_table_shows_and_sorts_its_numbers(page, demo_run):
     assert cells.all_inner_texts() == sorted(expected, key=float, reverse=True)
 
 
+def test_it_opens_on_its_introduction(page):
+    page.set_viewport_size({"width": 1280, "height": 400})
+    assert 0 <= page.get_by_text("A network learned without labels").bounding_box()["y"] < 300
+
+
+def test_the_top_of_a_tall_picture_is_shown(page):
+    page.set_viewport_size({"width": 1280, "height": 400})
+    page.get_by_text("Pictures", exact=True).click()
+    page.locator("tr", has_text="diagnosis of lrtl").locator("a").first.click()
+    page.wait_for_function("document.querySelector('.overflow-auto > .p-3 > img')?.height > 400")
+    assert page.locator(".overflow-auto > .p-3 > img").bounding_box()["y"] >= 0
+
+
+def test_the_diagnosis_has_its_table_and_its_conclusions(page):
+    page.get_by_text("Tables", exact=True).click()
+    page.get_by_role("link", name="demo").click()
+    table = show(page, result="diagnosis of lrtl")
+    assert "comet" in table.inner_text("table")
+    assert "The mean J is" in table.inner_text("body")
+    assert "pretrained networks choose the masks of lrtl" in table.inner_text("body")
+
+
 def test_an_overlay_plays(page):
     frame = show(page, "Videos", result="comet")
     video = frame.locator("video")
