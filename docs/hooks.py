@@ -11,7 +11,7 @@ from mkdocs.structure.files import File, Files
 
 PAGES = {"README.md": "index.md", "CONTRIBUTING.md": "CONTRIBUTING.md"}
 PAGES |= {"CHANGELOG.md": "CHANGELOG.md"}
-LINKED = ("CITATION.cff", "examples/own_clip.ipynb")
+LINKED = ("CITATION.cff", "examples/own_clip.ipynb", "examples/tracks.ipynb")
 DOCTEST = re.compile(r"(?<=\n\n)>>> .*(?:\n.+)*")
 
 

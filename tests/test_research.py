@@ -1,5 +1,6 @@
 """The tutorial for researchers, followed with two videos, two seeds and two steps."""
 
+import doctest
 import re
 import shutil
 
@@ -8,7 +9,7 @@ import pytest
 from lrtl.files.tables import read_csv
 from tests.conftest import ROOT
 from tests.dry_runs import dry_run
-from tests.extending import change, follow, run
+from tests.extending import BLOCK, change, follow, run
 
 pytestmark = pytest.mark.long
 
@@ -57,6 +58,14 @@ def test_it_is_judged_before_and_after_training(project):
     assert after["custom_true"].to_dict() == before["custom_true"].to_dict()
     assert after["J"].is_monotonic_increasing and {*after["failure"]} <= {"network", "motion"}
     assert (folder / f"seed0/{after.index[0]}.png").stat().st_size > 10_000
+
+
+def test_its_tracks_are_read(project, monkeypatch):
+    monkeypatch.chdir(project)
+    code, names = dict(BLOCK.findall((ROOT / "docs" / PAGE).read_text()))["pycon"], {}
+    for example in doctest.DocTestParser().get_examples(code):
+        exec(example.source, names)
+    assert names["start"].shape == names["positions"].shape[1:] and abs(names["moved"]).max() > 1
 
 
 def test_the_table_has_every_row_and_an_interval(project):
