@@ -60,9 +60,11 @@ def _config() -> Iterator[str]:
     defaults = layered(ROOT)
     yield "# Config keys"
     yield (
-        "Your `config.yaml` states only what differs from these defaults, which are those of "
-        "`preset: paper`. [Presets, datasets and experiments](../reproduce.md#change-settings) "
-        "have their own. `workflow/defaults.yaml` and `workflow/presets/` have further comments."
+        "Your `config.yaml` states only what differs from these base values. "
+        "[Presets, datasets and experiments](../reproduce.md#change-settings) override them. "
+        "So does the default preset, `paper`: it has `tracks.windows: shifted` and "
+        "`training.ema_cap: 0.99`, as the authors' code does, and `workflow/presets/paper.yaml` "
+        "lists its other values. `workflow/defaults.yaml` has further comments."
     )
     yield "## Top level"
     yield _keys(Config.model_json_schema(), defaults, skipped=(*SECTIONS, *OLD_KEYS))
