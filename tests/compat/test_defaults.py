@@ -74,12 +74,18 @@ def test_only_the_listed_defaults_have_changed_since_the_last_release():
 
 
 def test_the_config_of_the_studies_gives_the_settings_that_they_ran_with():
-    commands = re.findall(
-        rf"/davis/(\S+)/seed.*{STUDIES.name}", (ROOT / "docs/results.csv").read_text()
-    )
-    names = {one for text in commands for one in re.findall(r"\w+", text.removesuffix("_as_paper"))}
     config, was = load(STUDIES), recorded("defaults", "3de4ff5")["laptop"]["runs"]
-    assert names >= {"gwm", "gwm_affine", "maskformer_dinov2"}
+    figures = (ROOT / "docs/results.csv").read_text().splitlines()
+    names = set()
+    for figure in (line for line in figures if STUDIES.name in line):
+        if table := re.search(r"results/tables/(\w+)", figure):
+            names |= {*config["paper_tables"][table[1]]["rows"].values()}
+        else:
+            (runs,) = {*re.findall(r"/davis/(\S+)/seed", figure)}
+            names |= {*re.findall(r"\w+", runs.removesuffix("_as_paper"))}
+    rows = "", "_flow_only", "_tracks_only", "_flow_and_tracks"
+    ablations = "", "_2", "_3", "_5", "_constant", "_affine"
+    assert names == {f"maskformer_dinov2{row}" for row in rows} | {f"gwm{a}" for a in ablations}
     for run in (f"{name}{suffix}" for name in names for suffix in ("", "_as_paper")):
         assert not differences(describe_run(config, "davis", run), was[f"davis {run}"]), run
 
