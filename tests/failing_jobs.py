@@ -78,18 +78,21 @@ TARGETS = {
     "exact_table": "results/movi_mini_table.csv",
     "feasibility": "results/pictures/movi_mini_feasibility.png",
 }
+# These are made from the other targets, so they fail in a call of their own.
+PAPERS = {f"{name}_paper": f"results/{name}_paper.html" for name in ("lrtl", "gwm", "ar")}
+PRODUCTS = TARGETS | PAPERS
 
 
 def run_targets(folder: Path, rules, *flags: str) -> subprocess.CompletedProcess:
     """Snakemake on the targets of some rules, with an `lrtl` that is killed."""
-    targets = [TARGETS[rule] for rule in rules]
+    targets = [PRODUCTS[rule] for rule in rules]
     flags += ("--rerun-triggers=mtime",)  # the empty inputs have no records
     command = command_line(*flags, "--keep-going", *targets, config=CONFIG)
     command[0] = str(folder / "killed/bin/python")  # beside which jobs find their `lrtl`
     return subprocess.run(command, cwd=folder, capture_output=True, text=True)
 
 
-def lay_out_rest(folder: Path) -> None:
+def lay_out_rest(folder: Path, targets: dict[str, str] = TARGETS) -> None:
     """Have all products but the targets, empty ones, and an environment whose `lrtl` is killed."""
     for name in ("JPEGImages/walk/0.png", "JPEGImages/walk/1.png", "Corrections/walk/1.png"):
         write_mask(folder / "mine" / name, np.zeros((8, 8), np.uint8))
@@ -104,7 +107,7 @@ def lay_out_rest(folder: Path) -> None:
     program = folder / "killed/bin/lrtl"
     program.write_text(KILLED)
     program.chmod(0o755)
-    plan = run_targets(folder, TARGETS, "-n")
+    plan = run_targets(folder, targets, "-n")
     assert plan.returncode == 0, plan.stdout + plan.stderr
     lines = re.findall(r"^    output: (.*)$", plan.stdout, re.MULTILINE)
     now = time.time()
@@ -112,7 +115,7 @@ def lay_out_rest(folder: Path) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.touch()
         os.utime(path, (now, now))
-    for name in TARGETS.values():
+    for name in targets.values():
         (folder / name).unlink()
 
 
@@ -127,4 +130,4 @@ def assert_failed(folder: Path, rules, run: subprocess.CompletedProcess) -> None
         )
         assert error, f"{rule} did not fail:\n{said}"
         assert "begun" in (folder / error[1]).read_text()
-        assert not (folder / TARGETS[rule]).exists()
+        assert not (folder / PRODUCTS[rule]).exists()

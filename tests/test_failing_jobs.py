@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.failing_jobs import (
+    PAPERS,
     TARGETS,
     assert_failed,
     lay_out_rest,
@@ -15,7 +16,6 @@ from tests.failing_jobs import (
 pytestmark = pytest.mark.long
 
 COPYING = {"run_foreground"}  # it does not call lrtl
-PAPERS = {"lrtl_paper", "gwm_paper", "ar_paper"}  # they are made from the other targets
 
 
 def rules(folder: Path) -> set[str]:
@@ -26,7 +26,8 @@ def rules(folder: Path) -> set[str]:
     return {name for name, body in found if "log:" in body}
 
 
-def test_a_job_of_every_rule_fails_with_its_verb(checkout):
-    assert TARGETS.keys() == rules(checkout) - COPYING - PAPERS
-    lay_out_rest(checkout)
-    assert_failed(checkout, TARGETS, run_targets(checkout, TARGETS))
+@pytest.mark.parametrize("targets", [TARGETS, PAPERS], ids=["steps", "papers"])
+def test_a_job_of_every_rule_fails_with_its_verb(checkout, targets):
+    assert {*TARGETS, *PAPERS} == rules(checkout) - COPYING
+    lay_out_rest(checkout, targets)
+    assert_failed(checkout, targets, run_targets(checkout, targets))
