@@ -93,7 +93,7 @@ class Raft(nn.Module):
             hidden, delta = self.update_block(hidden, passes, correlations.around(flow), flow)
             flow = flow + delta.float()
         if hasattr(self.update_block, "mask"):
-            full = upsample_convex(flow, 0.25 * self.update_block.mask(hidden))
+            full = upsample_convex(flow, 0.25 * widened(self.update_block.mask(hidden)))
         else:
             full = 8 * F.interpolate(flow, scale_factor=8, mode="bilinear", align_corners=True)
         left, _right, top, _bottom = _padding(*size)
