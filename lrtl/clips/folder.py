@@ -42,6 +42,7 @@ from lrtl.clips.references import reference_to
 from lrtl.clips.renaming import follow_renamed
 from lrtl.clips.set_aside import free_place, say_moved
 from lrtl.clips.shot_data.faults import DamageError
+from lrtl.clips.shot_data.mending import needs_segmenting, stage_restored
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import commit, holding, stage_move, stage_removal, staged
 from lrtl.clips.waiting import WAITING
@@ -319,7 +320,7 @@ class OutputFolder:
             return None
         data, needed = ShotData(self.path, shot.name, trusts_dates=False), self.needed(shot.name)
         if not (missing := [path for path in needed if not path.exists()]):
-            return data.needs_segmenting()
+            return needs_segmenting(data)
         with suppress(ValueError):  # else it is made anew, as it is if both folders are gone
             if len(missing) < len(needed) and data.manifest and data.manifest.changes:
                 return DamageError(self.path, missing[0])
@@ -350,7 +351,7 @@ class OutputFolder:
         with holding(self.path):
             self.record(shot, record, stage)
             is_damaged = shot.name in self.damaged
-            if not (is_damaged and self.shot(shot.name).stage_restored(stage)):
+            if not (is_damaged and stage_restored(self.shot(shot.name), stage)):
                 self.damaged.discard(shot.name)
                 self._make_room(shot, stage, new, is_damaged)
                 remove(self.path / UNREFINED / shot.name)

@@ -6,12 +6,22 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
+from lrtl.clips.clip_masks import RECORD
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import stamped
 from lrtl.clips.overlay import Overlay
+from lrtl.clips.records import write_record
 from lrtl.clips.shot_data.measures import Masks
+from lrtl.clips.shot_data.mending import find_damage
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding, stage_removal, staged
+from lrtl.clips.shot_data.updating import (
+    is_outdated,
+    lacking_masks,
+    stage_update,
+    stage_video,
+    stage_view,
+)
 from lrtl.clips.shots import ShotReader
 from lrtl.datasets.clips import Shot
 from lrtl.files.whole import sha256_of
@@ -33,24 +43,24 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
         data = ShotData(out.path, name, trusts_dates=False)
         if not (timeline := data.timeline):
             return  # of an early release; its timeline is then read from the masks as they are
-        if data.lacks_view(with_masks=not out.no_masks):
+        if any(lacking_masks(data, with_masks=not out.no_masks)):
             with staged(out.path) as stage:
-                data.stage_view(stage, with_masks=not out.no_masks)
+                stage_view(data, stage, with_masks=not out.no_masks)
             data = out.shot(name)
         plain = data.video_in(out.path)
-        is_edited, lost = data.is_edited(), {error.path for error in data.find_damage()}
-        is_outdated = is_edited or bool(lost - {plain}) or data.is_outdated
+        is_edited, lost = data.is_edited(), {error.path for error in find_damage(data)}
+        needs_update = is_edited or bool(lost - {plain}) or is_outdated(data)
         _, _, video, sheet, _ = out.files(name)
         lacks_plain = plain in lost or not (out.is_photo(name) or plain.exists())
         lacks_plain |= [*data.times().values()] != (timeline.times or [])  # in bursts
-        lacks_plain &= is_outdated or data.manifest is not None
+        lacks_plain &= needs_update or data.manifest is not None
         lacks_overlay = is_edited or (data.is_paired and not (video.exists() and sheet.exists()))
         lacks_overlay &= with_overlay and data.has_masks
-        if not (is_outdated or lacks_plain or lacks_overlay):
+        if not (needs_update or lacks_plain or lacks_overlay):
             return
         with staged(out.path) as stage:
-            if is_outdated:
-                data.stage_update(stage, shot, has_new_ids=is_edited)
+            if needs_update:
+                stage_update(data, stage, shot, has_new_ids=is_edited)
             if is_edited:
                 remove_pictures(out, data, stage)
             if lacks_plain or lacks_overlay:
@@ -96,6 +106,8 @@ def _draw(
         pass
     overlay.write_sheet(stage)
     if plain:
-        updated.stage_video(stage, overlay.times)
+        stage_video(updated, stage, overlay.times)
     if painted and "overlay" in data.record:
-        data.stage_overlay(stage, painted_file)
+        write_record(
+            stage / RECORD.format(name), data.record | {"overlay": sha256_of(painted_file)}
+        )

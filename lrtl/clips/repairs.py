@@ -6,8 +6,10 @@ from lrtl.clips.collection import stage_collection
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import remove_pictures
 from lrtl.clips.shot_data.manifest import Repair
+from lrtl.clips.shot_data.repairing import stage_repair, stage_undo
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import staged
+from lrtl.clips.shot_data.updating import stage_update
 from lrtl.clips.summary import stage_viewer
 from lrtl.datasets.clips import Shot
 
@@ -19,7 +21,7 @@ def repair_shot(out: OutputFolder, shot: Shot, data: ShotData, repair: Repair) -
         ValueError: none does, or it would join two individuals.
     """
     with staged(out.path) as stage:
-        count = data.stage_repair(stage, repair)
+        count = stage_repair(data, stage, repair)
         _stage_rest(out, shot, stage)
     return count
 
@@ -32,14 +34,14 @@ def undo_repair(out: OutputFolder, shot: Shot, data: ShotData) -> Repair:
     """
     repair = data.repairs[-1]
     with staged(out.path) as stage:
-        data.stage_undo(stage)
+        stage_undo(data, stage)
         _stage_rest(out, shot, stage)
     return repair
 
 
 def _stage_rest(out: OutputFolder, shot: Shot, stage: Path) -> None:
     data = out.shot(shot.name, stage)
-    data.stage_update(stage, shot, has_new_ids=True)
+    stage_update(data, stage, shot, has_new_ids=True)
     remove_pictures(out, data, stage)
     stage_viewer(out, shot.name, stage)
     stage_collection(out, shot.name, stage)

@@ -16,6 +16,7 @@ from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import follow_edits
 from lrtl.clips.repairs import repair_shot, undo_repair
 from lrtl.clips.shot_data.manifest import Repair
+from lrtl.clips.shot_data.mending import needs_segmenting
 from lrtl.clips.shot_data.staging import finish_staged, holding
 from lrtl.datasets.clips import Shot
 
@@ -81,7 +82,7 @@ def repair(
     out, name = chosen = _choose(masks, ids)
     with holding(out.path, with_collection=True):
         data, had_overlay = out.shot(name), out.files(name)[2].exists()
-        if damage := data.needs_segmenting():
+        if damage := needs_segmenting(data):
             raise damage
         shot, frames = _shot(chosen), data.stored_timeline().frames
         if not (data.is_stored and data.video_in(out.path).exists()):

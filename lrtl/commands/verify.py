@@ -16,6 +16,7 @@ from lrtl.clips.clip_masks import (
 from lrtl.clips.folder import FORMAT_FILE
 from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
+from lrtl.clips.shot_data.mending import verify_shot
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding
 from lrtl.files.verify import Finding, verify
@@ -34,7 +35,7 @@ def verify_products(results: Path) -> None:
     for out, names in _shots_in(results):
         checked[out / MADE_OF] = _check_index(out, names)
         for name in names:
-            checked[out / name] = ShotData(out, name).verify()
+            checked[out / name] = verify_shot(ShotData(out, name))
             checked[out / f"{name}{OBJECTS}"] = ()
     counts = verify(results, checked)
     if counts["damaged"] or counts["missing"]:

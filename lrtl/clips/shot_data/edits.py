@@ -18,7 +18,9 @@ from lrtl.clips.shot_data.measures import Masks, Measures, lacks_ids
 from lrtl.clips.shot_data.outlines import fill, ids_in
 from lrtl.clips.shot_data.store import Store
 from lrtl.figures.overlays import object_areas
+from lrtl.files.digests import hash_values
 from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
+from lrtl.files.whole import sha256_of
 from lrtl.masks.regions import region_means
 from lrtl.media.edited_masks import read_edited
 
@@ -242,6 +244,16 @@ class EditedMasks:
             named = ", ".join(sorted(files, key=natural)[:MAX_NAMED])
             more = f" and {len(files) - MAX_NAMED} more" if len(files) > MAX_NAMED else ""
             print(f"{folder.path}: {what}: {named}{more}")
+
+
+def edits_of(masks: EditedMasks) -> str:
+    """Hash the masks of a shot that were edited, added or deleted; empty if there are none."""
+    edits = [
+        (n, name, name in folder.names and sha256_of(folder.file(name)))
+        for n, folder in enumerate(masks.folders)
+        for name in sorted(folder.edited | folder.deleted)
+    ]
+    return hash_values(edits) if edits else ""
 
 
 def mostly_on(blank: np.ndarray, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from math import prod
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from lrtl.clips.clip_masks import (
     ARCHIVE,
@@ -31,6 +31,7 @@ from lrtl.clips.shot_data.manifest import (
 )
 from lrtl.clips.shot_data.mask_folder import checksum_of_masks, is_readable
 from lrtl.clips.shot_data.repairing import with_repair
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding, stage_move
 from lrtl.clips.shot_data.store import (
     TABLE_ROLE,
@@ -46,13 +47,10 @@ from lrtl.files.verify import Finding, faults_of
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
 
-if TYPE_CHECKING:
-    from lrtl.clips.shot_data.shot import ShotData
-
 OUTDATED = "outdated"  # as `Timeline.edits`, which has the rest of the timeline computed again
 
 
-def verify(data: ShotData) -> Iterator[Finding]:
+def verify_shot(data: ShotData) -> Iterator[Finding]:
     """Check the stored files of a shot, and then its masks."""
     errors = []
     with holding(data.out), suppress(UnfinishedError):

@@ -9,7 +9,7 @@ import json
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 from zipfile import ZipFile
 
 import numpy as np
@@ -22,15 +22,13 @@ from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mask_folder import encode_ids
 from lrtl.clips.shot_data.measures import Masks, Measures, box_gaps, relabel
 from lrtl.clips.shot_data.outlines import fill
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import stage_removal
 from lrtl.clips.shot_data.store import Store, is_intact_zip
 from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, stage_state
 from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
-
-if TYPE_CHECKING:
-    from lrtl.clips.shot_data.shot import ShotData
 
 UNDO = "undo.json"  # in an archive: the checksums that its masks had after the repair
 EDITED = "edited.json"  # likewise: the outlines that the edited frames had before it

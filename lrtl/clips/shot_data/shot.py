@@ -1,4 +1,4 @@
-"""`ShotData`, through which exports, repairs, the viewer and collections reach a shot's files."""
+"""`ShotData`, through which exports, repairs, the viewer and collections read a shot's files."""
 
 from collections.abc import Callable, Container, Iterator
 from contextlib import suppress
@@ -19,10 +19,9 @@ from lrtl.clips.clip_masks import (
     has_masks,
     read_sources,
 )
-from lrtl.clips.records import read_json, read_record, write_record
-from lrtl.clips.shot_data import mending, repairing, updating
+from lrtl.clips.records import read_json, read_record
 from lrtl.clips.shot_data.conversion import UnconvertedMasks, listed_id_range, timeline_of_masks
-from lrtl.clips.shot_data.edits import Context, EditedMasks
+from lrtl.clips.shot_data.edits import Context, EditedMasks, edits_of
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError
 from lrtl.clips.shot_data.manifest import (
     Manifest,
@@ -38,7 +37,6 @@ from lrtl.clips.shot_data.store import Store, check_outlines
 from lrtl.datasets.clips import Shot
 from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
-from lrtl.files.verify import Finding
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.media.bursts import spread_bursts
 from lrtl.objects.labels import OBJECTS_FILE
@@ -50,8 +48,8 @@ VIEWER_FIELDS = {"version", "size", "changes", "edited"}  # of the manifest
 class ShotData:
     """The results of one shot. Each file is verified when it is first needed.
 
-    Any member may therefore raise `DamageError`. The methods that begin with `stage_` change the
-    shot, through a stage of `lrtl.clips.shot_data.staging`.
+    Any member may therefore raise `DamageError`. The modules `updating`, `repairing` and `mending`
+    change a shot, through a stage of `staging`.
 
     Args:
         out: the folder around its masks, which is usually an output folder.
@@ -246,61 +244,9 @@ class ShotData:
         if self.name not in indexed and (is_recent or ("shot" in self.record and index.exists())):
             raise DamageError(self.out, index)
 
-    def verify(self) -> Iterator[Finding]:
-        """Check all its files and masks, for `lrtl verify`."""
-        return mending.verify(self)
-
-    def find_damage(self) -> list[DamageError]:
-        """Check all its files, except the masks that have checksums in their folders."""
-        return mending.find_damage(self)
-
-    def needs_segmenting(self) -> DamageError | None:
-        """Find damage that only its clip can mend."""
-        return mending.needs_segmenting(self)
-
-    def stage_restored(self, stage: Path) -> bool:
-        """Reduce a stage with the shot made again to what its own files lack, if both fit."""
-        return mending.stage_restored(self, stage)
-
-    def lacks_view(self, with_masks: bool) -> bool:
-        """Tell whether a PNG file is damaged or, if they are wanted, omitted by `--no-masks`."""
-        return any(updating.lacking_masks(self, with_masks))
-
-    def stage_view(self, stage: Path, with_masks: bool) -> None:
-        """Stage the PNG files that it lacks."""
-        updating.stage_view(self, stage, with_masks)
-
-    def stage_update(self, stage: Path, shot: Shot, has_new_ids: bool) -> None:
-        """Stage a timeline that follows its masks, with a store if it lacks one."""
-        updating.stage_update(self, stage, shot, has_new_ids)
-
-    def stage_video(self, stage: Path, times: list[float]) -> None:
-        """Note the viewer's video that a stage has, whose frames have some times."""
-        updating.stage_video(self, stage, times)
-
-    def stage_overlay(self, stage: Path, overlay: Path) -> None:
-        """Note the checksum of a new overlay, by which `lrtl predict` tells it from the user's."""
-        write_record(
-            stage / RECORD.format(self.name), self.record | {"overlay": sha256_of(overlay)}
-        )
-
-    def stage_repair(self, stage: Path, repair: Repair) -> int:
-        """Stage a repair, and count the frames that it changes."""
-        return repairing.stage_repair(self, stage, repair)
-
-    def stage_undo(self, stage: Path) -> None:
-        """Stage the shot as it was before its last repair."""
-        repairing.stage_undo(self, stage)
-
     def is_edited(self) -> bool:
         """Tell whether its masks were edited since its timeline was written."""
-        return updating.edits_of(self.masks) != (self.timeline.edits if self.timeline else "")
-
-    @property
-    def is_outdated(self) -> bool:
-        """Whether `stage_update` has a store or checksums to add."""
-        lacks_checksums = self.manifest is not None and not self.manifest.checksum
-        return lacks_checksums or (self.is_paired and not self.is_stored)
+        return edits_of(self.masks) != (self.timeline.edits if self.timeline else "")
 
     @cached_property
     def _store(self) -> Store:

@@ -2,14 +2,14 @@
 
 import logging
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from tqdm import tqdm
 
 from lrtl.clips.clip_masks import ARCHIVE, DAMAGED, NO_MASKS, NO_MASKS_NOTE, PLAIN, TABLE
 from lrtl.clips.records import write_json
 from lrtl.clips.shot_data.conversion import stage_store
-from lrtl.clips.shot_data.edits import EditedMasks
+from lrtl.clips.shot_data.edits import edits_of
 from lrtl.clips.shot_data.manifest import Timeline, staged_or_not, write_timeline
 from lrtl.clips.shot_data.mask_folder import (
     checksum_of_masks,
@@ -18,32 +18,19 @@ from lrtl.clips.shot_data.mask_folder import (
     record_sums,
 )
 from lrtl.clips.shot_data.outlines import fill
+from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import stage_move, stage_removal
 from lrtl.clips.shot_data.store import TABLE_ROLE, is_intact_zip, write_table
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.datasets.clips import Shot
-from lrtl.files.digests import hash_values
 from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
-
-if TYPE_CHECKING:
-    from lrtl.clips.shot_data.shot import ShotData
 
 VIDEO_ROLE = "video"  # keys of `Manifest.checksums`
 ARCHIVE_ROLE = "repair {}"
 
 logger = logging.getLogger(__name__)
-
-
-def edits_of(masks: EditedMasks) -> str:
-    """Hash the masks of a shot that were edited, added or deleted; empty if there are none."""
-    edits = [
-        (n, name, name in folder.names and sha256_of(folder.file(name)))
-        for n, folder in enumerate(masks.folders)
-        for name in sorted(folder.edited | folder.deleted)
-    ]
-    return hash_values(edits) if edits else ""
 
 
 def stage_new(stage: Path, name: str, timeline: Timeline, folders: list[Path]) -> None:
@@ -55,6 +42,12 @@ def stage_new(stage: Path, name: str, timeline: Timeline, folders: list[Path]) -
         checksums[VIDEO_ROLE] = sha256_of(video)
     timeline = timeline.with_store(sums=checksum_of_masks(sums), checksums=checksums)
     write_timeline(stage, name, timeline)
+
+
+def is_outdated(data: ShotData) -> bool:
+    """Tell whether `stage_update` has a store or checksums to add."""
+    lacks_checksums = data.manifest is not None and not data.manifest.checksum
+    return lacks_checksums or (data.is_paired and not data.is_stored)
 
 
 def stage_update(data: ShotData, stage: Path, shot: Shot, has_new_ids: bool) -> None:
