@@ -6,8 +6,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lrtl.clips.records import read_record, write_json
+from lrtl.clips.records import read_json, read_record, write_json
 from lrtl.clips.references import locate
+from lrtl.files.collections import LISTING
 from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
 from lrtl.files.whole import PARTIAL, SUMS, listed_sums
@@ -15,15 +16,17 @@ from lrtl.files.whole import PARTIAL, SUMS, listed_sums
 OBJECTS = "_objects"  # behind the name of a clip: the folder with ids of its objects
 WORK = "pipeline"  # beside them: what masks are made from
 MADE_OF = f"{WORK}/shots.json"  # says what they were made of
+FORMAT_FILE = f"{WORK}/format.json"
+WAITING = ".waiting.json"  # in an output folder, while any clip is waiting
 TIMELINES = f"{WORK}/shots.timelines"  # no clip has such a name
 RECORDS = f"{WORK}/shots.records"
 REPAIRS = f"{WORK}/shots.repairs"  # a folder for each shot, with what its repairs have replaced
 STORES = f"{WORK}/shots.stores"  # for each shot, three files that do not depend on its repairs
-DAMAGED = f"{WORK}/shots.damaged"  # files that were replaced, and may have had changes of the user
+DAMAGED = f"{WORK}/shots.damaged"  # replaced files that were not as lrtl wrote them
 STREAMING = "instant"  # the work folder of the training-free qualities, in `WORK`
 UNREFINED = f"{WORK}/{STREAMING}/unrefined"  # with --refine, the masks before refinement
-MOTION_SHEET = "_motion.png"
-ENDINGS = ("", OBJECTS, ".mp4", ".png", MOTION_SHEET)  # of the outputs of a shot
+PICTURES = OVERLAY, SHEET, MOTION_SHEET = ".mp4", ".png", "_motion.png"
+ENDINGS = ("", OBJECTS, *PICTURES)  # of the outputs of a shot
 # The files of a shot, given its name.
 TIMELINE = TIMELINES + "/{}.json"
 PLACES = TIMELINES + "/{}.js"  # for the viewer of 0.11.0
@@ -31,7 +34,8 @@ RECORD = RECORDS + "/{}.json"
 ARCHIVE = REPAIRS + "/{}/{}.zip"  # and the number of a repair
 OUTLINES = STORES + "/{}.js"
 TABLE = STORES + "/{}.npz"
-PLAIN = STORES + "/{}_plain.mp4"
+PLAIN_ENDING = "_plain.mp4"
+PLAIN = STORES + "/{}" + PLAIN_ENDING
 NO_MASKS = "no_masks.txt"  # stands for the masks in the folder of a shot of --no-masks
 NO_MASKS_NOTE = (
     b"To get this clip's masks, repeat the command without --no-masks. Repairs are kept.\n"
@@ -39,7 +43,8 @@ NO_MASKS_NOTE = (
 CHECKSUM_DIGITS = 12  # of an entry in `MADE_OF`
 SUMMARY = "summary.json"  # in the output folder of a collection's video
 # A collection lists its videos in this file, and has an output folder for each in that folder.
-COLLECTION, VIDEOS = "videos.json", "videos"
+COLLECTION, VIDEOS = LISTING, "videos"
+COLLECTION_LOCK = ".lock"
 
 
 class Clip(NamedTuple):
@@ -100,6 +105,19 @@ def has_shots(folder: Path) -> bool:
     return (folder / MADE_OF).exists() or (folder / RECORDS).is_dir()
 
 
+def has_results(out: Path, name: str) -> bool:
+    """Tell whether an output folder has a shot's masks or its store."""
+    return any((out / file).exists() for file in (name, name + OBJECTS, TIMELINE.format(name)))
+
+
+def has_store(out: Path, name: str) -> bool:
+    """Tell whether a shot is a clip whose store has all that its folders of masks show."""
+    timeline = read_json(out / TIMELINE.format(name))
+    store, frames = timeline.get("store"), timeline.get("frames")
+    is_clip = isinstance(frames, list) and len(frames) > 1
+    return is_clip and isinstance(store, dict) and bool(store.get("sums"))
+
+
 def has_masks(folder: Path) -> bool:
     """Tell whether a folder has a mask, or has had the note that stands for its masks."""
     with suppress(OSError), os.scandir(folder) as entries:
@@ -119,6 +137,13 @@ def read_collection(folder: Path) -> dict[str, Any]:
     if (listed := read_record(folder / COLLECTION) if (folder / VIDEOS).is_dir() else {}) is None:
         raise ValueError(f"{folder / COLLECTION} is damaged; delete it, and run snakemake again")
     return listed
+
+
+def collection_around(out: Path) -> Path | None:
+    """Find the collection that an output folder is a video of."""
+    videos = out.resolve().parent
+    marks = (videos.parent / name for name in (COLLECTION, COLLECTION_LOCK))  # a job deletes one
+    return videos.parent if videos.name == VIDEOS and any(map(Path.exists, marks)) else None
 
 
 def _collected(folder: Path) -> list[str]:
@@ -142,6 +167,9 @@ def find_clips(folder: Path, objects: bool = True) -> list[Clip]:
         return [clip for name in names for clip in find_clips(folder / VIDEOS / name, objects)]
     whole = (path for path in folder.glob("*") if path.suffix != PARTIAL)
     inside = {path for path in whole if path.is_dir() and has_masks(path)}
+    shown = {path.name.removesuffix(OBJECTS) for path in inside}
+    stored = (name for name in recorded_names(folder) if name not in shown)
+    inside |= {folder / name for name in stored if has_store(folder, name)}
     own = folder.absolute()
     if not inside and has_shots(own.parent):
         names = own.name, own.name.removesuffix(OBJECTS)

@@ -8,7 +8,14 @@ import logging
 from pathlib import Path
 from typing import Any
 
-from lrtl.clips.clip_masks import COLLECTION, SUMMARY, VIDEOS, read_collection
+from lrtl.clips.clip_masks import (
+    COLLECTION,
+    SUMMARY,
+    VIDEOS,
+    collection_around,
+    read_collection,
+    read_sources,
+)
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.table import COLUMNS, write_csv
 from lrtl.clips.export.videos import DEFAULT_SUFFIX, find_videos
@@ -16,11 +23,12 @@ from lrtl.clips.folder import OutputFolder
 from lrtl.clips.page import VIEWER, Summary, compact, write_page
 from lrtl.clips.records import read_record, write_record
 from lrtl.clips.references import without_folder
-from lrtl.clips.shot_data.staging import ABOVE, collection_around, holding, holding_collection
+from lrtl.clips.shot_data.ownership import make_way
+from lrtl.clips.shot_data.staging import ABOVE, holding, holding_collection
 from lrtl.clips.summary import summarise
 from lrtl.files.collections import KEPT, TABLE, keep_changes
 from lrtl.files.formats import FORMAT
-from lrtl.files.whole import sha256_of, whole_file
+from lrtl.files.whole import has_checksum, sha256_of, whole_file
 
 logger = logging.getLogger(__name__)
 
@@ -39,6 +47,7 @@ def describe_video(folder: Path, clip: Path, shots: list[str], error: str | None
         entries = [compact(summarise(out, name)) | {"source": clip.name} for name in shots]
         damages = (f"{clip.name}: {one['damage']}" for one in entries if "damage" in one)
         damage = next(damages, error)
+        make_way(folder, TABLE, SUMMARY)
         with whole_file(folder / TABLE, record=False) as path:
             if shots:
                 write_csv(Request(find_videos(folder, [], DEFAULT_SUFFIX, False), path), path)
@@ -64,7 +73,7 @@ def stage_collection(out: OutputFolder, name: str, stage: Path) -> None:
     if (root := collection_around(out.path)) and (listed := read_collection(root)):
         keep_changes(root)
         folders = {one: root / VIDEOS / one for one in (*listed["videos"], *listed["damaged"])}
-        _join(folders | {out.path.resolve().name: stage}, stage / ABOVE)
+        _join(folders | {out.path.resolve().name: stage}, stage / ABOVE, listed.get("archived", []))
 
 
 def collect(out: Path, names: list[str]) -> None:
@@ -72,12 +81,39 @@ def collect(out: Path, names: list[str]) -> None:
 
     Args:
         out: its folder, `results/predicted/{dataset}`.
-        names: its videos, each of which has a finished folder in `videos/`.
+        names: its videos, each of which has a finished folder in `videos/`. Videos that have left
+            the dataset keep their rows.
     """
     with holding_collection(out):
         keep_changes(out)
-        finished = _join({name: out / VIDEOS / name for name in names}, out)
-    logger.info(f"{finished} of {len(names)} videos have masks")
+        folders = {name: out / VIDEOS / name for name in names}
+        archived = _archived(out, names)
+        finished = _join(folders | archived, out, [*archived])
+    logger.info(f"{finished} of {len(names) + len(archived)} videos have masks")
+
+
+def _archived(out: Path, names: list[str]) -> dict[str, Path]:
+    """Find the finished folders of the recordings that have left a collection."""
+    listed, found = {*names}, dict[str, Path]()
+    others = [folder for folder in sorted((out / VIDEOS).glob("*/")) if folder.name not in listed]
+    present = (read_sources(out / VIDEOS / name) for name in names if others)
+    seen = {content for sources in present for _, content in sources.values()}
+    for folder in others:
+        results, sources = OutputFolder(folder, predicts=True), read_sources(folder)
+        sources = {n: s for n, s in sources.items() if s[1] not in seen and not results.lacking(n)}
+        if not sources:
+            continue
+        if not _is_described(folder):
+            describe_video(folder, Path(next(iter(sources.values()))[0]), [*sources], None)
+        found[folder.name] = folder
+        seen |= {content for _, content in sources.values()}
+    return found
+
+
+def _is_described(folder: Path) -> bool:
+    about, table = read_record(folder / SUMMARY) or {}, folder / TABLE
+    is_intact = has_checksum(table, about["table"]) if "table" in about else table.exists()
+    return is_intact and bool(about.get("shots"))
 
 
 def _read_summary(folder: Path) -> dict[str, Any]:
@@ -86,7 +122,7 @@ def _read_summary(folder: Path) -> dict[str, Any]:
     return about
 
 
-def _join(folders: dict[str, Path], out: Path) -> int:
+def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
     """Join the tables and summaries in the folders of some videos, and count those with masks."""
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
     doubtful = dict[str, str]()
@@ -108,7 +144,7 @@ def _join(folders: dict[str, Path], out: Path) -> int:
                 end = b"," * (COLUMNS.count(",") - rows.readline().count(b",")) + b"\n"
                 table.writelines(row[:-1] + end for row in rows)  # 0.10.0 had fewer columns
     write_page(out / VIEWER, shots, [*damaged.values()])
-    remarks = {"damaged": damaged, "doubtful": doubtful}
+    remarks = {"damaged": damaged, "doubtful": doubtful, "archived": archived}
     sums = {"checksums": {name: sha256_of(out / name) for name in KEPT}}
     write_record(out / COLLECTION, {"format": FORMAT, "videos": finished} | remarks | sums)
     return len(finished)

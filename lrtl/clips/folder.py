@@ -2,7 +2,6 @@
 
 import json
 import logging
-import shutil
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import replace
@@ -11,16 +10,20 @@ from pathlib import Path
 import lrtl
 from lrtl.clips.clip_masks import (
     ENDINGS,
+    FORMAT_FILE,
+    MADE_OF,
     NO_MASKS,
     OBJECTS,
     OUTLINES,
-    PLACES,
     RECORD,
     STREAMING,
     UNREFINED,
+    WAITING,
     WORK,
     files_of_shot,
+    has_results,
     has_shots,
+    has_store,
     read_sources,
     write_sources,
 )
@@ -28,6 +31,7 @@ from lrtl.clips.failures import Failures
 from lrtl.clips.frame_clock import at_rate
 from lrtl.clips.index import read_index
 from lrtl.clips.naming import choose_names, earlier_outputs
+from lrtl.clips.pictures import own_files, record_pictures, users_pictures
 from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import (
     Record,
@@ -43,20 +47,19 @@ from lrtl.clips.renaming import follow_renamed
 from lrtl.clips.set_aside import free_place, say_moved
 from lrtl.clips.shot_data.faults import DamageError
 from lrtl.clips.shot_data.mending import needs_segmenting, stage_restored
+from lrtl.clips.shot_data.ownership import make_way
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import commit, holding, stage_move, stage_removal, staged
-from lrtl.clips.waiting import WAITING
 from lrtl.compat import outputs as earlier_releases
 from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.formats import FORMAT
-from lrtl.files.whole import SUMS, check_record, sha256_of, sha256_of_folder
+from lrtl.files.whole import SUMS, check_record, remove_recorded, sha256_of, sha256_of_folder
 from lrtl.files.yaml_files import load_yaml
 from lrtl.media.paths import check_length, folded
 from lrtl.objects.labels import OBJECTS_FILE
 
 UNFINISHED = f"{STREAMING}/unfinished"  # in `WORK`: surveys, and the masks of finished windows
-FORMAT_FILE = f"{WORK}/format.json"
 
 logger = logging.getLogger(__name__)
 
@@ -161,8 +164,17 @@ class OutputFolder:
 
     def is_photo(self, name: str) -> bool:
         """Tell whether a finished shot is an image, whose overlay is one too."""
-        _, objects, video, *_ = self.files(name)
-        return not objects.exists() and not video.exists()
+        return not self.has_ids(name) and not self.files(name)[2].exists()
+
+    def has_ids(self, name: str) -> bool:
+        """Tell whether a shot has a folder of ids, or a store from which to write one."""
+        return self.files(name)[1].is_dir() or has_store(self.path, name)
+
+    def lacking(self, name: str) -> list[Path]:
+        """List the `needed` outputs that a shot has lost, and that no store can give again."""
+        missing = [path for path in self.needed(name) if not path.exists()]
+        is_view = missing and self.files(name)[1] in self.needed(name)
+        return [] if is_view and has_store(self.path, name) else missing
 
     def highest_id(self, names: Iterable[str]) -> int:
         """Find the highest object id of some finished shots."""
@@ -192,7 +204,7 @@ class OutputFolder:
         if not self.name:
             follow_renamed(self.path, contents, self.sources())
         sources = self.sources()
-        present = [name for name in sources if any(path.exists() for path in self.files(name))]
+        present = [name for name in sources if self._is_present(name)]
         taken = {name + ending: name for name in present for ending in ENDINGS} | {WORK: ""}
         earlier = earlier_outputs(contents, sources)
         if self.name and len(clips) == 1 and folded(self.name) != WORK:
@@ -222,7 +234,9 @@ class OutputFolder:
             return shots
         for shot, wanted in records_for(old, options).items():
             earlier = self._record(shot, wanted)
-            if shot.content != new.content or why_outdated(earlier, wanted, self.needed(shot.name)):
+            if shot.content != new.content or why_outdated(
+                earlier, wanted, self.lacking(shot.name)
+            ):
                 return shots
         self.former[new.clip] = []
         return old
@@ -231,9 +245,10 @@ class OutputFolder:
         """Enter new shots into the folder's index, and update the paths of moved clips."""
         sources = self.sources()
         for shot in shots:
-            made = shot.name in sources and (self.path / shot.name).exists()
+            made = shot.name in sources and has_results(self.path, shot.name)
             content = sources[shot.name][1] if made else ""
             sources[shot.name] = [reference_to(shot.clip), content or shot.content]
+        make_way(self.path, MADE_OF, FORMAT_FILE)
         write_sources(self.path, sources)
         write_json(self.path / FORMAT_FILE, {"format": FORMAT})
 
@@ -277,8 +292,8 @@ class OutputFolder:
         earlier = {shot: self._record(shot, record) for shot, record in wanted.items()}
         pending, done, changed = {}, set(), self._of_other_files(earlier)
         for shot, record in wanted.items():
-            files = self.needed(shot.name)
-            reason = why_outdated(earlier[shot], record, files) or self._lost_mask(shot.name)
+            masks, lacking = self.files(shot.name)[0], self.lacking(shot.name)
+            reason = why_outdated(earlier[shot], record, lacking) or self._lost_mask(shot.name)
             if not forced and (damage := self._damage(shot, earlier[shot], record)):
                 pending[shot], self.reasons[shot.name] = record, f"{damage.path} is {damage.fault}"
                 logger.warning(f"{self.reasons[shot.name]}, so {shot.name} is segmented again")
@@ -290,17 +305,21 @@ class OutputFolder:
             with failures.caught():
                 self._check_unedited(shot.name, is_lost=not forced and reason.endswith(" missing"))
                 self._check_same_cuts(shot, wanted)
-                if unread and files[0].exists() and _loses_settings(earlier[shot], record):
+                if (
+                    unread
+                    and has_results(self.path, shot.name)
+                    and _loses_settings(earlier[shot], record)
+                ):
                     raise ValueError(
-                        f"{files[0]} is kept, because {reason} and the settings cannot be read "
+                        f"{masks} is kept, because {reason} and the settings cannot be read "
                         f"({unread}); correct or remove that file, or use another -o folder"
                     )
                 pending[shot], self.reasons[shot.name] = record, reason
                 if self.name and (edited := self.edit_of(shot.name)):
-                    self._set_aside(shot.name, shot.clip, f"{edited} was edited, and {reason}")
+                    self.set_aside(shot.name, shot.clip, f"{edited} was edited, and {reason}")
         kept = {shot.name for shot in wanted if shot not in pending}
         for name, clip in (item for item in changed.items() if item[0] not in kept):
-            self._set_aside(name, clip, f"{clip} has changed since it was segmented")
+            self.set_aside(name, clip, f"{clip} has changed since it was segmented")
         self.claim([*pending, *done])
         for (
             shot,
@@ -318,13 +337,9 @@ class OutputFolder:
         """Find a lost file of a shot that is otherwise as wanted, as far as is known."""
         if earlier is not None and earlier.difference(wanted):
             return None
-        data, needed = ShotData(self.path, shot.name, trusts_dates=False), self.needed(shot.name)
-        if not (missing := [path for path in needed if not path.exists()]):
-            return needs_segmenting(data)
-        with suppress(ValueError):  # else it is made anew, as it is if both folders are gone
-            if len(missing) < len(needed) and data.manifest and data.manifest.changes:
-                return DamageError(self.path, missing[0])
-        return None
+        if self.lacking(shot.name):
+            return None  # it is made anew
+        return needs_segmenting(ShotData(self.path, shot.name, trusts_dates=False))
 
     def is_restored(self, name: str) -> bool:
         """Tell whether `add` has kept a shot, and has only restored its lost files."""
@@ -338,7 +353,7 @@ class OutputFolder:
             name: shot.clip
             for shot in earlier
             for name in (shot.name, *self.former.get(shot.clip, ()))
-            if made_of.get(name, "") not in ("", shot.content) and (self.path / name).exists()
+            if made_of.get(name, "") not in ("", shot.content) and has_results(self.path, name)
             if not self.edit_of(name)
         }
 
@@ -354,8 +369,8 @@ class OutputFolder:
             if not (is_damaged and stage_restored(self.shot(shot.name), stage)):
                 self.damaged.discard(shot.name)
                 self._make_room(shot, stage, new, is_damaged)
-                remove(self.path / UNREFINED / shot.name)
-                stage_removal(stage, PLACES.format(shot.name))
+                remove_recorded(self.path / UNREFINED / shot.name)
+                record_pictures(self.path, shot.name, stage)
             commit(self.path, stage)
 
     def _make_room(self, shot: Shot, stage: Path, new: list[Path], is_damaged: bool) -> None:
@@ -373,26 +388,30 @@ class OutputFolder:
         if is_same and not any(masks.glob("*.png")):  # no checksums of masks tell them
             is_same = outlines[0].exists() and sha256_of(outlines[0]) == sha256_of(outlines[1])
         if not is_same or has_more or self.edit_of(shot.name):
-            self._set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
+            self.set_aside(shot.name, shot.clip, self.reasons.get(shot.name, "it is made again"))
 
-    def _set_aside(self, name: str, clip: str, reason: str) -> None:
+    def set_aside(self, name: str, clip: str, reason: str) -> None:
         """Move a shot to an output folder within this one, with the other shots of its clip."""
-        if not any(map(Path.exists, self.files(name))):
+        if not has_results(self.path, name):
             return
         sources = self.sources()
         if clip not in self.places:
             own = {name, *self.former.get(clip, ())}
             own |= {other for other, source in sources.items() if source[0] == reference_to(clip)}
-            present = [path.name for one in own for path in self.files(one) if path.exists()]
-            self.places[clip] = free_place(self.path, present)
+            self.places[clip] = free_place(
+                self.path, [f for one in own for f in files_of_shot(one)]
+            )
         place = self.places[clip]
         inside, moved = place.relative_to(self.path), sources.get(name, [reference_to(clip), ""])
         say_moved(self.path / name, place, reason)
         with holding(self.path), staged(self.path) as stage:
             write_sources(stage / inside, read_sources(place) | {name: moved})
             write_json(stage / inside / FORMAT_FILE, {"format": FORMAT})
-            for file in (file for file in files_of_shot(name) if (self.path / file).exists()):
+            for file in own_files(self.path, name):
                 stage_move(stage, file, f"{inside.as_posix()}/{file}")
+
+    def _is_present(self, name: str) -> bool:
+        return has_results(self.path, name) or any(map(Path.exists, self.files(name)))
 
     def _check_same_cuts(self, shot: Shot, wanted: Iterable[Shot]) -> None:
         """Raise ValueError if a clip's new shots would have frames of one that the user changed."""
@@ -426,13 +445,12 @@ class OutputFolder:
         return None if lost and self.edit_of(name) else lost
 
     def edit_of(self, name: str) -> Path | None:
-        """Find a changed mask of a shot, its repaired ids, or a changed overlay of `predict`."""
-        masks, objects, video, *_ = self.files(name)
-        record = read_json(masks / PREDICTED) or read_record(self._record_file(name)) or {}
-        stated = record.get("overlay")
-        overlay = video if objects.exists() else self.needed(name)[-1]
-        if stated and overlay.exists() and sha256_of(overlay) != stated:
-            return overlay
+        """Find a changed mask of a shot, its repaired ids, or a changed picture that it needs."""
+        masks, objects, *_ = self.files(name)
+        if (last := self.needed(name)[-1]) != objects and last.name in users_pictures(
+            self.path, name
+        ):
+            return last
         with suppress(ValueError):  # its timeline is damaged, and `objects.json` then tells
             if objects.exists() and self.shot(name).repairs:
                 return objects
@@ -447,10 +465,6 @@ class OutputFolder:
         flags: dict[str, object] = {"no_cuts": True} if self.no_cuts else {}
         if record and stage:  # else it is the record of an early release's outputs
             flags["has_store"] = True
-        if record and self.predicts:
-            video, sheet = (root / f"{shot.name}{ending}" for ending in (".mp4", ".png"))
-            overlay = video if video.exists() else sheet
-            flags["overlay"] = sha256_of(overlay) if overlay.exists() else None
         write_record(root / RECORD.format(shot.name), {"format": FORMAT} | done | flags)
         source = [reference_to(shot.clip), shot.content]
         if record and (sources := self.sources()).get(shot.name) != source:
@@ -482,10 +496,11 @@ class OutputFolder:
                 if not self.name and (edited := self.edit_of(name)):
                     logger.warning(f"{reason}; {self.path / name} stays, as {edited} was changed")
                     continue
-                self._set_aside(name, clip, reason)
+                self.set_aside(name, clip, reason)
                 gone.add(name)
-                for file in files_of_shot(name):  # records whose outputs were deleted
-                    remove(self.path / file)
+                with holding(self.path), staged(self.path) as stage:
+                    for file in own_files(self.path, name):  # of a shot whose results were deleted
+                        stage_removal(stage, file)
         if gone:
             left = {name: source for name, source in self.sources().items() if name not in gone}
             write_sources(self.path, left)
@@ -512,11 +527,3 @@ class OutputFolder:
             return None
         inputs = _input_settings(old.shot)
         return Record(inputs | old.settings, [*inputs, *old.chosen])
-
-
-def remove(path: Path) -> None:
-    """Remove a file or a folder, if it exists."""
-    if path.is_dir() and not path.is_symlink():
-        shutil.rmtree(path)
-    else:
-        path.unlink(missing_ok=True)

@@ -6,25 +6,24 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import RECORD
+from lrtl.clips.clip_masks import OVERLAY, SHEET
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import stamped
 from lrtl.clips.overlay import Overlay
-from lrtl.clips.records import write_record
+from lrtl.clips.pictures import record_pictures, users_pictures
 from lrtl.clips.shot_data.measures import Masks
 from lrtl.clips.shot_data.mending import find_damage
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding, stage_removal, staged
 from lrtl.clips.shot_data.updating import (
     is_outdated,
-    lacking_masks,
+    lacks_view,
     stage_update,
     stage_video,
     stage_view,
 )
 from lrtl.clips.shots import ShotReader
 from lrtl.datasets.clips import Shot
-from lrtl.files.whole import sha256_of
 
 logger = logging.getLogger(__name__)
 
@@ -36,16 +35,17 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
     call asks for them. It also mends the files that follow from the shot's others.
 
     Raises:
-        ValueError: a mask cannot be read, or the overlay is no longer the one that lrtl wrote.
+        ValueError: a mask cannot be read.
     """
-    name = shot.name
+    name, with_masks = shot.name, not out.no_masks
     with holding(out.path):
         data = ShotData(out.path, name, trusts_dates=False)
         if not (timeline := data.timeline):
             return  # of an early release; its timeline is then read from the masks as they are
-        if any(lacking_masks(data, with_masks=not out.no_masks)):
+        if lacks_view(data, with_masks):
             with staged(out.path) as stage:
-                stage_view(data, stage, with_masks=not out.no_masks)
+                record_pictures(out.path, name, stage)
+                stage_view(data, stage, with_masks)
             data = out.shot(name)
         plain = data.video_in(out.path)
         is_edited, lost = data.is_edited(), {error.path for error in find_damage(data)}
@@ -62,28 +62,19 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
             if needs_update:
                 stage_update(data, stage, shot, has_new_ids=is_edited)
             if is_edited:
-                remove_pictures(out, data, stage)
+                remove_pictures(out, name, stage)
             if lacks_plain or lacks_overlay:
                 _draw(out.shot(name, stage), shot, stage, data, lacks_plain, lacks_overlay)
     if is_edited and data.masks.changed:
         logger.info(f"{name}: the overlay and the viewer now show your edited masks")
 
 
-def remove_pictures(out: OutputFolder, data: ShotData, stage: Path) -> None:
-    """Have the pictures deleted that show a shot's ids.
-
-    Raises:
-        ValueError: the overlay is no longer the one that lrtl wrote.
-    """
-    _, objects, video, sheet, _ = out.files(data.name)
-    overlay = sheet if out.is_photo(data.name) else video
-    recorded = data.record.get("overlay")
-    if recorded and overlay.exists() and sha256_of(overlay) != recorded:
-        raise ValueError(
-            f"{overlay} was changed after lrtl wrote it and is kept; move it elsewhere"
-        )
-    for picture in (video, sheet) if objects.exists() else ():
-        stage_removal(stage, picture.name)
+def remove_pictures(out: OutputFolder, name: str, stage: Path) -> None:
+    """Have the pictures removed that show a shot's ids. A user's files of their names stay."""
+    endings = (OVERLAY, SHEET) if out.files(name)[1] in out.needed(name) else ()
+    for file in {name + ending for ending in endings} - users_pictures(out.path, name, endings):
+        stage_removal(stage, file)
+    record_pictures(out.path, name, stage, removed=endings)
 
 
 def _draw(
@@ -107,7 +98,5 @@ def _draw(
     overlay.write_sheet(stage)
     if plain:
         stage_video(updated, stage, overlay.times)
-    if painted and "overlay" in data.record:
-        write_record(
-            stage / RECORD.format(name), data.record | {"overlay": sha256_of(painted_file)}
-        )
+    if painted:
+        record_pictures(data.out, name, stage)

@@ -42,6 +42,6 @@ def undo_repair(out: OutputFolder, shot: Shot, data: ShotData) -> Repair:
 def _stage_rest(out: OutputFolder, shot: Shot, stage: Path) -> None:
     data = out.shot(shot.name, stage)
     stage_update(data, stage, shot, has_new_ids=True)
-    remove_pictures(out, data, stage)
+    remove_pictures(out, shot.name, stage)
     stage_viewer(out, shot.name, stage)
     stage_collection(out, shot.name, stage)

@@ -5,14 +5,16 @@ from math import prod
 from pathlib import Path
 from statistics import median
 
+from lrtl.clips.clip_masks import MOTION_SHEET, OVERLAY, SHEET
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
+from lrtl.clips.pictures import picture_sums
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
 from lrtl.clips.shot_data.paths import is_fixed, trace_paths
-from lrtl.clips.shot_data.staging import holding, will_exist
+from lrtl.clips.shot_data.staging import holding
 from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
@@ -57,7 +59,7 @@ def stage_viewer(folder: OutputFolder, name: str, stage: Path) -> None:
 def _summaries(folder: OutputFolder) -> dict[str, Summary]:
     summaries, unreadable = {}, Failures()
     for name in folder.sources():
-        if all(path.exists() for path in folder.needed(name)):
+        if not folder.lacking(name):
             with unreadable.caught(name):
                 summaries[name] = summarise(folder, name)
     for error in unreadable:
@@ -73,12 +75,13 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     Raises:
         ValueError: one of its files is damaged.
     """
-    masks, objects, video, sheet, motion_sheet = out.files(name)
+    masks, objects, *_ = out.files(name)
     data, has_ids = out.shot(name, stage), objects in out.needed(name)
     summary, about = data.summary(), data.findings
     summary |= {"name": name, "stability": about.get("stability")}
-    summary |= {"sheet": will_exist(sheet, stage) and has_ids, "overlay": will_exist(video, stage)}
-    summary |= {"motion_sheet": motion_sheet.exists()}
+    pictures = {e for e in picture_sums(out.path, name, stage) if (out.path / (name + e)).exists()}
+    summary |= {"sheet": SHEET in pictures and has_ids, "overlay": OVERLAY in pictures}
+    summary |= {"motion_sheet": MOTION_SHEET in pictures}
     summary |= {"has_ids": has_ids, "is_photo": out.is_photo(name)}
     if (scene := about.get("scene", {})).get(BY_NETWORK) or not has_ids:
         doubtful = frames_of(summary, "doubtful") | frames_of(scene, "missed")

@@ -4,11 +4,10 @@ import os
 from collections.abc import Collection, Iterable, Mapping
 from pathlib import Path
 
-from lrtl.clips.clip_masks import read_sources
+from lrtl.clips.clip_masks import WAITING, read_sources
 from lrtl.clips.records import read_json, write_json
 from lrtl.clips.references import locate, reference_to, without_folder
-
-WAITING = ".waiting.json"  # in an output folder, while any clip is waiting
+from lrtl.clips.shot_data.ownership import make_way
 
 
 def expect(out: Path, clips: Iterable[Path]) -> None:
@@ -52,6 +51,7 @@ def _read(out: Path) -> tuple[set[str], dict[str, str]]:
 
 
 def _write(out: Path, clips: set[str], errors: Mapping[str, str]) -> None:
+    make_way(out, WAITING)
     if clips:
         errors = {clip: error for clip, error in errors.items() if clip in clips}
         write_json(out / WAITING, {"clips": sorted(clips), "errors": errors})

@@ -12,7 +12,7 @@ from lrtl.clips.prediction import Predictor
 from lrtl.clips.qualities import Options
 from lrtl.clips.records import read_json
 from lrtl.clips.references import without_folder
-from lrtl.clips.renaming import follow_renamed_video
+from lrtl.clips.renamed_videos import follow_renamed_video
 from lrtl.commands.segment import segment_paths
 from lrtl.datasets.video_folder import LINKS
 from lrtl.machine.cores import usable_cores

@@ -9,7 +9,7 @@ import lrtl
 from lrtl.evaluate.checkpoint import describe_weights
 from lrtl.files.formats import FORMAT
 from lrtl.files.runs import CHECKPOINTS
-from lrtl.files.whole import sha256_of, whole_folder
+from lrtl.files.whole import check_free, new_path, sha256_of
 from lrtl.models.released import describe_checkpoint, load_refiner, load_released, released_network
 from lrtl.settings.methods import NETWORKS
 from lrtl.settings.stages import NetworkConfig
@@ -36,8 +36,7 @@ def convert(
     Raises:
         ValueError: `out` is there already, or one of the files is not what it should be.
     """
-    if out.exists():
-        raise ValueError(f"{out} already exists; remove it, or choose another path with -o")
+    check_free(out)
     model, config = _open(checkpoints, backbone_weights or [])
     files: list[dict[str, Any]] = [{"name": p.name, "sha256": sha256_of(p)} for p in checkpoints]
     if config.network == "maskformer_dino":
@@ -49,7 +48,8 @@ def convert(
         "version": lrtl.__version__,
         "format": FORMAT,
     }
-    with whole_folder(out, record=False) as folder:
+    with new_path(out) as folder:
+        folder.mkdir()
         save_run(folder, model, settings_text(settings))
 
 

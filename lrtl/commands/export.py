@@ -7,8 +7,9 @@ from typing import Literal
 from lrtl.clips.clip_masks import COLLECTION, has_shots
 from lrtl.clips.export.request import Request
 from lrtl.clips.export.videos import COMMON_SUFFIXES, DEFAULT_SUFFIX, find_videos
-from lrtl.clips.export.writing import check_free, new_path, report_missing, write_export
+from lrtl.clips.export.writing import report_missing, write_export
 from lrtl.clips.shot_data.staging import holding, holding_collection
+from lrtl.files.whole import check_free, new_path
 
 JSON = ("coco", "youtube-vis")
 

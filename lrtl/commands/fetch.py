@@ -6,6 +6,8 @@ from pathlib import Path
 from lrtl.datasets.registry import ARCHIVES
 from lrtl.files.cache import fetch_weights
 from lrtl.files.fetch import fetch_file
+from lrtl.files.sources import recorded
+from lrtl.files.whole import has_checksum
 from lrtl.machine.cores import FETCH_MIRROR
 from lrtl.settings.methods import WEIGHTS
 
@@ -20,12 +22,19 @@ def fetch(name: str, out: Path, mirror: str | None = None) -> None:
             environment variable LRTL_FETCH_MIRROR.
 
     Raises:
-        ValueError: unknown name.
+        ValueError: unknown name, or a file that lrtl did not fetch would be replaced.
     """
     mirror = mirror or os.environ.get(FETCH_MIRROR) or None
+    _check_replaceable(out)
     if name in WEIGHTS:
         fetch_weights(name, WEIGHTS[name], out, mirror)
     elif name in ARCHIVES:
         fetch_file(name, ARCHIVES[name], out, mirror)
     else:
         raise ValueError(f"unknown file {name!r}; known: {', '.join(ARCHIVES | WEIGHTS)}")
+
+
+def _check_replaceable(out: Path) -> None:
+    checksum = recorded(out).get("sha256")  # which refuses another file in place of the record
+    if os.path.lexists(out) and not has_checksum(out, checksum):
+        raise ValueError(f"{out} is not as lrtl fetched it and is kept; move it, or change --out")

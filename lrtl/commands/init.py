@@ -4,7 +4,7 @@ import shlex
 import shutil
 from pathlib import Path
 
-from lrtl.files.whole import whole_folder
+from lrtl.files.whole import check_free, new_path
 from lrtl.settings.layers import CONFIG, ROOT
 
 PROFILES = ("slurm", "profiles")
@@ -32,9 +32,9 @@ def init(folder: Path) -> None:
     Args:
         folder: the folder to create.
     """
-    if folder.exists():
-        raise ValueError(f"{folder} already exists; remove it, or choose another path")
-    with whole_folder(folder, record=False) as project:
+    check_free(folder, "choose another path")
+    with new_path(folder) as project:
+        project.mkdir()
         (project / "Snakefile").write_text(SNAKEFILE)
         (project / ".gitignore").write_text(GITIGNORE)
         shutil.copyfile(ROOT / CONFIG, project / CONFIG)

@@ -81,7 +81,8 @@ def repair(
         raise ValueError("--undo takes back a whole repair; leave out --from")
     out, name = chosen = _choose(masks, ids)
     with holding(out.path, with_collection=True):
-        data, had_overlay = out.shot(name), out.files(name)[2].exists()
+        data, overlay = out.shot(name), out.files(name)[2]
+        had_overlay = overlay.exists()
         if damage := needs_segmenting(data):
             raise damage
         shot, frames = _shot(chosen), data.stored_timeline().frames
@@ -99,9 +100,9 @@ def repair(
             logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
             back = f"lrtl repair {chosen} --undo"
             logger.info(f"Reload the viewer to check it. To take it back: {back}")
-    if had_overlay:
+    if had_overlay and not overlay.exists():
         again = "To draw it again, repeat the command that wrote it."
-        logger.info(f"{out.files(name)[2]} showed the old ids, and is removed. {again}")
+        logger.info(f"{overlay} showed the old ids, and is removed. {again}")
 
 
 def _candidates(path: Path) -> list[Candidate]:
@@ -119,7 +120,7 @@ def _candidates(path: Path) -> list[Candidate]:
     for folder in filter(has_shots, folders):
         finish_staged(folder)
         out = OutputFolder(folder)
-        found += [Candidate(out, one) for one in out.sources() if out.files(one)[1].is_dir()]
+        found += [Candidate(out, one) for one in out.sources() if out.has_ids(one)]
     if name:
         shots = [one for one in found if re.fullmatch(rf"{re.escape(name)}_\d+", one.name)]
         found = [one for one in found if one.name in (name, path.name)] or shots

@@ -12,7 +12,7 @@ from lrtl.clips.clip_masks import has_shots
 from lrtl.clips.damage import lost_ends
 from lrtl.clips.failures import Failures
 from lrtl.clips.finding import find_all_clips, find_all_shots
-from lrtl.clips.folder import STREAMING, UNFINISHED, OutputFolder, records_for, remove
+from lrtl.clips.folder import STREAMING, UNFINISHED, OutputFolder, records_for
 from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.ignored import Ignored
 from lrtl.clips.page import VIEWER
@@ -30,8 +30,9 @@ from lrtl.clips.summary import report
 from lrtl.clips.survey import Selection, Surveys
 from lrtl.clips.timing import Timing, parse_frames
 from lrtl.clips.waiting import expect, settle
-from lrtl.commands.jobs import alone
+from lrtl.commands.jobs import LOCK, alone
 from lrtl.datasets.clips import Shot
+from lrtl.files.whole import remove_empty
 from lrtl.machine.cores import usable_cores
 from lrtl.settings.loading import user_config
 from lrtl.settings.user import find_mirror, read_user_config
@@ -148,7 +149,9 @@ def segment_paths(
     if not shots:
         settle(out, (), failures.by_clip)
         if not (had_work or folder.sources() or (folder.work / UNFINISHED).exists()):
-            remove(out if is_new else folder.work)
+            if not (lock := folder.work / STREAMING / LOCK).stat().st_size:
+                lock.unlink()
+            remove_empty(out if is_new else folder.work)
         elif failures.by_clip:
             report([], folder)
         failures.raise_any()
@@ -200,7 +203,8 @@ def _segment(
         for shot in done:
             with failures.caught(shot.name):
                 follow_edits(folder, shot)
-            remove(folder.work / UNFINISHED / f"{shot.name}.masks")  # if a call died just then
+            journal = folder.work / UNFINISHED / f"{shot.name}.masks"
+            journal.unlink(missing_ok=True)  # if a call died just then
         numbers = {shot: f"[{number}/{len(pending)}]" for number, shot in enumerate(pending, 1)}
         segment_shots(shots, pending, source, deliver, folder.work, options, failures)
     finally:

@@ -6,13 +6,14 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lrtl.clips.failures import Failures
-from lrtl.clips.folder import STREAMING, UNFINISHED, remove
+from lrtl.clips.folder import STREAMING, UNFINISHED
 from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.qualities import Options
 from lrtl.clips.segmentation import Segmentation
 from lrtl.clips.training_free import Pictures, TrainingFree
-from lrtl.commands.jobs import LOCK, alone
+from lrtl.commands.jobs import alone
 from lrtl.datasets.clips import Shot
+from lrtl.files.whole import remove_recorded
 from lrtl.inference.survey import Survey
 from lrtl.machine.clock import Clock
 
@@ -79,10 +80,10 @@ def _hand_over(
 
 
 def _clear(folder: Path, shots: list[Shot]) -> None:
-    """Remove what the masks of some shots were made from; records of earlier releases stay."""
+    """Remove what the masks of some shots were made from, as far as it has checksums."""
     for path in folder.iterdir():
         if path.name == "unrefined":  # also has the masks of other calls
             for shot in shots:
-                remove(path / shot.name)
-        elif path.stem not in (LOCK, Path(UNFINISHED).name) and path.suffix != ".json":
-            remove(path)
+                remove_recorded(path / shot.name)
+        elif path.is_dir() and path.name != Path(UNFINISHED).name:
+            remove_recorded(path)

@@ -29,7 +29,7 @@ from lrtl.figures.style import write_chart
 from lrtl.files.images import natural
 from lrtl.files.runs import growing_metrics
 from lrtl.files.tables import read_csv
-from lrtl.files.whole import checked, sum_of
+from lrtl.files.whole import checked, listed_sums, sum_of
 from lrtl.models.components import ComponentStore
 from lrtl.models.feature_store import FeatureStore
 from lrtl.motion.store import FlowStore, TrackStore
@@ -88,13 +88,14 @@ def show(
     if not (metrics or path.exists()):
         raise ValueError(f"there is no {path}; lrtl can show {SHOWN}")
     out = _target(path, sequence, out, ".rrd" if rerun else ".png")
-    if not out.exists():
+    if not out.exists() and (listed_sums(sum_of(out)) or not sum_of(out).exists()):
         _draw(path, metrics, sequence, rerun, out)
     else:
         with TemporaryDirectory(dir=out.parent, prefix=".") as folder:
-            _draw(path, metrics, sequence, rerun, new := Path(folder, out.name))
-            if not cmp(new, out, shallow=False):
-                place = free_place(out.parent, [out.name])
+            _draw(path, metrics, sequence, rerun, Path(folder, out.name))
+            pairs = ((file, out.with_name(file.name)) for file in Path(folder).iterdir())
+            if any(old.exists() and not cmp(file, old, shallow=False) for file, old in pairs):
+                place = free_place(out.parent, [out.name, sum_of(out).name])
                 move_outputs(out, [sum_of(out)], place, "a new picture takes its name")
             for file in Path(folder).iterdir():
                 file.replace(out.with_name(file.name))

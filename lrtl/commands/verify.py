@@ -5,15 +5,16 @@ from contextlib import suppress
 from pathlib import Path
 
 from lrtl.clips.clip_masks import (
+    FORMAT_FILE,
     MADE_OF,
     NO_MASKS,
     OBJECTS,
     WORK,
+    has_results,
     has_shots,
     read_sources,
     recorded_names,
 )
-from lrtl.clips.folder import FORMAT_FILE
 from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
 from lrtl.clips.shot_data.mending import verify_shot
@@ -50,7 +51,7 @@ def _shots_in(results: Path) -> Iterator[tuple[Path, list[str]]]:
         with holding(out):  # which finishes the change of a call that was killed
             names = {*read_sources(out), *recorded_names(out)}
         names |= {shot.name for shot in bare if shot.parent == out}
-        yield out, sorted(name for name in names if (out / name).is_dir())
+        yield out, sorted(name for name in names if has_results(out, name))
     if not (folders or bare) and has_shots(results.parent):
         name = results.name.removesuffix(OBJECTS)
         if name in recorded_names(results.parent):

@@ -12,16 +12,19 @@ from lrtl.files.whole import sha256_of, whole_file
 
 TABLE = "objects.csv"  # of a collection, and of each of its videos
 KEPT = (TABLE, "index.html")
+LISTING = "videos.json"  # has their checksums
 
 logger = logging.getLogger(__name__)
 
 
 def keep_changes(collection: Path) -> None:
     """Copy each file that lacks its recorded checksum into a numbered folder of earlier results."""
-    recorded = {}
-    with suppress(OSError, ValueError, KeyError):  # releases before 0.12.0 recorded none
-        recorded = json.loads((collection / "videos.json").read_bytes())["checksums"]
-    for path in (collection / name for name in KEPT):
+    recorded, names = {}, (*KEPT, LISTING)
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        listed = json.loads((collection / LISTING).read_bytes())
+        if isinstance(listed["videos"], list):  # releases before 0.12.0 recorded no checksums
+            recorded, names = listed.get("checksums", {}), KEPT
+    for path in (collection / name for name in names):
         if not path.is_file() or (checksum := sha256_of(path)) == recorded.get(path.name):
             continue
         copies = (collection / EARLIER / str(number) / path.name for number in count(1))

@@ -27,7 +27,7 @@ def locked(path: Path, wait: bool) -> Generator[IO]:
     """
     import filelock  # slow to import
 
-    with open(path, "w") as file, ExitStack() as held:
+    with open(path, "a") as file, ExitStack() as held:
         busy = f"another lrtl process is using {path.parent}"
         try:
             if not filelock.lock_descriptor(file.fileno(), blocking=False):

@@ -9,9 +9,10 @@ import os
 import re
 import shutil
 from collections.abc import Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 SUMS = "SHA256SUMS"
 LONGEST_NAME = 228  # bytes of what a product is called after: 255 less what is put around it
@@ -49,15 +50,16 @@ def whole_file(path: Path, record: bool = True) -> Generator[Path]:
 def whole_folder(path: Path, record: bool = True) -> Generator[Path]:
     """Give an empty temporary folder; it replaces the folder `path` when the block succeeds.
 
-    With `record` the checksums of its files are written into it, and a folder without any is not
-    replaced.
+    With `record` the checksums of its files are written into it, and a folder with other files than
+    its checksums show is not replaced.
 
     Raises:
         ValueError: there is such a folder.
     """
     path = Path(path)
-    if record and path.is_dir() and any(path.iterdir()) and not (path / SUMS).exists():
-        raise ValueError(f"{path} has files that lrtl did not write; choose another folder")
+    if record and (other := _unrecorded_in(path)):
+        remedy = "delete it, or choose another folder"
+        raise ValueError(f"{path} has files that lrtl did not write, such as {other}; {remedy}")
     temporary = path.with_name(path.name + PARTIAL)
     shutil.rmtree(temporary, ignore_errors=True)
     temporary.mkdir(parents=True)
@@ -69,6 +71,49 @@ def whole_folder(path: Path, record: bool = True) -> Generator[Path]:
         temporary.rename(path)
     finally:
         shutil.rmtree(temporary, ignore_errors=True)
+
+
+def check_free(out: Path, remedy: str = "choose another path with -o") -> None:
+    """Raise ValueError if a path exists, even as a broken link."""
+    if os.path.lexists(out):
+        raise ValueError(f"{out} already exists; remove it, or {remedy}")
+
+
+@contextmanager
+def new_path(out: Path) -> Generator[Path]:
+    """Give a temporary path for a file or folder, and move it to `out` when the block succeeds."""
+    out.parent.mkdir(parents=True, exist_ok=True)
+    with TemporaryDirectory(PARTIAL, ".", out.parent) as folder:
+        yield Path(folder, out.name)
+        check_free(out)
+        Path(folder, out.name).rename(out)
+
+
+def remove_recorded(folder: Path) -> None:
+    """Delete the files in and below a folder that have their recorded checksums, and no others."""
+    for parent, _, _ in folder.walk(top_down=False):
+        if sums := listed_sums(parent / SUMS):
+            for name, checksum in sums.items():
+                if (
+                    ".." not in Path(name).parts
+                    and not Path(name).anchor
+                    and has_checksum(parent / name, checksum)
+                ):
+                    (parent / name).unlink()
+            (parent / SUMS).unlink(missing_ok=True)
+    remove_empty(folder)
+
+
+def remove_empty(folder: Path) -> None:
+    """Delete the folders without any file in and below a folder."""
+    for parent, _, _ in folder.walk(top_down=False):
+        with suppress(OSError):
+            parent.rmdir()
+
+
+def has_checksum(path: Path, checksum: str | None) -> bool:
+    """Tell whether a path is a file with a sha256; False if none is given."""
+    return bool(checksum) and path.is_file() and sha256_of(path) == checksum
 
 
 def sha256_of(path: Path) -> str:
@@ -93,6 +138,17 @@ def sha256_of_folder(folder: Path) -> str:
     return (
         sha256_of(record) if record.exists() else hashlib.sha256(_sums(folder).encode()).hexdigest()
     )
+
+
+def _unrecorded_in(folder: Path) -> str | None:
+    """Name a file of a folder that was added or changed. Hidden files count only without sums."""
+    sums = listed_sums(folder / SUMS) or {}
+    for path in (path for path in folder.rglob("*") if not path.is_dir()):
+        name = path.relative_to(folder).as_posix()
+        is_exempt = sums and (name == SUMS or path.name.startswith("."))
+        if not (is_exempt or has_checksum(path, sums.get(name))):
+            return name
+    return None
 
 
 def _sums(folder: Path) -> str:

@@ -7,7 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from lrtl.clips import renaming
+from lrtl.clips import renamed_videos
 from lrtl.clips.collection import collect
 from lrtl.commands import collection
 from lrtl.commands.export import export
@@ -101,9 +101,10 @@ def test_the_masks_of_a_video_obey_the_cache(tmp_path, monkeypatch):
     assert run_if_due() and run_if_due() is None
     assert run_if_due(forced=True) and run_if_due() is None
     mask = Path("results/a/a_objects/00002.png")
-    for delete in (mask.unlink, lambda: shutil.rmtree("results/a/a")):
-        delete()
-        assert run_if_due() and mask.exists() and run_if_due() is None
+    mask.unlink()
+    assert run_if_due() and mask.exists() and run_if_due() is None
+    shutil.rmtree("results/a/a")  # a whole folder is written again from the store
+    assert run_if_due() == 0 and Path("results/a/a/00002.png").exists() and run_if_due() is None
     assert not Path("results/a/earlier.results").exists()
 
     write_mask(mask, 0 * read_ids(mask))
@@ -182,7 +183,7 @@ def test_a_renamed_video_keeps_its_repairs_and_a_copy_has_none(tmp_path, monkeyp
     repair(tmp_path / "out/a", remove=2)
     calls, renamed = RedNetwork.calls, first.rename(tmp_path / file)
     with monkeypatch.context() as patch, pytest.raises(KeyboardInterrupt):
-        patch.setattr(renaming, "finish_staged", stop)
+        patch.setattr(renamed_videos, "finish_staged", stop)
         predict(tmp_path, name, file)
     assert ids_after({name: file}) == {name: {1}} and RedNetwork.calls == calls
     assert not (tmp_path / "out/videos/a/summary.json").exists()
@@ -207,3 +208,31 @@ def test_the_viewer_plays_each_video_and_names_the_damaged_ones(root, browser):
     assert "videos/b_dog/pipeline/" in page.get_attribute("#stage video", "src")
     assert not errors
     page.close()
+
+
+def test_no_row_and_no_repair_is_lost_when_videos_leave_or_swap_their_names(tmp_path):
+    def rows_after(*names):
+        for name in names:
+            predict(tmp_path, name, f"{name}.mp4")
+        collect(out, [*names])
+        (exported := tmp_path / "rows.csv").unlink(missing_ok=True)
+        export(out, to="csv", out=exported)
+        assert exported.read_bytes() == (out / "objects.csv").read_bytes()
+        return pd.read_csv(exported)["clip"].value_counts().to_dict()
+
+    out, (a, b) = tmp_path / "out", (tmp_path / "a.mp4", tmp_path / "b.mp4")
+    write_h264(a, cars(4)[0]), write_h264(b, cars(5)[0])
+    assert rows_after("a", "b") == {"a": 8, "b": 10}
+    repair(out / "a", remove=2)
+    calls, moving = RedNetwork.calls, a.rename(tmp_path / "moving")
+    b.rename(a), moving.rename(b)
+    assert rows_after("a", "b") == {"a": 10, "b": 4} and RedNetwork.calls == calls
+    b.unlink()
+    assert rows_after("a") == {"a": 10, "b": 4}
+    repair(out / "b", remove=1, first="3")
+    assert json.loads((out / "videos.json").read_text())["archived"] == ["b"]
+    write_h264(b, cars(3)[0])  # another recording takes the name
+    assert rows_after("a", "b") == {"a": 10, "b": 6, "b-2": 3}
+    shutil.copytree(out / "videos/a", out / "videos/stale")
+    assert rows_after("a") == {"a": 10, "b": 6, "b-2": 3}
+    assert not [*tmp_path.rglob("earlier.results")]

@@ -10,8 +10,7 @@ from PIL import Image
 
 import lrtl
 from lrtl.clips import qualities, writer
-from lrtl.clips.clip_masks import MADE_OF, RECORDS, find_clips
-from lrtl.clips.folder import FORMAT_FILE
+from lrtl.clips.clip_masks import FORMAT_FILE, MADE_OF, RECORDS, find_clips
 from lrtl.commands import shot_loop
 from lrtl.commands.segment import segment_clips
 from lrtl.files.images import write_mask

@@ -180,7 +180,8 @@ def test_a_repair_and_a_table_read_neither_the_clip_nor_unedited_masks(clip, mon
     monkeypatch.setattr(io, "open", spy)
     monkeypatch.setattr(builtins, "open", spy)
     repair(OUT, swap=(1, 2), first="4")
-    assert table().query("x < 20")["id"].tolist() == [1] * 4 + [2] * 4 and opened == {"00001.png"}
+    assert table().query("x < 20")["id"].tolist() == [1] * 4 + [2] * 4
+    assert opened == {"00001.png", "a.png"}  # the sheet is checked before it is removed
 
 
 def test_an_edit_that_keeps_the_date_of_its_file_is_seen():

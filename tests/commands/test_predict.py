@@ -14,11 +14,10 @@ from PIL import Image
 from safetensors.torch import load_file, save_file
 
 import lrtl
-from lrtl.clips.clip_masks import WORK
+from lrtl.clips.clip_masks import WAITING, WORK
 from lrtl.clips.finding import find_clips
 from lrtl.clips.set_aside import EARLIER
 from lrtl.clips.summary import VIEWER
-from lrtl.clips.waiting import WAITING
 from lrtl.commands.predict import predict_paths
 from lrtl.compat.outputs import PREDICTED as ABOUT
 from lrtl.files.images import read_mask

@@ -1,11 +1,8 @@
 """Write an export so that it appears complete or not at all, and replaces nothing."""
 
 import logging
-import os
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from lrtl.clips.clip_masks import COLLECTION
 from lrtl.clips.export.coco import write_coco, write_youtube_vis
@@ -19,7 +16,7 @@ from lrtl.clips.records import read_json
 from lrtl.clips.set_aside import places_in
 from lrtl.clips.shot_data.timeline import BRIEF_HINT
 from lrtl.clips.waiting import refusals, unfinished
-from lrtl.files.whole import PARTIAL
+from lrtl.files.whole import new_path
 
 WRITERS: dict[str, Callable[[Request, Path], str]] = {
     "csv": write_csv,
@@ -97,19 +94,3 @@ def _report_unlabelled(videos: list[Video]) -> None:
             )
     if any(counts.values()):
         print(f"{BRIEF_HINT} Then run lrtl segment again.")
-
-
-def check_free(out: Path) -> None:
-    """Raise ValueError if a path exists, even as a broken link."""
-    if os.path.lexists(out):
-        raise ValueError(f"{out} already exists; remove it, or choose another path with -o")
-
-
-@contextmanager
-def new_path(out: Path) -> Generator[Path]:
-    """Give a temporary path for a file or folder, and move it to `out` when the block succeeds."""
-    out.parent.mkdir(parents=True, exist_ok=True)
-    with TemporaryDirectory(PARTIAL, ".export", out.parent) as folder:
-        yield Path(folder, out.name)
-        check_free(out)
-        Path(folder, out.name).rename(out)

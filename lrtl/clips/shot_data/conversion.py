@@ -14,12 +14,11 @@ from zipfile import BadZipFile, ZipFile
 
 import numpy as np
 
-from lrtl.clips.clip_masks import ARCHIVE, OBJECTS, PLACES
+from lrtl.clips.clip_masks import ARCHIVE, OBJECTS
 from lrtl.clips.shot_data.edits import EditedMasks, files_of, mostly_on
 from lrtl.clips.shot_data.manifest import Manifest, Timeline
 from lrtl.clips.shot_data.mask_folder import MaskFolder
 from lrtl.clips.shot_data.measures import Measures
-from lrtl.clips.shot_data.staging import stage_removal
 from lrtl.clips.shot_data.store import write_store
 from lrtl.clips.shot_data.timeline import timeline_of
 from lrtl.datasets.clips import Shot
@@ -136,7 +135,6 @@ def stage_store(
     """Stage a store that has a shot's masks as they are now, and so with all repairs so far."""
     read = masks.read_all(frames, (shot.height, shot.width))
     manifest, measures = write_store(stage, shot, read)
-    stage_removal(stage, PLACES.format(shot.name))
     unknown = [frame for frame in frames if frame in masks.changed]
     return manifest.replace(ids=masks.store.manifest.ids, unknown=unknown), measures
 

@@ -54,7 +54,10 @@ class EditedMasks:
         names = names.union(store.frames) - self.foreground.deleted - self.objects.deleted
         self.frames = store.frames if names == store.index.keys() else sorted(names, key=natural)
         self.changed = set().union(*(folder.edited | folder.deleted for folder in folders))
-        self.changed.update(store.manifest.unknown or ())
+        # The store remembers the edits that were in a folder which is lost.
+        is_lost = bool(store.frames) and not all(folder.names for folder in folders)
+        self.remembered = store.manifest.edited.keys() - self.changed if is_lost else set()
+        self.changed.update(self.remembered, store.manifest.unknown or ())
         self.unlabelled = 0  # frames of the last reading in which much foreground had no id
         self._in_files = {n for n in names if n in self.changed or n not in store.index}
         self._last_new_id = 0
@@ -69,7 +72,7 @@ class EditedMasks:
 
     def size(self, name: str) -> tuple[int, int]:
         """Return the height and width of a frame's mask."""
-        if self.store.knows(name):
+        if self.store.knows(name) or name in self.remembered:
             return self.store.manifest.size
         folder = self.objects if name in self.objects.names else self.foreground
         with open_image(folder.file(name)) as image:
@@ -99,7 +102,9 @@ class EditedMasks:
         for index, name in enumerate(self.frames):
             if only is not None and name not in only:
                 continue
-            if name in self._in_files:
+            if name in self.remembered:
+                ids, foreground = self._last_seen(name, self.store.manifest.size)
+            elif name in self._in_files:
                 ids, foreground, covered = self._read_files(index, name)
                 if (covered & (ids == 0)).any():
                     near = self.frames[max(index - 1, 0) : index + 2]

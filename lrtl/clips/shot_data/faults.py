@@ -2,8 +2,7 @@
 
 from pathlib import Path
 
-from lrtl.clips.clip_masks import SUMMARY
-from lrtl.clips.shot_data.staging import collection_around
+from lrtl.clips.clip_masks import SUMMARY, collection_around
 
 
 class DamageError(ValueError):

@@ -16,6 +16,8 @@ from lrtl.clips.shot_data.faults import DamageError
 from lrtl.clips.shot_data.measures import Changes
 from lrtl.files.digests import hash_values
 
+TABLE_ROLE, VIDEO_ROLE, ARCHIVE_ROLE = "table", "video", "repair {}"  # in `Manifest.checksums`
+
 
 class Repair(BaseModel):
     """A change of ids from a frame on."""
@@ -52,6 +54,7 @@ class Manifest(_Model):
     edited: dict[str, str] = {}  # the outlines of edited frames, as the viewer has them
     unknown: list[str] | None = None  # of a converted shot: frames that were edited before that
     repairs: list[Repair] | None = None  # `changes` has those that followed any conversion
+    findings: dict[str, Any] | None = None  # of which `objects.json` is a view; since 0.14.0
     checksums: dict[str, str] = {}  # of the shot's other files, by their role
     checksum: str | None = None  # of the rest of the timeline
 

@@ -13,7 +13,6 @@ from typing import Any
 
 from lrtl.clips.clip_masks import (
     ARCHIVE,
-    DAMAGED,
     NO_MASKS,
     OUTLINES,
     PLAIN,
@@ -23,6 +22,9 @@ from lrtl.clips.clip_masks import (
 from lrtl.clips.records import read_json, read_record, write_json
 from lrtl.clips.shot_data.faults import DamageError, UnfinishedError, remedy_in
 from lrtl.clips.shot_data.manifest import (
+    ARCHIVE_ROLE,
+    TABLE_ROLE,
+    VIDEO_ROLE,
     Repair,
     Timeline,
     read_timeline,
@@ -32,9 +34,8 @@ from lrtl.clips.shot_data.manifest import (
 from lrtl.clips.shot_data.mask_folder import checksum_of_masks, is_readable
 from lrtl.clips.shot_data.repairing import with_repair
 from lrtl.clips.shot_data.shot import ShotData
-from lrtl.clips.shot_data.staging import holding, stage_move
+from lrtl.clips.shot_data.staging import holding
 from lrtl.clips.shot_data.store import (
-    TABLE_ROLE,
     VERSION_DIGITS,
     Store,
     check_outlines,
@@ -42,7 +43,7 @@ from lrtl.clips.shot_data.store import (
     version_of,
 )
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
-from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, VIDEO_ROLE
+from lrtl.clips.shot_data.updating import lost_views
 from lrtl.files.verify import Finding, faults_of
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
@@ -55,6 +56,10 @@ def verify_shot(data: ShotData) -> Iterator[Finding]:
     errors = []
     with holding(data.out), suppress(UnfinishedError):
         errors = find_damage(data)
+        with suppress(ValueError):  # `errors` says why its masks cannot be read
+            errors += [
+                DamageError(data.out, path) for path in lost_views(data) if not path.exists()
+            ]
     yield from (Finding(error.path, error.fault, error.remedy) for error in errors)
     named = {error.path for error in errors}
     for folder in data.pair:
@@ -82,7 +87,7 @@ def find_damage(data: ShotData) -> list[DamageError]:
     if not (manifest := data.manifest):
         return []
     out, name, checksums = data.out, data.name, manifest.checksums
-    checks = lambda: data.record, lambda: data.findings, lambda: check_outlines(out, name, manifest)
+    checks = lambda: data.record, lambda: check_outlines(out, name, manifest)
     zips = {TABLE_ROLE: out / TABLE.format(name)}
     for number in range(1, len(data.repairs) + 1):
         if checksums.get(role := ARCHIVE_ROLE.format(number)) != "":  # else it was given up
@@ -94,7 +99,8 @@ def find_damage(data: ShotData) -> list[DamageError]:
     ):
         paths.append(video)
     paths += _damaged_sums(data)
-    return [*filter(None, map(_damage, checks)), *(DamageError(out, path) for path in paths)]
+    errors = [*map(_damage, checks), data.findings_damage, *(DamageError(out, p) for p in paths)]
+    return [*filter(None, errors)]
 
 
 def needs_segmenting(data: ShotData) -> DamageError | None:
@@ -128,7 +134,7 @@ def stage_restored(data: ShotData, stage: Path) -> bool:
     repairs = data.repairs if old else [Repair(**repair) for repair in listed.get("repairs", ())]
     if not {repair.first for repair in repairs} <= {*new.frames}:
         return False
-    is_bare = old.no_masks if old else not any(data.pair[0].glob("*.png"))
+    is_bare = bool(old and old.no_masks) or not any(any(path.glob("*.png")) for path in data.pair)
     timeline = old or _with_repairs(new, repairs).replace(no_masks=is_bare)
     assert timeline.store is not None and new.store is not None
 
@@ -150,16 +156,16 @@ def stage_restored(data: ShotData, stage: Path) -> bool:
     findings = read_json(stage / file) | ({} if is_same else {"uncertain": []})
     kept = [OUTLINES, TABLE] * is_same + [RECORD] * (not has_record)
     _keep_only(stage, [path.format(name) for path in kept])
-    if _damage(lambda: data.findings) if old else not listed:
-        stage_move(stage, file, f"{DAMAGED}/{file}")
-        for repair in repairs:
-            findings = with_repair(findings, repair, new.frames)
-        write_json(stage / file, findings)
     assert timeline.store is not None
-    checksums = timeline.store.checksums | {
-        OBJECTS_FILE: sha256_of(staged_or_not(out, file, stage))
-    }
-    write_timeline(stage, name, timeline.with_store(checksums=checksums).replace(edits=OUTDATED))
+    if not (old and old.store and old.store.findings is not None):
+        if _damage(lambda: data.findings) if old else not listed:
+            for repair in repairs:
+                findings = with_repair(findings, repair, new.frames)
+            write_json(stage / file, findings)
+        path = staged_or_not(out, file, stage)
+        checksums = timeline.store.checksums | {OBJECTS_FILE: sha256_of(path)}
+        timeline = timeline.with_store(findings=read_json(path), checksums=checksums)
+    write_timeline(stage, name, timeline.replace(edits=OUTDATED))
     return True
 
 

@@ -18,14 +18,14 @@ from lrtl.clips.clip_masks import ARCHIVE
 from lrtl.clips.records import read_json
 from lrtl.clips.shot_data.conversion import listed_id_range, sums_before_repair
 from lrtl.clips.shot_data.edits import EditedMasks
-from lrtl.clips.shot_data.manifest import Repair
+from lrtl.clips.shot_data.manifest import ARCHIVE_ROLE, Repair
 from lrtl.clips.shot_data.mask_folder import encode_ids
 from lrtl.clips.shot_data.measures import Masks, Measures, box_gaps, relabel
 from lrtl.clips.shot_data.outlines import fill
 from lrtl.clips.shot_data.shot import ShotData
-from lrtl.clips.shot_data.staging import stage_removal
+from lrtl.clips.shot_data.staging import stage_release, stage_removal
 from lrtl.clips.shot_data.store import Store, is_intact_zip
-from lrtl.clips.shot_data.updating import ARCHIVE_ROLE, stage_state
+from lrtl.clips.shot_data.updating import stage_state
 from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
@@ -57,7 +57,9 @@ def stage_repair(data: ShotData, stage: Path, repair: Repair) -> int:
     (new := stage / masks.objects.path.name).mkdir()
     before, after, written = _relabel_edited(masks, repair, new)
     archive = stage / ARCHIVE.format(data.name, len(repairs))
-    _archive(archive, masks.objects.path, new, written, before)
+    _archive(archive, data, new, written, before)
+    for name in written:
+        stage_release(stage, f"{new.name}/{name}")
     manifest = store.manifest.replace(
         changes=[*store.manifest.changes, (start, [*repair.changes.items()])],
         edited=after,
@@ -88,6 +90,7 @@ def stage_undo(data: ShotData, stage: Path) -> None:
             edited = json.loads(archive.read(EDITED)) if EDITED in files else {}
             archive.extractall(new, files - {UNDO, EDITED})
         findings = read_json(new / OBJECTS_FILE)
+        stage_release(stage, file)
     elif masks.changed or not masks.store.manifest.changes:
         raise ValueError(f"{data.out / file} is missing or damaged, so {lost}")
     else:  # a swap is its own inverse; the contacts that another repair has settled stay so
@@ -99,6 +102,7 @@ def stage_undo(data: ShotData, stage: Path) -> None:
         is_unedited = SUMS in files and folder.has_checksums and path.stem not in folder.edited
         if not path.exists() or not (is_unedited or sha256_of(path) == written[path.name]):
             raise _changed_since(path)
+        stage_release(stage, f"{new.name}/{path.name}")
     stage_removal(stage, file)
     if changes := masks.store.manifest.changes:
         manifest = data.manifest.replace(changes=changes[:-1], edited=edited, repairs=repairs)
@@ -199,10 +203,13 @@ def _stage_ids(
     stage_state(data, stage, timeline, [masks.foreground.sums, sums], findings)
 
 
-def _archive(path: Path, old: Path, new: Path, masks: list[str], edited: dict[str, str]) -> None:
+def _archive(
+    path: Path, data: ShotData, new: Path, masks: list[str], edited: dict[str, str]
+) -> None:
     path.parent.mkdir(parents=True)
     with ZipFile(path, "w", strict_timestamps=False) as archive:
-        for name in (name for name in (*masks, OBJECTS_FILE) if (old / name).exists()):
-            archive.write(old / name, name)
+        for name in masks:
+            archive.write(data.masks.objects.path / name, name)
+        archive.writestr(OBJECTS_FILE, json.dumps(data.findings))
         archive.writestr(UNDO, json.dumps({name: sha256_of(new / name) for name in masks}))
         archive.writestr(EDITED, json.dumps(edited))

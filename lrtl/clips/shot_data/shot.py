@@ -34,10 +34,11 @@ from lrtl.clips.shot_data.manifest import (
 from lrtl.clips.shot_data.mask_folder import MaskFolder, checksum_of_masks
 from lrtl.clips.shot_data.measures import Measures
 from lrtl.clips.shot_data.store import Store, check_outlines
+from lrtl.compat.outputs import PREDICTED
 from lrtl.datasets.clips import Shot
 from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
-from lrtl.files.whole import SUMS, listed_sums, sha256_of
+from lrtl.files.whole import SUMS, has_checksum, listed_sums
 from lrtl.media.bursts import spread_bursts
 from lrtl.objects.labels import OBJECTS_FILE
 
@@ -106,11 +107,20 @@ class ShotData:
 
     @cached_property
     def findings(self) -> dict[str, Any]:
-        """The content of its `objects.json`."""
+        """The content of its `objects.json`, which was the only copy before 0.14.0."""
+        if self.manifest and self.manifest.findings is not None:
+            return self.manifest.findings
+        if damage := self.findings_damage:
+            raise damage
+        return read_json(self._findings_file)
+
+    @property
+    def findings_damage(self) -> DamageError | None:
+        """The error if its `objects.json` is not as it was written."""
         path, expected = self._findings_file, self._findings_checksum
-        if expected and not (path.is_file() and sha256_of(path) == expected):
-            raise DamageError(self.out, path)
-        return read_json(path)
+        return (
+            DamageError(self.out, path) if expected and not has_checksum(path, expected) else None
+        )
 
     @cached_property
     def repairs(self) -> list[Repair]:
@@ -137,7 +147,9 @@ class ShotData:
     @cached_property
     def is_paired(self) -> bool:
         """Whether it has a folder of ids beside its foreground."""
-        is_clip = self.timeline is not None and self._is_recent and len(self.timeline.frames) > 1
+        is_clip = self.timeline is not None and len(self.timeline.frames) > 1
+        is_alone = any((self.pair[0] / file).exists() for file in (OBJECTS_FILE, PREDICTED))
+        is_clip &= self._is_recent or not is_alone  # as `lrtl predict` wrote clips up to 0.9.0
         has_pair = not self.has_masks or (is_clip and self.manifest is not None)
         return has_pair or all(map(has_masks, self.pair))
 

@@ -2,36 +2,32 @@
 
 New files are first written to a stage, which has the folder's layout. Renaming the stage commits
 them. If a process dies while they move, the next one that holds the folder moves the rest.
+A stage replaces or removes only files that lrtl wrote, and moves any other aside.
 """
 
 import os
 import shutil
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
+from filecmp import cmp
 from pathlib import Path
 
-from lrtl.clips.clip_masks import COLLECTION, VIDEOS, WORK, has_shots
+from lrtl.clips.clip_masks import COLLECTION_LOCK, VIDEOS, WORK, collection_around, has_shots
+from lrtl.clips.shot_data.ownership import Written, place_for, say_kept
 from lrtl.files.locks import locked
 from lrtl.files.whole import PARTIAL, SUMS, whole_folder
 
 STAGE = f"{WORK}/shots.staged"
 NEW_SHOT = f"{WORK}/shots.new{PARTIAL}"  # a stage that is written while the folder is not held
 LOCK = f"{WORK}/shots.lock"
-COLLECTION_LOCK = ".lock"
 ABOVE = "collection.staged"  # in a stage: the files of the collection around the output folder
 REMOVED = ".removed"  # in a stage, behind the name of a file that is to be deleted
 MOVED = ".moved"  # in a stage, behind the new name of a file; it holds the old name
+RELEASED = ".released"  # in a stage, behind the name of a file that needs no keeping
 REPLACED = ".replaced"  # in a stage of 0.11.0: a folder of ids that has been taken out
 
 _held = ContextVar("held", default=frozenset[Path]())
-
-
-def collection_around(out: Path) -> Path | None:
-    """Find the collection that an output folder is a video of."""
-    videos = out.resolve().parent
-    marks = (videos.parent / name for name in (COLLECTION, COLLECTION_LOCK))  # a job deletes one
-    return videos.parent if videos.name == VIDEOS and any(map(Path.exists, marks)) else None
 
 
 @contextmanager
@@ -71,6 +67,7 @@ def staged(out: Path) -> Generator[Path]:
     """Give an empty stage in a folder that is held. Its files take their places on success."""
     with whole_folder(out / STAGE, record=False) as stage:
         yield stage
+        _keep_others(out, stage)
     _move_staged(out)
 
 
@@ -87,6 +84,7 @@ def new_shot(out: Path) -> Generator[Path]:
 
 def commit(out: Path, stage: Path) -> None:
     """Let the files of `new_shot` take their places in a folder that is held."""
+    _keep_others(out, stage)
     stage.rename(out / STAGE)
     _move_staged(out)
 
@@ -103,9 +101,37 @@ def stage_removal(stage: Path, name: str) -> None:
     (stage / f"{name}{REMOVED}").touch()
 
 
-def will_exist(file: Path, stage: Path | None) -> bool:
-    """Tell whether a file at the top of an output folder outlasts any stage."""
-    return file.exists() and not (stage and (stage / f"{file.name}{REMOVED}").exists())
+def stage_release(stage: Path, name: str) -> None:
+    """Let a stage replace or remove a file that its caller has archived, or checked otherwise."""
+    (stage / name).parent.mkdir(parents=True, exist_ok=True)
+    (stage / f"{name}{RELEASED}").touch()
+
+
+def _keep_others(out: Path, stage: Path) -> None:
+    """Have the files moved aside that a stage would replace or remove, unless lrtl wrote them."""
+    written, safe = Written(out), {ABOVE}  # `keep_changes` looks after a collection's files
+    safe |= {os.fsdecode(marker.read_bytes()) for marker in stage.rglob(f"*{MOVED}")}
+    for marker in [*stage.rglob(f"*{RELEASED}")]:
+        safe.add(marker.relative_to(stage).with_suffix("").as_posix())
+        marker.unlink()
+
+    def in_the_way(folder: Path) -> Iterator[str]:
+        for path in sorted(folder.iterdir()):
+            new = path.with_suffix("") if path.suffix in (MOVED, REMOVED) else path
+            file = new.relative_to(stage).as_posix()
+            if file in safe or not os.path.lexists(old := out / file):
+                continue
+            if path.is_dir() and old.is_dir():
+                yield from in_the_way(path)
+            elif not (
+                file in written or (new.is_file() and old.is_file() and cmp(new, old, False))
+            ):
+                yield file
+
+    places = {file: place_for(out, file) for file in in_the_way(stage)}
+    for file, place in places.items():
+        stage_move(stage, file, place)
+    say_kept(out, places)
 
 
 @contextmanager

@@ -19,7 +19,7 @@ import numpy as np
 
 from lrtl.clips.clip_masks import OUTLINES, TABLE
 from lrtl.clips.shot_data.faults import DamageError
-from lrtl.clips.shot_data.manifest import Manifest, staged_or_not
+from lrtl.clips.shot_data.manifest import TABLE_ROLE, Manifest, staged_or_not
 from lrtl.clips.shot_data.measures import Masks, Measures
 from lrtl.clips.shot_data.outlines import fill, ids_in
 from lrtl.datasets.clips import Shot
@@ -28,7 +28,6 @@ from lrtl.files.whole import sha256_of
 VERSION_DIGITS = 12
 HEADER = b"outlines = [\n"
 FOOTER = b"];\n"
-TABLE_ROLE = "table"  # its key in `Manifest.checksums`
 BAD_ZIP = (BadZipFile, OSError, EOFError, ValueError, RuntimeError, zlib.error)
 
 

@@ -1,16 +1,25 @@
 """Stage the files that follow from a shot's store and edits: its timeline and its PNG files."""
 
+import hashlib
 import logging
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import ARCHIVE, DAMAGED, NO_MASKS, NO_MASKS_NOTE, PLAIN, TABLE
-from lrtl.clips.records import write_json
+from lrtl.clips.clip_masks import ARCHIVE, NO_MASKS, NO_MASKS_NOTE, PLAIN, TABLE
+from lrtl.clips.records import read_json, write_json
 from lrtl.clips.shot_data.conversion import stage_store
-from lrtl.clips.shot_data.edits import edits_of
-from lrtl.clips.shot_data.manifest import Timeline, staged_or_not, write_timeline
+from lrtl.clips.shot_data.edits import EditedMasks, edits_of
+from lrtl.clips.shot_data.manifest import (
+    ARCHIVE_ROLE,
+    TABLE_ROLE,
+    VIDEO_ROLE,
+    Timeline,
+    staged_or_not,
+    write_timeline,
+)
 from lrtl.clips.shot_data.mask_folder import (
     checksum_of_masks,
     encode_ids,
@@ -19,16 +28,13 @@ from lrtl.clips.shot_data.mask_folder import (
 )
 from lrtl.clips.shot_data.outlines import fill
 from lrtl.clips.shot_data.shot import ShotData
-from lrtl.clips.shot_data.staging import stage_move, stage_removal
-from lrtl.clips.shot_data.store import TABLE_ROLE, is_intact_zip, write_table
+from lrtl.clips.shot_data.staging import stage_removal
+from lrtl.clips.shot_data.store import is_intact_zip, write_table
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
 from lrtl.datasets.clips import Shot
 from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
-
-VIDEO_ROLE = "video"  # keys of `Manifest.checksums`
-ARCHIVE_ROLE = "repair {}"
 
 logger = logging.getLogger(__name__)
 
@@ -40,14 +46,19 @@ def stage_new(stage: Path, name: str, timeline: Timeline, folders: list[Path]) -
     checksums = timeline.store.checksums | {OBJECTS_FILE: sums[-1][OBJECTS_FILE]}
     if (video := stage / PLAIN.format(name)).exists():
         checksums[VIDEO_ROLE] = sha256_of(video)
-    timeline = timeline.with_store(sums=checksum_of_masks(sums), checksums=checksums)
+    timeline = timeline.with_store(
+        sums=checksum_of_masks(sums),
+        findings=read_json(folders[-1] / OBJECTS_FILE),
+        checksums=checksums,
+    )
     write_timeline(stage, name, timeline)
 
 
 def is_outdated(data: ShotData) -> bool:
-    """Tell whether `stage_update` has a store or checksums to add."""
-    lacks_checksums = data.manifest is not None and not data.manifest.checksum
-    return lacks_checksums or (data.is_paired and not data.is_stored)
+    """Tell whether `stage_update` has to complete the store of an earlier release."""
+    return (data.manifest is not None and data.manifest.findings is None) or (
+        data.is_paired and not data.is_stored
+    )
 
 
 def stage_update(data: ShotData, stage: Path, shot: Shot, has_new_ids: bool) -> None:
@@ -92,6 +103,8 @@ def stage_state(
     assert timeline.store is not None
     folders, checksums = data.masks.folders, {**timeline.store.checksums}
     file = f"{folders[-1].path.name}/{OBJECTS_FILE}"
+    if findings is None and data.findings_damage:
+        findings = data.findings
     if findings is not None:
         write_json(stage / file, findings)
     if findings is not None or data.findings:
@@ -109,48 +122,71 @@ def stage_state(
         if (folder.has_checksums or data.is_stored) and (is_staged or own != folder.listed):
             record_sums(stage / folder.path.name, own)
     masks_hash = checksum_of_masks(sums) if has_store else None
-    write_timeline(stage, data.name, timeline.with_store(sums=masks_hash, checksums=checksums))
+    stored = data.findings if findings is None else findings
+    timeline = timeline.with_store(sums=masks_hash, findings=stored, checksums=checksums)
+    write_timeline(stage, data.name, timeline)
 
 
-def lacking_masks(data: ShotData, with_masks: bool) -> list[set[str]]:
-    """Name the frames whose PNG is damaged or, if it is wanted, omitted, for each folder."""
+def lacks_view(data: ShotData, with_masks: bool) -> bool:
+    """Tell whether `stage_view` has anything to do."""
+    return any(_lacking_masks(data, with_masks)) or bool(lost_views(data))
+
+
+def lost_views(data: ShotData) -> list[Path]:
+    """List the folders of a shot that have lost all their masks."""
+    has_views = data.has_masks and data.is_stored
+    return [folder.path for folder in data.masks.folders if has_views and not folder.names]
+
+
+def stage_view(data: ShotData, stage: Path, with_masks: bool) -> None:
+    """Stage the PNG files of a shot that are damaged or lost.
+
+    Without `with_masks`, a shot that has lost them all becomes one of `--no-masks`.
+    """
+    assert data.timeline is not None
+    masks, lacking = data.masks, _lacking_masks(data, with_masks)
+    sums = [{**folder.sums} for folder in masks.folders]
+    if not any(lacking):
+        stage_state(data, stage, data.timeline.replace(no_masks=True), sums)
+        return
+    edits = masks.changed & masks.store.manifest.edited.keys()  # as the viewer has them
+    for folder, frames in zip(masks.folders, lacking, strict=True):
+        for name in frames & folder.edited:
+            logger.warning(f"{folder.file(name)} is damaged, and is drawn again")
+    stage_removal(stage, f"{data.name}/{NO_MASKS}")
+    sums[0].pop(NO_MASKS, None)
+    frames = sorted(set().union(*lacking))
+    for name in tqdm(frames, f"writing {data.name}", leave=False, unit=" frames", delay=1):
+        originals = shown = _encoded(masks, *masks.store.masks(name))
+        if name in edits:
+            shown = _encoded(
+                masks, *fill(masks.store.manifest.edited[name], masks.store.manifest.size)
+            )
+        for n, folder in enumerate(masks.folders):
+            if name in lacking[n]:
+                (stage / folder.path.name).mkdir(exist_ok=True)
+                if name not in folder.edited or not is_readable(folder.file(name)):
+                    write_sealed(stage / folder.path.name / f"{name}.png", shown[n])
+                sums[n][f"{name}.png"] = hashlib.sha256(originals[n]).hexdigest()
+    stage_state(data, stage, data.timeline.replace(no_masks=False), sums)
+
+
+def _lacking_masks(data: ShotData, with_masks: bool) -> list[set[str]]:
+    """Name the frames whose PNG is damaged or, if it is wanted, missing, for each folder."""
     masks = data.masks
+    is_wanted = with_masks or (data.has_masks and any(folder.names for folder in masks.folders))
     return [
         {n for n in folder.edited if masks.store.knows(n) and not is_readable(folder.file(n))}
         if folder.names and data.has_masks
         else {*masks.store.frames}
-        if with_masks
+        if is_wanted
         else set()
         for folder in masks.folders
     ]
 
 
-def stage_view(data: ShotData, stage: Path, with_masks: bool) -> None:
-    """Stage the `lacking_masks` of a shot."""
-    assert data.timeline is not None
-    masks, lacking = data.masks, lacking_masks(data, with_masks)
-    sums = [{**folder.sums} for folder in masks.folders]
-    damaged = set[str]()
-    for folder, frames in zip(masks.folders, lacking, strict=True):
-        damaged |= frames & folder.edited
-        for file in (f"{folder.path.name}/{name}.png" for name in frames & folder.edited):
-            logger.warning(f"{data.out / file} is damaged, and is drawn again")
-            stage_move(stage, file, f"{DAMAGED}/{file}")
-    stage_removal(stage, f"{data.name}/{NO_MASKS}")
-    sums[0].pop(NO_MASKS, None)
-    frames = sorted(set().union(*lacking))
-    for name in tqdm(frames, f"writing {data.name}", leave=False, unit=" frames", delay=1):
-        seen = (
-            masks.store.manifest.edited.get(name) if name in damaged else None
-        )  # the viewer's edit
-        ids, mask = masks.store.masks(name) if seen is None else fill(seen, masks.size(name))
-        encoded = encode_ids(mask, 1), encode_ids(ids, masks.id_bits // 8)
-        for folder, own, wanted, content in zip(masks.folders, sums, lacking, encoded, strict=True):
-            if name in wanted:
-                (stage / folder.path.name).mkdir(exist_ok=True)
-                checksum = write_sealed(stage / folder.path.name / f"{name}.png", content)
-                own |= {f"{name}.png": checksum} if seen is None else {}
-    stage_state(data, stage, data.timeline.replace(no_masks=False), sums)
+def _encoded(masks: EditedMasks, ids: np.ndarray, foreground: np.ndarray) -> tuple[bytes, bytes]:
+    return encode_ids(foreground, 1), encode_ids(ids, masks.id_bits // 8)
 
 
 def stage_video(data: ShotData, stage: Path, times: list[float]) -> None:

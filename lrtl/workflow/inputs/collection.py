@@ -33,6 +33,9 @@ class Closing:
             lines += [f"Warning: {text}" for text in texts[:MAX_NAMED]]
             if more := len(texts[MAX_NAMED:]):
                 lines.append(f"Warning: {more} more videos are {kind}, and the viewer lists them.")
+        if archived := about.get("archived"):
+            named = ", ".join(archived[:MAX_NAMED]) + ", ..." * bool(archived[MAX_NAMED:])
+            lines.append(f"Videos that have left the dataset keep their earlier rows: {named}")
         lines.append(f"To view the results, open {folder / 'index.html'}")
         return "\n".join([*lines, f"{folder / 'objects.csv'} has a row for each object and frame."])
 

@@ -14,9 +14,9 @@ from pycocotools import mask as coco
 from pycocotools.coco import COCO
 
 from lrtl.clips.clip_masks import MADE_OF
-from lrtl.clips.export.writing import new_path
 from lrtl.commands.export import export
 from lrtl.files.images import write_mask
+from lrtl.files.whole import new_path
 from tests.clips.export.outputs import SIZE, add_shot, frames, ids, number_of, picture, video
 from tests.media.helpers import set_aperture
 
