@@ -14,11 +14,9 @@ import numpy as np
 
 from lrtl.datasets.clips import Shot
 from lrtl.inference.survey import find_pauses
-from lrtl.media.bursts import spread_bursts
+from lrtl.media.bursts import corrected_times
 from lrtl.media.decoding import Frame, frame_names, time_source
-from lrtl.media.index import index_of
-from lrtl.media.paths import MAX_JITTER, frame_numbers
-from lrtl.media.pictures import is_picture
+from lrtl.media.numbering import MAX_JITTER, read_numbering
 
 MIN_SINGLE_STEPS = 0.2  # fraction of a counter's steps in which no frame is missing
 
@@ -31,7 +29,7 @@ class FrameClock(NamedTuple):
 
     @classmethod
     def of(cls, shot: Shot, fps: float | None) -> Self:
-        """Find the clock of a shot, given `--fps`, without decoding its clip."""
+        """Find the clock of a shot, given `--fps`."""
         clip, slots = Path(shot.clip), None
         if not shot.clip:  # an array
             return cls()
@@ -70,16 +68,6 @@ def stamped[F: Frame | np.ndarray](
         yield replace(frame, time=times[t]) if times and isinstance(frame, Frame) else frame
 
 
-def corrected_times(clip: Path) -> list[float] | None:
-    """List the times of all frames of a video that is stamped in bursts; None for other clips."""
-    if time_source(clip) != "timestamps" or is_picture(clip):
-        return None
-    if (index := index_of(clip)).numbers is None:  # only decoding would give its times
-        return None
-    stamps = index.times().tolist()
-    return None if (times := spread_bursts(stamps)) == stamps else times
-
-
 def frame_slots(names: list[str]) -> list[int]:
     """Find the slot of each frame of a folder, given their names.
 
@@ -92,7 +80,7 @@ def frame_slots(names: list[str]) -> list[int]:
 
 def exact_slots(names: list[str]) -> np.ndarray:
     """Divide the numbers in the names of frames by their step, which may leave fractions."""
-    if not (numbers := frame_numbers(names)):
+    if not (numbers := read_numbering(names).numbers):
         return np.arange(len(names), dtype=float)
     counted = np.array([number - numbers[0] for number in numbers], float)
     steps = np.diff(counted)

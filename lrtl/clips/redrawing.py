@@ -6,9 +6,9 @@ from pathlib import Path
 import numpy as np
 from tqdm import tqdm
 
-from lrtl.clips.clip_masks import OVERLAY, SHEET
+from lrtl.clips.clip_masks import OVERLAY, PLAIN, SHEET
 from lrtl.clips.folder import OutputFolder
-from lrtl.clips.frame_clock import stamped
+from lrtl.clips.frame_clock import FrameClock, stamped
 from lrtl.clips.overlay import Overlay
 from lrtl.clips.pictures import record_pictures, users_pictures
 from lrtl.clips.shot_data.measures import Masks
@@ -18,12 +18,17 @@ from lrtl.clips.shot_data.staging import holding, stage_removal, staged
 from lrtl.clips.shot_data.updating import (
     is_outdated,
     lacks_view,
+    stage_clock,
     stage_update,
     stage_video,
     stage_view,
 )
 from lrtl.clips.shots import ShotReader
 from lrtl.datasets.clips import Shot
+from lrtl.media.bursts import find_bursts
+from lrtl.media.decoding import frame_times
+
+RETIMED = "They are corrected. To link its ids by them too, segment it into a new folder."
 
 logger = logging.getLogger(__name__)
 
@@ -40,19 +45,24 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
     name, with_masks = shot.name, not out.no_masks
     with holding(out.path):
         data = ShotData(out.path, name, trusts_dates=False)
-        if not (timeline := data.timeline):
+        if not data.timeline:
             return  # of an early release; its timeline is then read from the masks as they are
         if lacks_view(data, with_masks):
             with staged(out.path) as stage:
                 record_pictures(out.path, name, stage)
                 stage_view(data, stage, with_masks)
             data = out.shot(name)
+        if clock := _corrected_clock(data, shot):
+            with staged(out.path) as stage:
+                stage_clock(data, stage, *clock)
+                stage_removal(stage, PLAIN.format(name))
+            logger.warning(f"{name}: an earlier release stored wrong times. {RETIMED}")
+            data = out.shot(name)
         plain = data.video_in(out.path)
         is_edited, lost = data.is_edited(), {error.path for error in find_damage(data)}
         needs_update = is_edited or bool(lost - {plain}) or is_outdated(data)
         _, _, video, sheet, _ = out.files(name)
         lacks_plain = plain in lost or not (out.is_photo(name) or plain.exists())
-        lacks_plain |= [*data.times().values()] != (timeline.times or [])  # in bursts
         lacks_plain &= needs_update or data.manifest is not None
         lacks_overlay = is_edited or (data.is_paired and not (video.exists() and sheet.exists()))
         lacks_overlay &= with_overlay and data.has_masks
@@ -67,6 +77,21 @@ def follow_edits(out: OutputFolder, shot: Shot, with_overlay: bool = True) -> No
                 _draw(out.shot(name, stage), shot, stage, data, lacks_plain, lacks_overlay)
     if is_edited and data.masks.changed:
         logger.info(f"{name}: the overlay and the viewer now show your edited masks")
+
+
+def _corrected_clock(data: ShotData, shot: Shot) -> FrameClock | None:
+    """Find the clock of a shot's clip if an earlier release has misread it."""
+    assert data.timeline is not None
+    clip, (times, slots) = Path(shot.clip), (data.timeline.times, data.timeline.slots)
+    if clip.is_dir() and slots is not None:
+        clock = FrameClock.of(shot, data.record["settings"].get("fps"))
+        clock = clock._replace(slots=clock.slots or [])
+        return None if clock == (times, slots) else clock
+    if not (times and (bursts := find_bursts(clip))):
+        return None
+    in_clip = bursts.times or frame_times(clip) or []
+    right = [in_clip[number] for number in shot.numbers]
+    return None if np.allclose(right, times, rtol=0, atol=1e-5) else FrameClock(right, slots)
 
 
 def remove_pictures(out: OutputFolder, name: str, stage: Path) -> None:

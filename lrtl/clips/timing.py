@@ -12,11 +12,12 @@ from typing import NamedTuple, Self
 
 import numpy as np
 
-from lrtl.clips.frame_clock import at_rate, corrected_times, exact_slots, frame_slots
+from lrtl.clips.frame_clock import at_rate, exact_slots, frame_slots
 from lrtl.clips.survey import Selection, Surveys, parse_range
 from lrtl.datasets.clips import Shot
+from lrtl.media.bursts import corrected_times, find_bursts
 from lrtl.media.decoding import frame_names, time_source, times_of
-from lrtl.media.paths import MAX_JITTER
+from lrtl.media.numbering import MAX_JITTER, read_numbering, uneven_steps
 from lrtl.media.pictures import is_picture
 
 Times = str | tuple[float | None, float | None]
@@ -24,6 +25,7 @@ Frames = str | slice | range | tuple[int, int | None]
 
 TIME = r"(?:\d+(?::[0-5]?\d){0,2}(?:\.\d*)?|\.\d+)s?"  # 90, 1:30 or 0:01:30.5
 LIKE_A_TIME = r"0\d:[0-5]\d|[1-9]\d?:0\d"  # as a range of frames; 0:10 is an ordinary one
+RENAME = "Name the files by their frame numbers, or by date and time with the year first."
 TOLERANCE = 1e-6  # seconds; times are rounded to that
 
 logger = logging.getLogger(__name__)
@@ -80,6 +82,10 @@ class Timing(NamedTuple):
             not self.fps and not (clip.is_dir() or is_picture(clip)) and time_source(clip) == "none"
         ):
             logger.warning(f"{clip} states no frame rate, so it has no times; give it with --fps")
+        if clip.is_dir():
+            _explain_names(clip, fps)
+        else:
+            _explain_bursts(clip)
         return at_rate(shots, fps)
 
     def select_in(self, clip: Path, selection: Selection) -> Selection:
@@ -95,7 +101,7 @@ class Timing(NamedTuple):
             times = [slot / self.fps for slot in frame_slots([*frame_names(clip)])]
         selection = self.select(selection, clip, times)
         if self.fps and clip.is_dir():
-            _check_steps(clip, selection.end)
+            _check_steps(clip, selection.end, self.fps)
         return selection
 
     def select(
@@ -154,14 +160,54 @@ def parse_frames(frames: Frames, timing: Timing, name: str = "--frames") -> tupl
     return first, end
 
 
-def _check_steps(folder: Path, end: int | None) -> None:
+def _check_steps(folder: Path, end: int | None, fps: float) -> None:
     """Raise ValueError if a folder's numbers do not tell the time of its frames before `end`."""
     names = [*frame_names(folder)]
+    numbers, period, _, problem = read_numbering(names)
+    if problem:
+        raise ValueError(f"{folder}: {problem}, so --fps would give wrong times. {RENAME}")
+    if period and _contradicts(fps, period) and uneven_steps(numbers[:end]):
+        remedy = f"give --fps {1 / period:.6g}, or number the files by their frames"
+        raise ValueError(f"{folder}: its frames are dated {period:g} s apart, with gaps; {remedy}")
     for after in np.flatnonzero(np.diff(exact_slots(names)[:end]) < 1 / MAX_JITTER)[:1] + 1:
         raise ValueError(
             f"{folder}: the numbers of its frames have an uneven step between {names[after - 1]} "
             f"and {names[after]}, so --fps would give wrong times. Number the files by their "
             "frames, put each even run in its own folder, or leave out --fps."
+        )
+
+
+def _contradicts(fps: float, period: float) -> bool:
+    return not 1 / MAX_JITTER <= fps * period <= MAX_JITTER
+
+
+def _explain_names(folder: Path, fps: float | None) -> None:
+    """Say how the names of a folder's frames are read, unless they simply count them."""
+    _, period, note, problem = read_numbering([*frame_names(folder)])
+    if problem:
+        logger.warning(f"{folder}: {problem}. {RENAME}")
+    if note:
+        logger.info(f"{folder}: {note}")
+    if period and not fps:
+        logger.info(f"{folder}: for times in the table, give --fps {1 / period:.6g}")
+    elif period and fps and _contradicts(fps, period):
+        dated = f"although the frames are dated as for --fps {1 / period:.6g}"
+        logger.warning(f"{folder}: the times follow --fps {fps:g}, {dated}")
+
+
+def _explain_bursts(clip: Path) -> None:
+    if not (bursts := find_bursts(clip)):
+        return
+    rate = f"{bursts.rate:.4g}"
+    if bursts.times:
+        logger.warning(
+            f"{clip} is stamped in bursts, which its pictures or its rate contradict. "
+            f"Its frames are spread evenly, at {rate} a second."
+        )
+    else:
+        logger.warning(
+            f"{clip} has short runs of frames at a high rate, and keeps these timestamps. If its "
+            f"camera ran evenly, convert it with ffmpeg -r {rate} -i INPUT OUTPUT."
         )
 
 

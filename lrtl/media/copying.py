@@ -7,7 +7,7 @@ from pathlib import Path
 import av
 import numpy as np
 
-from lrtl.media.bursts import spread_bursts
+from lrtl.media.bursts import corrected_times
 from lrtl.media.decoding import read_frames
 from lrtl.media.index import Index, index_of
 from lrtl.media.streams import open_video, shown_stream
@@ -24,7 +24,7 @@ def can_copy(path: Path, length: int) -> bool:
     if not (path.suffix.lower() in SUFFIXES and path.is_file()):
         return False
     index = index_of(path)
-    if not _is_whole(index, length):
+    if not _is_whole(index, length) or corrected_times(path):  # a copy keeps the timestamps
         return False
     with open_video(path) as container:
         codec = shown_stream(container, path).codec_context
@@ -41,8 +41,6 @@ def can_copy(path: Path, length: int) -> bool:
 def _is_whole(index: Index, length: int) -> bool:
     """Tell whether each packet is one of so many frames, and the first is shown first."""
     if index.numbers is None or index.gaps or index.lost_end:
-        return False
-    if spread_bursts(stamps := index.times().tolist()) != stamps:  # the copy would keep them
         return False
     return len(index.numbers) == length and index.numbers[0] == 0 and index.numbers.min() == 0
 

@@ -14,7 +14,8 @@ import numpy as np
 from lrtl.files.limits import check_frames
 from lrtl.files.whole import sha256_of
 from lrtl.media.index import MAX_REORDERING, index_of
-from lrtl.media.paths import frames_of, gaps
+from lrtl.media.numbering import gaps
+from lrtl.media.paths import frames_of
 from lrtl.media.pictures import is_picture, others_of, page_times, pages_of, stored_pictures
 from lrtl.media.streams import Say, quiet
 from lrtl.media.videos import (

@@ -4,9 +4,8 @@ import os
 import re
 import unicodedata
 from collections import Counter
-from itertools import groupby, pairwise
+from itertools import groupby
 from pathlib import Path
-from statistics import median_low
 from typing import NamedTuple
 
 from lrtl.files.images import natural
@@ -15,7 +14,6 @@ from lrtl.media import pictures, videos
 from lrtl.media.contents import check_there
 
 SAME = {".jpeg": ".jpg", ".jpe": ".jpg", ".jfif": ".jpg", ".tiff": ".tif"}  # two names of a format
-MAX_JITTER = 1.5  # ratio of two steps between frame numbers that rounding or a clock may cause
 
 
 class Held(NamedTuple):
@@ -106,34 +104,6 @@ def mask_file(folder: Path, frame: str) -> Path:
         same = "differs from another frame's only in case or accents, which this disk ignores"
         raise ValueError(f"the name of the frame {frame} {same}; rename one of them")
     return path
-
-
-def gaps(names: list[str]) -> list[str]:
-    """List the names of frames after which their numbers do not go on by the usual step."""
-    numbers = frame_numbers(names)
-    return [names[index] for index in _uneven_steps(numbers)] if numbers else []
-
-
-def frame_numbers(names: list[str]) -> list[int]:
-    """Read the numbers that count some frames; empty if their names have none.
-
-    The first number that varies counts the frames, by any step. It may also be a time as HHMMSS.
-    """
-    columns = zip(*(re.split(r"(\d+)", name) for name in names), strict=False)
-    varying = [column for column in columns if len({*column}) > 1]
-    if not varying or not varying[0][0].isdecimal() or len({*varying[0]}) < len(names):
-        return []
-    numbers = [*map(int, varying[0])]
-    if all(n >= 10_000 and n % 100 < 60 and n % 10_000 < 6000 for n in numbers):
-        seconds = [n // 10_000 * 3600 + n // 100 % 100 * 60 + n % 100 for n in numbers]
-        numbers = min(numbers, seconds, key=lambda counted: len(_uneven_steps(counted)))
-    is_counter = len(varying) == 1 or 2 * len(_uneven_steps(numbers)) < len(names) - 1
-    return numbers if is_counter else []
-
-
-def _uneven_steps(numbers: list[int]) -> list[int]:
-    usual = median_low(steps := [after - before for before, after in pairwise(numbers)])
-    return [n for n, step in enumerate(steps) if max(step, usual) > MAX_JITTER * min(step, usual)]
 
 
 def _check_name(path: Path) -> None:

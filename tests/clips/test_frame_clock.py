@@ -2,6 +2,7 @@
 
 import json
 import re
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import av
@@ -10,16 +11,20 @@ import pandas as pd
 import pytest
 
 import lrtl
+from lrtl.clips import frame_clock
 from lrtl.clips.clip_masks import PLAIN, TIMELINE
 from lrtl.clips.frame_clock import frame_slots
 from lrtl.commands import shot_loop
 from lrtl.commands.export import export
+from lrtl.commands.verify import verify_products
 from lrtl.figures.videos import write_video
 from lrtl.inference.survey import find_pauses
+from lrtl.media import copying
 from lrtl.media.bursts import spread_bursts
 from tests.clips.export.outputs import frames, picture
 from tests.clips.fakes import square_result
-from tests.clips.helpers import OUT, segment
+from tests.clips.helpers import OUT, segment, warnings
+from tests.media.helpers import circling
 
 
 def in_bursts(sizes, rate, stamped):
@@ -130,3 +135,54 @@ def test_all_outputs_of_a_video_in_bursts_have_the_times_of_its_camera(linked, c
         assert times == pytest.approx(true, abs=0.002)
     rows, rate = rows_of_poses(capsys)
     assert linked[0][1] == {} and rows == [*range(30)] and float(rate) == pytest.approx(25, 0.01)
+
+
+def exported_times():
+    Path("rows.csv").unlink(missing_ok=True)
+    export(OUT, to="csv", out=Path("rows.csv"))
+    return pd.read_csv("rows.csv")["time"].tolist()
+
+
+@pytest.mark.long
+def test_stored_times_stay_until_the_clip_is_read_again(linked, caplog, monkeypatch):
+    true = [run + t / 120 for run in range(5) for t in range(6)]
+    write_video(map(circling, true), Path("a.mp4"), 120, times=true)
+    with monkeypatch.context() as patch:  # as 0.13.0 read it
+        for module in (frame_clock, copying):
+            patch.setattr(module, "corrected_times", lambda _: spread_bursts(true))
+        segment("a.mp4")
+    assert exported_times() == pytest.approx(spread_bursts(true), abs=1e-5)
+    caplog.clear()
+    segment("a.mp4")
+    assert "keeps these timestamps" in warnings(caplog) and "wrong times" in warnings(caplog)
+    with av.open(OUT / PLAIN.format("a")) as video:
+        shown = [frame.time for frame in video.decode(video=0)]
+    assert exported_times() == pytest.approx(true, abs=0.001) == shown and len(linked) == 1
+    verify_products(OUT)
+    caplog.clear()
+    segment("a.mp4")
+    assert "wrong times" not in warnings(caplog)
+
+
+def dated(pattern, seconds):
+    times = (datetime(2026, 4, 1) + timedelta(seconds=one) for one in seconds)
+    return frames(Path("a"), [f"{time:{pattern}}.png" for time in times])
+
+
+@pytest.mark.long
+def test_dated_frames_pass_midnight(linked):
+    clip = dated("%Y%m%d%H%M%S", [-4, -2, 0, 2, 10, 12])
+    with pytest.raises(ValueError, match=r"--fps 0\.5"):
+        segment(clip, fps=25, no_cuts=True)
+    segment(clip, fps=0.5, no_cuts=True)
+    assert exported_times() == [0, 2, 4, 6, 14, 16] and linked == [(0.5, {4: 3})]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("pattern", ["%H%M%S", "%d-%m-%Y %H%M%S"])
+def test_frames_whose_names_sort_against_their_dates_get_no_times(linked, caplog, pattern):
+    clip = dated(pattern, range(-3, 3))
+    with pytest.raises(ValueError, match=r"235957.* earlier .*--fps"):
+        segment(clip, fps=1, no_cuts=True)
+    segment(clip, no_cuts=True)
+    assert "year first" in warnings(caplog) and linked == [(None, {})]

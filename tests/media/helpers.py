@@ -4,6 +4,8 @@ import struct
 from fractions import Fraction
 
 import av
+import cv2
+import numpy as np
 
 from tests.datasets.videos import scene
 
@@ -54,3 +56,10 @@ def set_matrix(path, xx, xy, yx, yy):
     at = data.index(b"tkhd") + 44
     data[at : at + 36] = struct.pack(">9i", *matrix, 0, 0, 2**30)
     path.write_bytes(data)
+
+
+def circling(seconds):
+    """Draw a dark animal that circles at 60 pixels a second."""
+    place = (64 + 48j + 30 * np.exp(2j * seconds)) * 16
+    frame, centre = np.full((96, 128, 3), 190, np.uint8), (round(place.real), round(place.imag))
+    return cv2.circle(frame, centre, 16 * 8, (35, 35, 35), -1, cv2.LINE_AA, 4)

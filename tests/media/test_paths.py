@@ -11,7 +11,8 @@ from lrtl.datasets.clips import prepare
 from lrtl.datasets.layout import Sequence
 from lrtl.files.images import natural
 from lrtl.media.decoding import decode, frame_names
-from lrtl.media.paths import check_length, frames_of, gaps, name_of
+from lrtl.media.numbering import gaps
+from lrtl.media.paths import check_length, frames_of, name_of
 from tests.datasets.videos import scene, write_video
 
 

@@ -18,7 +18,7 @@ from lrtl.clips.regions import Region, regions_of
 from lrtl.clips.shot_data.faults import UnfinishedError
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.files.images import natural
-from lrtl.media.bursts import spread_bursts
+from lrtl.media.bursts import corrected_times
 from lrtl.media.decoding import content_of, frame_times, is_image, time_source
 from lrtl.media.paths import folded, frames_of
 
@@ -72,7 +72,7 @@ class Video:
         clip. Without either, or if the clip has no times, they are None.
         """
         stored, timeline = shot.data.times(), shot.data.timeline
-        if stored and timeline and timeline.slots is None:  # 0.11.0 counted a gap as one step
+        if stored and timeline and shot.data.counts_gaps_as_steps:
             for frame, slot in zip(shot.frames, self.slots(shot), strict=True):
                 if frame.name in stored and slot != frame.position and frame.position:
                     stored[frame.name] = round(stored[frame.name] * slot / frame.position, 6)
@@ -120,7 +120,7 @@ class Video:
             return []
         with suppress(ValueError, OSError):  # it is no longer a clip
             if self.source.content in (None, content_of(self.source.path)):
-                return spread_bursts(frame_times(self.source.path) or [])
+                return corrected_times(self.source.path) or frame_times(self.source.path) or []
         return []
 
     @property

@@ -43,12 +43,10 @@ from lrtl.clips.shot_data.store import (
     version_of,
 )
 from lrtl.clips.shot_data.timeline import listed_objects, timeline_of
-from lrtl.clips.shot_data.updating import lost_views
+from lrtl.clips.shot_data.updating import OUTDATED, lost_views
 from lrtl.files.verify import Finding, faults_of
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
-
-OUTDATED = "outdated"  # as `Timeline.edits`, which has the rest of the timeline computed again
 
 
 def verify_shot(data: ShotData) -> Iterator[Finding]:

@@ -39,7 +39,6 @@ from lrtl.datasets.clips import Shot
 from lrtl.files.digests import hash_values
 from lrtl.files.images import natural
 from lrtl.files.whole import SUMS, has_checksum, listed_sums
-from lrtl.media.bursts import spread_bursts
 from lrtl.objects.labels import OBJECTS_FILE
 
 REVISION_DIGITS = 12
@@ -207,10 +206,13 @@ class ShotData:
         """Map its frames to their seconds since the clip's first frame, if it has stored any."""
         if not (self.timeline and self.timeline.times):
             return {}
-        times = self.timeline.times
-        if not self.timeline.slots:  # else the numbers of its files gave them, and are exact
-            times = spread_bursts(times)
-        return dict(zip(self.timeline.frames, times, strict=False))
+        return dict(zip(self.timeline.frames, self.timeline.times, strict=False))
+
+    @property
+    def counts_gaps_as_steps(self) -> bool:
+        """Whether 0.11.0 made it, which stored a folder's frame counts in place of times."""
+        is_converted = not self.manifest or self.manifest.unknown is not None
+        return is_converted and not self._is_recent
 
     def repeated(self) -> set[str] | None:
         """Name the frames that only repeat a picture; None if its release did not record them."""

@@ -36,6 +36,8 @@ from lrtl.files.seals import write_sealed
 from lrtl.files.whole import SUMS, listed_sums, sha256_of
 from lrtl.objects.labels import OBJECTS_FILE
 
+OUTDATED = "outdated"  # as `Timeline.edits`, which has the rest of the timeline computed again
+
 logger = logging.getLogger(__name__)
 
 
@@ -187,6 +189,16 @@ def _lacking_masks(data: ShotData, with_masks: bool) -> list[set[str]]:
 
 def _encoded(masks: EditedMasks, ids: np.ndarray, foreground: np.ndarray) -> tuple[bytes, bytes]:
     return encode_ids(foreground, 1), encode_ids(ids, masks.id_bits // 8)
+
+
+def stage_clock(
+    data: ShotData, stage: Path, times: list[float] | None, slots: list[int] | None
+) -> None:
+    """Stage a shot's timeline with another `FrameClock`. Its summary is then out of date."""
+    assert data.timeline is not None
+    write_timeline(
+        stage, data.name, data.timeline.replace(times=times, slots=slots, edits=OUTDATED)
+    )
 
 
 def stage_video(data: ShotData, stage: Path, times: list[float]) -> None:
