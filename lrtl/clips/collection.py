@@ -5,6 +5,7 @@ has the video's rows of the table, and its entries in the viewer.
 """
 
 import logging
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
@@ -122,6 +123,15 @@ def _read_summary(folder: Path) -> dict[str, Any]:
     return about
 
 
+def _current(entry: Summary, folder: Path) -> Summary:
+    """Summarise a shot again if an earlier release described it, and its files can be read."""
+    if "missing" not in entry:
+        with suppress(ValueError):
+            out = OutputFolder(folder, predicts=True)
+            return compact(summarise(out, entry["name"])) | {"source": entry["source"]}
+    return entry
+
+
 def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
     """Join the tables and summaries in the folders of some videos, and count those with masks."""
     shots, finished, damaged = list[Summary](), list[str](), dict[str, str]()
@@ -132,7 +142,7 @@ def _join(folders: dict[str, Path], out: Path, archived: list[str]) -> int:
             about = _read_summary(folder)
             if "table" in about and sha256_of(folder / TABLE) != about["table"]:
                 raise ValueError(f"{folder / TABLE} is damaged; delete it, and run snakemake again")
-            shots += [one | {"folder": [VIDEOS, name]} for one in about["shots"]]
+            shots += [_current(one, folder) | {"folder": [VIDEOS, name]} for one in about["shots"]]
             doubtful |= {
                 x["name"]: x["remark"] for x in about["shots"] if x["status"] == "doubtful"
             }

@@ -20,7 +20,7 @@ VIEWER, VIEWER_MARK = "index.html", b'<div id="overview" hidden>'
 CHECKSUM_MARK = b"<!-- sha256 "  # begins the last line of a viewer, and tells whether it was edited
 SCRIPTS = (  # in this order
     *("common", "commands", "outlines", "labels", "drawing", "paths", "contacts", "repairs"),
-    *("overview", "shot", "zoom", "player", "input", "route"),
+    *("overview", "shot", "zoom", "breaks", "player", "input", "route"),
 )
 MAX_JITTER = 0.001  # seconds by which the viewer's times may differ from those of the frames
 

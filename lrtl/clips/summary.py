@@ -9,17 +9,20 @@ from lrtl.clips.clip_masks import MOTION_SHEET, OVERLAY, SHEET
 from lrtl.clips.damage import describe_damage
 from lrtl.clips.failures import Failures
 from lrtl.clips.folder import OutputFolder
+from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
 from lrtl.clips.pictures import picture_sums
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
+from lrtl.clips.shot_data.manifest import Timeline
 from lrtl.clips.shot_data.paths import is_fixed, trace_paths
 from lrtl.clips.shot_data.staging import holding
-from lrtl.clips.shot_data.timeline import BRIEF_HINT, has_removals
+from lrtl.clips.shot_data.timeline import BRIEF_HINT, ends_inside, has_removals, missing_fraction
 from lrtl.clips.waiting import refusals
 from lrtl.compat.outputs import PREDICTED
 from lrtl.media.bars import Bars
 from lrtl.media.spans import spans
+from lrtl.objects.counting.pace import Pace
 from lrtl.postprocess.doubts import advice_on_network, doubts_of_ids, doubts_of_network, find_doubts
 from lrtl.postprocess.notes import describe_gaps, describe_methods
 from lrtl.postprocess.scene import BY_NETWORK, frames_of
@@ -101,10 +104,16 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
     contacts = [contact[:2] for contact in summary.get("uncertain", ())]
     summary["doubtful"] = sorted(summary["doubtful"] + contacts)
     paths = summary.pop("paths", None)  # which 0.12.0 did not store
-    if data.manifest and is_fixed(scene.get("fixed_camera", ()), len(summary["frames"])):
+    length, inside = len(summary["frames"]), set[tuple[int, int]]()
+    if data.manifest and is_fixed(scene.get("fixed_camera", ()), length):
         summary["paths"] = paths or trace_paths(data.stored_rows(), prod(data.manifest.size))
+        inside = ends_inside(data.stored_rows(), data.manifest.size)
+    if scene.get("closed"):
+        inside = {(one["id"], t) for one in summary["objects"] for t in _ends(one)}
+    summary["missing"] = missing_fraction(summary["objects"], length, inside)
     record = data.record
     if shot := record.get("shot"):
+        summary["pauses"] = _long_pauses(data.stored_timeline(), shot)
         summary["numbers"] = {key: shot.get(key, []) for key in ("first", "every", "damaged")}
     if any(bars := Bars(*record.get("shot", {}).get("bars", ()))):
         notes.append(describe_bars(bars))
@@ -118,6 +127,16 @@ def summarise(out: OutputFolder, name: str, stage: Path | None = None) -> Summar
         shadows = " Reflections and shadows get none." * bool(frames_of(scene, "fixed_camera"))
         notes.append(f"In {count} frames some foreground has no object id.{shadows} {BRIEF_HINT}")
     return summary | {"status": status, "remark": " ".join([remark, *notes]).strip()}
+
+
+def _ends(listed: Summary) -> tuple[int, int]:
+    return listed["spans"][0][0], listed["spans"][-1][1]
+
+
+def _long_pauses(timeline: Timeline, shot: Summary) -> list[int]:
+    """List the frames after the pauses through which only a resting object keeps its id."""
+    pauses = FrameClock(timeline.times, timeline.slots).pauses(shot.get("every", 1)) or {}
+    return [t for t, frames in pauses.items() if frames >= Pace.at(shot.get("rate")).long_pause]
 
 
 def describe_bars(bars: Bars) -> str:

@@ -15,6 +15,7 @@ from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import follow_edits
 from lrtl.clips.repairs import repair_shot, undo_repair
+from lrtl.clips.shot_data.contacts import find_reversed
 from lrtl.clips.shot_data.manifest import Repair
 from lrtl.clips.shot_data.mending import needs_segmenting
 from lrtl.clips.shot_data.staging import finish_staged, holding
@@ -98,11 +99,27 @@ def repair(
             change = Repair.model_validate({"kind": kinds[0], "ids": ids, "first": start})
             count = repair_shot(out, shot, data, change)
             logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
+            _say_if_reversed([*data.repairs, change], frames)
             back = f"lrtl repair {chosen} --undo"
             logger.info(f"Reload the viewer to check it. To take it back: {back}")
     if had_overlay and not overlay.exists():
         again = "To draw it again, repeat the command that wrote it."
         logger.info(f"{overlay} showed the old ids, and is removed. {again}")
+
+
+def _say_if_reversed(repairs: list[Repair], frames: list[str]) -> None:
+    """Say so if the last of a shot's repairs takes an earlier one back."""
+    starts = [frames.index(one.first) for one in repairs]
+    changes = [(start, one.changes) for start, one in zip(starts, repairs, strict=True)]
+    if (n := find_reversed(changes)) is None:
+        return
+    early, late = sorted((starts[n], starts[-1]))
+    reversal = f"This reverses the earlier repair {repairs[n]}"
+    if early == late:
+        logger.warning(f"{reversal}, so these ids are as they were before it.")
+    else:
+        net = f"Together, they change only the frames {frames[early]} to {frames[late - 1]}."
+        logger.warning(f"{reversal}, from frame {frames[late]} on. {net}")
 
 
 def _candidates(path: Path) -> list[Candidate]:

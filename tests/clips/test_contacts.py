@@ -3,7 +3,13 @@
 import numpy as np
 import pytest
 
-from lrtl.clips.shot_data.contacts import IdHistory, changes_of, count_open, describe_contacts
+from lrtl.clips.shot_data.contacts import (
+    IdHistory,
+    changes_of,
+    count_open,
+    describe_contacts,
+    find_reversed,
+)
 from lrtl.clips.shot_data.measures import ROW, Measures
 
 FRAMES = [f"{t:05d}" for t in range(100)]
@@ -91,3 +97,29 @@ def test_the_history_agrees_with_repairs_of_each_frame(seed):
             frames[start:] = [[changes.get(n, n) for n in frame] for frame in frames[start:]]
     history = IdHistory(repairs, range(1, 6))
     assert [history.at(t).tolist() for t in range(12)] == frames
+
+
+def test_the_frames_that_are_shown_decide_between_two_close_contacts():
+    contacts, near = [(20, 23, 22, [1, 2]), (50, 52, 51, [1, 2])], {*range(18, 42), *range(45, 55)}
+    assert reviewed([], contacts, near)["apart"] == [[17, 42], [44, 55]]
+    for start, states in (42, [[42], []]), (43, [[], []]), (44, [[], [44]]):
+        summary = reviewed([f"swap 1 2 {start}"], contacts, near)
+        assert [contact[4:] for contact in summary["uncertain"]] == states
+    assert summary["apart"] == [[17, 42], [43, 55]]
+
+
+@pytest.mark.parametrize(
+    ("commands", "expected"),
+    [
+        (["swap 1 2 10", "swap 2 1 10"], 0),
+        (["swap 1 2 10", "swap 3 4 0", "swap 1 2 5"], 0),
+        (["swap 1 2 10", "swap 1 2 20", "swap 1 2 30"], 1),
+        (["swap 1 2 10", "swap 2 3 10"], None),
+        (["swap 1 2 10", "swap 2 3 10", "swap 1 2 10"], None),
+        (["swap 1 2 10", "remove 1 10"], None),
+    ],
+)
+def test_a_repair_reverses_the_one_whose_ids_it_takes_back(commands, expected):
+    words = map(str.split, commands)
+    repairs = [(int(t), changes_of(kind, [*map(int, ids)])) for kind, *ids, t in words]
+    assert find_reversed(repairs) == expected

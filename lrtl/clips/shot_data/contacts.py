@@ -24,6 +24,15 @@ class Contact(NamedTuple):
     ids: list[int]
 
 
+class Review(NamedTuple):
+    """A contact with the two frames that the viewer shows for it, whose ids decide its state."""
+
+    contact: Contact
+    before: int
+    after: int
+    repaired_from: int | None
+
+
 class Swap(NamedTuple):
     """A frame at which an object's id passes to another object."""
 
@@ -77,7 +86,8 @@ def describe_contacts(
 
     Returns:
         `uncertain` lists each `Contact`, and behind a repaired one the frame from which it is so.
-        `swaps` lists each `Swap`. An empty list is left out.
+        `apart` has the frames before and after each. `swaps` lists each `Swap`.
+        An empty list is left out.
     """
     uncertain, done = about.get("uncertain", ()), about.get("repairs", ())
     index = {name: t for t, name in enumerate(frames)} if uncertain or done else {}
@@ -90,7 +100,8 @@ def describe_contacts(
     repairs = [(index[entry["first"]], changes_of(entry["kind"], entry["ids"])) for entry in done]
     reviewed = review_contacts(listed, repairs, read_rows)
     keys = {
-        "uncertain": [[*contact] if t is None else [*contact, t] for contact, t in reviewed],
+        "uncertain": [[*contact] if t is None else [*contact, t] for contact, _, _, t in reviewed],
+        "apart": [[one.before, one.after] for one in reviewed],
         "swaps": [[*swap] for swap in IdHistory(repairs).swaps()],
     }
     return {key: value for key, value in keys.items() if value}
@@ -107,66 +118,104 @@ def changes_of(kind: str, ids: Sequence[int]) -> dict[int, int]:
     return {"swap": {one: other, other: one}, "join": {other: one}, "remove": {one: 0}}[kind]
 
 
+def find_reversed(repairs: Sequence[tuple[int, Changes]]) -> int | None:
+    """Find the latest of some repairs whose ids the last one takes back; None if there is none.
+
+    >>> swap, other = changes_of("swap", [1, 2]), changes_of("swap", [3, 4])
+    >>> find_reversed([(10, swap), (5, other), (30, swap)]), find_reversed([(10, swap), (5, other)])
+    (0, None)
+    """
+    named = {number for _, changes in repairs for number in changes}
+    for n in reversed(range(len(repairs) - 1)):
+        frame, states = max(repairs[n][0], repairs[-1][0]), [[*named]]
+        for start, changes in repairs:
+            states.append([changes.get(one, one) if start <= frame else one for one in states[-1]])
+        objects = zip(states[n], states[n + 1], states[-2], states[-1], strict=True)
+        changed = [(first, then, now) for first, then, last, now in objects if last != now]
+        if changed and all(now == first != then for first, then, now in changed):
+            return n
+    return None
+
+
 def review_contacts(
     listed: Sequence[Contact],
     repairs: Sequence[tuple[int, Changes]],
     read_rows: Callable[[], np.ndarray],
-) -> list[tuple[Contact, int | None]]:
-    """Give each contact its ids at `swap_from`, and the frame from which it is repaired, if any.
+) -> list[Review]:
+    """Review contacts, and give each its ids at `swap_from`.
 
     Args:
         listed: with the ids that their objects have at `last`, as in `objects.json`.
         repairs: as for `IdHistory`.
         read_rows: gives the `Measures.rows` of the repaired shot. It is called at most once.
     """
-    if not (listed and repairs):
-        return [(contact, None) for contact in listed]
+    if not listed:
+        return []
     history = IdHistory(repairs, (number for contact in listed for number in contact.ids))
     rows = read_rows()
     objects = [np.isin(history.at(contact.last), contact.ids) for contact in listed]
     same_objects: dict[bytes, list[Contact]] = {}
     for contact, own in zip(listed, objects, strict=True):
         same_objects.setdefault(own.tobytes(), []).append(contact)
+    spans = {key: np.array([one[:2] for one in some]) for key, some in same_objects.items()}
     reviewed = []
     for contact, own in zip(listed, objects, strict=True):
+        before, after = _frames_apart(contact, spans[own.tobytes()], history, rows)
         ids = {*history.at(contact.swap_from)[own].tolist()} - {0}
         # A join within the contact leaves more objects than it names.
         contact = contact._replace(ids=sorted(ids) if len(ids) == len(contact.ids) else contact.ids)
-        starts = _starts_within(contact, history.starts, same_objects[own.tobytes()], rows)
-        reviewed.append((contact, _repaired_from(contact, starts, history, own)))
+        reviewed.append(Review(contact, before, after, None))
+    ends = {(own.tobytes(), one.after) for own, one in zip(objects, reviewed, strict=True)}
+    for n, (own, (contact, before, after, _)) in enumerate(zip(objects, reviewed, strict=True)):
+        # A swap from the frame before is meant for this contact, unless it ends another.
+        is_swapped = before > 0 and (history.at(before - 1) != history.at(before))[own].any()
+        before -= bool(is_swapped) and (before == after or (own.tobytes(), before) not in ends)
+        starts = history.starts[(before < history.starts) & (history.starts <= after)].tolist()
+        reviewed[n] = Review(contact, before, after, _repaired_from(contact, starts, history, own))
     return reviewed
 
 
-def _starts_within(
-    contact: Contact, starts: np.ndarray, others: Iterable[Contact], rows: np.ndarray
-) -> list[int]:
-    """Select the starts of repairs from the last frame apart before a contact to the first after.
+def _frames_apart(
+    contact: Contact, spans: np.ndarray, history: IdHistory, rows: np.ndarray
+) -> tuple[int, int]:
+    """Find the last frame before a contact in which its objects are apart, and the first after.
 
-    A start between two contacts of the same objects belongs to the nearer one.
+    The search ends at their other contacts, whose first and last frames are in `spans` (n, 2).
+    Where they never part, it gives the frame in which they are furthest apart.
     """
-    earliest = max(contact.first - MAX_SEARCH, 1)  # a swap from frame 0 only renames
-    latest = contact.last + MAX_SEARCH
-    for other in others:
-        if other.last < contact.first:
-            earliest = max(earliest, (other.last + contact.first) // 2 + 1)
-        if other.first > contact.last:
-            latest = min(latest, (contact.last + other.first) // 2)
-    near = starts[(earliest <= starts) & (starts <= latest)]
-    if not len(near):
-        return []
+    earlier, later = spans[spans[:, 1] < contact.first, 1], spans[spans[:, 0] > contact.last, 0]
+    earliest = earlier.max(initial=contact.first - MAX_SEARCH)
+    latest = later.min(initial=contact.last + MAX_SEARCH)
     begin, end = rows["frame"].searchsorted([earliest, latest + 1])
-    apart = _frames_apart(rows[begin:end], contact.ids)
-    before = apart[apart <= contact.first].max(initial=earliest)
-    after = apart[apart >= contact.last].min(initial=latest)
-    return near[(before <= near) & (near <= after)].tolist()
+    frames, gaps = _gaps(rows[begin:end], contact, history)
+
+    def search(start: int, is_on_side: np.ndarray, neighbour: int | None) -> int:
+        candidates, own = frames[is_on_side], gaps[is_on_side]
+        if not len(candidates):
+            return start
+        if own.max() >= MIN_GAP:
+            candidates, target = candidates[own >= MIN_GAP], start
+        else:  # two contacts then agree on the frame between them
+            candidates = candidates[own == own.max()]
+            target = start if neighbour is None else (start + neighbour) // 2
+        return int(candidates[np.abs(candidates - target).argmin()])
+
+    return (
+        search(contact.first, frames <= contact.first, earliest if len(earlier) else None),
+        search(contact.last, frames >= contact.last, latest if len(later) else None),
+    )
 
 
-def _frames_apart(rows: np.ndarray, ids: list[int]) -> np.ndarray:
-    """List the frames that show an object, or two whose boxes are clearly apart."""
-    frames, gaps, sides = box_gaps(rows[rows["id"] == ids[0]], rows[rows["id"] == ids[-1]])
-    if len(ids) == 1:
-        return frames
-    return frames[gaps > MIN_GAP * sides.min(0)]
+def _gaps(rows: np.ndarray, contact: Contact, history: IdHistory) -> tuple[np.ndarray, np.ndarray]:
+    """List the frames that show a contact's objects, and their gaps in lengths of the smaller."""
+    ids_in_rows = history.table[history.starts.searchsorted(rows["frame"], "right")]
+    one, other = (
+        rows[(ids_in_rows[:, history.at(contact.last) == number] == rows["id"][:, None]).any(1)]
+        for number in (contact.ids[0], contact.ids[-1])
+    )
+    frames, gaps, sides = box_gaps(one, other)
+    distances = (gaps + 1) / sides.min(0)  # between the centres of their nearest pixels
+    return frames, distances if len(contact.ids) > 1 else np.full(len(frames), np.inf)
 
 
 def _repaired_from(

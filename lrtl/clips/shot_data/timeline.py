@@ -1,6 +1,6 @@
 """When each object of a shot is present, and which frames are doubtful."""
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from statistics import median_low
 from typing import Any
 
@@ -16,6 +16,7 @@ AREA_JUMP = 1.5  # a foreground this many times larger or smaller than usual is 
 MIN_AREA = 0.0002  # fraction of the frame below which changes of area are ignored
 MAX_POINTS = 400  # of the curve of the foreground's area
 CHUNK_FRAMES = 4096  # whose running median is computed at once
+BORDER_LENGTHS = 0.5  # of an object, within which it may leave the view in one step
 BRIEF_HINT = (
     "To keep briefer objects, lower objects.shortest in config.yaml, for example to 3; for smaller "
     "ones lower objects.smallest."
@@ -56,6 +57,38 @@ def listed_objects(timeline: dict[str, Any]) -> dict[str, Any]:
         for one in timeline["objects"]
     }
     return {"objects": len(found), "found": found}
+
+
+def missing_fraction(
+    objects: list[dict[str, Any]], length: int, inside: Container[tuple[int, int]]
+) -> float:
+    """Estimate the fraction of its rows that a shot lacks.
+
+    Args:
+        objects: as in its timeline.
+        length: its frames.
+        inside: the ids and frames at which an object cannot have entered or left the view.
+    """
+    present, expected = np.zeros((2, length + 1), int)  # their changes in each frame
+    for one in objects:
+        starts, ends = np.array(one["spans"]).T
+        present[starts] += 1
+        present[ends + 1] -= 1
+        expected[0 if (one["id"], starts[0]) in inside else starts[0]] += 1
+        expected[length if (one["id"], ends[-1]) in inside else ends[-1] + 1] -= 1
+    present = present.cumsum()
+    expected = expected.cumsum().clip(max=present.max())  # a new id may continue a lost one
+    return round(float(1 - present.sum() / expected.sum()), 5) if objects else 0.0
+
+
+def ends_inside(rows: np.ndarray, size: tuple[int, int]) -> set[tuple[int, int]]:
+    """List the id and frame of each object's first and last row, unless it is near the border."""
+    firsts, lasts = (np.unique(ids, return_index=True)[1] for ids in (rows["id"], rows["id"][::-1]))
+    ends = rows[np.r_[firsts, len(rows) - 1 - lasts]]
+    right, bottom = size[1] - ends["left"] - ends["width"], size[0] - ends["top"] - ends["height"]
+    margins = np.min([ends["left"], ends["top"], right, bottom], 0)
+    ends = ends[margins > BORDER_LENGTHS * np.maximum(ends["width"], ends["height"])]
+    return {*zip(ends["id"].tolist(), ends["frame"].tolist(), strict=True)}
 
 
 def has_removals(about: dict[str, Any]) -> bool:

@@ -91,11 +91,12 @@ function make(tag, properties, ...children) {
 
 const swatch = (id) => make("span", { className: "swatch", style: `background: ${colour(id)}` });
 
-// A bar of the timeline. Each layer is a colour and an SVG path in a box of `width` by 1.
+// A bar of the timeline. Each layer is a colour, an SVG path in a box of `width` by 1, and the
+// least width of its shapes in pixels.
 function track(width, ...layers) {
   const paths = layers.map(
-    ([fill, d]) =>
-      `<path d="${d}" fill="${fill}" stroke="${fill}" vector-effect="non-scaling-stroke"/>`,
+    ([fill, d, least = 1]) =>
+      `<path d="${d}" fill="${fill}" stroke="${fill}" stroke-width="${least}" vector-effect="non-scaling-stroke"/>`,
   );
   const innerHTML = `<svg viewBox="0 0 ${width} 1" preserveAspectRatio="none">${paths.join("")}</svg>`;
   return make("span", { className: "track", innerHTML });

@@ -1,8 +1,8 @@
 // Visit the doubtful frames, and let a person decide a contact.
-// lrtl/clips/shot_data/contacts.py tells from the ids which contacts are repaired.
+// lrtl/clips/shot_data/contacts.py chooses the frames before and after each contact, and tells from
+// their ids whether it is repaired.
 
-const MAX_SEARCH = 250; // frames before and after a contact in which its objects may have parted
-const MIN_GAP = 0.25; // between two objects that are apart, as a fraction of the smaller one's length
+const NEAR_FRAMES = 250; // within which a swap may be meant for a contact
 const MARGIN = 0.3; // around enlarged objects, as a fraction of their box
 const MAX_TRAIL_POINTS = 40;
 const UNCERTAIN_COLOUR = "#c0362c";
@@ -15,13 +15,16 @@ for (const one of shots) one.contacts = contactsOf(one);
 // List the uncertain contacts and gaps. A `key` names one by its frames, which no repair changes.
 function contactsOf(one) {
   const counts = new Map();
-  const listed = (one.uncertain ?? []).toSorted((a, b) => a[0] - b[0]);
-  return listed.map(([first, last, change, ids, repairedFrom]) => {
+  const listed = [...(one.uncertain ?? []).entries()].sort(([, a], [, b]) => a[0] - b[0]);
+  return listed.map(([n, [first, last, change, ids, repairedFrom]]) => {
+    const [before, after] = one.apart?.[n] ?? [first, last];
     const frames = `${first}-${change}-${last}`;
     counts.set(frames, (counts.get(frames) ?? 0) + 1);
     const contact = {
       first,
       last,
+      before,
+      after,
       change,
       ids,
       repairedFrom,
@@ -37,7 +40,7 @@ function contactsOf(one) {
 // The page cannot write to its folder, so the browser remembers which contacts were found right.
 // The mark lapses if one of the ids is later swapped in the contact, or shortly before it.
 function checkKey(one, { key, ids, first, last }) {
-  const isNear = ([frame, id]) => ids.includes(id) && first - MAX_SEARCH <= frame && frame <= last;
+  const isNear = ([frame, id]) => ids.includes(id) && first - NEAR_FRAMES <= frame && frame <= last;
   const swaps = (one.swaps ?? []).filter(isNear);
   return JSON.stringify(["lrtl checked", one.name, one.store?.version, key, ids, swaps]);
 }
@@ -55,12 +58,14 @@ const isOpen = (contact) => !isRepaired(contact) && !contact.isChecked;
 const openContacts = (one) => one.contacts.filter(isOpen);
 const contactPath = (contacts) => spanPath(contacts.map(({ first, last }) => [first, last]));
 
+// List the spans of doubtful frames that are no contact.
+function otherDoubts({ contacts, doubtful }) {
+  const spans = new Set(contacts.map(({ first, last }) => `${first},${last}`));
+  return doubtful.filter((span) => !spans.has(String(span)));
+}
+
 function listStops() {
-  const isContact = ([first, last]) =>
-    shot.contacts.some((one) => one.first === first && one.last === last);
-  const others = shot.doubtful
-    .filter((span) => !isContact(span))
-    .map(([first, last]) => ({ first, last }));
+  const others = otherDoubts(shot).map(([first, last]) => ({ first, last }));
   stops = [...shot.contacts, ...others].sort((a, b) => a.first - b.first);
   visited = undefined;
   $("#review").hidden = !stops.length;
@@ -80,37 +85,10 @@ function countContacts() {
   $("#contacts").textContent = shot.contacts.length ? counts.filter(Boolean).join(", ") : "";
 }
 
-function areApart(index, ids) {
-  const objects = objectsAt(shot, index, ids);
-  const length = ({ box }) => Math.max(box[2] - box[0], box[3] - box[1]);
-  const isClear = (a, b) => {
-    const gap = MIN_GAP * Math.min(length(a), length(b)),
-      others = b.rings.flat();
-    return a.rings
-      .flat()
-      .every(([x, y]) => others.every(([u, v]) => (x - u) ** 2 + (y - v) ** 2 > gap ** 2));
-  };
-  return (
-    objects.length === ids.length &&
-    objects.every((a, n) => objects.slice(n + 1).every((b) => isClear(a, b)))
-  );
-}
-
-// Find the frames around a contact in which its objects are apart, and their trails in between.
+// Find the trails of a contact's objects, and the box around them.
 function examine(contact) {
   if (contact.trails || !contact.ids || !shot.outlines) return;
-  const search = (start, step) => {
-    for (
-      let index = start;
-      Math.abs(index - start) <= MAX_SEARCH && index >= 0 && index < shot.frames.length;
-      index += step
-    )
-      if (areApart(index, contact.ids)) return index;
-    return start;
-  };
-  const before = search(contact.first, -1);
-  const after = search(contact.last, 1);
-  Object.assign(contact, { before, after });
+  const { before, after } = contact;
   contact.trails = new Map(contact.ids.map((id) => [id, []]));
   const count = Math.min(after - before + 1, MAX_TRAIL_POINTS);
   const corners = [];
@@ -135,8 +113,7 @@ const isAround = (one, index) =>
 // Keep the stop that is being visited while the frame lies around it; else take that of the frame.
 function followStops() {
   if (visited) examine(visited);
-  const isPending = visited?.ids && !visited.trails && shot.store && !shot.outlines; // its span is not known yet
-  if (!visited || !(isPending || isAround(visited, wanted))) {
+  if (!visited || !isAround(visited, wanted)) {
     visited = isPlaying
       ? undefined
       : shot.contacts.find((one) => one.first <= wanted && wanted <= one.last);
@@ -232,5 +209,5 @@ function check(contact, isChecked) {
 
 $("#next-doubtful").onclick = () => visit(1);
 $("#previous-doubtful").onclick = () => visit(-1);
-$("#before").onclick = () => jump(visited.before ?? visited.first);
-$("#after").onclick = () => jump(visited.after ?? visited.last);
+$("#before").onclick = () => jump(visited.before);
+$("#after").onclick = () => jump(visited.after);

@@ -40,8 +40,8 @@ canvas.onclick = ({ offsetX: x, offsetY: y }) => {
   } else if (!shot.is_photo) toggle();
 };
 $("#play").onclick = toggle;
-$("#back").onclick = () => jump(wanted - 1);
-$("#ahead").onclick = () => jump(wanted + 1);
+$("#back").onclick = () => stepBy(-1);
+$("#ahead").onclick = () => stepBy(1);
 $("#speed").onchange = () => {
   video.playbackRate = $("#speed").value;
 };
@@ -73,7 +73,7 @@ document.onkeydown = (event) => {
   )
     return;
   const step = { ArrowLeft: -1, ArrowRight: 1 }[key];
-  if (step) jump(wanted + step * (event.shiftKey ? 10 : 1));
+  if (step) stepBy(step * (event.shiftKey ? 10 : 1));
   else if (key === "+" || key === "=") zoomBy(ZOOM_STEP);
   else if (key === "-") zoomBy(1 / ZOOM_STEP);
   else if (key === "0") showWhole();

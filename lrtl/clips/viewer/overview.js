@@ -1,6 +1,7 @@
 // The cards of all clips.
 
 const CARD_SIZE = [400, 300]; // of its picture, in the units of the paths' lines
+const MIN_MISSING = 0.01; // fraction of a clip's rows from which its card names their loss
 
 // One video element draws all thumbnails in turn, because browsers limit their number.
 const thumbnailer = make("video", { muted: true, preload: "metadata" });
@@ -58,6 +59,7 @@ function card(one) {
   const badge = [
     one.status,
     one.damage && "damaged",
+    one.missing >= MIN_MISSING && `${Math.round(100 * one.missing)}% of rows missing`,
     open.length && `${open.length} uncertain`,
     ...(one.paths ? describeMarks(one.paths) : []),
   ]
@@ -87,6 +89,19 @@ function card(one) {
   );
 }
 
+// Estimate the fraction of a clip's rows that are missing or in doubt.
+function concernOf(one) {
+  const total = (items, of) => items.reduce((sum, item) => sum + of(item), 0);
+  const rows = total(one.objects, ({ frames }) => frames);
+  const inContacts = total(openContacts(one), (c) => (c.after - c.before + 1) * c.ids.length);
+  const inSpans = total(otherDoubts(one), ([first, last]) => last - first + 1);
+  const doubted = (inContacts + (one.paths?.counts.jumps ?? 0)) / (rows || 1);
+  const isSuspect = one.status === "doubtful" || Boolean(one.damage);
+  return (one.missing ?? 0) + doubted + inSpans / one.frames.length + isSuspect;
+}
+
+let carded = []; // the shots in the order of their cards
+
 function showOverview() {
   document.title = "Moving objects";
   const uncertainty = String(shots.map((one) => openContacts(one).length));
@@ -104,18 +119,21 @@ function showOverview() {
   $("#where-masks").hidden = shots.every((one) => one.no_masks);
   $("#about-paths").hidden = !shots.some((one) => one.paths);
   setCommand($("#export-all"), exportCommand("csv"));
-  $("#cards").replaceChildren(...shots.map(card));
+  const concerns = new Map(shots.map((one) => [one, concernOf(one)]));
+  carded = shots.toSorted((a, b) => concerns.get(b) - concerns.get(a));
+  $("#cards").replaceChildren(...carded.map(card));
   filterCards();
 }
 
 function filterCards() {
   const plain = (text) => text.normalize().toLowerCase();
   const words = plain($("#search").value);
-  for (const [index, one] of shots.entries()) {
+  for (const [index, one] of carded.entries()) {
     const lacksObjects = $("#with-objects").checked && !one.objects.length;
     $("#cards").children[index].hidden =
       lacksObjects || !plain(`${one.name} ${one.source}`).includes(words);
   }
+  $("#no-match").hidden = !shots.length || Boolean($(".card:not([hidden])"));
 }
 
 $("#search").oninput = $("#with-objects").oninput = filterCards;

@@ -54,6 +54,7 @@ function render() {
     ? `No room for ${counted(unlabelled, "label")}: zoom in`
     : "";
   describeChosen(chosen);
+  describeBreak();
   const number = shot.numbers && numbersOf(shot)[frame],
     bar = $("#shot-rows .track");
   const isNamed = number !== undefined && !shot.is_photo && Number(name) !== number;
@@ -107,10 +108,7 @@ function jumpToText(text) {
     jump(named);
     return true;
   }
-  const isOfClip = (one) =>
-    one.numbers &&
-    one.source === shot.source &&
-    one.name.replace(/_\d+$/, "") === shot.name.replace(/_\d+$/, "");
+  const isOfClip = (one) => one.numbers && isOfSameClip(one);
   const has = (one) =>
     one.numbers.first <= number && number < numbersOf(one).at(-1) + one.numbers.every;
   const other = [shot, ...shots].filter(isOfClip).find(has);
@@ -144,8 +142,9 @@ function pause() {
 function followVideo(_, { mediaTime }) {
   video.requestVideoFrameCallback(followVideo);
   const margin = 0.002; // s by which the video's times may be rounded down
-  if (isPlaying)
-    show(Math.min(frameAt(mediaTime + margin, shot, video.duration), shot.frames.length - 1));
+  if (!isPlaying) return;
+  show(Math.min(frameAt(mediaTime + margin, shot, video.duration), shot.frames.length - 1));
+  skipPause();
 }
 
 function setView(name) {

@@ -27,9 +27,18 @@ function swapsOf(ids) {
   return [...new Set(own.map(([index]) => index))];
 }
 
-// Say so if a swap of two ids from a frame would reverse the nearest earlier repair of them.
+// Say so if a swap of two ids from a frame would reverse an earlier swap of the same encounter.
+// One that is far away, or that repairs another contact, is of another encounter.
 function reversalWarning(ids, index) {
-  const [nearest] = swapsOf(ids).sort((a, b) => Math.abs(a - index) - Math.abs(b - index));
+  const distance = (start) => Math.abs(start - index);
+  const isOfOther = (start) =>
+    shot.contacts.some((one) => one.repairedFrom === start && !isAround(one, index));
+  const isInContact = shot.contacts.some(
+    (one) => isAround(one, index) && ids.every((id) => one.ids.includes(id)),
+  );
+  const [nearest] = swapsOf(ids)
+    .filter((start) => distance(start) <= NEAR_FRAMES && !(isInContact && isOfOther(start)))
+    .sort((a, b) => distance(a) - distance(b));
   if (nearest === undefined) return "";
   const done = `${ids.join(" and ")} are already swapped from frame ${shot.frames[nearest]}.`;
   return `${done} This command reverses that repair from frame ${shot.frames[Math.max(nearest, index)]} on.`;
@@ -47,12 +56,24 @@ function describeRepairs() {
   setCommand($("#undo"), `${repairOf(shot)} --undo`);
 }
 
+// Say why some ids cannot be repaired from the frame that is shown; empty if they can.
+function objectionTo(kind, ids) {
+  const objects = ids.map((id) => shot.objects.find((one) => one.id === id));
+  if (objects.includes(undefined)) return `There is no object ${ids[objects.indexOf(undefined)]}.`;
+  const changing = kind === "join" ? objects.slice(1) : objects;
+  const hasEnded = changing.length && changing.every(({ spans }) => spans.at(-1)[1] < frame);
+  return hasEnded && isComplete(kind, ids) ? "Nothing would change from this frame on." : "";
+}
+
+const isComplete = (kind, ids) => new Set(ids).size === (kind === "remove" ? 1 : 2);
+
 function showCommand() {
   const kind = $("#kind").value;
   const ids = chosenIds();
-  const isComplete = new Set(ids).size === (kind === "remove" ? 1 : 2);
-  setCommand($("#command"), isComplete ? repairCommand(shot, kind, ids, shot.frames[frame]) : "");
-  $("#reversal").textContent = isComplete && kind === "swap" ? reversalWarning(ids, frame) : "";
+  const objection = objectionTo(kind, ids);
+  const isValid = isComplete(kind, ids) && !objection;
+  setCommand($("#command"), isValid ? repairCommand(shot, kind, ids, shot.frames[frame]) : "");
+  $("#reversal").textContent = isValid && kind === "swap" ? reversalWarning(ids, frame) : objection;
   $("#reversal").hidden = !$("#reversal").textContent;
 }
 

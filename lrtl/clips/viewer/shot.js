@@ -1,6 +1,8 @@
 // The timeline, the table and the links of one shot.
 
 const MAX_ROWS = 200; // objects that get a row each in the timeline; more share its lanes
+const MAX_MARKED_GAP = 0.02; // as a fraction of a shot's frames
+const MARK_WIDTH = 2; // px
 const TABLE_CHUNK = 100; // rows that are added when the table is scrolled to its end
 
 function row(label, bar) {
@@ -22,14 +24,21 @@ const idButton = (id, text) =>
     text,
   );
 
-// A strip that shows when an id has rows, and where it jumps.
+// A strip that shows when an id has rows. It marks jumps, and gaps that are too short to be seen.
 function stripOf({ id, spans }) {
   const jumps = marksOf(shot.paths, [id])
     .filter(({ kind }) => kind === "jumps")
     .map(({ last }) => [last, last]);
+  const gaps = spans
+    .slice(1)
+    .map(([first], n) => [spans[n][1] + 1, first - 1])
+    .filter(([first, last]) => last - first + 1 < MAX_MARKED_GAP * shot.frames.length);
   const layers = [[colour(id), spanPath(spans)]];
-  if (jumps.length)
-    layers.push([MARK_COLOURS.jumps, spanPath(jumps, 0, 2)], ["#000", spanPath(jumps, 1, 2)]);
+  for (const [kind, marks] of Object.entries({ gaps, jumps }).filter(([, some]) => some.length))
+    layers.push(
+      [MARK_COLOURS[kind], spanPath(marks, 0, 2), MARK_WIDTH],
+      ["#000", spanPath(marks, 1, 2), MARK_WIDTH],
+    );
   return row([idButton(id, `Object ${id}`)], track(shot.frames.length, ...layers));
 }
 
@@ -54,6 +63,12 @@ function describeDoubts() {
     row(["Foreground"], track(shot.area.length, ["#8d97a3", areaPath(shot.area)])),
     row(["Doubtful"], track(shot.frames.length, ...layers)),
   );
+  const pauses = spanPath(pausesOf(shot).map((index) => [index, index]));
+  if (pauses)
+    $("#shot-rows").append(
+      row(["Pauses"], track(shot.frames.length, ["#000", pauses, MARK_WIDTH])),
+    );
+  $("#about-pauses").hidden = !pauses;
 }
 
 // Give a fraction in percent, with two significant digits if it is small.
@@ -97,6 +112,7 @@ function describeShot(index) {
   $("#about").textContent =
     `${counted(objects.length, "object")} in ${counted(frames.length, "frame")} of ${shot.source}`;
   if (shot.paths) $("#about").append(["", ...describeMarks(shot.paths)].join(", "));
+  if (pausesOf(shot).length) $("#about").append(`, ${counted(pausesOf(shot).length, "pause")}`);
   $("#shots").hidden = shots.length < 2 && !damage.length;
   $("#previous-shot").href = link(shots.at(index - 1));
   $("#next-shot").href = link(shots[(index + 1) % shots.length]);
@@ -146,12 +162,7 @@ function describeShot(index) {
   }
   $("#renumbered").hidden = !shots
     .slice(0, index)
-    .some(
-      (one) =>
-        one.source === shot.source &&
-        one.name.replace(/_\d+$/, "") === name.replace(/_\d+$/, "") &&
-        one.objects.at(-1)?.id >= objects[0]?.id,
-    );
+    .some((one) => isOfSameClip(one) && one.objects.at(-1)?.id >= objects[0]?.id);
 }
 
 $("#format").onchange = () => setCommand($("#export"), exportCommand($("#format").value));
