@@ -1,5 +1,6 @@
 """Let the results of a collection's video follow it when it is renamed."""
 
+from contextlib import suppress
 from itertools import count
 from pathlib import Path
 
@@ -76,7 +77,7 @@ def _vacate(out: Path, clip: Path, is_needed: bool) -> None:
     if not (sources := _finished(out)):
         return
     results = OutputFolder(out, predicts=True, name=out.name)
-    if not (is_needed or any(map(results.edit_of, sources))):
+    if not (is_needed or any(_is_changed(results, name) for name in sources)):
         for name in sources:
             results.set_aside(name, str(clip), f"{clip} has changed since it was segmented")
         return
@@ -84,6 +85,13 @@ def _vacate(out: Path, clip: Path, is_needed: bool) -> None:
     _move_results(out, place := next(folder for folder in folders if not folder.exists()))
     reference = lost_reference(clip.name, place.name)
     rename_shots(place, {reference: with_name([*sources], place.name)}, sources)
+
+
+def _is_changed(results: OutputFolder, name: str) -> bool:
+    with suppress(ValueError):  # its timeline is damaged
+        if results.shot(name).repairs:
+            return True
+    return results.edit_of(name) is not None
 
 
 def _move_results(former: Path, out: Path) -> None:
