@@ -31,7 +31,6 @@ from lrtl.clips.failures import Failures
 from lrtl.clips.frame_clock import at_rate
 from lrtl.clips.index import read_index
 from lrtl.clips.naming import choose_names, earlier_outputs
-from lrtl.clips.pictures import own_files, record_pictures, users_pictures
 from lrtl.clips.qualities import RUN, Options
 from lrtl.clips.records import (
     Record,
@@ -48,6 +47,7 @@ from lrtl.clips.set_aside import free_place, say_moved
 from lrtl.clips.shot_data.faults import DamageError
 from lrtl.clips.shot_data.mending import needs_segmenting, stage_restored
 from lrtl.clips.shot_data.ownership import make_way
+from lrtl.clips.shot_data.pictures import own_files, record_pictures, users_pictures
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import commit, holding, stage_move, stage_removal, staged
 from lrtl.compat import outputs as earlier_releases

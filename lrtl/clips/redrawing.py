@@ -10,9 +10,9 @@ from lrtl.clips.clip_masks import OVERLAY, PLAIN, SHEET
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import FrameClock, stamped
 from lrtl.clips.overlay import Overlay
-from lrtl.clips.pictures import record_pictures, users_pictures
 from lrtl.clips.shot_data.measures import Masks
 from lrtl.clips.shot_data.mending import find_damage
+from lrtl.clips.shot_data.pictures import record_pictures, users_pictures
 from lrtl.clips.shot_data.shot import ShotData
 from lrtl.clips.shot_data.staging import holding, stage_removal, staged
 from lrtl.clips.shot_data.updating import (

@@ -14,8 +14,8 @@ from lrtl.clips.clip_masks import (
     write_sources,
 )
 from lrtl.clips.naming import Sources, clip_name
-from lrtl.clips.pictures import own_files
 from lrtl.clips.references import GONE, locate, reference_to
+from lrtl.clips.shot_data.pictures import own_files
 from lrtl.clips.shot_data.staging import (
     holding,
     stage_move,

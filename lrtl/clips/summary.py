@@ -12,10 +12,10 @@ from lrtl.clips.folder import OutputFolder
 from lrtl.clips.frame_clock import FrameClock
 from lrtl.clips.ignored import percent
 from lrtl.clips.page import VIEWER, Summary, is_viewer, write_page
-from lrtl.clips.pictures import picture_sums
 from lrtl.clips.shot_data.contacts import count_open, describe_contacts
 from lrtl.clips.shot_data.manifest import Timeline
 from lrtl.clips.shot_data.paths import is_fixed, trace_paths
+from lrtl.clips.shot_data.pictures import picture_sums
 from lrtl.clips.shot_data.staging import holding
 from lrtl.clips.shot_data.timeline import BRIEF_HINT, ends_inside, has_removals, missing_fraction
 from lrtl.clips.waiting import refusals

@@ -2,7 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from itertools import pairwise
 from statistics import median_low
 from typing import NamedTuple
@@ -179,5 +179,5 @@ def _time(values: dict[str, int], name: str) -> int:
 
 
 def _text(time: int, letters: str) -> str:
-    clock = str(timedelta(seconds=time % DAY // SECOND))
+    clock = f"{datetime.min + timedelta(seconds=time % DAY // SECOND):%H:%M:%S}"
     return f"{date.fromordinal(time // DAY)} {clock}" if "y" in letters.lower() else clock

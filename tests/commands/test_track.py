@@ -234,6 +234,16 @@ def test_finished_and_edited_files_and_those_of_another_clip_are_kept(clip, flow
         track_clip(clip, out=OUT)
 
 
+@pytest.mark.long
+@pytest.mark.parametrize("suffix", ["csv", "npz", "mp4", "json"])
+def test_a_file_of_the_user_at_any_name_of_an_output_is_kept(clip, suffix):
+    track_clip(clip, out=OUT, frames="0:2")
+    (mine := OUT / f"a_tracks.{suffix}").write_text("mine")
+    with pytest.raises(ValueError, match=mine.name):
+        track_clip(clip, out=OUT, frames="0:3")
+    assert mine.read_text() == "mine"
+
+
 def test_replaced_tracks_move_aside_and_no_file_has_an_absolute_path(clip, tmp_path):
     written = []
     for x in (30, 40, 50):

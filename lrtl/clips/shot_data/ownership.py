@@ -9,7 +9,6 @@ from pathlib import Path, PurePosixPath
 
 from lrtl.clips import clip_masks as names
 from lrtl.clips.page import VIEWER, is_viewer
-from lrtl.clips.pictures import picture_sums
 from lrtl.clips.records import read_json, read_record
 from lrtl.clips.set_aside import free_place
 from lrtl.clips.shot_data.manifest import (
@@ -19,6 +18,7 @@ from lrtl.clips.shot_data.manifest import (
     Manifest,
     read_timeline,
 )
+from lrtl.clips.shot_data.pictures import picture_sums
 from lrtl.clips.shot_data.store import check_outlines
 from lrtl.files.collections import TABLE
 from lrtl.files.outputs import EARLIER
