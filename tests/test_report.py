@@ -70,11 +70,6 @@ def test_it_says_what_was_run(page):
     assert page.locator("#runtimes canvas").is_visible()
 
 
-def test_the_top_of_tall_content_is_in_view(page):
-    page.set_viewport_size({"width": 1200, "height": 300})
-    assert page.get_by_text("Segmentation from motion").first.bounding_box()["y"] >= 0
-
-
 def test_a_table_shows_and_sorts_its_numbers(page, demo_run):
     expected = pd.read_csv(demo_run / "results/demo_sequences.csv", dtype=str)["J"]
     table = show(page, "Sequences", result="scores")

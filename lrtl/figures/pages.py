@@ -41,9 +41,8 @@ It plays only while this page lies beside it. Otherwise, open <a href="{link}">{
 def write_page(product: Path) -> None:
     """Write a page `NAME.html` beside a table `NAME.csv` or a video `NAME.mp4`.
 
-    A table has the cells of the CSV as they stand there, without its empty columns. A video of up
-    to `MAX_EMBEDDED_BYTES` is embedded, so that the page needs no other file. The page links to a
-    larger one.
+    A table has the cells of the CSV as they stand there. A video of up to `MAX_EMBEDDED_BYTES` is
+    embedded, so that the page needs no other file. The page links to a larger one.
     """
     body = {".csv": _table, ".mp4": _video}[product.suffix](product)
     with whole_file(product.with_suffix(".html")) as temporary:
@@ -52,7 +51,6 @@ def write_page(product: Path) -> None:
 
 def _table(csv: Path) -> str:
     cells = read_csv(csv, dtype=str, na_filter=False)
-    cells = cells.loc[:, (cells != "").any() | cells.empty]
     return cells.to_html(index=False, border=0) + SORT
 
 

@@ -3,5 +3,3 @@
 rerun-triggers: [mtime, params, input, code]
 # This many jobs that use a GPU run at once. With more GPUs, pass --resources gpu=N.
 resources: {gpu: 1}
-# With this, scrolling reaches the top of tall pictures in a report.
-report-stylesheet: report.css

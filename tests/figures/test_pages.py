@@ -14,7 +14,7 @@ from lrtl.files.whole import check_file
 
 
 def test_a_table_has_the_cells_of_its_csv(tmp_path):
-    (tmp_path / "table.csv").write_text('name,J,F,seeds\n<b>,59.0,,\n"a, b",,,1\n007,-1e-05,,2\n')
+    (tmp_path / "table.csv").write_text('name,J,seeds\n<b>,59.0,\n"a, b",,1\n007,-1e-05,2\n')
     write_page(tmp_path / "table.csv")
     page = (tmp_path / "table.html").read_text()
     assert re.findall("<th>(.*)</th>", page) == ["name", "J", "seeds"]
