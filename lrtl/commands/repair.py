@@ -15,7 +15,9 @@ from lrtl.clips.export.sources import SourceFinder
 from lrtl.clips.folder import OutputFolder
 from lrtl.clips.redrawing import follow_edits
 from lrtl.clips.repairs import repair_shot, undo_repair
+from lrtl.clips.shot_data.contacts import find_reversed
 from lrtl.clips.shot_data.manifest import Repair
+from lrtl.clips.shot_data.mending import needs_segmenting
 from lrtl.clips.shot_data.staging import finish_staged, holding
 from lrtl.datasets.clips import Shot
 
@@ -80,8 +82,9 @@ def repair(
         raise ValueError("--undo takes back a whole repair; leave out --from")
     out, name = chosen = _choose(masks, ids)
     with holding(out.path, with_collection=True):
-        data, had_overlay = out.shot(name), out.files(name)[2].exists()
-        if damage := data.needs_segmenting():
+        data, overlay = out.shot(name), out.files(name)[2]
+        had_overlay = overlay.exists()
+        if damage := needs_segmenting(data):
             raise damage
         shot, frames = _shot(chosen), data.stored_timeline().frames
         if not (data.is_stored and data.video_in(out.path).exists()):
@@ -96,11 +99,27 @@ def repair(
             change = Repair.model_validate({"kind": kinds[0], "ids": ids, "first": start})
             count = repair_shot(out, shot, data, change)
             logger.info(f"{name}: {change} changed {count} frame{'s' * (count > 1)}.")
+            _say_if_reversed([*data.repairs, change], frames)
             back = f"lrtl repair {chosen} --undo"
             logger.info(f"Reload the viewer to check it. To take it back: {back}")
-    if had_overlay:
+    if had_overlay and not overlay.exists():
         again = "To draw it again, repeat the command that wrote it."
-        logger.info(f"{out.files(name)[2]} showed the old ids, and is removed. {again}")
+        logger.info(f"{overlay} showed the old ids, and is removed. {again}")
+
+
+def _say_if_reversed(repairs: list[Repair], frames: list[str]) -> None:
+    """Say so if the last of a shot's repairs takes an earlier one back."""
+    starts = [frames.index(one.first) for one in repairs]
+    changes = [(start, one.changes) for start, one in zip(starts, repairs, strict=True)]
+    if (n := find_reversed(changes)) is None:
+        return
+    early, late = sorted((starts[n], starts[-1]))
+    reversal = f"This reverses the earlier repair {repairs[n]}"
+    if early == late:
+        logger.warning(f"{reversal}, so these ids are as they were before it.")
+    else:
+        net = f"Together, they change only the frames {frames[early]} to {frames[late - 1]}."
+        logger.warning(f"{reversal}, from frame {frames[late]} on. {net}")
 
 
 def _candidates(path: Path) -> list[Candidate]:
@@ -118,7 +137,7 @@ def _candidates(path: Path) -> list[Candidate]:
     for folder in filter(has_shots, folders):
         finish_staged(folder)
         out = OutputFolder(folder)
-        found += [Candidate(out, one) for one in out.sources() if out.files(one)[1].is_dir()]
+        found += [Candidate(out, one) for one in out.sources() if out.has_ids(one)]
     if name:
         shots = [one for one in found if re.fullmatch(rf"{re.escape(name)}_\d+", one.name)]
         found = [one for one in found if one.name in (name, path.name)] or shots

@@ -18,7 +18,9 @@ from lrtl.clips.shot_data.measures import Masks, Measures, lacks_ids
 from lrtl.clips.shot_data.outlines import fill, ids_in
 from lrtl.clips.shot_data.store import Store
 from lrtl.figures.overlays import object_areas
+from lrtl.files.digests import hash_values
 from lrtl.files.images import has_wide_ids, natural, open_image, read_ids, read_mask
+from lrtl.files.whole import sha256_of
 from lrtl.masks.regions import region_means
 from lrtl.media.edited_masks import read_edited
 
@@ -52,7 +54,10 @@ class EditedMasks:
         names = names.union(store.frames) - self.foreground.deleted - self.objects.deleted
         self.frames = store.frames if names == store.index.keys() else sorted(names, key=natural)
         self.changed = set().union(*(folder.edited | folder.deleted for folder in folders))
-        self.changed.update(store.manifest.unknown or ())
+        # The store remembers the edits that were in a folder which is lost.
+        is_lost = bool(store.frames) and not all(folder.names for folder in folders)
+        self.remembered = store.manifest.edited.keys() - self.changed if is_lost else set()
+        self.changed.update(self.remembered, store.manifest.unknown or ())
         self.unlabelled = 0  # frames of the last reading in which much foreground had no id
         self._in_files = {n for n in names if n in self.changed or n not in store.index}
         self._last_new_id = 0
@@ -67,7 +72,7 @@ class EditedMasks:
 
     def size(self, name: str) -> tuple[int, int]:
         """Return the height and width of a frame's mask."""
-        if self.store.knows(name):
+        if self.store.knows(name) or name in self.remembered:
             return self.store.manifest.size
         folder = self.objects if name in self.objects.names else self.foreground
         with open_image(folder.file(name)) as image:
@@ -97,7 +102,9 @@ class EditedMasks:
         for index, name in enumerate(self.frames):
             if only is not None and name not in only:
                 continue
-            if name in self._in_files:
+            if name in self.remembered:
+                ids, foreground = self._last_seen(name, self.store.manifest.size)
+            elif name in self._in_files:
                 ids, foreground, covered = self._read_files(index, name)
                 if (covered & (ids == 0)).any():
                     near = self.frames[max(index - 1, 0) : index + 2]
@@ -242,6 +249,16 @@ class EditedMasks:
             named = ", ".join(sorted(files, key=natural)[:MAX_NAMED])
             more = f" and {len(files) - MAX_NAMED} more" if len(files) > MAX_NAMED else ""
             print(f"{folder.path}: {what}: {named}{more}")
+
+
+def edits_of(masks: EditedMasks) -> str:
+    """Hash the masks of a shot that were edited, added or deleted; empty if there are none."""
+    edits = [
+        (n, name, name in folder.names and sha256_of(folder.file(name)))
+        for n, folder in enumerate(masks.folders)
+        for name in sorted(folder.edited | folder.deleted)
+    ]
+    return hash_values(edits) if edits else ""
 
 
 def mostly_on(blank: np.ndarray, mask: np.ndarray, covered: np.ndarray) -> np.ndarray:
