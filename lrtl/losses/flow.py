@@ -1,13 +1,12 @@
 """The flow loss of "Guess What Moves" (BMVC 2022), Eq. 3; in the LRTL paper Eq. 1 and 2."""
 
 from functools import lru_cache
-from itertools import chain
 
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from lrtl.losses.blocks import blocks
+from lrtl.losses.blocks import blocks, groups, in_float64
 from lrtl.losses.inputs import check_inputs
 from lrtl.losses.precision import in_float32
 
@@ -53,9 +52,8 @@ def flow_loss(
     if convention == "released":
         return F.mse_loss(_Explained.apply(masks, flow, basis), flow)
     power = 2 if convention == "paper" else 1
-    images = zip(masks, flow, strict=True)
-    total = sum((_separate(*image, basis, power).sum() for image in images), flow.new_zeros(()))
-    return total / flow.numel()
+    sums = (_separate(*images, basis, power).sum() for images in groups(masks, flow))
+    return sum(sums, flow.new_zeros(())) / flow.numel()
 
 
 @torch.no_grad()
@@ -68,8 +66,8 @@ def flow_residuals(masks: Tensor, flow: Tensor, model: str, convention: str) -> 
     basis = quadratic_basis(height, width, masks.device)[: MODELS[model]]
     if convention == "released":
         return (_Explained.apply(masks[None], flow[None], basis)[0] - flow).square().mean(0)
-    weighted = _separate(masks, flow, basis, 2 if convention == "paper" else 1)
-    return weighted.sum(0).view(height, width) / len(flow)
+    weighted = _separate(masks[None], flow[None], basis, 2 if convention == "paper" else 1)
+    return weighted[0].sum(0).view(height, width) / len(flow)
 
 
 @torch.no_grad()
@@ -86,15 +84,14 @@ def equalise_flow(flow: Tensor, model: str, loss: float) -> Tensor:
 
 
 def _upsample(masks: Tensor, size: tuple[int, ...]) -> Tensor:
-    """Masks (K, h, w) of an image at a size: (K, HW)."""
-    masks = F.interpolate(masks[None], size, mode="bilinear", align_corners=False)
-    return masks[0].flatten(1)
+    """Bring masks (B, K, h, w) to a size (H, W), as (B, K, HW)."""
+    return F.interpolate(masks.contiguous(), size, mode="bilinear", align_corners=False).flatten(2)
 
 
 def _separate(masks: Tensor, flow: Tensor, basis: Tensor, power: int) -> Tensor:
-    """Each segment's own squared residuals (K, HW), weighted by m^power as in its fit."""
+    """Each segment's own squared residuals (B, K, HW), weighted by m^power as in its fit."""
     weights = _upsample(masks, flow.shape[-2:]).pow(power)
-    return weights * _residuals_at_fit(weights.detach(), flow.flatten(1), basis)
+    return weights * _residuals_at_fit(weights.detach(), flow.flatten(2), basis)
 
 
 @lru_cache(maxsize=2)
@@ -153,11 +150,12 @@ def normal_equations(weights: Tensor, target: Tensor, basis: Tensor) -> tuple[Te
     """
     segments, terms = weights.shape[-2], basis.shape[-2]
     normal = moments = basis.new_zeros(())
-    for weight, flow, rows in blocks(weights, target, basis):
-        weighted = weight.double()[..., None, :] * rows[..., None, :, :]  # (..., K, P, C)
-        weighted = weighted.flatten(-3, -2)
-        normal = normal + weighted @ rows.mT
-        moments = moments + weighted @ flow.double().mT
+    target, basis = (x[(None,) * (weights.ndim - x.ndim)] for x in (target, basis))
+    for block in blocks(weights, target, basis, rows=weights.shape[:-1].numel() * terms):
+        weight, flow, rows = map(in_float64, block)
+        weighted = (weight[..., None, :] * rows[..., None, :, :]).flatten(-3, -2)  # (..., KP, C)
+        normal = normal + (weighted @ rows.mT).sum(0)
+        moments = moments + (weighted @ flow.mT).sum(0)
     return normal.unflatten(-2, (segments, terms)), moments.unflatten(-2, (segments, terms))
 
 
@@ -172,53 +170,54 @@ def _fit(weights: Tensor, target: Tensor, basis: Tensor) -> tuple[Tensor, Tensor
 class _Explained(torch.autograd.Function):
     """Sum over K of m_k theta_k^T P, models fitted with squared residuals weighted by m^2.
 
-    An image at a time takes less memory, and less time where that stays in a cache.
+    The backward pass upsamples the masks again, so nothing of the flow's size is kept per segment.
     """
 
     @staticmethod
     def forward(ctx, masks: Tensor, flow: Tensor, basis: Tensor) -> Tensor:
         explained, fits, rows = torch.empty_like(flow), [], basis.to(masks.dtype)
-        for mask, target, out in zip(masks, flow, explained, strict=True):
-            weights, target = _upsample(mask, flow.shape[-2:]), target.flatten(1)
+        for mask, target, out in groups(masks, flow, explained):
+            weights, target = _upsample(mask, flow.shape[-2:]), target.flatten(2)
             fits.append(_fit(weights.square(), target, basis))
-            models = fits[-1][1].mT.to(masks.dtype) @ rows  # (K, 2, HW)
-            out.copy_(models.mul_(weights[:, None]).sum(0).view_as(out))
-        ctx.save_for_backward(masks, flow, rows, *chain(*fits))
+            models = fits[-1][1].mT.contiguous().to(masks.dtype) @ rows  # (B, K, 2, HW)
+            out.copy_(models.mul_(weights[:, :, None]).sum(1).view_as(out))
+        ctx.save_for_backward(masks, flow, rows, *map(torch.cat, zip(*fits, strict=True)))
         return explained
 
     @staticmethod
     def backward(ctx, *gradients: Tensor):
-        (gradient,), (masks, flow, rows, *fits) = gradients, ctx.saved_tensors
-        result = torch.empty_like(masks)
-        by_flow = torch.empty_like(flow) if ctx.needs_input_grad[1] else None
-        images = zip(masks, flow, gradient, fits[::2], fits[1::2], result, strict=True)
-        for index, (*image, out) in enumerate(images):
-            _explain_backward(*image, rows, out, None if by_flow is None else by_flow[index])
-        return result, by_flow, None
+        (gradient,), (masks, flow, rows, normal, theta) = gradients, ctx.saved_tensors
+        needs_flow = ctx.needs_input_grad[1]
+        parts = groups(masks, flow, gradient, normal, theta)
+        found = [_explain_backward(*part, rows=rows, needs_flow=needs_flow) for part in parts]
+        by_masks, *by_flow = map(torch.cat, zip(*found, strict=True))
+        return by_masks, by_flow[0].reshape(flow.shape) if needs_flow else None, None
 
 
-def _explain_backward(mask, flow, gradient, normal, theta, rows, out, by_flow) -> None:
-    """Turn a gradient (2, H, W) by what is explained into one by the mask, written into `out`.
+def _explain_backward(*images: Tensor, rows: Tensor, needs_flow: bool) -> list[Tensor]:
+    """Turn a gradient (B, 2, H, W) by what is explained into one by the masks, and by the flow.
 
     Both sides of P diag(m^2) P^T theta = P diag(m^2) F^T depend on m: with the solution l of the
     same equations for the gradient by theta, that by m_n is 2 m_n l^T p_n (f_n - theta^T p_n)^T
     through the fit, and theta^T p_n times the given gradient beside it. That by the flow f_n is
-    the sum of m_n^2 l^T p_n over the segments, and is written into `by_flow` if that is given.
+    the sum of m_n^2 l^T p_n over the segments.
     """
+    masks, flow, gradient, normal, theta = images
     with torch.enable_grad():
-        mask = mask.detach().requires_grad_()
-        upsampled = _upsample(mask, flow.shape[-2:])  # (K, HW)
-    weights, flow, gradient = upsampled.detach(), flow.flatten(1), gradient.flatten(1)
-    by_theta = (gradient * weights[:, None]) @ rows.mT  # (K, 2, P)
-    adjoint, _ = torch.linalg.solve_ex(normal, by_theta.double().mT)  # (K, P, 2)
-    theta, adjoint = theta.to(weights.dtype), adjoint.to(weights.dtype)
+        masks = masks.detach().requires_grad_()
+        upsampled = _upsample(masks, flow.shape[-2:])  # (B, K, HW)
+    weights = upsampled.detach()
+    flow, gradient = flow.flatten(2)[:, None], gradient.flatten(2)[:, None]  # (B, 1, 2, HW)
+    by_theta = (gradient * weights[:, :, None]) @ rows.mT  # (B, K, 2, P)
+    adjoint, _ = torch.linalg.solve_ex(normal, by_theta.double().mT)  # (B, K, P, 2)
+    # As (2, B, K, P) they make one product with the basis, which is not repeated for each image.
+    theta, adjoint = (x.movedim(-1, 0).contiguous().to(weights.dtype) for x in (theta, adjoint))
     through_fit, by_weights = torch.zeros_like(weights), torch.zeros_like(weights)
     for direction in range(2):
-        models = theta[..., direction] @ rows  # (K, HW)
-        by_weights.addcmul_(models, gradient[direction])
-        residuals = torch.sub(flow[direction], models, out=models)
-        through_fit.addcmul_(residuals, adjoint[..., direction] @ rows)
+        models = theta[direction] @ rows  # (B, K, HW)
+        by_weights.addcmul_(models, gradient[:, :, direction])
+        residuals = torch.sub(flow[:, :, direction], models, out=models)
+        through_fit.addcmul_(residuals, adjoint[direction] @ rows)
     by_weights.addcmul_(through_fit, weights, value=2)
-    if by_flow is not None:
-        by_flow.copy_(((adjoint.mT @ rows) * weights.square()[:, None]).sum(0).view_as(by_flow))
-    out.copy_(*torch.autograd.grad(upsampled, mask, by_weights))
+    by_flow = [((adjoint @ rows) * weights.square()).sum(2).transpose(0, 1)] if needs_flow else []
+    return [*torch.autograd.grad(upsampled, masks, by_weights), *by_flow]

@@ -1,5 +1,6 @@
 """Masks where tracks are: what joins both in every loss of tracks."""
 
+import torch
 import torch.nn.functional as F
 from torch import Tensor
 
@@ -24,7 +25,7 @@ def sample_masks(masks: Tensor, points: Tensor, convention: str = "exact") -> Te
     """
     released = convention == "released"
     if released:
-        points = points * points.new_tensor(STRETCH)[:, None]
+        points = torch.stack([points[:, axis] * STRETCH[axis] for axis in range(2)], 1)
     grid, padding = (
         points.to(masks.dtype).transpose(1, 2)[:, None],
         "zeros" if released else "border",

@@ -3,6 +3,7 @@
 import torch
 from torch import Tensor
 
+from lrtl.losses.blocks import groups
 from lrtl.losses.flow import MODELS, monomials, squared_residuals
 from lrtl.losses.inputs import check_inputs
 from lrtl.losses.precision import in_float32
@@ -46,9 +47,10 @@ def track_flow_loss(
     check_inputs(masks=(masks, "B K H W"), points=(points, "B 2 N"), tracks=(tracks, "B T 2 N"))
     weights = sample_segments(masks, points, convention).square()  # (B, K, N)
     steps = tracks.diff(dim=1).to(masks.dtype)  # (B, T - 1, 2, N)
-    places = (tracks.double() - tracks.new_tensor(CENTRE)[:, None]) / CENTRE[0]  # (B, T, 2, N)
     residuals = torch.zeros_like(weights)
-    for time in range(steps.shape[1]):
-        basis = monomials(*places[:, time].unbind(1))[: MODELS[model]].movedim(0, 1)  # (B, P, N)
-        residuals += squared_residuals(weights, steps[:, time], basis)
+    for starts, moves in groups(tracks[:, :-1], steps, dim=1):
+        x, y = ((starts[:, :, axis].double() - CENTRE[axis]) / CENTRE[0] for axis in range(2))
+        basis = monomials(x, y)[: MODELS[model]].movedim(0, 2)  # (B, times, P, N)
+        each = weights[:, None].expand(-1, moves.shape[1], -1, -1)
+        residuals += squared_residuals(each, moves, basis).sum(1)
     return (weights * residuals).sum() / steps.numel()

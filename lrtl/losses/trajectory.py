@@ -7,10 +7,11 @@ weighted matrix of a segment is penalised. All take the mean over segments and i
 import torch
 from torch import Tensor
 
-from lrtl.losses.blocks import blocks
+from lrtl.losses.blocks import blocks, groups, in_float64
 from lrtl.losses.inputs import check_inputs
 from lrtl.losses.precision import in_float32
 from lrtl.losses.sampling import sample_segments
+from lrtl.losses.spectrum import weighted_spectrum
 
 RELEASED_TRACKS = 70_000  # tracks per image in the released code, the scale of its weight
 PERSPECTIVE_RANK = 4  # of W_t X diag(1/d), the cameras and the homogeneous points of Eq. 5
@@ -176,9 +177,9 @@ def excess_rank(weights: Tensor, tracks: Tensor, rank: int, power: int = 1) -> T
         power: 1, or 2 to sum their squares.
 
     Returns:
-        (B, K), differentiable in `weights`. Value and gradient come from the float64 Gram matrix;
-        singular values below its resolution, 1.5e-8 of the largest, count as they are found but
-        carry no gradient, which is not defined where they vanish. That of squares is everywhere.
+        (B, K), differentiable in `weights`. Value and gradient come from float64 Gram matrices.
+        Singular values below 1.5e-8 of the largest count as they are found, but carry no
+        gradient, which is not defined where they vanish. That of squares is defined everywhere.
     """
     return _ExcessRank.apply(weights, tracks, rank, power)
 
@@ -189,8 +190,7 @@ def singular_values(weights: Tensor, tracks: Tensor) -> Tensor:
 
     The weights are (K, N), and the track matrix is (D, N).
     """
-    (axes,) = _principal_axes(tracks[None])
-    return _square_root_svd(_gram(weights, tracks, axes))[1]
+    return weighted_spectrum(weights[None], tracks[None])[1][0].sort(descending=True).values
 
 
 @torch.enable_grad()
@@ -209,76 +209,27 @@ def track_residuals(weights: Tensor, tracks: Tensor, rank: int) -> Tensor:
 class _ExcessRank(torch.autograd.Function):
     """Of P diag(w^2) P^T = U diag(s^2) U^T: d sum(s^q) / d w_n = w_n |(q s^(q-2))^1/2 U^T p_n|^2.
 
-    The coordinates are first rotated to the principal axes of all tracks: rows then differ in size
-    as singular values do, so that the Gram matrix keeps the small ones to their own precision, not
-    to the largest one's. A block of an image's tracks at a time, and again for the gradient:
-    nothing here holds a weighted, rotated or float64 copy of a track matrix.
+    Both passes take a block of tracks at a time, and keep no weighted or float64 copy of them.
     """
 
     @staticmethod
     def forward(ctx, weights: Tensor, tracks: Tensor, rank: int, power: int) -> Tensor:
-        axes = _principal_axes(tracks)  # (B, D, D)
-        images = zip(weights, tracks, axes, strict=True)
-        grams = torch.stack([_gram(*image) for image in images])  # (B, K, D, D)
-        vectors, singular = _square_root_svd(grams)  # descending
+        vectors, singular = weighted_spectrum(weights, tracks)
         if power == 1:
             floor = singular[..., :1] * torch.finfo(torch.float64).eps ** 0.5
             scale = torch.where(singular > floor, singular.clamp(min=1e-300).rsqrt(), 0.0)
         else:
             scale = torch.full_like(singular, 2**0.5)
-        basis = (vectors * scale[..., None, :])[..., rank:]
-        basis = basis.mT @ axes[:, None]  # (B, K, D - rank, D), of unrotated tracks
-        ctx.save_for_backward(weights, tracks, basis)
+        basis = (vectors * scale[..., None, :])[..., rank:].mT  # (B, K, D - rank, D)
+        ctx.save_for_backward(weights, tracks, basis.contiguous())
         return singular[..., rank:].pow(power).sum(-1).to(weights.dtype)
 
     @staticmethod
     def backward(ctx, *gradients: Tensor):
-        (gradient,), (weights, tracks, basis) = gradients, ctx.saved_tensors
+        (gradient,), (weights, tracks, bases) = gradients, ctx.saved_tensors
         result = torch.empty_like(weights)
-        for image, track, out in zip(basis, tracks, result, strict=True):
-            for block, part in blocks(track, out):
-                part.copy_((image @ block.double()).square_().sum(-2))
+        for basis, images, out in groups(bases, tracks, result):
+            for block, part in blocks(images, out, rows=basis.shape[:3].numel()):
+                projected = basis.flatten(1, 2) @ in_float64(block)  # (pieces, B, K (D - rank), C)
+                part.copy_(projected.square_().unflatten(2, basis.shape[1:3]).sum(3))
         return result * weights * gradient[..., None], None, None, None
-
-
-def _square_root_svd(gram: Tensor) -> tuple[Tensor, Tensor]:
-    """Eigenvectors U and square roots s of the eigenvalues, descending: G = U diag(s^2) U^T.
-
-    From the singular values of G's Cholesky factor, which keeps small ones that an eigensolver
-    loses in the rounding of the largest. A numerically singular G, as of repeated frames or of a
-    segment without tracks, has none: there it is the eigensolver, to 1e-8 of the largest.
-    """
-    factor, failed = torch.linalg.cholesky_ex(gram)
-    failed = failed > 0  # (B, K)
-    identity = torch.eye(gram.shape[-1], dtype=gram.dtype, device=gram.device)
-    vectors, singular, _ = torch.linalg.svd(factor.where(~failed[..., None, None], identity))
-    if failed.any():
-        values, axes = torch.linalg.eigh(gram)  # ascending
-        roots = values.clamp(min=0).sqrt().flip(-1)
-        vectors = vectors.where(~failed[..., None, None], axes.flip(-1))
-        singular = singular.where(~failed[..., None], roots)
-    return vectors, singular
-
-
-def _principal_axes(tracks: Tensor) -> Tensor:
-    """Eigenvectors (B, D, D) of the Gram matrices of tracks (B, D, N): rows, large to small."""
-    grams = 0
-    for (block,) in blocks(tracks):
-        block = block.double()
-        grams = grams + block @ block.mT
-    return torch.linalg.eigh(grams)[1].flip(-1).mT
-
-
-def _gram(weights: Tensor, tracks: Tensor, axes: Tensor) -> Tensor:
-    """Gram matrices P diag(w^2) P^T (K, D, D) of weighted, rotated tracks, in their lower half.
-
-    The upper right block is left out: the factorisation reads the lower half alone.
-    """
-    half = len(tracks) // 2
-    gram = axes.new_zeros(len(weights), *axes.shape)
-    for block, weight in blocks(tracks, weights):
-        weighted = (axes @ block.double()) * weight.double()[:, None]  # (K, D, C)
-        top, bottom = weighted[:, :half], weighted[:, half:]
-        gram[:, :half, :half] += top @ top.mT
-        gram[:, half:] += bottom @ weighted.mT
-    return gram
