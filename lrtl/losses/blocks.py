@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import torch
 from torch import Tensor
 
-# Of a piece. A GPU multiplies many pieces side by side, but gives one long product few of its cores.
+# Of a piece. A GPU multiplies many pieces side by side, but gives one long product few cores.
 COLUMNS = {"cpu": 2048, "cuda": 1024}
 BLOCK_VALUES = {"cpu": 0, "cuda": 2**25}  # of a block's largest temporary, unless it is one piece
 GROUP_LENGTH = {"cpu": 1, "cuda": 8}

@@ -151,7 +151,7 @@ def normal_equations(weights: Tensor, target: Tensor, basis: Tensor) -> tuple[Te
     segments, terms = weights.shape[-2], basis.shape[-2]
     normal = moments = basis.new_zeros(())
     target, basis = (x[(None,) * (weights.ndim - x.ndim)] for x in (target, basis))
-    for block in blocks(weights, target, basis, rows=weights.shape[:-1].numel() * terms):
+    for block in blocks(weights, target, basis, rows=weights[..., 0].numel() * terms):
         weight, flow, rows = map(in_float64, block)
         weighted = (weight[..., None, :] * rows[..., None, :, :]).flatten(-3, -2)  # (..., KP, C)
         normal = normal + (weighted @ rows.mT).sum(0)

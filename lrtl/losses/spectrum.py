@@ -50,7 +50,7 @@ def _factorise(grams: Tensor) -> tuple[Tensor, Tensor]:
 def _plain_gram(tracks: Tensor) -> Tensor:
     """Compute P P^T (B, D, D)."""
     gram = tracks.new_zeros((), dtype=torch.float64)
-    for (block,) in blocks(tracks, rows=tracks.shape[:2].numel()):
+    for (block,) in blocks(tracks, rows=tracks[..., 0].numel()):
         block = in_float64(block)
         gram = gram + (block @ block.mT).sum(0)
     return gram
@@ -60,7 +60,7 @@ def _whitened_grams(weights: Tensor, tracks: Tensor, whitening: Tensor) -> Tenso
     """Compute Q diag(w^2) Q^T (B, K, D, D) of Q = whitening P. Symmetry saves a quarter."""
     size = tracks.shape[1]
     half, grams = size // 2, whitening.new_zeros(*weights.shape[:2], size, size)
-    for block in blocks(tracks, weights, rows=grams.shape[:3].numel()):
+    for block in blocks(tracks, weights, rows=grams[..., 0].numel()):
         columns, weight = map(in_float64, block)
         weighted = (whitening @ columns)[:, :, None] * weight[:, :, :, None]  # (pieces, B, K, D, C)
         top, bottom = weighted[..., :half, :], weighted[..., half:, :]

@@ -229,7 +229,7 @@ class _ExcessRank(torch.autograd.Function):
         (gradient,), (weights, tracks, bases) = gradients, ctx.saved_tensors
         result = torch.empty_like(weights)
         for basis, images, out in groups(bases, tracks, result):
-            for block, part in blocks(images, out, rows=basis.shape[:3].numel()):
+            for block, part in blocks(images, out, rows=basis[..., 0].numel()):
                 projected = basis.flatten(1, 2) @ in_float64(block)  # (pieces, B, K (D - rank), C)
                 part.copy_(projected.square_().unflatten(2, basis.shape[1:3]).sum(3))
         return result * weights * gradient[..., None], None, None, None

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 import numpy as np
 import torch
+from torch import Tensor
 
 from lrtl.motion.camera import camera_motion
-from lrtl.motion.grids import resized_points
 from lrtl.motion.neighbours import MAX_REPEATS, FlowStep, flow_either_way, summarise_step
 from lrtl.motion.store import TRACK_SCALE, FlowStore, TrackStore, fixed_positions
 from lrtl.motion.windows import BOUNDARIES, rows_of, shifted_window
@@ -19,50 +19,48 @@ MIN_REACH = 2  # frames in each direction of a fitted window
 
 
 class Tracks(NamedTuple):
-    """The tracks that a frame is trained on, through R frames in a row, in stores' fixed point."""
+    """Which of the stored tracks a frame is trained on, through R frames in a row.
 
-    query: np.ndarray  # (2, N) integers, where they are in the frame
-    steps: np.ndarray  # (R-1, 2, N) int16
-    visibility: np.ndarray  # (R, N)
+    The columns of all sources are numbered together. It holds no positions, so it is small.
+    """
+
+    sources: list[int]  # the query frames
+    ends: np.ndarray  # (sources,) the column after the last one of each
+    rows: np.ndarray  # (sources, R) the stored rows that show the frames
     query_index: int  # the row, of R, of the frame
     window: np.ndarray  # (T,) the rows, of R, of the window in the losses
-    usable: np.ndarray  # columns to train on, see `choose_tracks`; none if there are too few
-    size: tuple[int, int]  # (h, w) of the frames in whose px they are stored
+    chosen: np.ndarray  # a packed bit for each column, see `choose_tracks`
+    is_short: bool  # likewise
     times: np.ndarray | None = None  # (T,) fractional rows that `window` rounds, if it is fitted
     speeds: np.ndarray | None = None  # (N,) see `own_speeds`, if tracks are sampled by them
 
-    def positions(self, columns: np.ndarray) -> np.ndarray:
-        """Positions (R, 2, n) int32 of some columns, in stores' fixed point."""
-        query, steps = self.query.take(columns, -1), self.steps.take(columns, -1)
-        return fixed_positions(query, steps, self.query_index)
+    @property
+    def usable(self) -> np.ndarray:
+        """The columns to train on; none if there are too few."""
+        return np.flatnonzero(np.unpackbits(self.chosen).view(bool))
 
-    def pixels(self, positions: np.ndarray) -> np.ndarray:
-        """Positions (..., 2, n) in stores' fixed point as float32 reference pixels."""
-        stored = positions.astype(np.float32, copy=False) * np.float32(TRACK_SCALE)
-        return resized_points(stored, self.size, REFERENCE)
-
-    def averaged(self, positions: np.ndarray, length: int) -> np.ndarray:
-        """The window's part (T, 2, n), in reference pixels, of the average over `length` frames.
+    def smoothing(self, length: int) -> np.ndarray:
+        """Weigh the frames (T, R) in the window's moving average over `length` frames, up to scale.
 
         It is taken before the window is cut: a frame has one position, wherever windows end. A
         fitted window is resampled first, so that a short one is not averaged away. It has half as
         many positions as a whole one, so the average is half as long, rounded to an odd length.
         """
-        if self.times is not None:
-            before = self.times.astype(int).clip(max=len(positions) - 2)
-            share = (self.times - before).astype(np.float32)[:, None, None]
-            resampled = positions[before] + share * (positions[before + 1] - positions[before])
-            return self.pixels(moving_average(resampled, length // 2 | 1))
-        return self.pixels(moving_average(positions, length)[self.window])
+        frames = np.arange(self.rows.shape[1])
+        if self.times is None:
+            return _within(self.window, frames, length // 2)
+        places = np.arange(len(self.times))
+        resampled = (1 - abs(self.times[:, None] - frames)).clip(min=0)
+        return _within(places, places, length // 4) @ resampled
 
-    def valid_steps(self, columns: np.ndarray) -> np.ndarray:
-        """Which steps (T - 1, n) of the window are visible at both ends, or touch the frame itself.
 
-        Without the latter a track that is lost at once, as on a fast limb, would say nothing.
-        """
-        visible = self.visibility.take(columns, -1)[self.window]
-        own = (self.window == self.query_index)[:, None]
-        return (visible[:-1] & visible[1:]) | own[:-1] | own[1:]
+def _within(centres: np.ndarray, places: np.ndarray, reach: int) -> np.ndarray:
+    return (abs(centres[:, None] - places) <= reach).astype(float)
+
+
+def reference_scale(size: Sequence[int]) -> np.ndarray:
+    """Give the reference pixels (2,) float32 along x and y of one pixel of frames (h, w)."""
+    return np.array([REFERENCE[1] / size[1], REFERENCE[0] / size[0]], np.float32)
 
 
 def read_flow(store: FlowStore, frame: int, gap: int, size, centre: str, clip: float) -> np.ndarray:
@@ -72,15 +70,27 @@ def read_flow(store: FlowStore, frame: int, gap: int, size, centre: str, clip: f
     `centre` median the frame's median displacement is taken off first, so that what moves against a
     fast camera is not clipped away.
     """
+    parts = read_unscaled_flow(store, frame, gap, size, centre)
+    return scale_flow(*map(torch.from_numpy, parts), clip=clip).numpy()
+
+
+def read_unscaled_flow(
+    store: FlowStore, frame: int, gap: int, size: Sequence[int], centre: str
+) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
+    """Read a flow (2, H, W) in its store's pixels, with its factors and centre for `scale_flow`."""
     flow = store.read(frame, gap)
-    scale = np.array([REFERENCE[1] / flow.shape[2], REFERENCE[0] / flow.shape[1]], np.float32)
+    scale = reference_scale(flow.shape[1:])
     if flow.shape[1:] != tuple(size):
         y, x = _nearest(size, flow.shape[1:])
-        flow = flow[:, y[:, None], x]
-    flow *= scale[:, None, None]
+        flow = flow.take(y, 1).take(x, 2)
     if centre == "median":
-        flow -= np.median(flow, axis=(1, 2), keepdims=True)
-    return np.clip(flow, -clip, clip, out=flow)
+        return flow, scale, np.median(flow * scale[:, None, None], axis=(1, 2))
+    return flow, scale, np.zeros_like(scale)
+
+
+def scale_flow(flow: Tensor, scale: Tensor, centre: Tensor, *, clip: float) -> Tensor:
+    """Multiply flow (..., 2, H, W) by factors (..., 2), subtract a centre (..., 2), and clip it."""
+    return (flow * scale[..., None, None]).sub_(centre[..., None, None]).clamp_(-clip, clip)
 
 
 def _nearest(size: Sequence[int], stored: Sequence[int]) -> list[np.ndarray]:
@@ -121,35 +131,52 @@ def _step(store: FlowStore, frame: int, gap: int, size: tuple[int, int]) -> Flow
 
 
 def read_tracks(
-    store: TrackStore, frame: int, samples: SamplesConfig, use: str = "exact"
+    store: TrackStore,
+    frame: int,
+    samples: SamplesConfig,
+    use: str = "exact",
+    future: bool | None = None,
 ) -> Tracks:
-    """Read the tracks to train a frame on, over the window of `context` frames either way.
+    """Choose the tracks to train a frame on, over the window of `context` frames either way.
 
     They are queried at the frame and at `neighbours` frames either way, or as many inside the
-    video, and read as far beyond the window as their moving average sees. `use` is
-    `losses.track_use`.
+    video, and reach as far beyond the window as their moving average sees. `use` is
+    `losses.track_use`. Unless `future` is None, a fitted window keeps only `one_side`.
     """
-    about = store.attributes
     frames, window, sources = _frames_and_sources(store, frame, samples)
-    index = int(frame - frames[0])
-    sets = []
+    index, rows, sets = int(frame - frames[0]), [], []
     for source in sources:
-        query, steps, visibility, stored, query_index = store.read_fixed(source)
+        visibility, stored = _read_visibility(store, source)
         share = _share(store, source, visibility, stored, frames[window], use)
-        rows = _rows(store, source, stored, frames)
-        if not np.array_equal(stored, frames) or query_index != index:
-            positions = fixed_positions(query, steps, query_index)[rows]  # (R, 2, N)
-            query, steps = positions[index], np.diff(positions, axis=0).astype(np.int16)
-        sets.append((query, steps, visibility[rows], share))
-    query, steps, visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
+        rows.append(_rows(store, source, stored, frames))
+        sets.append((visibility[rows[-1]], share))
+    visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
     times = None
     if samples.fits_window:
         times, share = fit_window(visibility, index, samples)
+        if future is not None:
+            times, share = one_side(visibility, index, times, future)
         window = times.round().astype(int)
-    usable, _ = choose_tracks(visibility[index], share, samples, use)
-    size = about["height"], about["width"]
-    speeds = own_speeds(query, steps, index) if samples.moving_share else None
-    return Tracks(query, steps, visibility, index, window, usable, size, times, speeds)
+    usable, is_short = choose_tracks(visibility[index], share, samples, use)
+    chosen, speeds = np.zeros(len(share), bool), None
+    chosen[usable] = True
+    if samples.moving_share:
+        parts = [_positions(store, source)[own] for source, own in zip(sources, rows, strict=True)]
+        positions = np.concatenate(parts, -1)
+        speeds = own_speeds(positions[index], np.diff(positions, axis=0), index)
+    ends, packed = np.cumsum([len(share) for _, share in sets]), np.packbits(chosen)
+    return Tracks(sources, ends, np.stack(rows), index, window, packed, is_short, times, speeds)
+
+
+@lru_cache(maxsize=4)
+def _read_visibility(store: TrackStore, source: int) -> tuple[np.ndarray, np.ndarray]:
+    """Read a visibility, which the neighbouring frames need too."""
+    return store.read_visibility(source)
+
+
+def _positions(store: TrackStore, source: int) -> np.ndarray:
+    query, steps, _, _, query_index = store.read_fixed(source)
+    return fixed_positions(query, steps, query_index)
 
 
 def own_speeds(query: np.ndarray, steps: np.ndarray, index: int) -> np.ndarray:
@@ -187,37 +214,19 @@ def fit_window(
     return times, visibility[index - behind : index + ahead + 1].mean(0)
 
 
-def one_side(tracks: Tracks, future: bool, samples: SamplesConfig) -> Tracks:
-    """Cut a fitted window at its frame, and choose the tracks for the side that remains.
+def one_side(
+    visibility: np.ndarray, index: int, times: np.ndarray, future: bool
+) -> tuple[np.ndarray, np.ndarray]:
+    """Cut a fitted window at its frame, and return what `fit_window` does for the remaining side.
 
     A point next to a moving object is hidden on one side of its frame only. A window to both sides
     drops such points, and then nothing tells the loss where the object ends. At an end of the
     video, the only side remains.
     """
-    index, first, last = tracks.query_index, tracks.window[0], tracks.window[-1]
+    first, last = round(times[0]), round(times[-1])
     if first < index < last:
         first, last = (index, last) if future else (first, index)
-    times, visibility = np.linspace(first, last, len(tracks.window)), tracks.visibility
-    usable, _ = choose_tracks(visibility[index], visibility[first : last + 1].mean(0), samples)
-    return tracks._replace(times=times, window=times.round().astype(int), usable=usable)
-
-
-def count_tracks(
-    store: TrackStore, frame: int, samples: SamplesConfig, use: str = "exact"
-) -> tuple[int, bool]:
-    """How many tracks a frame is trained on, and whether it is short of them; reads visibility."""
-    frames, window, sources = _frames_and_sources(store, frame, samples)
-    shown = frames if samples.fits_window else np.array([frame])
-    index, sets = int(frame - shown[0]), []
-    for source in sources:
-        visibility, stored = store.read_visibility(source)
-        share = _share(store, source, visibility, stored, frames[window], use)
-        sets.append((visibility[_rows(store, source, stored, shown)], share))
-    visibility, share = (np.concatenate(p, -1) for p in zip(*sets, strict=True))
-    if samples.fits_window:
-        _, share = fit_window(visibility, index, samples)
-    usable, short = choose_tracks(visibility[index], share, samples, use)
-    return len(usable), short
+    return np.linspace(first, last, len(times)), visibility[first : last + 1].mean(0)
 
 
 def choose_tracks(
@@ -273,9 +282,10 @@ def _share(store, source: int, visibility, stored, window, use: str) -> np.ndarr
     `use` released: of the video's frames; one that the store does not reach is without them.
     """
     if use == "released":
-        rows = rows_of(stored, np.unique(stored))
-        return visibility[rows].sum(0) / store.attributes["frames"]
-    return visibility[_rows(store, source, stored, window)].mean(0)
+        rows, total = rows_of(stored, np.unique(stored)), store.attributes["frames"]
+    else:
+        rows, total = _rows(store, source, stored, window), len(window)
+    return visibility[rows].view(np.uint8).sum(0, np.uint16) / total  # far faster than of bools
 
 
 def _rows(store: TrackStore, source: int, window: np.ndarray, frames: np.ndarray) -> np.ndarray:
@@ -287,25 +297,7 @@ def _rows(store: TrackStore, source: int, window: np.ndarray, frames: np.ndarray
         raise ValueError(f"{store.path}, frame {source}: {error}; {remedy}") from error
 
 
-def moving_average(values: np.ndarray, window: int) -> np.ndarray:
-    """Average values over `window` entries along the first axis, fewer at the ends: float32.
-
-    Integers are summed as such, so that only the division rounds.
-    """
-    half, length = window // 2, len(values)
-    total = values[: half + 1].sum(0, dtype=values.dtype)
-    out = np.empty(values.shape, np.float32)
-    for i in range(length):
-        count = min(i + half, length - 1) - max(i - half, 0) + 1
-        np.divide(total, count, out=out[i], dtype=np.float32, casting="same_kind")
-        if i + half + 1 < length:
-            total += values[i + half + 1]
-        if i >= half:
-            total -= values[i - half]
-    return out
-
-
-def normalise_points(points: np.ndarray) -> np.ndarray:
-    """Reference pixels (2, N) to [-1, 1] from edge to edge of the frame, as masks are sampled."""
-    size = np.array(REFERENCE[::-1], np.float32)[:, None]
-    return (2 * points + 1) / size - 1
+def normalise_points(points: Tensor) -> Tensor:
+    """Map reference pixels (..., 2, N) to [-1, 1] from edge to edge, as masks are sampled."""
+    axes = zip(points.unbind(-2), REFERENCE[::-1], strict=True)
+    return torch.stack([(2 * values + 1) / side - 1 for values, side in axes], -2)

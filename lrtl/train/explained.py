@@ -4,7 +4,7 @@ Eq. 4 is indifferent to the level of a mask, and can be lowered by bands of the 
 videos it may therefore leave masks that have contrast, but no object at a threshold of 0.5.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import torch
@@ -12,7 +12,6 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from lrtl.losses.flow import quadratic_basis, squared_residuals
-from lrtl.models.interface import Batch
 
 BATCHES = 8  # of a run, on which it is judged
 MIN_EXPLAINED = 0.3
@@ -22,7 +21,7 @@ SIZE = (60, 108)  # at which masks and flow are compared
 
 
 @torch.no_grad()
-def judge_network(model: nn.Module, batches: Iterable[Batch]) -> dict[str, Any]:
+def judge_network(model: nn.Module, batches: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
     """Measure a trained segmenter on some batches, for the run's `config.yaml`.
 
     Returns:
@@ -30,10 +29,11 @@ def judge_network(model: nn.Module, batches: Iterable[Batch]) -> dict[str, Any]:
     """
     where, masks, flows = next(model.parameters()).device, [], []
     for batch in batches:
-        frames, *keys = (torch.tensor(batch[n]).to(where) for n in ("frames", "keys") if n in batch)
+        names = [name for name in ("flow", "frames", "keys") if name in batch]
+        flow, frames, *keys = (torch.as_tensor(batch[name]).to(where) for name in names)
         soft = model.eval()(frames.float(), *keys).float().softmax(1).cpu()
         masks.append(F.interpolate(soft, SIZE, mode="bilinear"))
-        flows.append(F.interpolate(torch.tensor(batch["flow"]), SIZE, mode="nearest-exact"))
+        flows.append(F.interpolate(flow, SIZE, mode="nearest-exact").cpu())
     explained = round(explained_flow(torch.cat(masks), torch.cat(flows)), 2)
     if explained >= MIN_EXPLAINED:
         return {"explained_flow": explained}

@@ -84,6 +84,11 @@ def read_ahead(
         receivers.shutdown(cancel_futures=True)
 
 
+def to_device(tensors: dict[str, Tensor], where: torch.device) -> dict[str, Tensor]:
+    """Copy tensors of the host to a device, without waiting for a GPU."""
+    return {name: x.to(where, non_blocking=where.type == "cuda") for name, x in tensors.items()}
+
+
 def _read_here(batches: Steps, step: int, pinned: bool, as_worker: bool) -> dict[str, Tensor]:
     threads = torch.get_num_threads()
     if as_worker:  # the number of threads changes rounding

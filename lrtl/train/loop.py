@@ -1,10 +1,9 @@
 """One visible loop for everything that trains: from batches to averaged weights, resumable."""
 
-import math
 import signal
 import sys
 from collections.abc import Callable, Generator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, nullcontext
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -19,24 +18,25 @@ from tqdm import tqdm
 from lrtl.files.code import code_of
 from lrtl.files.runs import SNAPSHOTS, growing_metrics
 from lrtl.files.tables import write_csv
-from lrtl.machine.cores import CHOSEN_DEVICE
 from lrtl.machine.device import device
-from lrtl.machine.precision import autocast, is_fast, resolve_precision
+from lrtl.machine.precision import autocast, is_fast, resolve_precision, with_tf32
 from lrtl.models.building import copy_network, start_training
 from lrtl.models.interface import Batch, Objective
 from lrtl.settings.stages import TrainConfig
 from lrtl.train.checkpoints import load_checkpoint, save_checkpoint
 from lrtl.train.collapse import find_collapse
-from lrtl.train.loader import Steps, read_ahead
+from lrtl.train.loader import Steps, read_ahead, to_device
+from lrtl.train.metrics import Pace, explain, read_metrics
 from lrtl.train.muon import Muon
 from lrtl.train.runs import save_run, settings_text
 from lrtl.train.snapshots import Snapshots
 from lrtl.train.watching import METRICS, Watcher
 
 WARMUP_START = 1e-6  # of the learning rate
-REMEDY = "lower training.learning_rate"
 READ_EVERY = 25  # steps between readings of losses, for which a GPU is waited for
 GRACE_SECONDS = 50  # from SIGTERM to the end of a training whose step or checkpoint is stuck
+
+Tensors = dict[str, Tensor]
 
 
 def fit(
@@ -51,11 +51,13 @@ def fit(
     keeps_snapshots: bool = False,
     judge: Callable[[nn.Module], dict[str, Any]] | None = None,
     shows_masks: bool = False,
+    build: Callable[[Tensors, torch.device], Tensors] = to_device,
 ) -> None:
     """Train a model and save its averaged weights.
 
     Writes `weights.safetensors`, `metrics.csv` and `config.yaml` into `out`. A checkpoint beside
-    it, `{out}.checkpoint`, lets a killed run go on; on CPU the result is the same bit by bit.
+    it, `{out}.checkpoint`, lets a killed run go on; on CPU the result is the same bit by bit,
+    apart from the timings among the metrics.
 
     The losses of up to `READ_EVERY` steps are read together, for which alone, beside what an
     objective decomposes, the loop waits for a GPU; one that diverged takes the steps up to the next
@@ -76,6 +78,7 @@ def fit(
         keeps_snapshots: whether the run also gets its averaged weights at intervals.
         judge: describes the trained model for `config.yaml`. A `failure` there is a warning.
         shows_masks: whether the model maps `frames` to logits, which TensorBoard then shows.
+        build: turns the result of `batch`, as tensors on the host, into a batch on the device.
 
     Raises:
         FloatingPointError: the loss or its gradient is not finite; the step is named.
@@ -85,90 +88,74 @@ def fit(
     checkpoint = Path(f"{out}.checkpoint")
     code = code_of(getattr(part, "__module__", "") for part in (fit, model, batch, objective))
     state = load_checkpoint(checkpoint, settings, code)
-    on_gpu, precision = where.type == "cuda", _precision(training.precision, where, state)
-    if on_gpu:
-        torch.cuda.set_device(where)  # else pinned memory opens a context on the first GPU
-    start_training(model).to(where)
-    would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
-    if not (would_copy or hasattr(model, "keeps_layout")):
-        model.to(memory_format=torch.channels_last)
-    average = copy_network(model) if training.ema_every else model
-    groups = parameter_groups(model, training.weight_decay)
-    optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
-    parts = {"model": model, "average": average, "optimizer": optimizer}
-
-    start, metrics, unread, precisions = 0, [], [], []
-    if state is not None:
-        for name, part in parts.items():
-            part.load_state_dict(state[name])
-        start, metrics, precisions = state["step"], state["metrics"], state["precisions"]
-    precisions = list(dict.fromkeys([*precisions, precision]))
-    print(f"Training in {precision}")
-    snapshots = Snapshots(out, average, training.steps, settings, (state or {}).get(SNAPSHOTS))
+    trainer = Trainer(model, training, where, _precision(training.precision, where, state))
+    state, average = state or {}, trainer.average
+    for name, part in trainer.parts.items() if state else ():
+        part.load_state_dict(state[name])
+    step, metrics, unread = state.get("step", 0), state.get("metrics", []), []  # `step` is the next
+    precisions = list(dict.fromkeys([*state.get("precisions", []), trainer.precision]))
+    print(f"Training in {trainer.precision}")
+    snapshots = Snapshots(out, average, training.steps, settings, state.get(SNAPSHOTS))
     # The first collapse is kept, because a run that regains its contrast can still be poor.
-    collapse, has_warned = (state or {}).get("collapse"), False
-    watcher = Watcher(out, training.steps, (state or {}).get("pictures", {}))
+    collapse, warned = state.get("collapse"), set[str]()
+    watcher, pace = Watcher(out, training.steps, state.get("pictures", {})), Pace()
 
-    outputs: list[Any] = []  # of the current step
+    def read() -> None:
+        if rows := read_metrics(unread, out):
+            timings = pace.lap(len(rows))
+            metrics.extend(row | timings for row in rows)
+            unread.clear()
 
-    def forward(*inputs: Tensor) -> Any:
-        with autocast(where, precision):
-            outputs.append(model(*inputs))
-        return outputs[-1]
+    def warn_once(kind: str, warning: str | None) -> None:
+        if warning and kind not in warned:
+            bar.write(f"Warning: {out} {warning}", sys.stderr)
+            warned.add(kind)
 
-    def save(step: int) -> None:
-        state = {name: part.state_dict() for name, part in parts.items()}
+    def save() -> None:
+        parts = {name: part.state_dict() for name, part in trainer.parts.items()}
         about = {"metrics": metrics, "precisions": precisions, "step": step, "code": code}
         about |= {SNAPSHOTS: snapshots.state, "collapse": collapse, "pictures": watcher.pictures}
-        save_checkpoint(checkpoint, {**state, **about, "settings": settings})
+        save_checkpoint(checkpoint, {**parts, **about, "settings": settings})
 
-    step, steps = start, range(start, training.steps)  # `step` is the next one to take
-    batches = read_ahead(Steps(batch, seed), steps, training.workers, on_gpu, stop)
-    bar = tqdm(desc="train", total=steps.stop, initial=start, unit="step")
+    steps = range(step, training.steps)
+    batches = read_ahead(Steps(batch, seed), steps, training.workers, where.type == "cuda", stop)
+    bar = tqdm(desc="train", total=steps.stop, initial=step, unit="step")
     with _cancelling_deadline(stop), closing(batches), closing(watcher), bar:
-        for arrays in batches:
-            tensors = {name: x.to(where, non_blocking=on_gpu) for name, x in arrays.items()}
-            # Dropout, too, depends on seed and step alone; a CPU takes 32 bits of a seed.
-            torch.manual_seed(int(np.random.SeedSequence([seed, step]).generate_state(1)[0]))
+        for drawn in pace.timed(batches):
+            tensors = build(drawn, where)
             try:
-                terms = objective(forward, tensors, step)
+                terms = trainer.losses(objective, tensors, seed, step)
             except (RuntimeError, TypeError) as error:
-                read_metrics(unread, out)  # the first step that diverged is named
-                _explain(error, f"{out}, step {step}", outputs, tensors)
+                read()  # the first step that diverged is named
+                explain(error, f"{out}, step {step}", trainer.outputs, tensors)
                 raise
             if shows_masks:
-                watcher.draw(step, tensors["frames"], outputs[0])
-            outputs.clear()
-
-            rate = learning_rate(step, training)
-            taken = take_step(model, optimizer, terms["loss"], rate, training)
-            if training.ema_every and step % training.ema_every == 0:
-                update_average(average, model, ema_decay(step, training))
-            terms = {name: term.detach() for name, term in terms.items()}
-            unread.append({"step": step, **terms, **taken})
+                watcher.draw(step, tensors["frames"], trainer.outputs[0])
+            unread.append(trainer.descend(terms, step))
             step += 1
             bar.update()
             if keeps_snapshots:
                 snapshots.take(step)
             saving = step % training.checkpoint_every == 0 and step < steps.stop
             if saving or step == steps.stop or step % READ_EVERY == 0:
-                metrics += read_metrics(unread, out)
-                unread = []
+                read()
                 watcher.update(metrics)
-                bar.set_postfix({n: f"{metrics[-1][n]:.3g}" for n in terms}, refresh=False)
+                shown = {name: f"{metrics[-1][name]:.3g}" for name in terms}
+                bar.set_postfix(shown | {"waiting": f"{metrics[-1]['waiting']:.0%}"}, refresh=False)
                 collapse = collapse or find_collapse(metrics, training)
-                if collapse and not has_warned:
-                    bar.write(f"Warning: {out} has collapsed: {collapse}", sys.stderr)
-                    has_warned = True
+                warn_once("collapse", collapse and f"has collapsed: {collapse}")
+                warn_once("waiting", pace.advice(training.workers))
             if stop is not None and stop.is_set():
                 break
             if saving:
-                save(step)
+                save()
         if step < steps.stop:
-            metrics += read_metrics(unread, out)
-            save(step)
+            read()
+            save()
             raise InterruptedError(f"stopped; run again, it goes on from step {step}")
 
+    if steps:
+        print(f"Trained {pace.summary()}")
     verdict = {"collapse": collapse} if collapse else judge(average) if judge else {}
     write_csv(pd.DataFrame(metrics), out / METRICS)
     outcome: dict[str, Any] = {"computed_in": precisions}
@@ -182,6 +169,54 @@ def fit(
     snapshots.discard()
 
 
+class Trainer:
+    """A network on its device, with its optimiser and EMA weights, and the two halves of a step.
+
+    In half precision, a GPU may use TF32 for what the network keeps in float32. The losses never
+    do, in either direction.
+    """
+
+    def __init__(
+        self, model: nn.Module, training: TrainConfig, where: torch.device, precision: str
+    ) -> None:
+        self.model, self.training, self.where, self.precision = model, training, where, precision
+        start_training(model).to(where)
+        would_copy = any(isinstance(part, nn.InstanceNorm2d) for part in model.modules())
+        if not (would_copy or hasattr(model, "keeps_layout")):
+            model.to(memory_format=torch.channels_last)
+        self.average = copy_network(model) if training.ema_every else model
+        groups = parameter_groups(model, training.weight_decay)
+        self.optimizer = Muon(groups, precision) if training.optimizer == "muon" else AdamW(groups)
+        self.parts = {"model": model, "average": self.average, "optimizer": self.optimizer}
+        self.allows_tf32 = where.type == "cuda" and precision != "float32"
+        self.outputs: list[Any] = []  # of the network, in the current step
+
+    def losses(self, objective: Objective, batch: Tensors, seed: int, step: int) -> Tensors:
+        """Compute the terms of a step's objective."""
+        # Dropout, too, depends on seed and step alone; a CPU takes 32 bits of a seed.
+        torch.manual_seed(int(np.random.SeedSequence([seed, step]).generate_state(1)[0]))
+        return objective(self._forward, batch, step)
+
+    def descend(self, terms: Tensors, step: int) -> dict[str, Any]:
+        """Update the weights and their average. Return the step's metrics, still on the device."""
+        training, rate = self.training, learning_rate(step, self.training)
+        with ExitStack() as tf32:
+            for output in self.outputs if self.allows_tf32 else ():
+                if isinstance(output, Tensor) and output.requires_grad:  # where the losses end
+                    output.register_hook(lambda _: tf32.enter_context(with_tf32()))
+            self.outputs.clear()
+            taken = take_step(self.model, self.optimizer, terms["loss"], rate, training)
+        if training.ema_every and step % training.ema_every == 0:
+            update_average(self.average, self.model, ema_decay(step, training))
+        return {"step": step, **{name: term.detach() for name, term in terms.items()}, **taken}
+
+    def _forward(self, *inputs: Tensor) -> Any:
+        tf32 = with_tf32() if self.allows_tf32 else nullcontext()
+        with autocast(self.where, self.precision), tf32:
+            self.outputs.append(self.model(*inputs))
+        return self.outputs[-1]
+
+
 def _precision(wanted: str, where: torch.device, state: dict | None) -> str:
     """Resolve a precision. A resumed `auto` run keeps its own, unless that is slow here."""
     if wanted == "auto" and state and state["precisions"]:
@@ -189,30 +224,6 @@ def _precision(wanted: str, where: torch.device, state: dict | None) -> str:
         if is_fast(before, where):
             return before
     return resolve_precision(wanted, where)
-
-
-def _explain(error: Exception, where: str, outputs: list[Any], batch: dict[str, Tensor]) -> None:
-    """Raise an error with the cause and remedy of an objective's failure, if they are known."""
-    if isinstance(error, TypeError) and "MPS" in str(error):
-        raise ValueError(f"training needs float64, which mps lacks; set {CHOSEN_DEVICE}=cpu")
-    if not isinstance(error, torch.linalg.LinAlgError):
-        return
-    if not _is_finite(list(batch.values())):
-        advice = "the batch is not finite; check the inputs with lrtl verify"
-    elif not _is_finite(outputs):
-        advice = f"the network's output is not finite; {REMEDY}"
-    else:
-        advice = (
-            "the network has not diverged, so the solver failed; run again to resume from the last "
-            "checkpoint. If that fails on a GPU, check its free memory and torch's CUDA build"
-        )
-    raise FloatingPointError(f"{where}: {error}; {advice}") from error
-
-
-def _is_finite(values: Any) -> bool:
-    if isinstance(values, list | tuple):
-        return all(map(_is_finite, values))
-    return not isinstance(values, Tensor) or bool(values.isfinite().all())
 
 
 class _Terminated(Event):
@@ -260,40 +271,6 @@ def take_step(
     norm = nn.utils.clip_grad_norm_(model.parameters(), training.gradient_clip)
     optimizer.step()
     return {"rate": rate, "gradient_norm": norm}
-
-
-def read_metrics(rows: list[dict], out: Path) -> list[dict]:
-    """Rows with numbers for their scalar tensors, fetched from the device all at once.
-
-    Raises:
-        FloatingPointError: a gradient norm is not finite; the first such step is named.
-    """
-    if not rows:
-        return []
-    names = [name for name, value in rows[0].items() if isinstance(value, Tensor)]
-    values = torch.stack([row[name] for row in rows for name in names]).view(len(rows), -1)
-    rows = [
-        row | dict(zip(names, numbers, strict=True))
-        for row, numbers in zip(rows, values.tolist(), strict=True)
-    ]
-    for row in rows:
-        if not math.isfinite(row["gradient_norm"]):
-            loss, norm = row["loss"], row["gradient_norm"]
-            where = f"{out}, step {row['step']}"
-            raise FloatingPointError(f"{where}: loss {loss}, gradient norm {norm}; {_blame(row)}")
-    return rows
-
-
-def _blame(row: dict) -> str:
-    """Name the terms of a step that are not finite, with a remedy."""
-    others = ("loss", "gradient_norm", "contrast", "largest")
-    terms = [name for name in row if name not in others and not math.isfinite(row[name])]
-    has_masks = math.isfinite(row.get("contrast", 0))
-    if has_masks and "custom" in row and terms in ([], ["custom"]):
-        what = "is not finite" if terms else "may have no finite gradient"
-        return f"your custom_loss {what}; look for a logarithm, root or division at 0 or below"
-    said = f"these terms are not finite: {', '.join(terms)}; " if terms else ""
-    return said + (REMEDY if row["step"] else "check the network's first output, and its inputs")
 
 
 def parameter_groups(model: nn.Module, weight_decay: float) -> list[dict]:

@@ -12,30 +12,28 @@ from typing import NamedTuple
 
 import cv2
 import numpy as np
+import torch
+from torch import Tensor
+from torch.utils.data import default_convert
 
 from lrtl.datasets.layout import Sequence, checked_masks
 from lrtl.files.images import read_mask
 from lrtl.files.on_demand import OnDemand
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import training_frame
-from lrtl.motion.reading import (
-    REFERENCE,
-    Tracks,
-    can_shift,
-    normalise_points,
-    one_side,
-    read_flow,
-    read_tracks,
-)
+from lrtl.models.interface import Batch
+from lrtl.motion.reading import Tracks, can_shift, read_tracks
 from lrtl.motion.store import FlowStore, TrackStore
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig
+from lrtl.train.building import Builder, Drawn, mirror
+from lrtl.train.loader import to_device
 from lrtl.train.pseudo_labels import augment, smooth_targets
+from lrtl.train.resident import MIN_HIT_RATE
+from lrtl.train.track_batches import draw_tracks
 
 SHUFFLE = 1  # tells the generator of an epoch's order from those of steps
-PICTURES = ("frames", "keys", "targets")  # of a batch, what is mirrored as it is
-CACHE_BYTES = 3 * 2**30  # of tracks, and of flow, kept in memory by all processes together
-SPEED_CAP = 0.98  # quantile of a frame's speeds, see `favour_moving`
-MIN_HIT_RATE = 0.1  # a cache that holds a smaller fraction of the data is not worth its memory
+CACHE_BYTES = 3 * 2**30  # of inputs, and of choices of tracks, in all processes together
+CPU = torch.device("cpu")
 
 
 class Image(NamedTuple):
@@ -139,7 +137,11 @@ def read_targets(folders: list[Path], sequence: Sequence, network: NetworkConfig
 
 
 class Quads:
-    """Draws training batches; the batch of a step depends on the seed and the step alone."""
+    """Draws training batches; the batch of a step depends on the seed and the step alone.
+
+    `draw` makes the random choices and reads the stores, in any process. `builder` turns its
+    result into a batch on any device.
+    """
 
     def __init__(
         self,
@@ -177,16 +179,16 @@ class Quads:
             for frame, gaps in self.gaps_by_frame(index).items()
         ]
         cache = CACHE_BYTES // max(workers, 1)
-        track_sets, flows = len(self.frames), 2 * len(self.items)
         if losses.reads_tracks:
             points = max(motion.followed.attributes["points"] for motion in motions)
-            frames = (2 * samples.context + samples.track_filter) * (2 * samples.neighbours + 1)
-            self._tracks = _cached(self._read_tracks, cache // (5 * frames * points), track_sets)
+            bits = points * (2 * samples.neighbours + 1) * (33 if samples.moving_share else 1)
+            self.tracks = _cached(self._read_tracks, 8 * cache // bits, len(self.frames))
         few = all(motion.starts for motion in motions)
         input_bytes = sum(x.nbytes for x in self._read_inputs(*self.frames[0][:2]).values())
         self._inputs = _cached(self._read_inputs, few * cache // input_bytes, len(self.frames))
-        flow_bytes = 8 * samples.flow_size[0] * samples.flow_size[1]
-        self._flow = _cached(self._read_flow, cache // flow_bytes, flows)
+        tracks = [motion.followed for motion in motions] if losses.reads_tracks else []
+        counts = 2 * len(self.items), len(self.frames)
+        self.builder = Builder([motion.flow for motion in motions], tracks, samples, *counts)
 
     def _check(self) -> None:
         """Stop unless every store holds what quads need."""
@@ -234,16 +236,11 @@ class Quads:
     def _read_inputs(self, index: int, frame: int) -> dict[str, np.ndarray]:
         return self.motions[index].inputs(frame)
 
-    def _read_tracks(self, index: int, frame: int) -> Tracks:
+    def _read_tracks(self, index: int, frame: int, future: bool | None) -> Tracks:
         store = self.motions[index].followed
-        return read_tracks(store, frame, self.samples, self.losses.track_use)
+        return read_tracks(store, frame, self.samples, self.losses.track_use, future)
 
-    def _read_flow(self, index: int, frame: int, gap: int) -> np.ndarray:
-        about = self.samples
-        flow, clipped = self.motions[index].flow, (about.flow_centre, about.flow_clip)
-        return read_flow(flow, frame, gap, about.flow_size, *clipped)
-
-    def batch(self, seed: int, step: int) -> dict[str, np.ndarray]:
+    def batch(self, seed: int, step: int) -> Batch:
         """Draw quads, uniformly over frames and gaps of all sequences; B is 4 times their number.
 
         With `batches: frames` they are B frames, each drawn for itself, and so is its gap.
@@ -252,24 +249,42 @@ class Quads:
             frames (B, 3, h, w) uint8; flow (B, 2, H, W); targets (B, h, w) uint8, if there are any;
             keys (B, C, h / 8, w / 8) int8, if features are stored;
             where a loss reads tracks points (B, 2, N) in [-1, 1], see `sample_masks`; tracks (B, T,
-            2, N) in reference pixels; valid (B, T - 1, N), see `Tracks.valid_steps`; later_points
+            2, N) in reference pixels; valid (B, T - 1, N), see `build_tracks`; later_points
             (B, 2, N) where the tracks are in the partner frame and visible (B, N) bool, whether in
             both. If some images have no tracks these are zeros, visible nowhere, and tracked (n,)
             says which images have some. With `samples.augment`, frames and targets alone.
         """
+        return self._on_cpu(self.draw(seed, step))
+
+    def draw(self, seed: int, step: int) -> Batch:
+        """Make the random choices of `batch`, and read what `builder` needs for them."""
         rng = np.random.default_rng([seed, step])
         if self.samples.batches == "frames":
             images = [self._frame(rng) for _ in range(4 * self.samples.quads)]
         else:
             items = [self.items[item] for item in self._draw_items(rng, seed, step)]
             images = [image for item in items for image in self._quad(rng, *item)]
-        batch = _stack(images)
-        return augment(rng, batch["frames"], batch["targets"]) if self.samples.augment else batch
+        if not self.samples.augment:
+            return self.builder.read(images)
+        pictures = [np.stack([one.pictures[k] for one in images]) for k in ("frames", "targets")]
+        for values in pictures:
+            mirror(torch.from_numpy(values), [one.is_flipped for one in images])
+        return augment(rng, *pictures)
 
-    def batch_of(self, index: int, images: list[Image]) -> dict[str, np.ndarray]:
-        """Build the batch of some images of a sequence. It is not mirrored, and always the same."""
+    def build(self, drawn: dict[str, Tensor], where: torch.device) -> dict[str, Tensor]:
+        """Turn the result of `draw`, as tensors on the host, into the batch on a device."""
+        if self.samples.augment:
+            return to_device(drawn, where)
+        return self.builder.build(drawn, where)
+
+    def batch_of(self, index: int, images: list[Image], flip: bool = False) -> Batch:
+        """Build the batch of some images of a sequence. It is always the same."""
         rng = np.random.default_rng(0)
-        return _stack([self._image(rng, index, *image, flip=False) for image in images])
+        drawn = [self._image(rng, index, *image, flip=flip) for image in images]
+        return self._on_cpu(self.builder.read(drawn))
+
+    def _on_cpu(self, drawn: Batch) -> Batch:
+        return {name: x.numpy() for name, x in self.build(default_convert(drawn), CPU).items()}
 
     def _draw_items(self, rng, seed: int, step: int) -> np.ndarray:
         """The items of a step: drawn each by itself, or the next of all of them in random order."""
@@ -280,13 +295,13 @@ class Quads:
         order = np.random.default_rng([seed, epoch, SHUFFLE]).permutation(count)
         return np.resize(order, max(count, quads))[place * quads : (place + 1) * quads]
 
-    def _frame(self, rng) -> dict:
+    def _frame(self, rng) -> Drawn:
         """Any frame of all sequences, with its flow at one of the gaps that it has (GWM, 4.1)."""
         index, frame, gaps = self.frames[rng.integers(len(self.frames))]
         flip = rng.random() < self.samples.flip
         return self._image(rng, index, frame, gaps[rng.integers(len(gaps))], 0, flip)
 
-    def _quad(self, rng, index: int, frame: int, gap: int) -> list[dict]:
+    def _quad(self, rng, index: int, frame: int, gap: int) -> list[Drawn]:
         flip = rng.random() < self.samples.flip
         return [self._image(rng, index, *image, flip) for image in self.quad(index, frame, gap)]
 
@@ -303,93 +318,22 @@ class Quads:
             Image(frame + offset + gap, -gap, -offset),
         ]
 
-    def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> dict:
-        motion = self.motions[index]
-        image = self._inputs(index, frame) | {"flow": self._flow(index, frame, gap)}
+    def _image(self, rng, index: int, frame: int, gap: int, offset: int, flip: bool) -> Drawn:
+        motion, gaps, tracks = self.motions[index], [gap], None
+        pictures = dict(self._inputs(index, frame))
         if self.samples.flows_per_image == 2:
             stored, count = motion.flow.attributes["gaps"], len(motion.frames)
             others = [other for other in stored if other != gap and 0 <= frame + other < count]
-            image["second_flow"] = self._flow(index, frame, rng.choice(others or [gap]))
+            gaps.append(rng.choice(others or [gap]))
         if (targets := self.targets[index]) is not None:
-            image["targets"] = targets[frame]
+            pictures["targets"] = targets[frame]
         if self.losses.reads_tracks:
-            image |= self._tracks_of(rng, index, frame, offset)
-        return _flip(image) if flip else image
-
-    def _tracks_of(self, rng, index: int, frame: int, offset: int) -> dict:
-        """Tracks drawn of a frame; zeros, visible nowhere, where there are too few."""
-        tracks, count = self._tracks(index, frame), self.samples.track_count
-        if self.samples.window_sides == "one":
-            tracks = one_side(tracks, rng.random() < 0.5, self.samples)
-        if not len(tracks.usable):
-            points = np.zeros((2, count), np.float32)
-            return {
-                "tracked": np.array(False),
-                "points": points,
-                "tracks": np.zeros((len(tracks.window), *points.shape), np.float32),
-                "valid": np.zeros((len(tracks.window) - 1, count), bool),
-                "later_points": points,
-                "visible": np.zeros(count, bool),
-            }
-        if tracks.speeds is None:
-            columns = _draw(rng, tracks.usable, count)
-        else:
-            chances = favour_moving(tracks.speeds[tracks.usable], self.samples.moving_share)
-            columns = rng.choice(tracks.usable, count, p=chances)
-        positions = tracks.positions(columns)  # (R, 2, N)
-        smoothed = tracks.averaged(positions, self.samples.track_filter)
-        if self.losses.smoothness == "released":
-            middle = len(tracks.window) // 2
-            later, rows = smoothed[middle + offset], tracks.window[[middle, middle + offset]]
-        else:
-            rows = [tracks.query_index + offset]
-            later = tracks.pixels(positions[rows[0]])
-        return {
-            "tracked": np.array(True),
-            "points": normalise_points(tracks.pixels(positions[tracks.query_index])),
-            "tracks": smoothed,
-            "valid": tracks.valid_steps(columns),
-            "later_points": normalise_points(later),
-            "visible": tracks.visibility[rows][:, columns].all(0),
-        }
-
-
-def _stack(images: list[dict]) -> dict[str, np.ndarray]:
-    """Join images to a batch, which lists those that have tracks unless all do."""
-    batch = {key: np.stack([image[key] for image in images]) for key in images[0]}
-    tracked = batch.pop("tracked", np.ones(0, bool))
-    return batch if tracked.all() else batch | {"tracked": np.flatnonzero(tracked)}
-
-
-def _draw(rng: np.random.Generator, usable: np.ndarray, count: int) -> np.ndarray:
-    """Draw `count` of the usable columns without repeating any; of fewer, all, and some again."""
-    if len(usable) >= count:
-        return rng.choice(usable, count, replace=False)
-    return np.concatenate([usable, rng.choice(usable, count - len(usable))])
-
-
-def favour_moving(speeds: np.ndarray, share: float) -> np.ndarray:
-    """The probabilities of tracks: a share in proportion to their speeds, and the rest uniform.
-
-    A small object then has enough tracks to count. The fastest tracks are often wrong, so speeds
-    are capped.
-    """
-    capped = np.minimum(speeds, np.quantile(speeds, SPEED_CAP)).astype(float) + 1e-6
-    return share * capped / capped.sum() + (1 - share) / len(speeds)
+            future = rng.random() < 0.5 if self.samples.window_sides == "one" else None
+            chosen = self.tracks(index, frame, future)
+            tracks = draw_tracks(rng, chosen, offset, self.samples, self.losses.smoothness)
+        return Drawn(index, frame, gaps, flip, pictures, tracks)
 
 
 def _cached(read: Callable, entries: int, total: int) -> Callable:
     """Keep up to `entries` recent results of `read` in memory, of `total` equally likely ones."""
     return lru_cache(maxsize=max(entries, 1) if entries >= MIN_HIT_RATE * total else 1)(read)
-
-
-def _flip(image: dict[str, np.ndarray]) -> dict[str, np.ndarray]:
-    """Mirror an image and its motion left to right."""
-    mirror = np.array([[-1], [1]], np.float32)
-    flows = {key: image[key][..., ::-1] * mirror[..., None] for key in image if "flow" in key}
-    points = {key: image[key] * mirror for key in image if "points" in key}
-    if "tracks" in image:  # of this sample alone
-        x = image["tracks"][:, 0]
-        np.subtract(REFERENCE[1] - 1, x, out=x)
-    pictures = {key: image[key][..., ::-1] for key in PICTURES if key in image}
-    return image | flows | points | pictures

@@ -11,6 +11,7 @@ from threading import Event
 import torch
 from safetensors.torch import load_file
 from torch import nn
+from torch.utils.data import default_convert
 
 import lrtl
 from lrtl.compat.removed import LOSS_KEYS
@@ -21,6 +22,7 @@ from lrtl.files.whole import checked, sha256_of, sha256_of_folder
 from lrtl.files.yaml_files import load_yaml
 from lrtl.inference.runs import CONFIG, WEIGHTS, load_run
 from lrtl.losses import target_loss
+from lrtl.machine.device import device
 from lrtl.models.building import build_network
 from lrtl.models.feature_store import FeatureStore, write_features
 from lrtl.models.interface import Batch, Forward
@@ -28,6 +30,7 @@ from lrtl.motion.store import FlowStore
 from lrtl.settings.stages import LossConfig, NetworkConfig, SamplesConfig, TrainConfig
 from lrtl.train.collapse import mask_statistics
 from lrtl.train.explained import BATCHES, judge_network
+from lrtl.train.loader import to_device
 from lrtl.train.loop import fit, stop_at_sigterm
 from lrtl.train.motions import held, open_motions
 from lrtl.train.objective import loss_terms
@@ -148,14 +151,17 @@ def train(
         return terms | {"loss": terms["loss"] + losses.target_weight * of_views, "views": of_views}
 
     def draw(seed: int, step: int) -> Batch:
-        return quads.batch(seed, step) | (views.batch(seed, step) if views else {})
+        return quads.draw(seed, step) | (views.batch(seed, step) if views else {})
+
+    def build(drawn: dict[str, torch.Tensor], where: torch.device) -> dict[str, torch.Tensor]:
+        of_views = {name: x for name, x in drawn.items() if name.startswith("view_")}
+        return quads.build(drawn, where) | to_device(of_views, where)
 
     def judge(trained: nn.Module) -> dict:
         if samples.augment or not training.steps:  # there is no flow, or nothing was learned
             return {}
-        return judge_network(
-            trained, (quads.batch(seed, step) for step in range(min(BATCHES, training.steps)))
-        )
+        first = (quads.draw(seed, step) for step in range(min(BATCHES, training.steps)))
+        return judge_network(trained, (build(default_convert(one), device()) for one in first))
 
     text = settings_text(settings)
     fit(
@@ -170,6 +176,7 @@ def train(
         keeps_snapshots=True,
         judge=judge,
         shows_masks=True,
+        build=build,
     )
 
 

@@ -1,9 +1,11 @@
 """What a training says of its motion before it begins: what is lacking, counted per sequence."""
 
+from collections.abc import Iterable
+
 import numpy as np
 
-from lrtl.motion.reading import can_shift, count_tracks, read_flow
-from lrtl.motion.store import FlowStore, TrackStore
+from lrtl.motion.reading import Tracks, can_shift, read_flow
+from lrtl.motion.store import FlowStore
 from lrtl.settings.stages import SamplesConfig
 from lrtl.train.samples import Quads
 
@@ -27,8 +29,8 @@ def survey(quads: Quads) -> list[str]:
         if missing := [gap for gap in gaps if gap >= count]:
             remarks.append(f"{count} frames are too few for gaps {missing}")
         if losses.reads_tracks:
-            read = motion.starts and [*quads.gaps_by_frame(index)]
-            frames, remark = survey_tracks(motion.followed, samples, losses.track_use, read)
+            read = quads.gaps_by_frame(index) if motion.starts else range(count)
+            frames, remark = survey_tracks((quads.tracks(index, t, None) for t in read), samples)
             tracked += frames
             remarks.append(remark)
             if samples.boundary == "auto" and not can_shift(motion.followed, samples):
@@ -47,14 +49,10 @@ def survey(quads: Quads) -> list[str]:
     return lines
 
 
-def survey_tracks(
-    store: TrackStore, samples: SamplesConfig, use: str, read: list[int] | None = None
-) -> tuple[int, str | None]:
+def survey_tracks(chosen: Iterable[Tracks], samples: SamplesConfig) -> tuple[int, str | None]:
     """How many frames of a sequence have losses of tracks, and what to say where some are short."""
-    frames = len(read) if read else store.attributes["frames"]
-    counts, short = np.array(
-        [count_tracks(store, frame, samples, use) for frame in read or range(frames)]
-    ).T
+    counts, short = np.array([(len(tracks.usable), tracks.is_short) for tracks in chosen]).T
+    frames = len(counts)
     lacking, without = np.count_nonzero(short), np.count_nonzero(counts == 0)
     said = (
         f"{lacking} of {frames} frames have fewer than {samples.track_least} tracks visible in "

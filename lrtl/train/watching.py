@@ -48,7 +48,7 @@ class Watcher:
         if self.has_failed or not (new := metrics[self.rows :]):
             return
         with self._reporting():
-            self._append(pd.DataFrame(new, columns=[*metrics[0]]))
+            self._append(pd.DataFrame(new, columns=[*metrics[0] | metrics[-1]]))
             if folder := events_of(self.out):
                 self._send(new, folder)
         self.rows = len(metrics)
