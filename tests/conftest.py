@@ -19,6 +19,7 @@ from bench.shared.small import first_frames, tracks_config, write_exact_flow
 from lrtl.commands.fetch import fetch
 from lrtl.datasets import demo
 from lrtl.datasets.layout import Sequence
+from lrtl.losses import blocks
 from lrtl.models.components import ComponentStore
 from lrtl.models.pyramid import Pyramid
 from lrtl.motion.estimators.dis import DisFlow
@@ -290,3 +291,12 @@ def assert_same_bytes(whole, cut):
     assert names[0] == names[1]
     for name in names[0]:
         assert (whole / name).read_bytes() == (cut / name).read_bytes(), name
+
+
+@pytest.fixture(params=["cpu", "cuda"])
+def block_sizes(request, monkeypatch):
+    """Split the work of losses and scores on the CPU as a CPU does, and as a GPU does."""
+    if request.param == "cuda":
+        monkeypatch.setitem(blocks.GROUP_LENGTH, "cpu", blocks.GROUP_LENGTH["cuda"])
+        monkeypatch.setitem(blocks.COLUMNS, "cpu", 64)
+        monkeypatch.setitem(blocks.BLOCK_VALUES, "cpu", 2**16)

@@ -242,7 +242,8 @@ training:
   # The EMA weights are updated this often. 0 keeps the last weights (released).
   ema_every: 10
   # The choices are float32, bfloat16 and auto, which uses bfloat16 where it is faster.
-  precision: float32
+  # The losses compute in float32 and float64 either way. With float32, a GPU uses no TF32.
+  precision: auto
   checkpoint_every: 250
   # This many processes load batches. With 0 the training process loads them itself.
   workers: 4

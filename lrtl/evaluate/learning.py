@@ -3,10 +3,10 @@
 import time
 from collections.abc import Callable
 from contextlib import closing
+from itertools import groupby
 from pathlib import Path
 from typing import Annotated, Literal
 
-import cv2
 import numpy as np
 import pandas as pd
 import torch
@@ -16,10 +16,10 @@ from torch import Tensor
 from tqdm import tqdm
 
 from lrtl.datasets import folder_rules
-from lrtl.datasets.layout import VOID, Sequence, any_object
+from lrtl.datasets.layout import Sequence
 from lrtl.datasets.registry import DATASETS
+from lrtl.evaluate.batched import cut_components, score_components
 from lrtl.evaluate.checkpoint import compare_scores
-from lrtl.evaluate.metrics import jaccard, soft_oracle_jaccard
 from lrtl.evaluate.score import corrected_frames
 from lrtl.figures.learning import Example, learning_curve
 from lrtl.figures.style import write_chart
@@ -30,9 +30,11 @@ from lrtl.files.journal import Journal
 from lrtl.files.runs import CHECKPOINTS, read_settings
 from lrtl.files.tables import write_csv
 from lrtl.files.whole import whole_file
+from lrtl.inference.components import in_batches
 from lrtl.inference.snapshots import SnapshotModels
-from lrtl.masks.foreground import compare_looks, compare_stored
-from lrtl.masks.merge import merge_components
+from lrtl.masks.affinity import appearance_affinity
+from lrtl.masks.foreground import compare_stored
+from lrtl.masks.merge import extents
 from lrtl.media.spans import spread_over
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.features import features_of
@@ -43,10 +45,10 @@ SCORES = ["J_as_paper", "J_oracle"]
 COLUMNS = ["experiment", "seed", "step", "sequence", "frames", *SCORES]
 MAX_EXAMPLES = 4  # sequences whose middle frame is drawn
 
-# Maps components (1, K, h, w) and their frame to their affinity and extents.
-Compare = Callable[[Tensor, Sequence, int, FeatureStore | None], tuple[Tensor, ...]]
-# Maps the index of a video and a frame to the `SCORES` (S, 2) and the components (S, K, h, w).
-ScoreFrame = Callable[[int, int], tuple[np.ndarray, np.ndarray]]
+# Maps components (F, K, h, w) and their frames to their affinity and extents.
+Compare = Callable[[Tensor, Sequence, list[int], FeatureStore | None], tuple[Tensor, ...]]
+# Maps the index of a video and some frames to `SCORES` (F, S, 2) and components (F, S, K, h, w).
+ScoreFrames = Callable[[int, list[int]], tuple[np.ndarray, Tensor]]
 
 
 def score_snapshots(
@@ -110,17 +112,19 @@ def score_snapshots(
         if store:
             store.check(video)
 
-    def score_frame(index: int, frame: int) -> tuple[np.ndarray, np.ndarray]:
+    @torch.inference_mode()
+    def score_frames(index: int, some: list[int]) -> tuple[np.ndarray, Tensor]:
         video, store = videos[index], stores[index]
-        masks = snapshots.predict(video, frame, store).cpu()
+        masks = snapshots.predict(video, some, store)
         if second_look:
-            masks = snapshots.look_again(video.frame(frame), masks)
-        return _score_frame(masks, video, frame, store, compare), masks.numpy()
+            pairs = zip(map(video.frame, some), masks.cpu(), strict=True)
+            masks = torch.stack([snapshots.look_again(*pair) for pair in pairs]).to(masks.device)
+        return _score_frames(masks, video, some, store, compare), masks
 
     data = data_digest(filter(None, [weights, affinity_weights, *(features or ())]))
     key = [data, [*snapshots.models], affinity, affinity_floor, second_look, code_of([__name__])]
     with closing(Journal(Path(f"{out}.partial"))) as journal:
-        scores, examples = _score_videos(videos, frames, score_frame, journal, key)
+        scores, examples = _score_videos(videos, frames, score_frames, journal, key)
     rows = [
         [experiment, seed, step, video.name, len(of_frames), *means]
         for video, of_frames in zip(videos, scores, strict=True)
@@ -142,13 +146,17 @@ def _comparison(affinity: str, floor: float, weights: Path | None, resize: str) 
     encode = None if affinity in DINOV2_AFFINITIES else features_of(affinity, weights)
 
     def compare(
-        masks: Tensor, video: Sequence, frame: int, store: FeatureStore | None
+        masks: Tensor, video: Sequence, frames: list[int], store: FeatureStore | None
     ) -> tuple[Tensor, ...]:
         if encode is None:
             assert store is not None
-            return compare_stored(masks, [frame], store, affinity, floor)
-        image = network_input([video.frame(frame)], (masks.shape[2], masks.shape[3]), resize)
-        return compare_looks(masks, [image], encode, floor)
+            return compare_stored(masks.cpu(), frames, store, affinity, floor)
+        images = network_input(
+            [*map(video.frame, frames)], (masks.shape[2], masks.shape[3]), resize
+        )
+        pairs = zip(masks.split(1), encode(images).to(masks.device).split(1), strict=True)
+        affinities = [appearance_affinity(*pair, floor) for pair in pairs]  # these enlarge features
+        return torch.cat(affinities), *extents(masks)
 
     return compare
 
@@ -156,7 +164,7 @@ def _comparison(affinity: str, floor: float, weights: Path | None, resize: str) 
 def _score_videos(
     videos: list[Sequence],
     frames: list[list[int]],
-    score_frame: ScoreFrame,
+    score_frames: ScoreFrames,
     journal: Journal,
     key: object,
 ) -> tuple[list[np.ndarray], list[Example]]:
@@ -167,18 +175,28 @@ def _score_videos(
         print(f"resuming after {done} scored frames")
     shown = spread_over(len(videos), MAX_EXAMPLES)
     drawn = [(i, own[len(own) // 2]) for i, own in enumerate(frames) if i in shown]
-    components = {}
-    for count, (index, frame) in enumerate(tqdm(todo, "score", unit="frame"), 1):
-        start = time.monotonic()
-        scores, masks = score_frame(index, frame)
-        journal.put(kinds[index], frame, scores)
-        journal.commit()
-        if (index, frame) in drawn:
-            components[index] = masks
-        if count == 2:  # the first frame includes the device's warm-up
-            minutes = (len(todo) - count) * (time.monotonic() - start) / 60
-            tqdm.write(f"The remaining frames take about {minutes:.1f} minutes.")
-    components |= {i: score_frame(i, t)[1] for i, t in drawn if i not in components}
+    components, count = {}, 0
+    batches = [
+        (index, some)
+        for index, own in groupby(todo, lambda pair: pair[0])
+        for some in in_batches([frame for _, frame in own])
+    ]
+    with tqdm(desc="score", total=len(todo), unit="frame") as bar:
+        for number, (index, some) in enumerate(batches):
+            start = time.monotonic()
+            for frame, scores, masks in zip(some, *score_frames(index, some), strict=True):
+                journal.put(kinds[index], frame, scores)
+                if (index, frame) in drawn:
+                    components[index] = masks.cpu().numpy()
+            journal.commit()
+            bar.update(len(some))
+            count += len(some)
+            if number == 1:  # the first batch includes the device's warm-up
+                minutes = (len(todo) - count) * (time.monotonic() - start) / len(some) / 60
+                bar.write(f"The remaining frames take about {minutes:.1f} minutes.")
+    for index, frame in drawn:
+        if index not in components:
+            components[index] = score_frames(index, [frame])[1][0].cpu().numpy()
     return (
         [np.array([journal.get(kinds[i], t) for t in own]) for i, own in enumerate(frames)],
         [Example(videos[i].name, videos[i].frame(t), components[i]) for i, t in drawn],
@@ -199,24 +217,16 @@ def _counted_frames(video: Sequence, corrected: list[str]) -> list[int]:
     return [frame for frame in frames if video.frames[frame] not in seen]
 
 
-def _score_frame(
-    masks: Tensor, video: Sequence, frame: int, store: FeatureStore | None, compare: Compare
+def _score_frames(
+    masks: Tensor, video: Sequence, frames: list[int], store: FeatureStore | None, compare: Compare
 ) -> np.ndarray:
-    """Compute the `SCORES` (S, 2) of all snapshots' components (S, K, h, w) in one frame."""
-    # All components are compared at once. Each snapshot has a block on the diagonal.
-    (affinity,), *extents = compare(masks.flatten(0, 1)[None], video, frame, store)
-    shape = masks.shape[:2]
-    blocks = torch.einsum("sksl->skl", affinity.view(*shape, *shape))
-    border, area = (part.view(shape) for part in extents)
-    sides = merge_components(blocks, border, area, "normalised_cut", "frame")
-    ids = np.asarray(video.mask(frame))
-    return np.array([_score(*one, ids) for one in zip(masks.numpy(), sides, strict=True)])
-
-
-def _score(components: np.ndarray, side: np.ndarray, ids: np.ndarray) -> tuple[float, float]:
-    """Score the better side (K,) bool of a cut of components (K, h, w), and their best sum."""
-    seen, truth = ids != VOID, any_object(ids)
-    soft = np.stack([cv2.resize(one, ids.shape[::-1]) for one in components]) * seen
-    mask = soft[side].sum(0) > 0.5
-    better = max(jaccard(mask, truth), jaccard(~mask & seen, truth))
-    return better, soft_oracle_jaccard(soft, truth)
+    """Compute the `SCORES` (F, S, 2) of the snapshots' components (F, S, K, h, w) in frames."""
+    truths = [np.asarray(video.mask(frame)) for frame in frames]  # while a GPU is still busy
+    # All components of a frame are compared at once. Each snapshot has a block on the diagonal.
+    affinity, *shares = (part.cpu() for part in compare(masks.flatten(1, 2), video, frames, store))
+    shape = masks.shape[1:3]
+    blocks = torch.einsum("fsksl->fskl", affinity.view(-1, *shape, *shape)).flatten(0, 1)
+    border, area = (part.reshape(-1, shape[1]).numpy() for part in shares)
+    sides = cut_components(blocks.numpy(), border, area).reshape(-1, *shape)
+    scores = [score_components(*one) for one in zip(masks, sides, truths, strict=True)]
+    return torch.stack(scores).cpu().numpy()

@@ -1,6 +1,8 @@
 """Predict the soft components of frames with a trained network, from RGB or from features."""
 
 from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from itertools import chain
 
 import numpy as np
 import torch
@@ -9,7 +11,9 @@ from tqdm import tqdm
 
 from lrtl.datasets import layout
 from lrtl.machine.device import device
+from lrtl.machine.precision import with_tf32
 from lrtl.machine.threads import on_cores
+from lrtl.models.backbones import FrozenDino
 from lrtl.models.dino_decoder import DinoDecoder
 from lrtl.models.feature_store import FeatureStore
 from lrtl.models.inputs import network_input, undistorted
@@ -28,13 +32,33 @@ class FlipAveraged(nn.Sequential):
         return logits.log_softmax(2).logsumexp(0)
 
 
+def in_batches(frames: Sequence[int]) -> list[list[int]]:
+    """Split frames into the batches that suit the device. A CPU is fastest with single frames."""
+    length = 1 if device().type == "cpu" else BATCH
+    return [[*frames[start : start + length]] for start in range(0, len(frames), length)]
+
+
+def stored_inputs(store: FeatureStore, frames: list[int]) -> list[Tensor]:
+    """Read the colours and the keys of some frames, as a batch on the device."""
+    parts = zip(*(store.read(frame, "colours", "keys") for frame in frames), strict=True)
+    return [torch.from_numpy(np.stack(part)).to(device()) for part in parts]
+
+
+def as_trained(model: nn.Module) -> AbstractContextManager:
+    """Allow TF32 inside a block, if a network was trained on a frozen DINO in half precision."""
+    is_half = any(isinstance(part, FrozenDino) and part.is_half for part in model.modules())
+    return with_tf32() if is_half and device().type == "cuda" else nullcontext()
+
+
 def predict(
     model: nn.Module, sequence: layout.Sequence, network: NetworkConfig, frames: Sequence[int]
 ) -> Iterator[Tensor]:
     """Yield the components (K, h, w) of some frames of a sequence, at the network's output size."""
     for start in tqdm(range(0, len(frames), BATCH), f"components {sequence.name}"):
         batch = [sequence.frame(frame) for frame in frames[start : start + BATCH]]
-        yield from soft_masks(model, batch, network)
+        with as_trained(model):
+            components = soft_masks(model, batch, network)
+        yield from components
 
 
 @torch.inference_mode()
@@ -76,12 +100,11 @@ def predict_from_features(
     if inputs.mirrored or not inputs.features:
         return predict_from_frames(model, network, inputs, frames)
     store = FeatureStore.open_for(inputs.features, inputs.sequence, network.at_inference)
-    model = model.to(device())
+    model, batches = model.to(device()), in_batches(frames)
 
     @torch.inference_mode()
-    def of_frame(frame: int) -> Tensor:
-        stored = store.read(frame, "colours", "keys")
-        parts = (torch.tensor(part, device=device())[None] for part in stored)
-        return model(*parts)[0].softmax(0).cpu()
+    def of_batch(index: int) -> Tensor:
+        return model(*stored_inputs(store, batches[index])).softmax(1).cpu()
 
-    return on_cores(of_frame, frames, f"components {inputs.sequence.name}")
+    label = f"components {inputs.sequence.name}"
+    return chain.from_iterable(on_cores(of_batch, range(len(batches)), label))

@@ -17,6 +17,7 @@ from lrtl.files.sources import checked_sha256
 from lrtl.files.whole import check_file
 from lrtl.files.yaml_files import load_yaml
 from lrtl.machine.guest import private_random
+from lrtl.models.backbones import FrozenDino
 from lrtl.models.building import build_network
 from lrtl.models.interface import Inputs, Predict
 from lrtl.settings.custom import is_custom, trusted
@@ -82,6 +83,8 @@ def load_run(
         raise ValueError(
             f"{run} does not fit the network {network.network} ({reason}); train it again"
         ) from error
+    if isinstance(backbone := getattr(model, "backbone", None), FrozenDino):
+        backbone.is_half = "bfloat16" in stored.get("computed_in", ())
     return model.eval(), network
 
 

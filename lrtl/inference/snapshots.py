@@ -1,4 +1,4 @@
-"""Apply all snapshots of a run to a frame, with one pass of its frozen backbone."""
+"""Apply all snapshots of a run to some frames, with one pass of its frozen backbone."""
 
 from copy import deepcopy
 from pathlib import Path
@@ -11,6 +11,7 @@ from torch import Tensor, nn
 
 from lrtl.datasets.layout import Sequence
 from lrtl.files.runs import CHECKPOINTS, SNAPSHOTS, check_snapshots, read_settings, snapshot_name
+from lrtl.inference.components import as_trained, stored_inputs
 from lrtl.inference.runs import load_run
 from lrtl.inference.second_look import look_again
 from lrtl.machine.device import device
@@ -55,28 +56,28 @@ class SnapshotModels:
             self.models[settings[CHECKPOINTS][0].get("iteration", 0)] = last.to(device())
 
     @torch.inference_mode()
-    def predict(self, video: Sequence, frame: int, features: FeatureStore | None) -> Tensor:
-        """Predict the components (S, K, h, w) of a frame, on the device.
+    def predict(self, video: Sequence, frames: list[int], features: FeatureStore | None) -> Tensor:
+        """Predict the components (F, S, K, h, w) of some frames, on the device.
 
         Raises:
             ValueError: the network reads stored features, and there are none.
         """
         network, models = self.network, list(self.models.values())
         if "features" not in network.reads:
-            image = network_input([video.frame(frame)], network.frame_size, network.resize)
-            inputs = [image.to(device())]
+            images = network_input([*map(video.frame, frames)], network.frame_size, network.resize)
+            inputs = [images.to(device())]
         elif features:
-            stored = features.read(frame, "colours", "keys")
-            inputs = [torch.tensor(part, device=device())[None] for part in stored]
+            inputs = stored_inputs(features, frames)
         else:
             raise ValueError(f"{network.network} reads stored features; pass --features")
-        if self.frozen:
-            maskformers = cast(list[MaskFormer], models)
-            maps, size = maskformers[0].encode(*inputs)
-            logits = [model.decode(maps, size) for model in maskformers]
-        else:
-            logits = [model(*inputs) for model in models]
-        return torch.cat(logits).softmax(1)
+        with as_trained(models[0]):
+            if self.frozen:
+                maskformers = cast(list[MaskFormer], models)
+                maps, size = maskformers[0].encode(*inputs)
+                logits = [model.decode(maps, size) for model in maskformers]
+            else:
+                logits = [model(*inputs) for model in models]
+        return torch.stack(logits, 1).softmax(2)
 
     def look_again(self, frame: np.ndarray, components: Tensor) -> Tensor:
         """Refine the components (S, K, h, w) of a frame, each by its own network's second look."""

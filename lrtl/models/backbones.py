@@ -11,6 +11,7 @@ from torch import Tensor, nn
 
 from lrtl.files.weights import load_weights, renamed
 from lrtl.machine.packages import optional
+from lrtl.machine.precision import autocast
 from lrtl.models.dino import load_dino
 from lrtl.models.feature_encoder import INT8_STEP, FeatureEncoder
 from lrtl.models.inputs import Normalise
@@ -52,17 +53,26 @@ RESNET_NAMES = {
 
 
 class FrozenDino(nn.Module):
-    """Keys of DINO's ViT-B/8 at every fourth pixel: four maps of one size, 768 channels each."""
+    """Keys of DINO's ViT-B/8 at every fourth pixel: four maps of one size, 768 channels each.
+
+    Attributes:
+        is_half: whether a GPU computes them in half precision even outside autocast. It is set for
+            a run that was trained so.
+    """
 
     def __init__(self, weights: Path | None) -> None:
         super().__init__()
         keys = load_dino("dino_vitb8", weights)
-        self.channels = [keys.channels] * len(DINO_BLOCKS)
+        self.channels, self.is_half = [keys.channels] * len(DINO_BLOCKS), False
         self.keys = (keys,)  # a tuple hides it: it is not trained, averaged or saved
 
     def forward(self, frames: Tensor) -> list[Tensor]:
         """Compute maps (B, 768, H / 4 - 1, W / 4 - 1)."""
-        return self.keys[0].to(frames.device)(frames, DINO_BLOCKS)
+        dino = self.keys[0].to(frames.device)
+        if not (self.is_half and frames.is_cuda):
+            return dino(frames, DINO_BLOCKS)
+        with autocast(frames.device, "auto"):
+            return [keys.float() for keys in dino(frames, DINO_BLOCKS)]
 
 
 class StoredKeys(nn.Module):

@@ -108,11 +108,11 @@ def test_missing_damaged_and_foreign_snapshots_are_skipped(run, short, tmp_path,
 def test_scoring_resumes_only_with_the_same_settings(run, short, tmp_path):
     whole, frames, predict = curve_of(run / WEIGHTS, short, tmp_path), [], SnapshotModels.predict
 
-    def interrupted(models, video, frame, store):
-        frames.append(frame)
+    def interrupted(models, video, some, store):
+        frames.append(some)
         if len(frames) in (2, 4):
             raise KeyboardInterrupt
-        return predict(models, video, frame, store)
+        return predict(models, video, some, store)
 
     with mock.patch.object(SnapshotModels, "predict", interrupted):
         for options in ({"affinity_floor": 0.9}, {}):
@@ -159,7 +159,7 @@ def test_the_frozen_backbone_runs_once(tiny_backbones, short, tmp_path, monkeypa
     models, calls = SnapshotModels(tmp_path / WEIGHTS, network.backbone_weights), []
     models.frozen.register_forward_hook(lambda *_: calls.append(1))
     expected = torch.cat([soft_masks(one, [short.frame(2)], network) for one in (early, last)])
-    torch.testing.assert_close(models.predict(short, 2, None), expected.to(where))
+    torch.testing.assert_close(models.predict(short, [2], None)[0], expected.to(where))
     assert len(calls) == 1
 
 

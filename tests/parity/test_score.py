@@ -69,7 +69,9 @@ def test_merged_masks_have_their_score(videos, tmp_path):
 
 def test_a_checkpoint_has_their_score(videos, tmp_path, monkeypatch):
     models = SimpleNamespace(models={1: None}, lost=[], network=SimpleNamespace(resize="released"))
-    models.predict = lambda video, frame, _: cut_inputs(VIDEOS[video.name][frame])[0][None]
+    models.predict = lambda video, frames, _: torch.stack(
+        [cut_inputs(VIDEOS[video.name][frame])[0][None] for frame in frames]
+    )
     monkeypatch.setattr(learning, "SnapshotModels", lambda *_: models)
     monkeypatch.setattr(learning, "write_chart", lambda *_: None)
     weights, out, plot = (tmp_path / name for name in ("weights", "scores.csv", "plot.png"))
